@@ -36,6 +36,9 @@ pub struct Cluster {
     pub order: Vec<At<NodeName>>,
     /// Where sites are published.
     pub edge: Edge,
+    /// The network in which nodes ask each other, where both are in it: instances of sites, zone transfers, forwards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub internal: Option<At<Label>>,
     #[serde(default)]
     pub policy: Policy,
     /// Certificates that the worker orders by itself.

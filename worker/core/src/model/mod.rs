@@ -2,13 +2,13 @@
 //! no model, so that no later stage works with half a cluster.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use std::ops::Deref;
 use std::sync::Arc;
 
 use serde_json::Value;
 
 pub mod acme;
+mod addresses;
 mod cache;
 pub mod challenge;
 pub mod cluster;
@@ -34,6 +34,7 @@ mod site_certificates;
 pub mod zone;
 
 pub use acme::{Acme, Authority, Challenge, Eab, KeyType};
+pub use addresses::*;
 pub use cache::ModelCache;
 pub use cluster::{
     Cluster, Drift, OnDivergence, OnFailure, OnNewerCommit, Policy, Unreachable, Wave,
@@ -87,26 +88,6 @@ pub struct Model {
     pub certificates: BTreeMap<Label, Defined<Certificate>>,
     /// Repository-owned kinds: kind → name → value.
     pub definitions: BTreeMap<Label, BTreeMap<Label, Defined<Value>>>,
-}
-
-/// The address at which a node is published or reached in a network.
-pub fn address_of(node: &Node, network: &Label) -> Option<IpAddr> {
-    node.addresses.get(network).map(|address| address.value)
-}
-
-/// The address at which other nodes reach this one: where sites are published, else its first.
-pub fn published_address(model: &Model, name: &NodeName) -> Option<IpAddr> {
-    let node = model.nodes.get(name)?;
-    let first = || node.addresses.values().next().map(|address| address.value);
-    address_of(node, &model.cluster.edge.network).or_else(first)
-}
-
-/// A node's address in this network; without one, the address at which other nodes reach it.
-pub fn address_in(model: &Model, name: &NodeName, network: Option<&Label>) -> Option<IpAddr> {
-    match network {
-        Some(network) => address_of(model.nodes.get(name)?, network),
-        None => published_address(model, name),
-    }
 }
 
 /// The zone that holds a name: the longest that it ends in.

@@ -8,16 +8,14 @@ use rayon::prelude::*;
 use tera::{Context, Value};
 
 use super::inputs::Inputs;
-use super::shared_context::{
-    certificates, cluster, definitions, node_value, nodes, site_value, zone_value,
-};
-use super::values::{Files, Named, object, text};
+use super::node_values::{cluster, node_value, nodes};
+use super::shared_context::{certificates, definitions, site_value};
+use super::values::{Named, object, text};
 use super::vars::vars;
+use super::zone_values::ZoneValues;
 use crate::component::Folder;
 use crate::ids::{Digest, NodeName};
-use crate::model::names::DomainName;
-use crate::model::record_set::RecordSet;
-use crate::model::{Defined, Model, Node, Site, Zone, address_of, derive, published_address};
+use crate::model::{Defined, Model, Node, Site, address_of, published_address};
 use crate::snapshot::{Snapshot, SnapshotEntry};
 
 /// Top-level name → value.
@@ -60,7 +58,7 @@ pub(super) struct SharedContext<'a> {
     /// `certificates` without their PEM, for commands.
     public_certificates: Arc<Named>,
     sites: Vec<SharedSite<'a>>,
-    zones: Vec<SharedZone<'a>>,
+    zones: ZoneValues<'a>,
     /// The digest of every file in the snapshot.
     digests: BTreeMap<String, Digest>,
 }
@@ -72,26 +70,13 @@ struct SharedSite<'a> {
     value: tera::Map,
 }
 
-struct SharedZone<'a> {
-    primary: Vec<&'a NodeName>,
-    secondaries: Vec<&'a NodeName>,
-    /// Without `is_primary` and `is_secondary`.
-    value: tera::Map,
-    files: Files,
-}
-
 impl<'a> SharedContext<'a> {
     pub(super) fn new(inputs: Inputs<'a>) -> Self {
         let model = inputs.model;
-        let records = derive::zones(model);
         let sites = model.sites.iter().map(|(name, site)| SharedSite {
             site,
             on: model.nodes_of(&site.on),
             value: site_value(&inputs, name.as_str(), site),
-        });
-        let zones = model.zones.iter().map(|(name, zone)| {
-            let records = records.get(name).map_or(&[][..], Vec::as_slice);
-            shared_zone(model, name, zone, records)
         });
         Self {
             inputs,
@@ -101,7 +86,7 @@ impl<'a> SharedContext<'a> {
             certificates: certificates(&inputs, true),
             public_certificates: certificates(&inputs, false),
             sites: sites.collect(),
-            zones: zones.collect(),
+            zones: ZoneValues::new(model),
             digests: digests(inputs.snapshot),
         }
     }
@@ -130,7 +115,7 @@ impl<'a> SharedContext<'a> {
             ("node", Named::new(own, vec![Arc::clone(&node.file)])),
             ("nodes", Arc::clone(&self.nodes)),
             ("sites", self.sites_on(name)),
-            ("zones", self.zones_on(name)),
+            ("zones", self.zones.on(name)),
             ("forwards", self.forwards_on(name)),
             ("certificates", Arc::clone(&self.certificates)),
             ("definitions", Arc::clone(&self.definitions)),
@@ -178,21 +163,6 @@ impl<'a> SharedContext<'a> {
         Value::from(servers.collect::<Vec<Value>>())
     }
 
-    fn zones_on(&self, node: &NodeName) -> Arc<Named> {
-        let mut values = Vec::with_capacity(self.zones.len());
-        let mut files = Vec::with_capacity(self.zones.len());
-        for shared in &self.zones {
-            let mut value = shared.value.clone();
-            let is_primary = shared.primary.contains(&node);
-            let is_secondary = shared.secondaries.contains(&node);
-            value.insert("is_primary".into(), Value::from(is_primary));
-            value.insert("is_secondary".into(), Value::from(is_secondary));
-            values.push(Value::from(value));
-            files.push(Arc::clone(&shared.files));
-        }
-        Named::list(values, files)
-    }
-
     fn forwards_on(&self, node: &NodeName) -> Arc<Named> {
         let model = self.inputs.model;
         let mut values = Vec::new();
@@ -231,22 +201,4 @@ fn digests(snapshot: &Snapshot) -> BTreeMap<String, Digest> {
         _ => None,
     };
     entries.into_par_iter().filter_map(digest).collect()
-}
-
-fn shared_zone<'a>(
-    model: &'a Model,
-    name: &DomainName,
-    zone: &'a Defined<Zone>,
-    records: &[RecordSet],
-) -> SharedZone<'a> {
-    let mut files: Vec<&str> = records.iter().map(|set| set.from.file.as_str()).collect();
-    files.push(&zone.file);
-    files.sort_unstable();
-    files.dedup();
-    SharedZone {
-        primary: model.nodes_of(&zone.primary),
-        secondaries: model.nodes_of(&zone.secondaries),
-        value: zone_value(model, name, zone, records),
-        files: files.into_iter().map(Arc::from).collect(),
-    }
 }

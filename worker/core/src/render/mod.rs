@@ -28,6 +28,7 @@ mod gate_tests;
 mod gates;
 mod inline_templates;
 mod inputs;
+mod node_values;
 mod offered;
 mod offered_lists;
 mod offers;
@@ -46,6 +47,7 @@ mod tests;
 mod unread;
 mod values;
 mod vars;
+mod zone_values;
 
 pub use bundle::{RenderResult, render};
 pub use cache::RenderCache;

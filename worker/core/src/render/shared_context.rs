@@ -7,90 +7,9 @@ use tera::Value;
 
 use super::inputs::Inputs;
 use super::values::{Files, Named, from_json, named, object, text, texts};
-use crate::ids::NodeName;
-use crate::model::names::{DomainName, Label};
-use crate::model::record_set::RecordSet;
-use crate::model::{
-    Backend, Defined, Maintenance, Model, Node, Site, Zone, address_of, published_address,
-};
+use crate::model::names::Label;
+use crate::model::{Backend, Defined, Maintenance, Model, Site};
 use crate::secrets::STAND_IN_SECRET;
-
-pub(super) fn cluster(model: &Model) -> Arc<Named> {
-    let cluster = &model.cluster;
-    let mut edge = object([
-        ("role", text(&cluster.edge.role)),
-        ("network", text(&cluster.edge.network)),
-    ]);
-    if let Some(network) = &cluster.edge.network6 {
-        edge.insert("network6".into(), text(network));
-    }
-    let networks = cluster.networks.iter();
-    let value = object([
-        ("name", text(&cluster.name)),
-        ("domain", text(&cluster.domain)),
-        (
-            "networks",
-            named(networks.map(|(name, nets)| (name, texts(&nets.value)))),
-        ),
-        ("order", texts(&cluster.order)),
-        ("edge", Value::from(edge)),
-    ]);
-    Named::new(Value::from(value), vec![Arc::clone(&cluster.file)])
-}
-
-pub(super) fn nodes(model: &Model) -> Arc<Named> {
-    let in_order = || model.in_order();
-    Named::list(
-        in_order()
-            .map(|(name, node)| node_value(name, node))
-            .collect(),
-        in_order()
-            .map(|(_, node)| Arc::from([Arc::clone(&node.file)]))
-            .collect(),
-    )
-}
-
-pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {
-    let listens = node.ssh.listens().into_iter();
-    let mut ssh = object([
-        ("port", Value::from(node.ssh.port.get())),
-        (
-            "listen",
-            Value::from(listens.map(Value::from).collect::<Vec<Value>>()),
-        ),
-        ("user", text(&node.ssh.user)),
-        ("sudo", Value::from(node.ssh.sudo)),
-    ]);
-    let own = node.ssh.network.as_ref();
-    let address = match &node.ssh.address {
-        Some(address) => Some(address.to_string()),
-        None => own
-            .and_then(|network| address_of(node, network))
-            .map(|ip| ip.to_string()),
-    };
-    if let Some(address) = address {
-        ssh.insert("address".into(), text(address));
-    }
-    // Templates send traffic to the nodes of a role, so a retired node shows none.
-    let roles = node
-        .roles
-        .iter()
-        .filter(|role| node.has_role(role.as_str()));
-    let vars = node.vars.iter().filter(|(_, value)| !value.is_null());
-    Value::from(object([
-        ("name", text(name)),
-        ("roles", texts(roles)),
-        (
-            "addresses",
-            named(node.addresses.iter().map(|(net, ip)| (net, text(ip)))),
-        ),
-        (
-            "vars",
-            named(vars.map(|(key, value)| (key, from_json(value)))),
-        ),
-        ("ssh", Value::from(ssh)),
-    ]))
-}
 
 pub(super) fn definitions(model: &Model) -> Arc<Named> {
     let kinds = model.definitions.iter().map(|(kind, values)| {
@@ -159,53 +78,6 @@ pub(super) fn site_value(inputs: &Inputs<'_>, name: &str, site: &Site) -> tera::
         value.insert("maintenance".into(), Value::from(maintenance));
     }
     value
-}
-
-/// The same for a zone.
-pub(super) fn zone_value(
-    model: &Model,
-    name: &DomainName,
-    zone: &Zone,
-    records: &[RecordSet],
-) -> tera::Map {
-    let (primary, secondaries) = (
-        model.nodes_of(&zone.primary),
-        model.nodes_of(&zone.secondaries),
-    );
-    let addresses = |nodes: &[&NodeName]| {
-        let addresses = nodes
-            .iter()
-            .filter_map(|node| published_address(model, node));
-        texts(addresses)
-    };
-    let seconds = |seconds: u32| Value::from(seconds);
-    let sets = records.iter().map(|set| {
-        Value::from(object([
-            ("name", text(&set.name)),
-            ("type", text(set.kind)),
-            ("ttl", seconds(set.ttl.get())),
-            ("values", texts(&set.values)),
-        ]))
-    });
-    object([
-        ("name", text(name)),
-        ("ttl", seconds(zone.ttl.get())),
-        ("contact", text(&zone.contact)),
-        ("primary", texts(&primary)),
-        ("secondaries", texts(&secondaries)),
-        ("primary_addresses", addresses(&primary)),
-        ("secondary_addresses", addresses(&secondaries)),
-        ("nameservers", texts(&zone.nameservers)),
-        ("refresh", seconds(zone.refresh.get())),
-        ("retry", seconds(zone.retry.get())),
-        ("expire", seconds(zone.expire.get())),
-        ("minimum", seconds(zone.minimum.get())),
-        ("records", Value::from(sets.collect::<Vec<Value>>())),
-        (
-            "dynamic",
-            Value::from(model.dynamic_zone().as_ref() == Some(name)),
-        ),
-    ])
 }
 
 /// All defined certificates that are not pending, and those without a definition that serve a host

@@ -72,3 +72,39 @@ pub(super) fn duplicates(view: &View<'_>, findings: &mut Findings) {
         }
     }
 }
+
+/// Every edge node has an address on the network where sites are published.
+pub(super) fn edge_is_published(view: &View<'_>, findings: &mut Findings) {
+    let edge = &view.model.cluster.edge;
+    if !view
+        .model
+        .cluster
+        .networks
+        .contains_key(&edge.network.value)
+    {
+        return;
+    }
+    for (name, node) in view
+        .model
+        .in_order()
+        .filter(|(_, node)| node.has_role(edge.role.as_str()))
+    {
+        if !node.addresses.contains_key(&edge.network.value) {
+            findings.push(
+                Finding::error(
+                    codes::EDGE_ADDRESS,
+                    format!(
+                        "the edge node `{name}` has no address in the network `{}`",
+                        edge.network
+                    ),
+                )
+                .at(node.whole())
+                .related(
+                    view.model.cluster.place(&edge.network),
+                    "sites are published in this network",
+                )
+                .hint("give it an address there, or another role"),
+            );
+        }
+    }
+}

@@ -54,6 +54,7 @@ const ALWAYS: [Check; 18] = [
 const ONLY_COMPLETE: [Check; 16] = [
     acme::ordered,
     acme::provable,
+    addresses::edge_is_published,
     challenge::zone,
     challenge::names,
     certificates::exist,
@@ -64,7 +65,6 @@ const ONLY_COMPLETE: [Check; 16] = [
     retired::addresses,
     retired::edge_stays,
     sites::zones_exist,
-    sites::edge_is_published,
     targets::resolve,
     targets::dots,
     zones::servers,

@@ -1,0 +1,112 @@
+//! Zones as templates see them.
+
+use std::sync::Arc;
+
+use tera::Value;
+
+use super::values::{Files, Named, object, text, texts};
+use crate::ids::NodeName;
+use crate::model::names::DomainName;
+use crate::model::record_set::RecordSet;
+use crate::model::{Defined, Model, Zone, derive, published_address};
+
+/// What all nodes share of the zones.
+pub(super) struct ZoneValues<'a> {
+    zones: Vec<SharedZone<'a>>,
+}
+
+struct SharedZone<'a> {
+    primary: Vec<&'a NodeName>,
+    secondaries: Vec<&'a NodeName>,
+    /// Without `is_primary` and `is_secondary`.
+    value: tera::Map,
+    files: Files,
+}
+
+impl<'a> ZoneValues<'a> {
+    pub(super) fn new(model: &'a Model) -> Self {
+        let records = derive::zones(model);
+        let zones = model.zones.iter().map(|(name, zone)| {
+            let records = records.get(name).map_or(&[][..], Vec::as_slice);
+            shared_zone(model, name, zone, records)
+        });
+        Self {
+            zones: zones.collect(),
+        }
+    }
+
+    pub(super) fn on(&self, node: &NodeName) -> Arc<Named> {
+        let mut values = Vec::with_capacity(self.zones.len());
+        let mut files = Vec::with_capacity(self.zones.len());
+        for shared in &self.zones {
+            let mut value = shared.value.clone();
+            let is_primary = shared.primary.contains(&node);
+            let is_secondary = shared.secondaries.contains(&node);
+            value.insert("is_primary".into(), Value::from(is_primary));
+            value.insert("is_secondary".into(), Value::from(is_secondary));
+            values.push(Value::from(value));
+            files.push(Arc::clone(&shared.files));
+        }
+        Named::list(values, files)
+    }
+}
+
+fn shared_zone<'a>(
+    model: &'a Model,
+    name: &DomainName,
+    zone: &'a Defined<Zone>,
+    records: &[RecordSet],
+) -> SharedZone<'a> {
+    let mut files: Vec<&str> = records.iter().map(|set| set.from.file.as_str()).collect();
+    files.push(&zone.file);
+    files.sort_unstable();
+    files.dedup();
+    SharedZone {
+        primary: model.nodes_of(&zone.primary),
+        secondaries: model.nodes_of(&zone.secondaries),
+        value: zone_value(model, name, zone, records),
+        files: files.into_iter().map(Arc::from).collect(),
+    }
+}
+
+/// Without the values that depend on the node that is rendered.
+fn zone_value(model: &Model, name: &DomainName, zone: &Zone, records: &[RecordSet]) -> tera::Map {
+    let (primary, secondaries) = (
+        model.nodes_of(&zone.primary),
+        model.nodes_of(&zone.secondaries),
+    );
+    let addresses = |nodes: &[&NodeName]| {
+        let addresses = nodes
+            .iter()
+            .filter_map(|node| published_address(model, node));
+        texts(addresses)
+    };
+    let seconds = |seconds: u32| Value::from(seconds);
+    let sets = records.iter().map(|set| {
+        Value::from(object([
+            ("name", text(&set.name)),
+            ("type", text(set.kind)),
+            ("ttl", seconds(set.ttl.get())),
+            ("values", texts(&set.values)),
+        ]))
+    });
+    object([
+        ("name", text(name)),
+        ("ttl", seconds(zone.ttl.get())),
+        ("contact", text(&zone.contact)),
+        ("primary", texts(&primary)),
+        ("secondaries", texts(&secondaries)),
+        ("primary_addresses", addresses(&primary)),
+        ("secondary_addresses", addresses(&secondaries)),
+        ("nameservers", texts(&zone.nameservers)),
+        ("refresh", seconds(zone.refresh.get())),
+        ("retry", seconds(zone.retry.get())),
+        ("expire", seconds(zone.expire.get())),
+        ("minimum", seconds(zone.minimum.get())),
+        ("records", Value::from(sets.collect::<Vec<Value>>())),
+        (
+            "dynamic",
+            Value::from(model.dynamic_zone().as_ref() == Some(name)),
+        ),
+    ])
+}
