@@ -4,7 +4,7 @@ on: all
 after: [base, netfilter]
 
 vars:
-  # Ports open to everyone, besides SSH and those that components offer: 25, "51820/udp", "6000:6010/tcp". Names such as
+  # Ports open to everyone, besides SSH and those that components offer: 25, "51820/udp", "6000-6010/tcp". Names such as
   # http work too, but no preview shows that they open.
   open: []
   # Open to some: { port: 5432, from: 198.51.100.0/24, protocol: tcp }
@@ -49,7 +49,7 @@ checks:
     finding: '(?<file>/etc/windlass/firewall\.v[46]):(?<line>\d+): (?<message>.+)'
   # ufw, firewalld and rules made by hand are asked as well. Without a word of them a gate would fail, and nobody knew why.
   - label: no other firewall closes what the definitions open
-    run: sh beside.sh check{% if [s for s in sites if s.tls] | length == 0 %} 443{% endif %}
+    run: sh beside.sh check{% if [r for r in routes if r.tls] | length == 0 %} 443{% endif %}
     on: node
     finding: '(?<message>.+ lets nobody in on port .+)'
   # With a name that is not there everything would be open.
@@ -71,7 +71,7 @@ takeover:
   - label: open ports and other firewalls
     run: sh beside.sh takeover
     given: |
-      {% for network, address in node.addresses -%}
+      {% for network, address in node.listen -%}
       {% if vars.networks | length == 0 and (network == cluster.edge.network or network == cluster.edge.network6 | default(value="")) or network in vars.networks -%}
       address {{ address }}
       {% endif -%}
@@ -87,15 +87,11 @@ takeover:
       port 53/tcp
       port 53/udp
       {% endif -%}
-      {% for forward in forwards -%}
-      {% if forward.here -%}
-      port {{ forward.listen }}/tcp
-      {% endif -%}
+      {% for route in [r for r in routes if r.listen and r.here] -%}
+      port {{ route.listen }}/{{ route.protocol }}
       {% endfor -%}
-      {% for site in sites -%}
-      {% if site.here -%}
-      port {{ site.port }}/tcp
-      {% endif -%}
+      {% for route in [r for r in routes if r.port and r.here] -%}
+      port {{ route.port }}/tcp
       {% endfor -%}
       {% for offer in offers.ports -%}
       {% if offer.node == node.name and offer.on | default(value="") != "local" -%}

@@ -5,9 +5,10 @@ after: [base, firewall, hello]
 
 vars:
   # Addresses to listen on, for ports 80 and 443 and for forwards; "*" is every IPv4 address. IPv6 is
-  # added by itself on nodes with an address in the cluster's edge.network6.
+  # added by itself on nodes whose sites are published at an IPv6 address.
   listen: ["*"]
-  # Where this node's own instances of sites listen. Other nodes' are reached at their edge address.
+  # Where this node's own instances of sites listen. Other nodes' are reached in the cluster's `internal` network,
+  # or at their edge address.
   local_address: 127.0.0.1
   maxconn: 4000
   # For how long a client or an application may be silent within a request.
@@ -24,6 +25,42 @@ vars:
   prometheus: false
   # What visitors of sites without a page of their own see while no instance is healthy.
   maintenance_text: We are working on it. Please try again in a minute.
+  # Who is asked for targets that are names: [192.0.2.53]. Empty: those of the machine's /etc/resolv.conf.
+  nameservers: []
+
+carries: [http, tcp]
+secrets: [sites.auth]
+
+# What a site or forward may set below `vars.haproxy`. `haproxy -c` judges the rest.
+definition_vars:
+  sites:
+    # Lines of its backend, after `allow` and `auth`.
+    backend: &lines
+      refuse:
+        - &section
+          pattern: '^(global|defaults|frontend|backend|listen|resolvers|userlist|peers|mailers|program|ring|cache|http-errors|log-forward|fcgi-app|crt-store|traces)(\s|$)'
+          hint: it begins a section, which would swallow the lines after it. Sections belong into components/haproxy/haproxy.cfg.tera
+        - &acl
+          pattern: '^acl\s+(acme|windlass-\S*)(\s|$)'
+          hint: choose another name, because HAProxy would join it with an acl of the component
+    # Lines of both frontends. They see the requests of all sites, so they need a condition.
+    frontend:
+      refuse: [*section, *acl]
+      unique:
+        - pattern: '^acl\s+(\S+)'
+          hint: rename one, because HAProxy joins all acl lines of one name in a frontend
+    # Options of each of its servers.
+    server: &options
+      refuse: [{ pattern: '^server\s', hint: write only the options that follow the address }]
+    # Options for its hosts in the crt-list: verify optional ca-file /etc/haproxy/ca/office.pem
+    crt_list:
+      refuse: [{ pattern: '[\[\]]', hint: write the options without brackets }]
+    # For `redirect: URL` and `redirect_from`.
+    redirect_code:
+      refuse: [{ pattern: '^([^3]|3[^0]|30[^12378]|....|..?$)', hint: 'write 301, 302, 303, 307 or 308' }]
+  forwards:
+    backend: *lines
+    server: *options
 
 offers:
   ports:
@@ -31,8 +68,8 @@ offers:
     - { port: 80, for: everyone, when: cluster.edge.role in node.roles }
     - port: 443
       for: everyone
-      when: cluster.edge.role in node.roles and [s for s in sites if s.tls] | length > 0
-    - { each: forward in forwards, when: forward.here, port: "{{ forward.listen }}", for: everyone }
+      when: cluster.edge.role in node.roles and [r for r in routes if r.tls] | length > 0
+    - { each: route in routes, when: route.protocol == "tcp" and route.here, port: "{{ route.listen }}", for: everyone }
     - { port: 8404, on: local }
 
 packages: [haproxy, openssl, socat]
@@ -47,16 +84,30 @@ files:
     template: hosts.map.tera
   - path: /etc/haproxy/secure-hosts.map
     template: secure-hosts.map.tera
+  - path: /etc/haproxy/paths.map
+    when: "[r for r in routes if r.paths] | length > 0"
+    template: paths.map.tera
+  - path: /etc/haproxy/paths.lst
+    when: "[r for r in routes if r.paths] | length > 0"
+    template: paths.lst.tera
   - path: /etc/haproxy/redirect.lst
     template: redirect.lst.tera
   - path: /etc/haproxy/crt-list.txt
     template: crt-list.txt.tera
   - path: /etc/haproxy/errors/maintenance.html
     template: maintenance.html.tera
-  - each: site in sites
-    when: site.maintenance is defined
-    path: /etc/haproxy/errors/site-{{ site.name }}.html
+  - each: route in routes
+    when: route.maintenance is defined
+    path: /etc/haproxy/errors/site-{{ route.name }}.html
     template: site-maintenance.html.tera
+  - each: route in routes
+    when: route.auth is defined
+    path: /etc/haproxy/users/{{ route.name }}
+    content: |
+      {% for line in secrets[route.auth.users] | own_lines -%}
+      {{ line }}
+      {% endfor -%}
+    secret: true
   - each: certificate in certificates
     when: certificate.sites | length > 0
     path: /etc/haproxy/certs/{{ certificate.name }}.pem
@@ -79,8 +130,8 @@ checks:
               bad = 1
           }
           END { exit bad }' \
-          haproxy.cfg hosts.map secure-hosts.map
-      haproxy -dW -c -f /etc/haproxy/haproxy.cfg
+          haproxy.cfg hosts.map secure-hosts.map $(ls paths.map 2>/dev/null)
+      WINDLASS_CHECK=1 haproxy -dW -c -f /etc/haproxy/haproxy.cfg
     finding: '\[(?:ALERT|WARNING)\]\s+\(\d+\) : (?:config : )?(?:parsing \[(?<file>/[^:\]]+):(?<line>\d+)\] ?: ?)?(?<message>.+)'
     fail_on: '\[(?:ALERT|WARNING)\]'
 
@@ -90,19 +141,20 @@ takeover:
     given: |
       {% for address in vars.listen -%}
       listen {{ address }} 80
-      {% if [s for s in sites if s.tls] | length > 0 -%}
+      {% if [r for r in routes if r.tls] | length > 0 -%}
       listen {{ address }} 443
       {% endif -%}
-      {% for forward in forwards -%}
-      {% if forward.here -%}
-      listen {{ address }} {{ forward.listen }}
-      {% endif -%}
+      {% for route in [r for r in routes if r.protocol == "tcp" and r.here] -%}
+      {% set ends = route.listen | str | split(pat=":") -%}
+      {% for port in range(start=ends[0] | int, end=(ends | last | int) + 1) -%}
+      listen {{ address }} {{ port }}
+      {% endfor -%}
       {% endfor -%}
       {% endfor -%}
       listen 127.0.0.1 8404
-      {% for site in sites -%}
-      {% for host in site.hosts -%}
-      host {{ host }}{% if [own for own in site.secure if own.host == host] | length > 0 %} tls{% endif %}
+      {% for route in [r for r in routes if r.held] -%}
+      {% for host in route.held -%}
+      host {{ host }}{% if [own for own in route.secure if own.host == host] | length > 0 %} tls{% endif %}
       {% endfor -%}
       {% endfor -%}
 

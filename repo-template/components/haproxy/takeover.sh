@@ -110,7 +110,9 @@ if [ -n "$files" ]; then
         END {
             # What no condition names may be asked for by the names of its certificates.
             if (open != "") for (host in certified) if (host !~ /^\*/) named[host] = 1
-            for (host in named) if (!(host in known)) {
+            for (host in named) {
+                above = host; sub(/^[^.]*/, "*", above)
+                if (host in known || above in known) continue
                 print "ends site " host ": HAProxy serves it here, and no site has this host"
             }
             if (open != "") print "ends hosts without a site:" substr(open, 1, 300) "; from now on they get 404"

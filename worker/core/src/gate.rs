@@ -125,13 +125,29 @@ impl Probe {
     pub(crate) fn text(&self) -> String {
         let lines = match self {
             Self::Command { run, .. } => return run.clone(),
-            Self::Http(http) => vec![
-                ("url", format!("{:?}", http.url)),
-                ("connect", http.connect.to_string()),
-                ("status", format!("{:?}", http.status)),
-                ("body", format!("{:?}", http.body)),
-                ("verify", http.verify.to_string()),
-            ],
+            Self::Http(http) => {
+                let mut lines = vec![
+                    ("url", format!("{:?}", http.url)),
+                    ("connect", http.connect.to_string()),
+                    ("status", format!("{:?}", http.status)),
+                    ("body", format!("{:?}", http.body)),
+                    ("verify", http.verify.to_string()),
+                ];
+                let leeway = &http.leeway;
+                lines.extend(leeway.below.map(|own| ("status below", own.to_string())));
+                lines.extend(
+                    leeway
+                        .location
+                        .as_ref()
+                        .map(|own| ("location", format!("{own:?}"))),
+                );
+                lines.extend(
+                    leeway
+                        .may_be_down
+                        .then(|| ("may be down", true.to_string())),
+                );
+                lines
+            }
             Self::Tls { connect, name, .. } => {
                 vec![("tls", connect.to_string()), ("name", format!("{name:?}"))]
             }
@@ -173,6 +189,51 @@ pub struct HttpProbe {
     pub body: Option<String>,
     /// The certificate must be valid for an https URL (checked against the worker's trust roots).
     pub verify: bool,
+    #[serde(flatten)]
+    pub leeway: HttpLeeway,
+}
+
+/// What a probe of a site accepts, beside its status codes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct HttpLeeway {
+    /// Every status below this one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub below: Option<u16>,
+    /// A redirect only if its `Location` begins like this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub location: Option<String>,
+    /// Every redirect to https.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub to_https: bool,
+    /// The edge's word that the application does not answer: 502, 503 or 504.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub may_be_down: bool,
+}
+
+impl HttpProbe {
+    pub(crate) fn accepts(&self, status: u16) -> bool {
+        self.status.contains(&status) || self.leeway.below.is_some_and(|limit| status < limit)
+    }
+
+    /// Whether it is the answer that is wanted. Its body is still to be looked at.
+    pub fn is_wanted(&self, status: u16, location: Option<&str>) -> bool {
+        let wanted = self.leeway.location.as_deref();
+        let wanted = wanted.filter(|_| (300..400).contains(&status));
+        self.accepts(status)
+            && wanted.is_none_or(|own| location.is_some_and(|to| to.starts_with(own)))
+    }
+
+    /// Whether the gate holds with this answer although it is not the one that is wanted.
+    pub fn is_tolerated(&self, status: u16, location: Option<&str>) -> bool {
+        match status {
+            300..400 => {
+                self.leeway.to_https && location.is_some_and(|to| to.starts_with("https://"))
+            }
+            502..=504 => self.leeway.may_be_down,
+            _ => false,
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -38,6 +38,12 @@ impl fmt::Debug for SecretText {
 /// plainly not a key.
 pub const STAND_IN_SECRET: &str = "d2luZGxhc3Mtc3RhbmQtaW4tbm90LWEta2V5LTEyMzQ=";
 
+/// Whether a text may be a stand-in. Those of previews differ from secret to secret, in the same form.
+pub(crate) fn is_stand_in(text: &str) -> bool {
+    let is_base64 = |byte: u8| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte);
+    text.len() == STAND_IN_SECRET.len() && text.ends_with('=') && text.bytes().all(is_base64)
+}
+
 /// What a certificate states about itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CertificateFacts {

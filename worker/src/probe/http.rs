@@ -28,8 +28,14 @@ pub(super) async fn probe(
         .await
         .map_err(|error| error_text(&error, timeout))?;
     let seen = seen(&response);
-    if !gate.status.contains(&response.status().as_u16()) {
-        return Err(seen);
+    let status = response.status().as_u16();
+    let location = response
+        .headers()
+        .get(LOCATION)
+        .and_then(|to| to.to_str().ok());
+    if !gate.is_wanted(status, location) {
+        let is_tolerated = gate.is_tolerated(status, location);
+        return if is_tolerated { Ok(seen) } else { Err(seen) };
     }
     let Some(part) = &gate.body else {
         return Ok(seen);

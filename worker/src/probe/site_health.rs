@@ -35,7 +35,7 @@ pub async fn site_health<P: Prober>(prober: &P, observed: &Observed) -> SiteHeal
         let (permits, results) = (&permits, &results);
         stream::iter(gates).for_each_concurrent(AT_ONCE_PER_NODE, move |site| async move {
             if let Ok(_permit) = permits.acquire().await {
-                let result = prober.probe(site.gate).await;
+                let result = prober.probe(&strict(site.gate)).await;
                 let key = (*node, site.gate.label.as_str());
                 results.lock().insert(key, result);
             }
@@ -54,6 +54,15 @@ pub async fn site_health<P: Prober>(prober: &P, observed: &Observed) -> SiteHeal
     });
     let complete = observed.states().count() == observed.nodes.len();
     SiteHealth::of(answers.collect(), complete)
+}
+
+/// A site on a machine that is no node stops no roll, but is down all the same.
+fn strict(gate: &Gate) -> Gate {
+    let mut gate = gate.clone();
+    if let Probe::Http(http) = &mut gate.probe {
+        http.leeway.may_be_down = false;
+    }
+    gate
 }
 
 /// Each node begins with other sites, so that soon every site has been asked for somewhere.

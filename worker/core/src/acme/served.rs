@@ -38,7 +38,7 @@ pub fn places(model: &Model) -> Vec<TlsEndpoint> {
     let nodes = model.nodes_of(&edges);
     let mut places: Vec<TlsEndpoint> = Vec::new();
     for site in model.sites.values() {
-        let (Some(certificate), Some(host)) = (site.certificate(), site.hosts.first()) else {
+        let (Some(certificate), Some(host)) = (site.certificate(), site.held().next()) else {
             continue;
         };
         for name in &nodes {
@@ -52,7 +52,7 @@ pub fn places(model: &Model) -> Vec<TlsEndpoint> {
                     certificate: certificate.value.clone(),
                     node: (*name).clone(),
                     connect: SocketAddr::new(address, HTTPS),
-                    host: host.to_string(),
+                    host: host.example().into_owned(),
                 });
             }
         }

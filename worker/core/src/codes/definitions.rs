@@ -27,7 +27,7 @@ super::codes! {
         "A kind of your own lives in `definitions/<kind>/` and needs a `schema.json` (JSON Schema) there, so that mistakes in its definitions are found.";
     SCHEMA_VIOLATION = "WL113", "a definition does not fit its kind's schema",
         "The schema beside the definition refuses it; the message says which value and why.";
-    DUPLICATE_HOST = "WL120", "a host name belongs to two sites",
+    DUPLICATE_HOST = "WL120", "a host, or a path of it, belongs to two sites",
         "The edge sends the requests of a host to exactly one site, so one of the two would never be seen. Remove the host from one of them.";
     HOST_WITHOUT_ZONE = "WL121", "a site's host lies in no zone of the repository",
         "No DNS record is made for it. Add the zone, or write `dns: { manage: false }` in the site where its DNS is looked after elsewhere.";
@@ -105,6 +105,16 @@ super::codes! {
         "To prove a name through DNS the worker writes a record, new with every order, to a zone that nothing else changes. It is `acme` below the cluster's domain, or what `zone` below `acme.dns` says; it lies in a zone of the repository, or `zones/` has a file for it. The records of that zone are the worker's alone.";
     CERTIFICATE_SECRET = "WL159", "a certificate that cannot be given by this secret",
         "`secret` in a file of `certificates/` names the secret that holds chain and key: `secrets/<name>.age`, or a file in the worker's directory of secrets. A certificate is either ordered (`acme`) or given.";
+    SHARED_HOST = "WL160", "sites that share a host do not agree",
+        "Several sites may share a host, each with a `path`. DNS, certificate and the redirect to https are the same for all its paths, so one file says them: the site without a path. And a path that `allow` or `auth` guards must be guarded for every host of the same application, or visitors come in by another name.";
+    REDIRECT = "WL161", "a redirect that leads nowhere",
+        "`redirect: URL` makes a site that only leads elsewhere; `redirect_from` lists names that lead to a site's first host. Followed through the sites of this repository, each must end at an application or outside.";
+    NO_EFFECT = "WL162", "a key that would have no effect",
+        "A site whose `redirect` is a URL has no application, so `on`, `port`, `scheme`, `health`, `timeout`, `backend` and `maintenance` mean nothing there. `strip_path` needs a `path`.";
+    UPSTREAM = "WL163", "an address that the edge cannot use",
+        "`on: { address: … }` of a site and `to.address` of a forward are for machines that are no nodes. A name is asked of the edge's name servers as it is written: /etc/hosts, search domains and multicast DNS do not count. A node is named by `nodes`, so that its firewall lets the edge in.";
+    AUTH = "WL164", "a password that cannot protect its site",
+        "`auth: { users: NAME }` names a secret with a line `name:password` for each user: `windlass secret set NAME`. Passwords stand there as they are typed, not as hashes. Browsers send them with every request, so the host needs `tls`.";
     RETIRED = "WL165", "something still leads to a node that is retired",
         "A node with `retired` in its file goes: nothing may be placed on it or lead to it, because whoever is sent there finds nobody. Place it elsewhere first. docs/machines.md shows the steps.";
     SECRET_IN_CLEAR = "WL170", "a secret that is not encrypted",

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::format::Component;
 use crate::finding::Location;
 use crate::ids::{ComponentName, Digest, NodeName};
-use crate::model::Node;
+use crate::model::{Model, Node};
 use crate::yaml::At;
 
 #[derive(Debug)]
@@ -36,5 +36,11 @@ impl Folder {
 
     pub(crate) fn is_on(&self, name: &NodeName, node: &Node) -> bool {
         self.definition.on.covers(name, node)
+    }
+
+    /// The secrets that its templates may see, each with the place that names it.
+    pub fn secrets<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = (&'a str, Location)> {
+        let entries = self.definition.secrets.iter();
+        entries.flat_map(|entry| model.named_secrets(entry, &self.file))
     }
 }

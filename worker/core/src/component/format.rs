@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::actions::{Action, CheckEntry, QuestionEntry};
+use super::definition_vars::DefinitionVars;
 use super::offers::Offers;
 use crate::gates::GateEntry;
 use crate::ids::ComponentName;
@@ -31,10 +32,17 @@ pub struct Component {
     /// override them, key by key.
     #[serde(default)]
     pub vars: Map<String, Value>,
+    /// The variables that sites, forwards and zones may set below `vars.<name>`.
+    #[serde(default, skip_serializing_if = "DefinitionVars::is_empty")]
+    pub definition_vars: DefinitionVars,
+    /// The protocols of `routes` that it serves, with all their keys.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub carries: Vec<Carried>,
     /// Debian packages that are installed where they are missing.
     #[serde(default)]
     pub packages: Vec<At<String>>,
     /// Secrets that its templates may see as `secrets.<name>`; the worker is given them as files, never by Git.
+    /// `sites.auth` stands for all that this key of the definitions names.
     #[serde(default)]
     pub secrets: Vec<At<String>>,
     /// systemd units: their last log lines explain a failure, and going back restores their state.
@@ -70,6 +78,15 @@ pub struct Component {
     /// What it has for others on each of its nodes: ports, and lists of your own. All templates see it.
     #[serde(default, skip_serializing_if = "Offers::is_empty")]
     pub offers: Offers,
+}
+
+/// A protocol of `routes`: `http` for sites, the others for forwards.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Carried {
+    Http,
+    Tcp,
+    Udp,
 }
 
 /// A file, or with `each` one file an item. Its text comes from exactly one of `template`, `content` and `source`.

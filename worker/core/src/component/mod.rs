@@ -3,6 +3,7 @@
 //! mistake.
 
 pub mod actions;
+pub mod definition_vars;
 mod folder;
 pub mod format;
 mod load;

@@ -15,6 +15,7 @@ use super::placed_value::PlacedValue;
 use crate::codes::components as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::gates::GateEntry;
+use crate::model::SECRET_KEYS;
 use crate::model::scalars::OneOrMany;
 use crate::yaml::{At, nearest};
 
@@ -47,7 +48,17 @@ pub(super) fn folder(folder: &Folder) -> Findings {
     for package in &own.packages {
         view.matches(package, &PACKAGE, "the name of a Debian package");
     }
-    for secret in &own.secrets {
+    for rule in own.definition_vars.rules() {
+        if let Err(error) = Regex::new(&rule.pattern) {
+            let message = format!(
+                "this is not a regular expression: {}",
+                one_line(&error.to_string())
+            );
+            view.bad(&rule.pattern, message, "correct the pattern");
+        }
+    }
+    let named = own.secrets.iter();
+    for secret in named.filter(|own| !SECRET_KEYS.contains(&own.as_str())) {
         view.matches(
             secret,
             &SECRET,

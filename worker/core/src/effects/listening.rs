@@ -12,14 +12,15 @@ pub fn new_ports(base: &Model, result: &Model) -> Vec<SitePort> {
     let renamed = base.renamed_in(result);
     let mut before: BTreeSet<(&NodeName, u16)> = BTreeSet::new();
     for site in base.sites.values() {
-        let nodes = base.nodes_of(&site.on).into_iter();
+        let Some(port) = site.port else { continue };
+        let nodes = base.instances(site).into_iter();
         let nodes = nodes.filter(|name| !is_replaced(base, result, name));
         let nodes = nodes.map(|name| renamed.get(name).unwrap_or(name));
-        before.extend(nodes.map(|name| (name, site.port.get())));
+        before.extend(nodes.map(|name| (name, port.get())));
     }
     let sites = result.sites.iter().filter_map(|(name, site)| {
-        let port = site.port.get();
-        let nodes = result.nodes_of(&site.on).into_iter();
+        let port = site.port?.get();
+        let nodes = result.instances(site).into_iter();
         let new = nodes.filter(|node| !before.contains(&(*node, port)));
         let nodes: Vec<NodeName> = new.cloned().collect();
         (!nodes.is_empty()).then(|| SitePort {

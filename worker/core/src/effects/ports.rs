@@ -43,9 +43,9 @@ impl PublicPorts {
         for (node, port, at) in ssh_ports(model) {
             ports.open(node, Protocol::Tcp, (port, port), at);
         }
-        for (node, protocol, port, at) in by_definition(model) {
-            if !narrow.contains(&(node, protocol, port)) {
-                ports.open(node, protocol, (port, port), at);
+        for (node, own, at) in by_definition(model) {
+            if !narrow.contains(&(node, own.protocol, own.first)) {
+                ports.open(node, own.protocol, (own.first, own.last), at);
             }
         }
         for port in public {
@@ -142,25 +142,27 @@ fn ssh_ports(model: &Model) -> Vec<(&NodeName, u16, Location)> {
 
 /// Other ports that follow from definitions alone: forwards, the edge, name servers. So a component
 /// that begins to say what it offers changes nothing.
-fn by_definition(model: &Model) -> Vec<(&NodeName, Protocol, u16, Location)> {
+fn by_definition(model: &Model) -> Vec<(&NodeName, PortRange, Location)> {
     let mut ports = Vec::new();
     for forward in model.forwards.values() {
-        let (port, at) = (forward.listen.get(), forward.place(&forward.listen));
-        let nodes = model.nodes_of(&forward.on).into_iter();
-        ports.extend(nodes.map(|node| (node, Protocol::Tcp, port, at.clone())));
+        let nodes = model.nodes_of(&forward.on);
+        for listen in forward.listen.iter() {
+            let at = forward.place(listen);
+            ports.extend(nodes.iter().map(|node| (*node, listen.value, at.clone())));
+        }
     }
     let edge = &model.cluster.edge.role;
     for (name, node) in &model.nodes {
         if node.has_role(edge.as_str()) {
             let at = model.cluster.place(edge);
-            ports.extend([80, 443].map(|port| (name, Protocol::Tcp, port, at.clone())));
+            ports.extend([80, 443].map(|port| (name, PortRange::tcp(port), at.clone())));
         }
     }
     for zone in model.zones.values() {
         let servers = [&zone.primary, &zone.secondaries].into_iter();
         for node in servers.flat_map(|servers| model.nodes_of(servers)) {
             let both = [Protocol::Tcp, Protocol::Udp];
-            ports.extend(both.map(|protocol| (node, protocol, 53, zone.whole())));
+            ports.extend(both.map(|protocol| (node, port_range((53, 53), protocol), zone.whole())));
         }
     }
     ports

@@ -23,9 +23,20 @@ impl Surface {
     /// `ports` are the bundle's.
     pub fn new(model: &Model, ports: &[OfferedPort]) -> Self {
         let sites = model.sites.values().flat_map(|site| {
-            let scheme = if site.tls.is_some() { "https" } else { "http" };
-            let hosts = site.hosts.iter();
-            hosts.map(move |host| (format!("{scheme}://{host}/"), site.place(host)))
+            site.names().flat_map(move |host| {
+                let is_secure = model.holder(site, host).tls.is_some();
+                let scheme = if is_secure { "https" } else { "http" };
+                let paths = site.paths().filter(|_| site.hosts.contains(host));
+                let mut parts: Vec<_> = paths
+                    .map(|path| (path.as_str(), site.place(path)))
+                    .collect();
+                if parts.is_empty() {
+                    parts.push(("", site.place(host)));
+                }
+                parts
+                    .into_iter()
+                    .map(move |(path, at)| (format!("{scheme}://{host}{path}/"), at))
+            })
         });
         let certificates = model.certificates.iter().map(|(name, certificate)| {
             let hosts = certificate.names.iter().map(|host| host.to_string());

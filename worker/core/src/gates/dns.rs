@@ -130,6 +130,7 @@ impl DnsGate {
             expect,
         };
         Ok(Some(ResolvedProbe {
+            hold: 0,
             label,
             probe,
             needs,

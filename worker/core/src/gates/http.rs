@@ -1,16 +1,15 @@
 //! A request to a node, whatever DNS says.
 
-use std::net::{IpAddr, SocketAddr};
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::kind::{GateKind, ResolvedProbe};
 use super::node::GateNode;
+use super::site_probes::SiteProbes;
 use super::url;
 use crate::finding::{Finding, Location};
-use crate::gate::{HttpProbe, Probe};
-use crate::model::Site;
+use crate::gate::{HttpLeeway, HttpProbe, Probe};
+use crate::model::SitesByHost;
 use crate::model::names::Label;
 use crate::yaml::At;
 
@@ -84,35 +83,15 @@ impl HttpGate {
         let is_chosen = node.chosen("site", at, sites.keys().map(|name| name.as_str()))?;
         let address = node.address(self.on.as_ref(), at)?;
         let chosen = sites.iter().filter(|(name, _)| is_chosen(name.as_str()));
-        Ok(chosen
-            .flat_map(|(_, site)| self.of_site(node, site, address))
-            .collect())
-    }
-
-    /// A probe for each host, with the site's scheme, health path and status.
-    fn of_site(&self, node: &GateNode<'_>, site: &Site, address: IpAddr) -> Vec<ResolvedProbe> {
-        let own = || {
-            let status = site.health.status.iter();
-            status.map(|status| status.value).collect()
+        let probes = SiteProbes {
+            node,
+            by_host: SitesByHost::new(node.model),
+            address,
+            status: self.status.as_deref(),
+            body: self.body.as_ref(),
+            verify: self.verify,
         };
-        let status: Vec<u16> = self.status.clone().unwrap_or_else(own);
-        let probes = site.hosts.iter().map(|host| {
-            let certificate = node.rendering.certificate(site, host);
-            let (scheme, port) = match certificate {
-                Some(_) => ("https", 443),
-                None => ("http", 80),
-            };
-            let url = format!("{scheme}://{host}{}", site.health.path);
-            let probe = HttpProbe {
-                url: url.clone(),
-                connect: SocketAddr::new(address, port),
-                status: status.clone(),
-                body: self.body.clone(),
-                verify: self.verify && certificate.is_some_and(|own| !node.is_over(own)),
-            };
-            ResolvedProbe::new(url, Probe::Http(probe))
-        });
-        probes.collect()
+        Ok(chosen.flat_map(|(_, site)| probes.of(site)).collect())
     }
 
     fn of_url(&self, node: &GateNode<'_>, at: &At<String>) -> Result<ResolvedProbe, Finding> {
@@ -127,6 +106,7 @@ impl HttpGate {
             body: self.body.clone(),
             verify: self.verify,
             url: url.clone(),
+            leeway: HttpLeeway::default(),
         };
         Ok(ResolvedProbe::new(url, Probe::Http(probe)))
     }

@@ -32,6 +32,8 @@ pub(crate) struct ResolvedProbe {
     pub(crate) probe: Probe,
     /// Nodes that must be ready first.
     pub(crate) needs: Vec<NodeName>,
+    /// Seconds for which it must hold at least, whatever the gate says.
+    pub(crate) hold: u32,
 }
 
 impl ResolvedProbe {
@@ -40,6 +42,7 @@ impl ResolvedProbe {
             label,
             probe,
             needs: Vec::new(),
+            hold: 0,
         }
     }
 }

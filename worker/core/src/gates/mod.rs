@@ -8,6 +8,7 @@ mod entry;
 mod http;
 mod kind;
 mod node;
+mod site_probes;
 mod tcp;
 mod tls;
 pub(crate) mod url;

@@ -37,7 +37,7 @@ impl GateKind for TlsGate {
         let is_chosen = node.chosen("certificate", at, known)?;
         let connect = node.socket(self.on.as_ref(), at, self.port.get())?;
         let sites = node.model.sites.values();
-        let hosts = sites.flat_map(|site| site.hosts.iter().map(move |host| (site, host)));
+        let hosts = sites.flat_map(|site| site.held().map(move |host| (site, host)));
         let served =
             hosts.filter_map(|(site, host)| Some((host, node.rendering.certificate(site, host)?)));
         // An expired certificate is reported elsewhere. A gate for it would only make unrelated
@@ -46,7 +46,7 @@ impl GateKind for TlsGate {
         let probes = asked.map(|(host, own)| {
             let probe = Probe::Tls {
                 connect,
-                name: host.to_string(),
+                name: host.example().into_owned(),
                 days_left: self.days_left.unwrap_or_else(|| node.days_left(own)),
                 serial: node.rendering.facts(own).map(|facts| facts.serial.clone()),
             };

@@ -6,6 +6,12 @@ pub(crate) fn host(url: &str) -> &str {
     &rest[..end]
 }
 
+/// With query and fragment.
+pub(crate) fn path(url: &str) -> &str {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    rest.find('/').map_or("/", |begin| &rest[begin..])
+}
+
 /// The port in the URL, or the usual one of its scheme.
 pub(super) fn port(url: &str) -> Option<u16> {
     let (rest, usual) = match url.strip_prefix("https://") {

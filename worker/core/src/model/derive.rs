@@ -73,7 +73,7 @@ fn own_records(model: &Model, name: &DomainName, zone: &Defined<Zone>) -> Sets {
 }
 
 fn publish(model: &Model, site: &Defined<Site>, zones: &mut BTreeMap<&DomainName, Sets>) {
-    for host in &site.hosts {
+    for host in site.held() {
         let Some((name, zone)) = zone_of(model, host) else {
             continue;
         };

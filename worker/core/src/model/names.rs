@@ -5,6 +5,7 @@
 use std::borrow::{Borrow, Cow};
 use std::fmt;
 use std::net::IpAddr;
+use std::ops::Deref;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
@@ -224,6 +225,145 @@ impl CertName {
                 .split_once('.')
                 .is_some_and(|(_, host_parent)| host_parent == parent),
         }
+    }
+}
+
+/// What stands for `*` where a request needs a name.
+const ANY_LABEL: &str = "windlass-check";
+
+/// A name of a site: a host's, or `*.` before one for exactly one label. Zones and certificates
+/// write a wildcard in the same way, so it is a `HostName` to them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "CertName", into = "String")]
+pub struct HostPattern(HostName);
+
+impl HostPattern {
+    pub fn is_wildcard(&self) -> bool {
+        self.0.0.starts_with("*.")
+    }
+
+    /// A name that it stands for.
+    pub fn example(&self) -> Cow<'_, str> {
+        match self.0.0.strip_prefix('*') {
+            Some(rest) => format!("{ANY_LABEL}{rest}").into(),
+            None => self.as_str().into(),
+        }
+    }
+}
+
+impl From<CertName> for HostPattern {
+    fn from(name: CertName) -> Self {
+        Self(HostName(name.0))
+    }
+}
+
+impl From<HostPattern> for String {
+    fn from(pattern: HostPattern) -> Self {
+        pattern.0.0
+    }
+}
+
+impl Deref for HostPattern {
+    type Target = HostName;
+    fn deref(&self) -> &HostName {
+        &self.0
+    }
+}
+
+impl fmt::Display for HostPattern {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl JsonSchema for HostPattern {
+    fn inline_schema() -> bool {
+        true
+    }
+    fn schema_name() -> Cow<'static, str> {
+        "HostPattern".into()
+    }
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        CertName::json_schema(generator)
+    }
+}
+
+/// A path with all below it. `/api`, `/api/` and `/api/*` are the same, and kept as the first.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String")]
+pub struct PathPrefix(String);
+
+impl PathPrefix {
+    /// Empty for `/`.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    pub fn is_root(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether a request for this path belongs to it, in whatever case it is written.
+    pub fn contains(&self, path: &str) -> bool {
+        path.split_at_checked(self.0.len())
+            .is_some_and(|(begin, rest)| {
+                begin.eq_ignore_ascii_case(&self.0)
+                    && (rest.is_empty() || rest.starts_with(['/', '?', '#', ';']))
+            })
+    }
+}
+
+impl TryFrom<String> for PathPrefix {
+    type Error = String;
+    fn try_from(value: String) -> Result<Self, String> {
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-._~@+=:".contains(c);
+        let is_segment = |own: &str| !matches!(own, "" | "." | "..") && own.chars().all(is_allowed);
+        let is_path = |own: &str| {
+            own.len() <= 255
+                && own
+                    .strip_prefix('/')
+                    .is_some_and(|own| own.split('/').all(is_segment))
+        };
+        let path = value
+            .strip_suffix("/*")
+            .or_else(|| value.strip_suffix('/'))
+            .unwrap_or(&value);
+        if is_path(path) || path.is_empty() && !value.is_empty() {
+            return Ok(Self(path.to_owned()));
+        }
+        let bare = value.trim_start_matches(['^', '~', '=', ' ', '/']);
+        let meant = format!("/{}", bare.trim_end_matches(['*', '.', '$', '/', '(', ')']));
+        let why = match is_path(&meant) {
+            true => format!("write `{meant}`, which takes all below it too"),
+            false => "it begins with `/`, has letters, digits and `-._~@+=:`, and is no pattern"
+                .to_owned(),
+        };
+        Err(format!("{} is not a valid path: {why}", shown(&value)))
+    }
+}
+
+impl fmt::Display for PathPrefix {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&self.0)
+    }
+}
+
+impl JsonSchema for PathPrefix {
+    fn inline_schema() -> bool {
+        true
+    }
+    fn schema_name() -> Cow<'static, str> {
+        "PathPrefix".into()
+    }
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({ "type": "string", "pattern": "^/[A-Za-z0-9._~@+=:/-]*\\*?$" })
+    }
+}
+
+impl Host {
+    /// `None` for a name.
+    pub fn ip(&self) -> Option<IpAddr> {
+        self.0.parse().ok()
     }
 }
 

@@ -1,12 +1,12 @@
 //! Finds the nodes that a placement names, and puts nodes into the cluster's order.
 
-use super::definitions::{Node, Placement};
+use super::definitions::{Node, Placement, Site};
 use super::{Defined, Model};
 use crate::ids::NodeName;
 
 impl Model {
     /// The nodes of a placement in the cluster's order, each once.
-    pub fn nodes_of<'a>(&'a self, placement: &'a Placement) -> Vec<&'a NodeName> {
+    pub fn nodes_of(&self, placement: &Placement) -> Vec<&NodeName> {
         self.in_order()
             .filter(|(name, node)| match placement {
                 Placement::Role(role) => node.has_role(role.as_str()),
@@ -16,6 +16,13 @@ impl Model {
             })
             .map(|(name, _)| name)
             .collect()
+    }
+
+    /// The nodes on which a site's application runs.
+    pub fn instances(&self, site: &Site) -> Vec<&NodeName> {
+        site.placement()
+            .map(|own| self.nodes_of(&own))
+            .unwrap_or_default()
     }
 
     /// The retired nodes that a placement would contain if they were not retired.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use super::acme::{Group, Ordered};
 use super::names::{CertName, HostName, Label};
 use super::{Certificate, Defined, Model, Site, zone_of};
+use crate::finding::Location;
 use crate::yaml::At;
 
 impl Model {
@@ -15,6 +16,19 @@ impl Model {
     pub fn certificate_of(&self, site: &Site) -> Option<(&Label, &Defined<Certificate>)> {
         let name = site.certificate()?;
         self.certificates.get_key_value(&name.value)
+    }
+
+    /// Where a site has this name of a certificate; else the certificate's own line.
+    pub(super) fn place_of_name(
+        &self,
+        certificate: &Defined<Certificate>,
+        name: &At<CertName>,
+    ) -> Location {
+        let at = self.sites.values().find_map(|site| {
+            let own = site.held().find(|own| own.as_str() == name.as_str())?;
+            Some(site.place(own))
+        });
+        at.unwrap_or_else(|| certificate.place(name))
     }
 }
 
@@ -32,7 +46,7 @@ pub(super) fn derive_certificates(model: &mut Model) -> Vec<NameClash> {
     let mut named: Vec<(Label, Label)> = Vec::new();
     for (name, site) in &model.sites {
         let Some(tls) = &site.tls else { continue };
-        if tls.certificate.is_some() {
+        if tls.certificate.is_some() || site.held().next().is_none() {
             continue;
         }
         let own = certificate_name(model, group, name, site);
@@ -40,7 +54,7 @@ pub(super) fn derive_certificates(model: &mut Model) -> Vec<NameClash> {
             clashes.push((name.clone(), Arc::clone(&other.file)));
             continue;
         }
-        let hosts = site.hosts.iter();
+        let hosts = site.held();
         let names: Vec<CertName> = hosts
             .flat_map(|host| names_for(model, group, host))
             .collect();
@@ -65,7 +79,7 @@ pub(super) fn derive_certificates(model: &mut Model) -> Vec<NameClash> {
         if let Some(site) = model.sites.get_mut(&site)
             && let Some(tls) = &mut Arc::make_mut(&mut site.value).tls
         {
-            tls.certificate = Some(At::nowhere(certificate));
+            tls.value.certificate = Some(At::nowhere(certificate));
         }
     }
     clashes
@@ -74,7 +88,7 @@ pub(super) fn derive_certificates(model: &mut Model) -> Vec<NameClash> {
 fn certificate_name(model: &Model, group: Group, name: &Label, site: &Site) -> Label {
     let zone = match group {
         Group::Site => None,
-        Group::Zone | Group::Wildcard => site.hosts.first().and_then(|host| zone_of(model, host)),
+        Group::Zone | Group::Wildcard => site.held().next().and_then(|host| zone_of(model, host)),
     };
     // If the zone's name is too long or odd for a file, each of its sites has its own certificate.
     let of_zone = zone.and_then(|(zone, _)| zone.as_str().replace('.', "-").parse().ok());

@@ -200,7 +200,7 @@ fn a_changed_file_is_the_only_one_read_again() {
         &before.sites["shop"].value,
         &after.sites["shop"].value
     ));
-    assert_eq!(after.sites["blog"].port.get(), 8083);
+    assert_eq!(after.sites["blog"].port.unwrap().get(), 8083);
     for _ in 0..20 {
         load_cached(&snapshot(), &cache);
     }
@@ -215,7 +215,7 @@ fn placements_follow_the_order_of_the_cluster() {
         "order: [homelab, vps2, vps1]",
     ));
     let nodes: Vec<_> = model
-        .nodes_of(&model.sites["blog"].on)
+        .instances(&model.sites["blog"])
         .into_iter()
         .map(|node| node.as_str())
         .collect();

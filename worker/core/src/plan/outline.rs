@@ -103,10 +103,10 @@ impl Inventory {
         }
         for (name, site) in &model.sites {
             if site.dns.manage {
-                let hosts = site.hosts.iter().map(|host| host.value.to_string());
+                let hosts = site.held().map(|host| host.value.to_string());
                 inventory.dns_records.extend(hosts);
             }
-            let nodes = model.nodes_of(&site.on);
+            let nodes = model.instances(site);
             let backends = nodes.into_iter().map(|node| format!("{name} on {node}"));
             inventory.backends.extend(backends);
         }

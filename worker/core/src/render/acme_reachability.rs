@@ -71,7 +71,7 @@ fn is_unset(value: &Json) -> bool {
 /// Where the site has the name; else the certificate's file.
 fn place(inputs: &Inputs<'_>, certificate: &Defined<Certificate>, name: &At<CertName>) -> Location {
     let at = inputs.model.sites.values().find_map(|site| {
-        let own = site.hosts.iter().find(|own| name.covers(own))?;
+        let own = site.held().find(|own| name.covers(own))?;
         Some(site.place(own))
     });
     at.unwrap_or_else(|| certificate.place(name))

@@ -8,16 +8,19 @@ use rayon::prelude::*;
 
 use super::acme_reachability::unanswered;
 use super::cache::{Compiled, Engines, RenderCache};
+use super::carriers::uncarried;
 use super::certificates::{missing, pending, pending_hosts};
 use super::context::SharedContext;
 use super::engine::Engine;
 use super::files::RenderedFile;
 use super::inputs::Inputs;
 use super::offered::Offered;
+use super::own_lines::own_lines;
 use super::release::NodeRelease;
 use super::secret_exposure::exposed;
 use super::sources::{Places, sources};
 use super::unread::unread;
+use super::users::unusable_users;
 use super::vars::overrides;
 use crate::component::{Components, Folder};
 use crate::finding::Findings;
@@ -38,10 +41,13 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     findings.extend(overrides(&inputs));
     findings.extend(unanswered(&inputs));
     findings.extend(unread(&inputs));
+    findings.extend(uncarried(&inputs, &engines));
+    findings.extend(own_lines(&inputs));
+    findings.extend(unusable_users(&inputs));
     if findings.has_errors() {
         return refused(findings);
     }
-    let shared = SharedContext::new(inputs);
+    let shared = SharedContext::new(inputs, &engines);
     let nodes = shared.scopes();
     let (offered, found) = Offered::new(&inputs, &engines, &nodes);
     findings.extend(found);

@@ -22,9 +22,8 @@ pub(super) fn pending(inputs: &Inputs<'_>) -> Vec<Finding> {
         let sites = model.sites.values().filter(uses);
         let hosts: Vec<(&HostName, Option<&str>)> = sites
             .flat_map(|site| {
-                site.hosts
-                    .iter()
-                    .map(|host| (&host.value, inputs.certificate(site, host)))
+                site.held()
+                    .map(|host| (&*host.value, inputs.certificate(site, host)))
             })
             .collect();
         let waiting = hosts
@@ -66,7 +65,7 @@ pub(super) fn pending(inputs: &Inputs<'_>) -> Vec<Finding> {
 pub(super) fn pending_hosts(inputs: &Inputs<'_>) -> BTreeSet<String> {
     let sites = inputs.model.sites.values();
     let secure = sites.filter(|site| site.certificate().is_some());
-    let hosts = secure.flat_map(|site| site.hosts.iter().map(move |host| (site, &host.value)));
+    let hosts = secure.flat_map(|site| site.held().map(move |host| (site, &host.value)));
     hosts
         .filter(|(site, host)| inputs.certificate(site, host).is_none())
         .map(|(_, host)| host.to_string())
@@ -116,11 +115,11 @@ pub(super) fn missing(inputs: &Inputs<'_>, bundle: &Bundle) -> Vec<Finding> {
         .iter()
         .filter(|f| present.contains(f.name().as_str()))
     {
-        for secret in &folder.definition.secrets {
-            if !inputs.model.is_idle(secret) && !materials.secrets.contains_key(secret.as_str()) {
+        for (secret, place) in folder.secrets(inputs.model) {
+            if !inputs.model.is_idle(secret) && !materials.secrets.contains_key(secret) {
                 let (message, hint) = unknown(secret, materials);
                 let finding = Finding::warning(codes::MATERIAL_MISSING, message);
-                let finding = finding.at(folder.place(secret)).in_component(folder.name());
+                let finding = finding.at(place).in_component(folder.name());
                 missing.push(finding.hint(hint));
             }
         }

@@ -5,17 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rayon::prelude::*;
-use tera::{Context, Value};
+use tera::Context;
 
+use super::cache::Engines;
 use super::inputs::Inputs;
 use super::node_values::{cluster, node_value, nodes};
-use super::shared_context::{certificates, definitions, site_value};
+use super::route_values::RouteValues;
+use super::shared_context::{certificates, definitions};
 use super::values::{Named, object, text};
 use super::vars::vars;
 use super::zone_values::ZoneValues;
 use crate::component::Folder;
 use crate::ids::{Digest, NodeName};
-use crate::model::{Defined, Model, Node, Site, address_of, published_address};
+use crate::model::{Defined, Model, Node};
 use crate::snapshot::{Snapshot, SnapshotEntry};
 
 /// Top-level name → value.
@@ -57,27 +59,23 @@ pub(super) struct SharedContext<'a> {
     certificates: Arc<Named>,
     /// `certificates` without their PEM, for commands.
     public_certificates: Arc<Named>,
-    sites: Vec<SharedSite<'a>>,
+    /// `routes`, `sites` and `forwards`, as far as a component reads them.
+    routes: Vec<(&'static str, RouteValues<'a>)>,
     zones: ZoneValues<'a>,
     /// The digest of every file in the snapshot.
     digests: BTreeMap<String, Digest>,
 }
 
-struct SharedSite<'a> {
-    site: &'a Defined<Site>,
-    on: Vec<&'a NodeName>,
-    /// Without `here` and `servers`.
-    value: tera::Map,
-}
-
 impl<'a> SharedContext<'a> {
-    pub(super) fn new(inputs: Inputs<'a>) -> Self {
+    pub(super) fn new(inputs: Inputs<'a>, engines: &Engines<'_>) -> Self {
         let model = inputs.model;
-        let sites = model.sites.iter().map(|(name, site)| SharedSite {
-            site,
-            on: model.nodes_of(&site.on),
-            value: site_value(&inputs, name.as_str(), site),
-        });
+        let lists: [(_, fn(&Inputs<'a>) -> RouteValues<'a>); 3] = [
+            ("routes", RouteValues::routes),
+            ("sites", RouteValues::sites),
+            ("forwards", RouteValues::forwards),
+        ];
+        let is_read = |name| engines.values().any(|own| own.engine.reads(name));
+        let routes = lists.into_iter().filter(|(name, _)| is_read(*name));
         Self {
             inputs,
             cluster: cluster(model),
@@ -85,7 +83,7 @@ impl<'a> SharedContext<'a> {
             definitions: definitions(model),
             certificates: certificates(&inputs, true),
             public_certificates: certificates(&inputs, false),
-            sites: sites.collect(),
+            routes: routes.map(|(name, make)| (name, make(&inputs))).collect(),
             zones: ZoneValues::new(model),
             digests: digests(inputs.snapshot),
         }
@@ -110,16 +108,16 @@ impl<'a> SharedContext<'a> {
 
     fn of_node(&self, name: &NodeName, node: &Defined<Node>) -> Scope {
         let own = node_value(name, node);
-        BTreeMap::from([
+        let mut scope = BTreeMap::from([
             ("cluster", Arc::clone(&self.cluster)),
             ("node", Named::new(own, vec![Arc::clone(&node.file)])),
             ("nodes", Arc::clone(&self.nodes)),
-            ("sites", self.sites_on(name)),
             ("zones", self.zones.on(name)),
-            ("forwards", self.forwards_on(name)),
             ("certificates", Arc::clone(&self.certificates)),
             ("definitions", Arc::clone(&self.definitions)),
-        ])
+        ]);
+        scope.extend(self.routes.iter().map(|(list, own)| (*list, own.on(name))));
+        scope
     }
 
     /// The same without secrets, for commands: process lists show these.
@@ -128,69 +126,6 @@ impl<'a> SharedContext<'a> {
         public.insert("certificates", Arc::clone(&self.public_certificates));
         public.remove("secrets");
         public
-    }
-
-    fn sites_on(&self, node: &NodeName) -> Arc<Named> {
-        let mut values = Vec::with_capacity(self.sites.len());
-        let mut files = Vec::with_capacity(self.sites.len());
-        for shared in &self.sites {
-            let mut value = shared.value.clone();
-            let here = shared.on.contains(&node);
-            value.insert("here".into(), Value::from(here));
-            value.insert("servers".into(), self.servers(shared, node));
-            values.push(Value::from(value));
-            files.push(Arc::from([Arc::clone(&shared.site.file)]));
-        }
-        Named::list(values, files)
-    }
-
-    /// The instances, this node's first, then in the cluster's order.
-    fn servers(&self, shared: &SharedSite<'_>, node: &NodeName) -> Value {
-        let local = shared.on.iter().filter(|name| **name == node);
-        let others = shared.on.iter().filter(|name| **name != node);
-        let port = Value::from(shared.site.port.get());
-        let servers = local.chain(others).map(|name| {
-            let mut server = object([
-                ("node", text(name)),
-                ("port", port.clone()),
-                ("local", Value::from(*name == node)),
-            ]);
-            if let Some(address) = published_address(self.inputs.model, name) {
-                server.insert("address".into(), text(address));
-            }
-            Value::from(server)
-        });
-        Value::from(servers.collect::<Vec<Value>>())
-    }
-
-    fn forwards_on(&self, node: &NodeName) -> Arc<Named> {
-        let model = self.inputs.model;
-        let mut values = Vec::new();
-        let mut files = Vec::new();
-        for (name, forward) in &model.forwards {
-            let to = &forward.to;
-            let mut value = object([
-                ("name", text(name)),
-                ("listen", Value::from(forward.listen.get())),
-                (
-                    "here",
-                    Value::from(model.nodes_of(&forward.on).contains(&node)),
-                ),
-                ("target_port", Value::from(to.port.get())),
-            ]);
-            let own = to.node.as_ref().and_then(|at| model.nodes.get(&at.value));
-            let address = match (&to.address, own, &to.network) {
-                (Some(address), _, _) => Some(address.value),
-                (None, Some(node), Some(network)) => address_of(node, network),
-                _ => None,
-            };
-            if let Some(address) = address {
-                value.insert("target_address".into(), text(address));
-            }
-            values.push(Value::from(value));
-            files.push(Arc::from([Arc::clone(&forward.file)]));
-        }
-        Named::list(values, files)
     }
 }
 

@@ -18,7 +18,7 @@ use crate::yaml::{At, nearest, within};
 pub(super) const MAX_OUTPUT: usize = 16 * 1024 * 1024;
 
 /// The names that every template sees.
-const NAMES: [&str; 12] = [
+const NAMES: [&str; 13] = [
     "certificates",
     "cluster",
     "component",
@@ -27,6 +27,7 @@ const NAMES: [&str; 12] = [
     "node",
     "nodes",
     "offers",
+    "routes",
     "secrets",
     "sites",
     "vars",
@@ -44,6 +45,8 @@ pub(super) struct Engine {
     folder: String,
     /// The lists of `offers` that its templates name; `None`: perhaps all.
     offers: Option<BTreeSet<String>>,
+    /// The top-level names that any template or `each` uses.
+    reads: BTreeSet<String>,
 }
 
 #[derive(Debug, Default)]
@@ -75,6 +78,7 @@ impl Engine {
             texts: BTreeMap::new(),
             folder: format!("components/{}", folder.name()),
             offers: None,
+            reads: BTreeSet::new(),
         };
         let mut findings = Findings::default();
         let mut sources = BTreeMap::new();
@@ -85,6 +89,13 @@ impl Engine {
         let texts = sources.clone();
         engine.compile(sources, &mut findings);
         engine.look_up_names(folder, &mut findings);
+        let used = engine.texts.values().flat_map(|text| &text.uses);
+        let listed = inline_templates::lists(&folder.definition);
+        engine.reads = used
+            .map(String::as_str)
+            .chain(listed)
+            .map(str::to_owned)
+            .collect();
         // Others have a variable of their own with this name, or only the word.
         let reads = |name: &str| engine.uses(name).any(|own| own == "offers");
         let reading = texts.iter().filter(|(name, _)| reads(name));
@@ -221,6 +232,11 @@ impl Engine {
     /// The lists of `offers` that the templates name; `None`: perhaps all.
     pub(super) fn offers(&self) -> Option<&BTreeSet<String>> {
         self.offers.as_ref()
+    }
+
+    /// Whether the component uses this top-level name anywhere.
+    pub(super) fn reads(&self, name: &str) -> bool {
+        self.reads.contains(name)
     }
 
     /// The top-level names that a template uses, with those of its includes.

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use serde_json::json;
 use tera::{Kwargs, State, Tera, Value};
 
+use super::values::{lines_of, texts};
 use crate::release::{PortRange, SERIAL_TOKEN};
 
 pub(super) fn register(tera: &mut Tera) {
@@ -17,6 +18,7 @@ pub(super) fn register(tera: &mut Tera) {
     tera.register_filter("shell_quote", |text: &str, _: Kwargs, _: &State| {
         shell_quote(text)
     });
+    tera.register_filter("own_lines", own_lines);
     tera.register_test("ipv4", |text: &str, _: Kwargs, _: &State| {
         matches!(text.parse(), Ok(IpAddr::V4(_)))
     });
@@ -24,6 +26,13 @@ pub(super) fn register(tera: &mut Tera) {
         matches!(text.parse(), Ok(IpAddr::V6(_)))
     });
     tera.register_test("port", is_port);
+}
+
+/// The lines of a variable that a definition sets: a text, a number or a list of them.
+fn own_lines(value: Value, _: Kwargs, _: &State) -> Value {
+    let lines = lines_of(&json!(value)).unwrap_or_default();
+    let lines = lines.iter().map(|line| line.trim());
+    texts(lines.filter(|line| !line.is_empty()))
 }
 
 /// Whether `offers` takes the number or text as a port.

@@ -53,7 +53,7 @@ impl<'a> Gates<'a> {
                             label: format!("{}: {} on {node}", own.name, found.label),
                             component: own.name.value.clone(),
                             probe: found.probe,
-                            hold: entry.hold.map_or(0, |hold| hold.get()),
+                            hold: entry.hold.map_or(0, |hold| hold.get()).max(found.hold),
                             deadline: entry.deadline.map(|deadline| deadline.get()),
                             scope: entry.scope,
                             needs: found.needs,

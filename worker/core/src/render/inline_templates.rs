@@ -164,3 +164,13 @@ pub(super) fn split_each(each: &str) -> Option<(&str, &str)> {
     let (item, path) = each.split_once(" in ")?;
     Some((item.trim(), path.trim()))
 }
+
+/// The top-level names that the lists of all `each` begin with.
+pub(super) fn lists(component: &Component) -> impl Iterator<Item = &str> {
+    let offers = &component.offers;
+    let files = component.files.iter().map(|entry| &entry.each);
+    let ports = offers.ports.iter().map(|entry| &entry.each);
+    let others = offers.lists.values().flatten().map(|entry| &entry.each);
+    let all = files.chain(ports).chain(others).flatten();
+    all.filter_map(|each| split_each(each)?.1.split('.').next())
+}

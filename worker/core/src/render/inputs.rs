@@ -19,7 +19,7 @@ impl<'a> Inputs<'a> {
     /// The certificate that a host of the site is served with: its own, or, while that is still to
     /// be ordered for the host, another ordered one that covers it. `None` means plain HTTP.
     pub(super) fn certificate(&self, site: &'a Site, host: &HostName) -> Option<&'a str> {
-        let own = site.certificate()?.as_str();
+        let own = self.model.holder(site, host).certificate()?.as_str();
         let materials = self.materials;
         let covers = |name: &str| materials.facts.get(name).map(|facts| facts.covers(host));
         let definition = self.model.certificates.get(own);
@@ -31,12 +31,12 @@ impl<'a> Inputs<'a> {
         others.into_iter().find(|other| covers(other) == Some(true))
     }
 
-    /// The hosts of a site that are served over TLS, with their certificates.
+    /// The names that a site holds and that are served over TLS, with their certificates.
     pub(super) fn secure(
         &self,
         site: &'a Site,
     ) -> impl Iterator<Item = (&'a HostName, &'a str)> + use<'a, '_> {
-        let hosts = site.hosts.iter().map(|host| &host.value);
+        let hosts = site.held().map(|host| &*host.value);
         hosts.filter_map(|host| Some((host, self.certificate(site, host)?)))
     }
 }

@@ -11,6 +11,7 @@ mod acme_reachability;
 mod audience;
 mod bundle;
 mod cache;
+mod carriers;
 mod certificates;
 mod commands;
 pub mod component_test_runner;
@@ -36,15 +37,18 @@ mod offers;
 mod offers_tests;
 #[cfg(test)]
 mod ordered_tests;
+mod own_lines;
 mod owner_lines;
 mod port_collisions;
 mod release;
+mod route_values;
 mod secret_exposure;
 mod shared_context;
 mod sources;
 #[cfg(test)]
 mod tests;
 mod unread;
+mod users;
 mod values;
 mod vars;
 mod zone_values;

@@ -69,13 +69,13 @@ impl<'a> OwnerLines<'a> {
                 let listen = self.node.ssh.listen.as_ref();
                 listen.map(|listen| self.node.place(listen))
             }
-            ["forwards", _, "listen"] => {
+            ["forwards" | "routes", _, "listen"] => {
                 let forward = model.forwards.get(found?)?;
-                Some(forward.place(&forward.listen))
+                Some(forward.place(forward.listen.first()?))
             }
-            ["sites", _, "port"] => {
+            ["sites" | "routes", _, "port"] => {
                 let site = model.sites.get(found?)?;
-                Some(site.place(&site.port))
+                Some(site.place(site.port.as_ref()?))
             }
             _ => None,
         }

@@ -114,7 +114,7 @@ impl<'a> NodeRelease<'a> {
         let inputs = &self.shared.inputs;
         let mut scope = self.node.with(inputs.model, folder);
         scope.insert("offers", self.offered.to(folder));
-        let declared = folder.definition.secrets.iter().map(|at| at.as_str());
+        let declared = folder.secrets(inputs.model).map(|(name, _)| name);
         scope.insert("secrets", shared_context::secrets(inputs, declared));
         scope
     }

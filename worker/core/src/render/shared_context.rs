@@ -1,4 +1,4 @@
-//! Builds the template values that do not differ between nodes, and those of a single node.
+//! Builds the template values that do not differ between nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use tera::Value;
 use super::inputs::Inputs;
 use super::values::{Files, Named, from_json, named, object, text, texts};
 use crate::model::names::Label;
-use crate::model::{Backend, Defined, Maintenance, Model, Site};
+use crate::model::{Defined, Model, Site};
 use crate::secrets::STAND_IN_SECRET;
 
 pub(super) fn definitions(model: &Model) -> Arc<Named> {
@@ -27,57 +27,6 @@ pub(super) fn definitions(model: &Model) -> Arc<Named> {
         named(kinds),
         all.map(|value| Arc::clone(&value.file)).collect(),
     )
-}
-
-/// Without the values that depend on the node that is rendered.
-pub(super) fn site_value(inputs: &Inputs<'_>, name: &str, site: &Site) -> tera::Map {
-    let model = inputs.model;
-    let status = site
-        .health
-        .status
-        .iter()
-        .map(|status| Value::from(status.value));
-    let health = object([
-        ("path", text(&site.health.path)),
-        ("status", Value::from(status.collect::<Vec<Value>>())),
-    ]);
-    let backend = match site.backend {
-        Backend::LocalFirst => "local-first",
-        Backend::Balance => "balance",
-    };
-    let secure: Vec<_> = inputs.secure(site).collect();
-    let hosts = secure.iter().map(|(host, certificate)| {
-        Value::from(object([
-            ("host", text(host)),
-            ("certificate", text(certificate)),
-        ]))
-    });
-    let mut value = object([
-        ("name", text(name)),
-        ("hosts", texts(&site.hosts)),
-        ("on_nodes", texts(model.nodes_of(&site.on))),
-        ("port", Value::from(site.port.get())),
-        ("health", Value::from(health)),
-        ("tls", Value::from(!secure.is_empty())),
-        ("secure", Value::from(hosts.collect::<Vec<Value>>())),
-        ("redirect", Value::from(site.redirect && !secure.is_empty())),
-        ("backend", Value::from(backend)),
-    ]);
-    if let Some((_, certificate)) = secure.first() {
-        value.insert("certificate".into(), text(certificate));
-    }
-    let maintenance = site.maintenance.as_ref().and_then(|own| match own {
-        Maintenance::Text(words) => Some(object([("text", text(words))])),
-        Maintenance::Page(path) => {
-            let page = inputs.snapshot.file(path)?;
-            let page = String::from_utf8_lossy(page);
-            Some(object([("page", text(page)), ("file", text(path))]))
-        }
-    });
-    if let Some(maintenance) = maintenance {
-        value.insert("maintenance".into(), Value::from(maintenance));
-    }
-    value
 }
 
 /// All defined certificates that are not pending, and those without a definition that serve a host

@@ -6,18 +6,15 @@ use super::inputs::Inputs;
 use crate::finding::Location;
 use crate::gate::{Gate, Probe, Source, SourceKind, Sources};
 use crate::gates::url;
-use crate::model::{Defined, Site};
+use crate::model::SitesByHost;
 use crate::release::Bundle;
-use crate::yaml::At;
 
 /// Where components define their gates, by the gates' subjects.
 pub(super) type Places = BTreeMap<String, Location>;
 
 pub(super) fn sources(inputs: &Inputs<'_>, bundle: &Bundle, places: &Places) -> Sources {
     let model = inputs.model;
-    let sites = model.sites.values();
-    let hosts = sites.flat_map(|site| site.hosts.iter().map(move |host| (host.as_str(), site)));
-    let hosts: BTreeMap<&str, &Defined<Site>> = hosts.collect();
+    let hosts = SitesByHost::new(model);
     let mut all = Sources::new();
     for (node, release) in &bundle.releases {
         for gate in &release.meta.gates {
@@ -45,14 +42,10 @@ fn source(kind: SourceKind, at: Location) -> Source {
 
 /// The lines of the site or zone that the gate probes; none for a gate that only the component
 /// defines.
-fn of_definition(
-    inputs: &Inputs<'_>,
-    hosts: &BTreeMap<&str, &Defined<Site>>,
-    gate: &Gate,
-) -> Vec<Source> {
-    let name = match &gate.probe {
-        Probe::Http(http) => url::host(&http.url),
-        Probe::Tls { name, .. } => name,
+fn of_definition(inputs: &Inputs<'_>, hosts: &SitesByHost<'_>, gate: &Gate) -> Vec<Source> {
+    let (name, path) = match &gate.probe {
+        Probe::Http(http) => (url::host(&http.url), url::path(&http.url)),
+        Probe::Tls { name, .. } => (name.as_str(), "/"),
         Probe::Dns { name, .. } => {
             let zone = inputs
                 .model
@@ -64,21 +57,23 @@ fn of_definition(
         }
         _ => return Vec::new(),
     };
-    let Some(site) = hosts.get(name) else {
+    let Some((_, site)) = hosts.site_at(name, path) else {
         return Vec::new();
     };
-    let host = site.hosts.iter().find(|host| host.as_str() == name);
+    let host = site.names().find(|host| host.example() == name);
     let host = host.map(|host| source(SourceKind::Host, site.place(host)));
     let mut found = Vec::new();
-    if let Probe::Http(_) = &gate.probe {
-        found.push(source(SourceKind::Port, site.place(&site.port)));
+    if let (Probe::Http(http), Some(port)) = (&gate.probe, &site.port)
+        && http.leeway.location.is_none()
+    {
+        found.push(source(SourceKind::Port, site.place(port)));
         let text = inputs.snapshot.file(&site.file);
         found.extend(text.and_then(health).map(|line| {
             let at = Location::new(&*site.file, line, 1);
             source(SourceKind::Health, at)
         }));
     }
-    let certificate = site.certificate().filter(|own| is_written(own));
+    let certificate = site.certificate().filter(|own| own.is_written());
     found.extend(certificate.map(|own| source(SourceKind::Tls, site.place(own))));
     found.extend(host);
     found
@@ -89,9 +84,4 @@ fn of_definition(
 fn health(text: &[u8]) -> Option<u32> {
     let mut lines = (1..).zip(text.split(|byte| *byte == b'\n'));
     lines.find_map(|(number, line)| line.starts_with(b"health:").then_some(number))
-}
-
-/// Whether the value is in a file, and neither a default nor derived.
-fn is_written<T>(at: &At<T>) -> bool {
-    at.line > 0
 }

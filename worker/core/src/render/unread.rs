@@ -42,3 +42,15 @@ fn is_old(folder: &Folder) -> bool {
     };
     names(OLD) && !names(NEW)
 }
+
+/// How to get today's copies of the starter's components, given with blanks between them.
+pub(super) fn how_to_update(component: &str) -> String {
+    let folders: Vec<String> = component
+        .split(' ')
+        .map(|name| format!("components/{name}"))
+        .collect();
+    format!(
+        "take {} from a new starter repository (`windlass init DIR`); `windlass explain WL225` says how Git keeps your own changes",
+        folders.join(" and ")
+    )
+}

@@ -8,6 +8,7 @@ use serde_json::Value as Json;
 use tera::{Map, Value};
 
 use crate::ids::Digest;
+use crate::model::definitions::OwnVars;
 
 /// Repository files that a value was made from.
 pub(super) type Files = Arc<[Arc<str>]>;
@@ -97,6 +98,16 @@ pub(super) fn texts<T: ToString>(values: impl IntoIterator<Item = T>) -> Value {
     Value::from(values.into_iter().map(text).collect::<Vec<Value>>())
 }
 
+pub(super) fn own_vars(vars: &OwnVars) -> Value {
+    named(vars.iter().map(|(component, values)| {
+        let set = values.iter().filter(|(_, value)| !value.is_null());
+        (
+            component,
+            named(set.map(|(key, value)| (key, from_json(value)))),
+        )
+    }))
+}
+
 pub(super) fn from_json(value: &Json) -> Value {
     match value {
         Json::Null => Value::none(),
@@ -114,5 +125,19 @@ pub(super) fn from_json(value: &Json) -> Value {
                 .filter(|(_, value)| !value.is_null())
                 .map(|(key, value)| (key, from_json(value))),
         ),
+    }
+}
+
+/// The lines of a text, a number or a list of them; `None` for another value.
+pub(super) fn lines_of(value: &Json) -> Option<Vec<String>> {
+    match value {
+        Json::Null => Some(Vec::new()),
+        Json::String(text) => Some(text.split(['\n', '\r']).map(str::to_owned).collect()),
+        Json::Number(number) => Some(vec![number.to_string()]),
+        Json::Array(all) => {
+            let all: Option<Vec<Vec<String>>> = all.iter().map(lines_of).collect();
+            Some(all?.concat())
+        }
+        Json::Bool(_) | Json::Object(_) => None,
     }
 }

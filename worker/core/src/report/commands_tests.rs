@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::gate::{HttpProbe, Probe};
+use crate::gate::{HttpLeeway, HttpProbe, Probe};
 use crate::plan::fixtures::{bundle, component, gate, release};
 use crate::release::{Check, CheckOn, Release};
 
@@ -29,6 +29,7 @@ fn haproxy(name: &str) -> Release {
         gate("haproxy: ask it", "haproxy"),
     ];
     gates[0].probe = Probe::Http(HttpProbe {
+        leeway: HttpLeeway::default(),
         url: "https://blog/".to_owned(),
         connect: "127.0.0.1:443".parse().unwrap(),
         status: vec![200],

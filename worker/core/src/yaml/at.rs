@@ -26,8 +26,28 @@ impl<T> At<T> {
         }
     }
 
+    /// Whether the value stands in a file, and is neither a default nor derived.
+    pub const fn is_written(&self) -> bool {
+        self.line > 0
+    }
+
+    /// Another value at the same place.
+    pub const fn with<V>(&self, value: V) -> At<V> {
+        At {
+            value,
+            line: self.line,
+            column: self.column,
+        }
+    }
+
     pub fn location(&self, file: &str) -> Location {
         Location::new(file, self.line, self.column)
+    }
+}
+
+impl<T: Default> Default for At<T> {
+    fn default() -> Self {
+        Self::nowhere(T::default())
     }
 }
 

@@ -47,11 +47,19 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     }
     let is_idle = |secret: &str| model.as_ref().is_some_and(|model| model.is_idle(secret));
     for folder in components.iter() {
-        for secret in &folder.definition.secrets {
-            if !existing.contains(secret.as_str()) && !is_idle(secret) {
+        let named: Vec<_> = match &model {
+            Some(model) => folder.secrets(model).collect(),
+            None => {
+                let own = folder.definition.secrets.iter();
+                let own = own.filter(|own| !model::SECRET_KEYS.contains(&own.as_str()));
+                own.map(|own| (own.as_str(), folder.place(own))).collect()
+            }
+        };
+        for (secret, place) in named {
+            if !existing.contains(secret) && !is_idle(secret) {
                 let message = format!("there is no secret `{secret}`");
                 let missing = Finding::error(components::MATERIAL_MISSING, message)
-                    .at(folder.place(secret))
+                    .at(place)
                     .in_component(folder.name());
                 findings.push(missing.hint(format!("`windlass secret set {secret} <FILE`")));
             }

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use tokio::sync::SetOnce;
 use tokio_util::sync::CancellationToken;
 use windlass_core::finding::Findings;
-use windlass_core::gate::{Gate, GateScope, HttpProbe, Probe};
+use windlass_core::gate::{Gate, GateScope, HttpLeeway, HttpProbe, Probe};
 use windlass_core::ids::{ClusterName, ComponentName, Digest, NodeName};
 use windlass_core::observed::{AttemptPhase, NodeState};
 use windlass_core::outcome::Outcome;
@@ -81,6 +81,7 @@ fn gate(name: &str) -> Gate {
         label: format!("site answers on {name}"),
         component: component(),
         probe: Probe::Http(HttpProbe {
+            leeway: HttpLeeway::default(),
             url: format!("https://{name}/"),
             connect: "127.0.0.1:1".parse().unwrap(),
             status: vec![200],

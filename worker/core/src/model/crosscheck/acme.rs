@@ -8,6 +8,7 @@ use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
 use crate::model::acme::{Acme, Authority, Ordered};
+use crate::model::holders::derive_holders;
 use crate::model::http_routing::{RoutedAddress, Routing, reach};
 use crate::model::names::CertName;
 use crate::model::site_certificates::derive_certificates;
@@ -24,9 +25,10 @@ const MAX_BY_PROFILE: [(&str, &str, usize); 2] = [
 ];
 const LETS_ENCRYPT: &str = ".letsencrypt.org/";
 
-/// Derives the sites' certificates and the challenge zone. A name that a file already has is a
+/// Derives the holders of hosts, the sites' certificates and the challenge zone. A name that a file already has is a
 /// finding.
 pub(in crate::model) fn taken(model: &mut Model) -> Vec<Finding> {
+    derive_holders(model);
     challenge::derive_zone(model);
     let clashes = derive_certificates(model);
     let findings = clashes.into_iter().filter_map(|(site, file)| {
@@ -102,7 +104,8 @@ pub(super) fn ordered(view: &View<'_>, findings: &mut Findings) {
     let model = view.model;
     let hint = "add `acme: { authorities: … }` to cluster.yaml, or a certificate by file";
     for site in model.sites.values() {
-        if site.tls.is_some() && site.certificate().is_none() && model.cluster.acme.is_none() {
+        let needs_one = site.tls.is_some() && site.held().next().is_some();
+        if needs_one && site.certificate().is_none() && model.cluster.acme.is_none() {
             let message =
                 "the site has `tls`, but names no certificate, and cluster.yaml has no `acme`";
             let finding = Finding::error(codes::NO_ACME, message).at(site.whole());
@@ -185,7 +188,7 @@ pub(super) fn provable(view: &View<'_>, findings: &mut Findings) {
     for certificate in model.certificates.values().filter(over_http) {
         for name in &certificate.names {
             let Some(host) = name.host() else {
-                findings.push(wildcard(certificate, name));
+                findings.push(wildcard(model, certificate, name));
                 continue;
             };
             let reached = reach(model, &zones, &host);
@@ -199,11 +202,7 @@ pub(super) fn provable(view: &View<'_>, findings: &mut Findings) {
             };
             let message = format!("no authority can be shown that {name} is ours: {why}");
             let finding = Finding::error(codes::UNPROVABLE, message);
-            let at = model.sites.values().find_map(|site| {
-                let own = site.hosts.iter().find(|own| own.value == host)?;
-                Some(site.place(own))
-            });
-            let finding = finding.at(at.unwrap_or_else(|| certificate.place(name)));
+            let finding = finding.at(model.place_of_name(certificate, name));
             findings.push(
                 finding
                     .hint("let the name lead to the edge nodes, or give the certificate by file"),
@@ -227,10 +226,10 @@ fn wrong_address(name: &CertName, way: &RoutedAddress) -> String {
     }
 }
 
-fn wildcard(certificate: &Defined<Certificate>, name: &At<CertName>) -> Finding {
+fn wildcard(model: &Model, certificate: &Defined<Certificate>, name: &At<CertName>) -> Finding {
     let message =
         format!("no authority can be shown that {name} is ours: a wildcard is proven by DNS alone");
     Finding::error(codes::UNPROVABLE, message)
-        .at(certificate.place(name))
+        .at(model.place_of_name(certificate, name))
         .hint("write `dns: {}` below `acme` in cluster.yaml, list the names themselves, or give the certificate by file")
 }

@@ -65,8 +65,7 @@ pub(super) fn coverage(view: &View<'_>, findings: &mut Findings) {
             continue;
         };
         for host in site
-            .hosts
-            .iter()
+            .held()
             .filter(|host| !certificate.names.iter().any(|name| name.covers(host)))
         {
             let finding = Finding::error(

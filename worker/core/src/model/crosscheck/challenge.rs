@@ -7,9 +7,9 @@ use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::model::challenge::{self, Alias};
 use crate::model::http_routing::closest;
-use crate::model::names::{CertName, DomainName, Label, is_under};
+use crate::model::names::{DomainName, Label, is_under};
 use crate::model::record_set::{RecordSet, relative};
-use crate::model::{Certificate, Defined, RecordType, Zone, address_of, derive, zone_of};
+use crate::model::{Defined, RecordType, Zone, address_of, derive, zone_of};
 use crate::yaml::At;
 
 /// The worker has a zone of its own to write to, and can reach its servers.
@@ -47,7 +47,7 @@ pub(super) fn zone(view: &View<'_>, findings: &mut Findings) {
     let hosts = model
         .sites
         .values()
-        .flat_map(|site| site.hosts.iter().map(move |host| (site, host)));
+        .flat_map(|site| site.held().map(move |host| (site, host)));
     for (site, host) in hosts.filter(|(_, host)| host.is_in(name)) {
         let message = format!("{host} is in {name}, the zone for challenges");
         let finding = wrong(message, site.place(host));
@@ -107,7 +107,7 @@ pub(super) fn names(view: &View<'_>, findings: &mut Findings) {
     for certificate in model.certificates.values().filter(|own| model.by_dns(own)) {
         for name in &certificate.names {
             let base = name.base();
-            let place = || named_at(view, certificate, name);
+            let place = || view.model.place_of_name(certificate, name);
             let unprovable = |why: String| {
                 let message = format!("no authority can be shown that {name} is ours: {why}");
                 Finding::error(codes::UNPROVABLE, message).at(place())
@@ -172,16 +172,4 @@ fn hides(sets: &[RecordSet], owner: &str) -> Option<String> {
         .collect();
     let found = closest(&others, owner)?;
     (found != owner && found.starts_with('*')).then_some(found)
-}
-
-fn named_at(view: &View<'_>, certificate: &Defined<Certificate>, name: &At<CertName>) -> Location {
-    let host = name.host();
-    let at = view.model.sites.values().find_map(|site| {
-        let own = site
-            .hosts
-            .iter()
-            .find(|own| Some(&own.value) == host.as_ref())?;
-        Some(site.place(own))
-    });
-    at.unwrap_or_else(|| certificate.place(name))
 }

@@ -1,10 +1,12 @@
 //! Checks where forwards lead.
 
+use super::sites::unresolvable;
 use super::unknown::unknown;
 use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
-use crate::model::Target;
+use crate::ids::NodeName;
+use crate::model::{Model, Target};
 
 /// A forward leads either to a node in a network or to an address.
 pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
@@ -13,11 +15,19 @@ pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
             node,
             network,
             address,
-            port,
-        } = &forward.to;
+            ..
+        } = &*forward.to;
+        if forward.listen.is_empty() {
+            let finding = Finding::error(codes::EMPTY_LIST, "`listen` has no ports");
+            findings.push(
+                finding
+                    .at(forward.whole())
+                    .hint("list the ports that lead elsewhere"),
+            );
+        }
         let wrong = |message: String, hint: &str| {
             Finding::error(codes::FORWARD_TARGET, message)
-                .at(forward.place(port))
+                .at(forward.place(&forward.to))
                 .hint(hint)
         };
         match (node, network, address) {
@@ -43,7 +53,10 @@ pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
                     );
                 }
             }
-            (None, None, Some(_)) => {}
+            (None, None, Some(address)) => {
+                findings.extend(unresolvable(address).map(|own| own.at(forward.place(address))));
+            }
+            (Some(node), None, None) if is_internal(view.model, node) => {}
             (Some(_), None, None) => findings.push(wrong(
                 "the forward does not say in which network it reaches the node".to_owned(),
                 "add `network:`",
@@ -54,4 +67,11 @@ pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
             )),
         }
     }
+}
+
+/// Whether the node is in the cluster's internal network. One that does not exist has its own finding.
+fn is_internal(model: &Model, node: &NodeName) -> bool {
+    let internal = model.cluster.internal.as_ref();
+    let node = model.nodes.get(node);
+    internal.is_some_and(|own| node.is_none_or(|node| node.addresses.contains_key(&own.value)))
 }

@@ -5,11 +5,13 @@ use super::Model;
 use crate::finding::Findings;
 use crate::snapshot::Snapshot;
 
+mod access;
 mod acme;
 mod addresses;
 mod certificates;
 mod challenge;
 mod forwards;
+mod hosts;
 mod names;
 mod order;
 mod policy;
@@ -29,12 +31,15 @@ use view::View;
 type Check = fn(&View<'_>, &mut Findings);
 
 /// Checks of what is there. They are right even if other files could not be read.
-const ALWAYS: [Check; 18] = [
+const ALWAYS: [Check; 21] = [
+    access::clients,
     acme::authorities,
     addresses::networks,
     addresses::duplicates,
     certificates::coverage,
     forwards::targets_are_whole,
+    hosts::belong_to_one,
+    hosts::redirects_end,
     policy::waves_are_sane,
     policy::deadlines_fit,
     policy::freezes_cover_something,
@@ -42,7 +47,7 @@ const ALWAYS: [Check; 18] = [
     records::values,
     records::cnames,
     records::ttls,
-    sites::hosts,
+    sites::applications,
     sites::health_and_maintenance,
     ssh::ways_in,
     ssh::ports,
@@ -51,13 +56,16 @@ const ALWAYS: [Check; 18] = [
 ];
 
 /// Checks for something missing. If a file could not be read, they would blame the wrong ones.
-const ONLY_COMPLETE: [Check; 16] = [
+const ONLY_COMPLETE: [Check; 19] = [
+    access::passwords,
     acme::ordered,
     acme::provable,
     addresses::edge_is_published,
     challenge::zone,
     challenge::names,
     certificates::exist,
+    hosts::holders_decide,
+    hosts::guards_cover,
     names::nodes_exist,
     names::roles_exist,
     order::names_every_node,

@@ -13,9 +13,12 @@ use crate::model::{Placement, Wave};
 const GONE: &str = "remove it from `order` too. If the machine still serves, restore its file with `retired: true` and roll that first";
 
 /// All placements of the definitions, each with its file.
-fn placements<'a>(view: &View<'a>) -> Vec<(&'a str, &'a Placement)> {
+fn placements<'a>(view: &View<'a>) -> Vec<(&'a str, Placement)> {
     let model = view.model;
-    let sites = model.sites.values().map(|site| (&*site.file, &site.on));
+    let sites = model
+        .sites
+        .values()
+        .filter_map(|site| Some((&*site.file, site.placement()?)));
     let forwards = model
         .forwards
         .values()
@@ -26,7 +29,8 @@ fn placements<'a>(view: &View<'a>) -> Vec<(&'a str, &'a Placement)> {
             (&*zone.file, &zone.secondaries),
         ]
     });
-    sites.chain(forwards).chain(zones).collect()
+    let others = forwards.chain(zones).map(|(file, own)| (file, own.clone()));
+    sites.chain(others).collect()
 }
 
 /// Every node that is named has a file, and is not retired.
@@ -34,7 +38,8 @@ pub(super) fn nodes_exist(view: &View<'_>, findings: &mut Findings) {
     let model = view.model;
     let cluster = &model.cluster;
     let mut named: Vec<(&str, Location)> = Vec::new();
-    for (file, placement) in placements(view) {
+    let placements = placements(view);
+    for (file, placement) in &placements {
         if let Placement::Nodes(nodes) = placement {
             named.extend(
                 nodes
@@ -102,7 +107,8 @@ pub(super) fn roles_exist(view: &View<'_>, findings: &mut Findings) {
         cluster.edge.role.as_str(),
         cluster.place(&cluster.edge.role),
     )];
-    for (file, placement) in placements(view) {
+    let placements = placements(view);
+    for (file, placement) in &placements {
         if let Placement::Role(role) = placement {
             named.push((role.as_str(), role.location(file)));
         }

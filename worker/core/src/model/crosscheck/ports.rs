@@ -7,69 +7,111 @@ use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::NodeName;
-use crate::model::{Model, Placement};
+use crate::model::Model;
+use crate::model::ports::{PortRange, Protocol};
 
 type Taken<'a> = BTreeMap<(&'a NodeName, u16), (String, Option<Location>)>;
+
+/// What listens on ports of a node, up to `last`.
+struct Listener {
+    last: u16,
+    who: String,
+    at: Option<Location>,
+    /// Sites on one port are one application that tells them apart by name or path.
+    is_site: bool,
+}
+
+/// By node, protocol and first port. The ranges of a node do not overlap.
+#[derive(Default)]
+struct Listeners<'a>(BTreeMap<(&'a NodeName, Protocol, u16), Listener>);
 
 /// Sites, forwards and the well-known services use different ports.
 pub(super) fn collisions(view: &View<'_>, findings: &mut Findings) {
     let model = view.model;
-    let mut taken = well_known(model);
-    let sites = model.sites.iter().map(|(name, site)| {
-        (
-            format!("the site `{name}`"),
-            site.place(&site.port),
-            site.port.get(),
-            &site.on,
-        )
-    });
-    let forwards = model.forwards.iter().map(|(name, forward)| {
-        (
-            format!("the forward `{name}`"),
-            forward.place(&forward.listen),
-            forward.listen.get(),
-            &forward.on,
-        )
-    });
-    for (who, place, port, on) in sites.chain(forwards) {
-        let Some((node, (other, first))) = claim(model, &mut taken, &who, &place, port, on) else {
-            continue;
+    let mut all = Listeners::default();
+    for ((node, last), (who, at)) in well_known(model) {
+        let protocols = if last == 53 {
+            &[Protocol::Tcp, Protocol::Udp][..]
+        } else {
+            &[Protocol::Tcp]
         };
-        let finding = Finding::error(
-            codes::PORT_COLLISION,
-            format!("port {port} of `{node}` is taken by {other}"),
-        )
-        .at(place)
-        .hint("choose a port that nothing else uses on these nodes");
-        findings.push(match first {
-            Some(first) => finding.related(first, "taken here"),
-            None => finding,
-        });
+        for protocol in protocols {
+            let (who, at) = (who.clone(), at.clone());
+            all.0.insert(
+                (node, *protocol, last),
+                Listener {
+                    last,
+                    who,
+                    at,
+                    is_site: false,
+                },
+            );
+        }
+    }
+    for (name, site) in &model.sites {
+        let Some(port) = &site.port else { continue };
+        let (who, ports) = (format!("the site `{name}`"), PortRange::tcp(port.get()));
+        findings.extend(all.claim(&model.instances(site), ports, &who, &site.place(port), true));
+    }
+    for (name, forward) in &model.forwards {
+        let (who, nodes) = (format!("the forward `{name}`"), model.nodes_of(&forward.on));
+        for ports in forward.listen.iter() {
+            findings.extend(all.claim(&nodes, ports.value, &who, &forward.place(ports), false));
+        }
     }
 }
 
-/// Claims the port on every node of the placement. Returns the first node where it was taken
-/// already, and by what.
-fn claim<'a>(
-    model: &'a Model,
-    taken: &mut Taken<'a>,
-    who: &str,
-    place: &Location,
-    port: u16,
-    on: &'a Placement,
-) -> Option<(&'a NodeName, (String, Option<Location>))> {
-    let mut collision = None;
-    for node in model.nodes_of(on) {
-        match taken.get(&(node, port)) {
-            Some(other) => {
-                collision.get_or_insert_with(|| (node, other.clone()));
-            }
-            None => {
-                taken.insert((node, port), (who.to_owned(), Some(place.clone())));
+impl<'a> Listeners<'a> {
+    /// Claims the ports on every node. The finding is about the first node where one was taken.
+    fn claim(
+        &mut self,
+        nodes: &[&'a NodeName],
+        ports: PortRange,
+        who: &str,
+        at: &Location,
+        is_site: bool,
+    ) -> Option<Finding> {
+        let PortRange {
+            protocol,
+            first,
+            last,
+        } = ports;
+        let mut collision = None;
+        for node in nodes.iter().copied() {
+            let mut below = self.0.range((node, protocol, 0)..=(node, protocol, last));
+            match below.next_back().filter(|(_, other)| other.last >= first) {
+                Some((_, other)) if other.is_site && is_site => {}
+                Some(((.., begin), other)) => {
+                    collision.get_or_insert_with(|| {
+                        taken(node, first.max(*begin), other).at(at.clone())
+                    });
+                }
+                None => {
+                    let (who, at) = (who.to_owned(), Some(at.clone()));
+                    self.0.insert(
+                        (node, protocol, first),
+                        Listener {
+                            last,
+                            who,
+                            at,
+                            is_site,
+                        },
+                    );
+                }
             }
         }
+        collision
     }
-    collision
+}
+
+fn taken(node: &NodeName, port: u16, other: &Listener) -> Finding {
+    let message = format!("port {port} of `{node}` is taken by {}", other.who);
+    let finding = Finding::error(codes::PORT_COLLISION, message)
+        .hint("choose a port that nothing else uses on these nodes");
+    match &other.at {
+        Some(first) => finding.related(first.clone(), "taken here"),
+        None => finding,
+    }
 }
 
 fn well_known(model: &Model) -> Taken<'_> {

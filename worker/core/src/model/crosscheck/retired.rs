@@ -56,7 +56,7 @@ pub(super) fn addresses(view: &View<'_>, findings: &mut Findings) {
     }
     for forward in view.model.forwards.values() {
         let to = forward.to.address.as_ref();
-        let node = to.and_then(|to| Some((to, leaving(view, to.value)?)));
+        let node = to.and_then(|to| Some((to, leaving(view, to.ip()?)?)));
         findings.extend(node.map(|(to, node)| leads_to(node, forward.place(to))));
     }
 }

@@ -1,42 +1,146 @@
-//! Checks sites: their hosts, health checks and maintenance pages, and whether DNS leads to them.
+//! Checks what a site says of its application, and whether DNS leads to it.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
-use crate::model::{Maintenance, zone_of};
+use crate::model::names::Host;
+use crate::model::{Defined, Maintenance, Model, Site, zone_of};
 
-/// Every site has hosts, and no host belongs to two.
-pub(super) fn hosts(view: &View<'_>, findings: &mut Findings) {
-    let mut seen: BTreeMap<&str, Location> = BTreeMap::new();
-    for (name, site) in &view.model.sites {
-        if site.hosts.is_empty() {
-            findings.push(
-                Finding::error(codes::EMPTY_LIST, format!("the site `{name}` has no hosts"))
-                    .at(site.whole())
-                    .hint("list the names that it answers to"),
-            );
+/// Proxies count milliseconds in 31 bits.
+const LONGEST_TIMEOUT: u32 = 24 * 24 * 3600;
+
+/// A site has an application or leads elsewhere, and no key that would have no effect.
+pub(super) fn applications(view: &View<'_>, findings: &mut Findings) {
+    for site in view.model.sites.values() {
+        match site.redirect.url() {
+            Some(url) => findings.extend(of_application(site).map(|(key, place)| {
+                let message = format!("`{key}` has no effect: the site only leads to {url}");
+                Finding::error(codes::NO_EFFECT, message).at(place).hint(format!(
+                    "take `{key}` out. For an application that other names lead to, write `redirect_from` in its site"
+                ))
+            })),
+            None => findings.extend(missing(site)),
         }
-        for host in &site.hosts {
-            let place = site.place(host);
-            if let Some(first) = seen.get(host.as_str()) {
-                findings.push(
-                    Finding::error(
-                        codes::DUPLICATE_HOST,
-                        format!("{host} belongs to two sites"),
-                    )
-                    .at(place)
-                    .related(first.clone(), "first defined here")
-                    .hint(
-                        "remove it from one of them: the edge sends a host's requests to one site",
-                    ),
-                );
-                continue;
-            }
-            seen.insert(host.as_str(), place);
+        if site.strip_path.value && site.is_whole() {
+            let message = "`strip_path` has no effect: the site takes the whole host";
+            let finding =
+                Finding::error(codes::NO_EFFECT, message).at(site.place(&site.strip_path));
+            findings.push(finding.hint("name what is to be stripped, e.g. `path: /api`"));
         }
+        if let Some(timeout) = site
+            .timeout
+            .filter(|own| !(1..=LONGEST_TIMEOUT).contains(&own.get()))
+        {
+            let message = format!("a timeout of {timeout} is outside 1s to 24 days");
+            let finding = Finding::error(codes::WRONG_VALUE, message).at(site.place(&timeout));
+            findings
+                .push(finding.hint("write the longest silence that is normal, e.g. `timeout: 1h`"));
+        }
+        addresses(view.model, site, findings);
     }
+}
+
+fn missing(site: &Defined<Site>) -> impl Iterator<Item = Finding> {
+    let keys = [
+        (
+            "on",
+            site.on.is_none(),
+            "say where the application runs: `on: { role: web }`, `on: { nodes: [NAME] }` or `on: { address: 10.8.0.20 }`",
+        ),
+        (
+            "port",
+            site.port.is_none(),
+            "say where the application listens, e.g. `port: 8080`",
+        ),
+    ];
+    let keys = keys.into_iter().filter(|(_, is_missing, _)| *is_missing);
+    keys.map(|(key, _, hint)| {
+        let finding = Finding::error(codes::MISSING_KEY, format!("the key `{key}` is missing"));
+        finding.at(Location::new(&*site.file, 1, 1)).hint(hint)
+    })
+}
+
+/// The written keys that are about an application.
+fn of_application(site: &Defined<Site>) -> impl Iterator<Item = (&'static str, Location)> {
+    let health = &site.health;
+    let has_health = health.path.is_written() || health.status.iter().all(|at| at.is_written());
+    let keys = [
+        ("on", site.on.as_ref().map(|_| site.whole())),
+        ("port", site.port.map(|at| site.place(&at))),
+        (
+            "scheme",
+            site.scheme.is_written().then(|| site.place(&site.scheme)),
+        ),
+        ("health", has_health.then(|| site.place(&health.path))),
+        ("timeout", site.timeout.map(|at| site.place(&at))),
+        (
+            "backend",
+            site.backend.is_written().then(|| site.place(&site.backend)),
+        ),
+        (
+            "maintenance",
+            site.maintenance.as_ref().map(|_| site.whole()),
+        ),
+    ];
+    keys.into_iter()
+        .filter_map(|(key, place)| Some((key, place?)))
+}
+
+fn addresses(model: &Model, site: &Defined<Site>, findings: &mut Findings) {
+    let addresses = site.addresses();
+    if site.on.is_some() && site.placement().is_none() && addresses.is_empty() {
+        let finding = Finding::error(codes::EMPTY_LIST, "`on` has no address").at(site.whole());
+        findings.push(finding.hint("list the machines on which the application runs"));
+    }
+    let mut seen = BTreeSet::new();
+    for address in addresses {
+        let finding = if !seen.insert(address.as_str()) {
+            let message = format!("{address} is listed twice");
+            Some(Finding::error(codes::UPSTREAM, message).hint("take one out"))
+        } else if let Some(node) = node_at(model, address) {
+            let hint =
+                format!("write `on: {{ nodes: [{node}] }}`, so that its firewall lets the edge in");
+            Some(
+                Finding::error(codes::UPSTREAM, format!("{address} is the node `{node}`"))
+                    .hint(hint),
+            )
+        } else {
+            unresolvable(address)
+        };
+        findings.extend(finding.map(|finding| finding.at(site.place(address))));
+    }
+}
+
+fn node_at<'a>(model: &'a Model, address: &Host) -> Option<&'a str> {
+    let ip = address.ip();
+    let mut nodes = model.nodes.iter().filter(|(_, node)| !node.is_retired());
+    let (name, _) = nodes.find(|(name, node)| {
+        name.as_str() == address.as_str()
+            || node.addresses.values().any(|own| Some(own.value) == ip)
+    })?;
+    Some(name.as_str())
+}
+
+/// The finding for a name that no name server knows, without a place.
+pub(super) fn unresolvable(address: &Host) -> Option<Finding> {
+    let name = Some(address.as_str()).filter(|_| address.ip().is_none())?;
+    let last = name.rsplit('.').next()?;
+    let error = |why: &str| Finding::error(codes::UPSTREAM, format!("{name} {why}"));
+    // Some private zones end in `local`, and some name servers know bare names.
+    let warning = |why: &str| Finding::warning(codes::UPSTREAM, format!("{name} {why}"));
+    Some(match last {
+        "localhost" => error("is not looked up in DNS").hint("write `127.0.0.1`"),
+        _ if last.bytes().all(|byte| byte.is_ascii_digit()) => {
+            error("is not an IP address").hint("write four numbers from 0 to 255")
+        }
+        "local" => warning("looks like multicast DNS, which the edge does not ask")
+            .hint("write its address"),
+        _ if last == name => warning("has no domain, and the edge adds none")
+            .hint("write its full name, or its address"),
+        _ => return None,
+    })
 }
 
 /// Health checks expect a status that exists; maintenance pages are in the repository.
@@ -93,8 +197,7 @@ pub(super) fn health_and_maintenance(view: &View<'_>, findings: &mut Findings) {
 pub(super) fn zones_exist(view: &View<'_>, findings: &mut Findings) {
     for site in view.model.sites.values().filter(|site| site.dns.manage) {
         for host in site
-            .hosts
-            .iter()
+            .held()
             .filter(|host| zone_of(view.model, host).is_none())
         {
             findings.push(

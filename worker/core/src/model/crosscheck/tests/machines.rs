@@ -39,7 +39,7 @@ fn a_retired_node_is_in_no_placement_and_its_addresses_are_in_no_zone() {
     replace(&mut snapshot, SHOP, "[vps1]", "[vps2]");
     finds(&snapshot, &[]);
     let model = load(&snapshot).model.unwrap();
-    let edge = model.nodes_of(&model.sites["blog"].on);
+    let edge = model.instances(&model.sites["blog"]);
     assert_eq!(
         edge.iter().map(|node| node.as_str()).collect::<Vec<_>>(),
         ["vps2"]

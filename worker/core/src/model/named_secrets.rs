@@ -1,0 +1,29 @@
+//! The secrets that definitions name. A component sees them if its `secrets` lists their key.
+
+use super::Model;
+use crate::finding::Location;
+use crate::yaml::At;
+
+/// The keys of definitions that name a secret, as components list them.
+pub const SECRET_KEYS: [&str; 1] = ["sites.auth"];
+
+impl Model {
+    /// The secrets that an entry of a component's `secrets` stands for, each with the place that
+    /// names it. `file` is the component's.
+    pub fn named_secrets<'a>(
+        &'a self,
+        entry: &'a At<String>,
+        file: &str,
+    ) -> Vec<(&'a str, Location)> {
+        match entry.as_str() {
+            "sites.auth" => {
+                let sites = self.sites.values();
+                let users = sites.filter_map(|site| Some((site, &site.auth.as_ref()?.users)));
+                users
+                    .map(|(site, at)| (at.as_str(), site.place(at)))
+                    .collect()
+            }
+            name => vec![(name, entry.location(file))],
+        }
+    }
+}

@@ -1,0 +1,491 @@
+//! Sites and forwards as templates see them: `routes`, in which everything is spelt out. `sites` and
+//! `forwards` have only what their few fields can say, so that no template that reads them meets a
+//! site without a port, or serves one openly that has `allow`.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use tera::{Map, Value};
+
+use super::inputs::Inputs;
+use super::values::{Files, Named, object, own_vars, text, texts};
+use crate::ids::NodeName;
+use crate::model::definitions::Client;
+use crate::model::names::{Host, HostPattern, Label};
+use crate::model::ports::PortRange;
+use crate::model::scalars::Several;
+use crate::model::{Backend, Defined, Forward, Maintenance, Model, Site, address_of, peer_address};
+use crate::yaml::At;
+
+/// What all nodes share of a list.
+pub(super) struct RouteValues<'a> {
+    model: &'a Model,
+    entries: Vec<Entry<'a>>,
+}
+
+struct Entry<'a> {
+    /// Without what depends on the node.
+    value: Map,
+    files: Files,
+    /// The nodes on which `here` is true.
+    on: Vec<&'a NodeName>,
+    servers: Servers<'a>,
+}
+
+enum Servers<'a> {
+    None,
+    OfSite(&'a Site),
+    OfForward(&'a Forward),
+    /// The only one, as `target_address`.
+    Target(&'a Forward),
+}
+
+impl<'a> RouteValues<'a> {
+    /// `routes`: sites by name, each followed by the names that lead to it, then forwards by name.
+    pub(super) fn routes(inputs: &Inputs<'a>) -> Self {
+        let model = inputs.model;
+        let mut entries = Vec::with_capacity(model.sites.len());
+        for (name, site) in &model.sites {
+            entries.push(site_route(inputs, name, site));
+            entries.extend(redirect_route(inputs, name, site));
+        }
+        for (name, forward) in &model.forwards {
+            let ports = forward.listen.iter();
+            entries.extend(ports.map(|ports| forward_route(model, name, forward, ports.value)));
+        }
+        Self { model, entries }
+    }
+
+    pub(super) fn sites(inputs: &Inputs<'a>) -> Self {
+        let model = inputs.model;
+        let sites = model.sites.iter();
+        let plain = sites.filter(|(_, site)| beyond_sites(site).is_none());
+        let entries = plain.map(|(name, site)| {
+            let on = model.instances(site);
+            let value = site_value(inputs, name, site, &on);
+            let files = Arc::from([Arc::clone(&site.file)]);
+            Entry {
+                value,
+                files,
+                on,
+                servers: Servers::OfSite(site),
+            }
+        });
+        Self {
+            model,
+            entries: entries.collect(),
+        }
+    }
+
+    pub(super) fn forwards(inputs: &Inputs<'a>) -> Self {
+        let model = inputs.model;
+        let forwards = model.forwards.iter();
+        let plain = forwards.filter(|(_, forward)| beyond_forwards(forward).is_none());
+        let entries = plain.filter_map(|(name, forward)| {
+            let listen = forward.listen.first()?.first;
+            let target = forward.to.port.map_or(listen, |port| port.get());
+            Some(Entry {
+                value: object([
+                    ("name", text(name)),
+                    ("listen", Value::from(listen)),
+                    // Keeps its place among the keys.
+                    ("here", Value::from(false)),
+                    ("target_port", Value::from(target)),
+                ]),
+                files: Arc::from([Arc::clone(&forward.file)]),
+                on: model.nodes_of(&forward.on),
+                servers: Servers::Target(forward),
+            })
+        });
+        Self {
+            model,
+            entries: entries.collect(),
+        }
+    }
+
+    pub(super) fn on(&self, node: &NodeName) -> Arc<Named> {
+        let values = self.entries.iter().map(|entry| {
+            let mut value = entry.value.clone();
+            value.insert("here".into(), Value::from(entry.on.contains(&node)));
+            let servers = match entry.servers {
+                Servers::None => Vec::new(),
+                Servers::OfSite(site) => self.instances(site, &entry.on, node),
+                Servers::OfForward(forward) => self
+                    .target(forward, node)
+                    .into_iter()
+                    .map(Value::from)
+                    .collect(),
+                Servers::Target(forward) => {
+                    let address = self.target_address(forward, node);
+                    value.extend(address.map(|own| ("target_address".into(), text(own))));
+                    return Value::from(value);
+                }
+            };
+            value.insert("servers".into(), Value::from(servers));
+            Value::from(value)
+        });
+        let files = self.entries.iter().map(|entry| Arc::clone(&entry.files));
+        Named::list(values.collect(), files.collect())
+    }
+
+    /// This node's first, then in the cluster's order; machines that are no nodes as they are written.
+    fn instances(&self, site: &Site, on: &[&NodeName], node: &NodeName) -> Vec<Value> {
+        let Some(port) = site.port.map(|port| Value::from(port.get())) else {
+            return Vec::new();
+        };
+        let local = on.iter().filter(|name| **name == node);
+        let others = on.iter().filter(|name| **name != node);
+        let nodes = local.chain(others).map(|name| {
+            let mut server = object([
+                ("node", text(name)),
+                ("port", port.clone()),
+                ("local", Value::from(*name == node)),
+            ]);
+            if let Some(address) = peer_address(self.model, node, name) {
+                server.insert("address".into(), text(address));
+            }
+            server
+        });
+        let machines = site.addresses().iter().map(|address| {
+            let mut server = machine(address);
+            server.insert("port".into(), port.clone());
+            server
+        });
+        nodes.chain(machines).map(Value::from).collect()
+    }
+
+    fn target(&self, forward: &Forward, node: &NodeName) -> Option<Map> {
+        let to = &forward.to;
+        let mut server = match &to.address {
+            Some(address) => machine(address),
+            None => object([
+                ("node", text(to.node.as_ref()?)),
+                ("local", Value::from(false)),
+                ("address", text(self.target_address(forward, node)?)),
+            ]),
+        };
+        server.extend(to.port.map(|port| ("port".into(), Value::from(port.get()))));
+        Some(server)
+    }
+
+    fn target_address(&self, forward: &Forward, node: &NodeName) -> Option<IpAddr> {
+        let to = &forward.to;
+        match (&to.address, &to.node, &to.network) {
+            (Some(address), ..) => address.ip(),
+            (None, Some(target), Some(network)) => {
+                address_of(self.model.nodes.get(&target.value)?, network)
+            }
+            (None, Some(target), None) => peer_address(self.model, node, target),
+            (None, None, _) => None,
+        }
+    }
+}
+
+/// A server that is no node.
+fn machine(address: &Host) -> Map {
+    let mut server = object([("local", Value::from(false))]);
+    match address.ip() {
+        Some(ip) => server.insert("address".into(), text(ip)),
+        None => {
+            server.insert("by_name".into(), Value::from(true));
+            server.insert("address".into(), text(address))
+        }
+    };
+    server
+}
+
+/// The first key of the site that `sites` cannot say, with its line.
+pub(super) fn beyond_sites(site: &Defined<Site>) -> Option<At<&'static str>> {
+    fn key<T>(name: &'static str, at: Option<&At<T>>) -> Option<At<&'static str>> {
+        at.map(|at| at.with(name))
+    }
+    let keys = [
+        key("allow", site.allow.as_ref().and_then(|all| all.first())),
+        key("auth", site.auth.as_ref().map(|auth| &auth.users)),
+        key("path", site.paths().next()),
+        key("*.", site.hosts.iter().find(|host| host.is_wildcard())),
+        key("redirect_from", site.redirected().first()),
+        key("redirect", site.redirect.url().map(|_| &site.redirect)),
+        key("address", site.addresses().first()),
+        key(
+            "scheme",
+            (site.scheme.as_str() != "http").then_some(&site.scheme),
+        ),
+        key("timeout", site.timeout.as_ref()),
+        key(
+            "sticky",
+            (site.backend.value == Backend::Sticky).then_some(&site.backend),
+        ),
+    ];
+    keys.into_iter().flatten().next()
+}
+
+/// The same for `forwards`, which has one TCP port and an IP address.
+pub(super) fn beyond_forwards(forward: &Forward) -> Option<At<&'static str>> {
+    let to = &forward.to;
+    let mut listen = forward.listen.iter().enumerate();
+    let unusual = listen.find(|(index, own)| *index > 0 || own.value != PortRange::tcp(own.first));
+    let name = to.address.as_ref().filter(|own| own.ip().is_none());
+    let keys = [
+        forward
+            .allow
+            .as_ref()
+            .and_then(|all| all.first())
+            .map(|at| at.with("allow")),
+        to.proxy_protocol.map(|at| at.with("proxy_protocol")),
+        unusual.map(|(_, at)| at.with("listen")),
+        name.map(|at| at.with("address")),
+    ];
+    keys.into_iter().flatten().next()
+}
+
+/// The fields of `sites`.
+fn site_value(inputs: &Inputs<'_>, name: &Label, site: &Site, on: &[&NodeName]) -> Map {
+    let status = match site.takes_any_answer() {
+        true => vec![text("100-499")],
+        false => site
+            .health
+            .status
+            .iter()
+            .map(|own| Value::from(own.value))
+            .collect(),
+    };
+    let health = object([
+        ("path", text(site.health_path())),
+        ("status", Value::from(status)),
+    ]);
+    let mut value = Map::with_capacity(18);
+    value.extend(object([
+        ("name", text(name)),
+        ("hosts", texts(&site.hosts)),
+        ("on_nodes", texts(on)),
+    ]));
+    value.extend(
+        site.port
+            .map(|port| ("port".into(), Value::from(port.get()))),
+    );
+    value.insert("health".into(), Value::from(health));
+    let certificate = add_tls(
+        &mut value,
+        inputs,
+        site,
+        &site.hosts,
+        site.redirect.to_https(),
+    );
+    value.insert("backend".into(), text(site.backend.as_str()));
+    value.extend(certificate.map(|own| ("certificate".into(), text(own))));
+    let maintenance = site.maintenance.as_ref().and_then(|own| match own {
+        Maintenance::Text(words) => Some(object([("text", text(words))])),
+        Maintenance::Page(path) => {
+            let page = String::from_utf8_lossy(inputs.snapshot.file(path)?);
+            Some(object([("page", text(page)), ("file", text(path))]))
+        }
+    });
+    value.extend(maintenance.map(|own| ("maintenance".into(), Value::from(own))));
+    value
+}
+
+/// Adds `tls`, `secure` and `redirect` for those of the hosts that the site holds, and returns the
+/// certificate of the first.
+fn add_tls<'a>(
+    value: &mut Map,
+    inputs: &Inputs<'a>,
+    site: &'a Site,
+    hosts: &[At<HostPattern>],
+    redirect: bool,
+) -> Option<&'a str> {
+    let held = hosts.iter().filter(|host| site.holds(host));
+    let secure: Vec<_> = held
+        .filter_map(|host| Some((host, inputs.certificate(site, host)?)))
+        .collect();
+    let entries = secure.iter().map(|(host, certificate)| {
+        Value::from(object([
+            ("host", text(host)),
+            ("certificate", text(certificate)),
+        ]))
+    });
+    value.insert("tls".into(), Value::from(!secure.is_empty()));
+    value.insert(
+        "secure".into(),
+        Value::from(entries.collect::<Vec<Value>>()),
+    );
+    value.insert(
+        "redirect".into(),
+        Value::from(redirect && !secure.is_empty()),
+    );
+    secure.first().map(|(_, certificate)| *certificate)
+}
+
+fn site_route<'a>(inputs: &Inputs<'a>, name: &Label, site: &'a Defined<Site>) -> Entry<'a> {
+    let model = inputs.model;
+    let on = model.instances(site);
+    let mut value = site_value(inputs, name, site, &on);
+    let mut set = |key: &'static str, own: Value| drop(value.insert(key.into(), own));
+    set("id", Value::from(format!("site-{name}")));
+    set("protocol", Value::from("http"));
+    set(
+        "held",
+        texts(site.hosts.iter().filter(|host| site.holds(host))),
+    );
+    if let Some(host) = site.main_host().or_else(|| site.hosts.first()) {
+        set("check_host", text(host.example()));
+        if model.holder(site, host).tls.is_some() {
+            set("check_https", Value::from(true));
+        }
+    }
+    if !site.is_whole() {
+        let mut paths: Vec<&str> = site.paths().map(|path| path.as_str()).collect();
+        paths.sort_by_key(|path| std::cmp::Reverse(path.len()));
+        set("paths", texts(paths));
+    }
+    if site.hosts.iter().any(|host| host.is_wildcard()) {
+        set("wildcard", Value::from(true));
+    }
+    if site.addresses().iter().any(|own| own.ip().is_none()) {
+        set("by_name", Value::from(true));
+    }
+    if site.strip_path.value {
+        set("strip_path", Value::from(true));
+    }
+    if let Some(url) = site.redirect.url() {
+        set("location", location(url, url.path.is_none()));
+    }
+    if site.scheme.as_str() != "http" {
+        set("scheme", text(site.scheme.as_str()));
+    }
+    if let Some(timeout) = site.timeout {
+        set("timeout", Value::from(timeout.get()));
+    }
+    if let Some(auth) = &site.auth {
+        set("auth", Value::from(object([("users", text(&auth.users))])));
+    }
+    if let Some(allow) = &site.allow {
+        set("allow", clients(model, allow));
+    }
+    if !site.vars.is_empty() {
+        set("vars", own_vars(&site.vars));
+    }
+    let files = files(model, &site.file, site.allow.as_ref());
+    Entry {
+        value,
+        files,
+        on,
+        servers: Servers::OfSite(site),
+    }
+}
+
+/// The names of `redirect_from`. They lead where the site does, in one step.
+fn redirect_route<'a>(
+    inputs: &Inputs<'a>,
+    name: &Label,
+    site: &'a Defined<Site>,
+) -> Option<Entry<'a>> {
+    let hosts = Some(site.redirected()).filter(|hosts| !hosts.is_empty())?;
+    let mut value = object([
+        ("name", text(name)),
+        ("id", Value::from(format!("redirect-{name}"))),
+        ("protocol", Value::from("http")),
+        ("hosts", texts(hosts)),
+        ("held", texts(hosts)),
+    ]);
+    add_tls(&mut value, inputs, site, hosts, false);
+    if hosts.iter().any(|host| host.is_wildcard()) {
+        value.insert("wildcard".into(), Value::from(true));
+    }
+    let main = site.main_host()?;
+    let scheme = if inputs.certificate(site, main).is_some() {
+        "https"
+    } else {
+        "http"
+    };
+    value.insert(
+        "location".into(),
+        location(format!("{scheme}://{main}"), true),
+    );
+    if !site.vars.is_empty() {
+        value.insert("site_vars".into(), own_vars(&site.vars));
+    }
+    let files = Arc::from([Arc::clone(&site.file)]);
+    Some(Entry {
+        value,
+        files,
+        on: Vec::new(),
+        servers: Servers::None,
+    })
+}
+
+fn location(url: impl ToString, keeps_path: bool) -> Value {
+    Value::from(object([
+        ("url", text(url)),
+        ("keeps_path", Value::from(keeps_path)),
+    ]))
+}
+
+fn forward_route<'a>(
+    model: &'a Model,
+    name: &Label,
+    forward: &'a Defined<Forward>,
+    ports: PortRange,
+) -> Entry<'a> {
+    // No name of a file has a dot.
+    let id = match forward.listen.len() {
+        1 => format!("forward-{name}"),
+        _ => format!("forward-{name}.{}.{}", ports.protocol.as_str(), ports.first),
+    };
+    let listen = match ports.first == ports.last {
+        true => Value::from(ports.first),
+        false => text(ports.numbers()),
+    };
+    let mut value = object([
+        ("name", text(name)),
+        ("id", Value::from(id)),
+        ("protocol", text(ports.protocol.as_str())),
+        ("listen", listen),
+    ]);
+    if forward
+        .to
+        .address
+        .as_ref()
+        .is_some_and(|own| own.ip().is_none())
+    {
+        value.insert("by_name".into(), Value::from(true));
+    }
+    let proxy = forward.to.proxy_protocol;
+    value.extend(proxy.map(|own| ("proxy_protocol".into(), text(own.as_str()))));
+    let allow = forward.allow.as_ref();
+    value.extend(allow.map(|own| ("allow".into(), clients(model, own))));
+    if !forward.vars.is_empty() {
+        value.insert("vars".into(), own_vars(&forward.vars));
+    }
+    let (files, on) = (
+        files(model, &forward.file, allow),
+        model.nodes_of(&forward.on),
+    );
+    Entry {
+        value,
+        files,
+        on,
+        servers: Servers::OfForward(forward),
+    }
+}
+
+/// CIDRs, with those of networks for their names.
+fn clients(model: &Model, allow: &Several<Client>) -> Value {
+    let all = allow.iter().flat_map(|client| match &client.value {
+        Client::Addresses(addresses) => vec![*addresses],
+        Client::Network(name) => {
+            let network = model.cluster.networks.get(name).into_iter();
+            network
+                .flat_map(|own| own.iter().map(ipnet::IpNet::trunc))
+                .collect()
+        }
+    });
+    texts(all)
+}
+
+fn files(model: &Model, own: &Arc<str>, allow: Option<&Several<Client>>) -> Files {
+    let mut clients = allow.into_iter().flat_map(|all| all.iter());
+    let has_network = clients.any(|client| matches!(client.value, Client::Network(_)));
+    let cluster = has_network.then_some(&model.cluster.file);
+    std::iter::once(own).chain(cluster).cloned().collect()
+}
