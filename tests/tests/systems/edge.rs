@@ -1,5 +1,8 @@
 //! HAProxy as a visitor sees it, and what its reload reports.
 
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
+
 use anyhow::{Context as _, Result};
 use windlass_tests::cluster::{Cluster, DOMAIN};
 use windlass_tests::lab::{Lab, LabSpec, wait_until};
@@ -71,5 +74,67 @@ fn haproxy_goes_to_another_node_then_to_the_maintenance_page_and_forwards_ports(
         let key = String::from_utf8_lossy(&key.stdout).into_owned();
         assert!(key.contains(lab.node("homelab").host_key()), "{key}");
     }
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn paths_redirects_guards_and_a_machine_that_is_off_pass_their_gates() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
+    let cluster = Cluster::make(&lab)?;
+    let app = "on: { role: web }\nport: 8081\n";
+    let tls = "tls: { certificate: wildcard }\n";
+    let off = format!(
+        "on: {{ address: {} }}\nport: 9\n",
+        lab.node("homelab").secondary_ip()
+    );
+    let staff = format!("hosts: staff.{DOMAIN}\nauth: {{ users: staff }}\n{tls}");
+    for (name, text) in [
+        (
+            "api",
+            format!("hosts: www.{DOMAIN}\npath: /api\nstrip_path: true\n{app}"),
+        ),
+        (
+            "admin",
+            format!("hosts: admin.{DOMAIN}\nallow: 192.0.2.0/24\n{app}"),
+        ),
+        ("staff", format!("{staff}{app}")),
+        (
+            "tenants",
+            format!("hosts: [app.{DOMAIN}, '*.app.{DOMAIN}']\nredirect_from: apps.{DOMAIN}\n{app}"),
+        ),
+        (
+            "old",
+            format!("hosts: old.{DOMAIN}\nredirect: https://www.{DOMAIN}\n{tls}"),
+        ),
+        ("nas", format!("hosts: nas.{DOMAIN}\n{off}")),
+    ] {
+        cluster.write(&format!("sites/{name}.yaml"), &text)?;
+    }
+    std::fs::write(cluster.secrets().join("staff"), "ann:secret\n")?;
+    std::fs::set_permissions(
+        cluster.secrets().join("staff"),
+        Permissions::from_mode(0o600),
+    )?;
+    cluster.commit("Add sites of all kinds")?;
+    let down = format!("http://nas.{DOMAIN}/ is down");
+    cluster
+        .says(&["roll", "--yes"])?
+        .ended(0)
+        .names(&["Rolled out", &down]);
+
+    // The question for a password does not hide that nothing is behind it.
+    cluster.write(
+        "sites/locked.yaml",
+        &format!(
+            "{}on: {{ role: web }}\nport: 8099\n",
+            staff.replacen("staff", "locked", 1)
+        ),
+    )?;
+    cluster.commit("Add a site without its application")?;
+    let failed = format!("https://locked.{DOMAIN}/ answered 503");
+    cluster
+        .says(&["roll", "--yes"])?
+        .names(&["Rolled back", &failed]);
     Ok(())
 }

@@ -5,6 +5,7 @@ mod judge;
 mod locate;
 mod merge;
 mod origin;
+mod own_lines;
 mod owner_line;
 mod redact;
 mod summary;

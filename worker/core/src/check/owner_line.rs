@@ -9,6 +9,7 @@ use std::ops::Range;
 
 use super::judge::quoted;
 use super::origin::fit;
+use super::own_lines::own_line;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::{NodeName, NodePath};
 use crate::release::{Bundle, Release};
@@ -82,10 +83,18 @@ struct Unanswered(usize);
 impl<'a> OwnerSearch<'a> {
     pub fn new(findings: Findings, base: &Snapshot, result: &'a Snapshot, bundle: &Bundle) -> Self {
         let mut lines: Vec<RefusedLine> = Vec::new();
-        for finding in &findings {
-            let line = RefusedLine::of(finding, bundle);
+        let findings = findings.into_iter().enumerate().map(|(number, finding)| {
+            if let Some(own) = (number < MOST)
+                .then(|| own_line(&finding, result))
+                .flatten()
+            {
+                return led(finding, &own);
+            }
+            let line = RefusedLine::of(&finding, bundle);
             lines.extend(line.filter(|line| !lines.iter().any(|other| line.is_like(other))));
-        }
+            finding
+        });
+        let findings: Findings = findings.collect();
         // Each may need renderings of its own.
         lines.truncate(MOST);
         let is_first = base.entries.is_empty();

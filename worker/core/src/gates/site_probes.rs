@@ -68,7 +68,8 @@ impl SiteProbes<'_> {
             probe.status.push(403);
         }
         // Until the certificate is there, an application may insist on https in vain.
-        probe.leeway.to_https = is_plain && self.node.model.holder(site, host).tls.is_some();
+        let is_waiting = is_plain && self.node.model.holder(site, host).tls.is_some();
+        probe.leeway.to_https = is_waiting && site.auth.is_none() && site.redirect.url().is_none();
         // A machine that is no node must not stop the rolls of those that are.
         probe.leeway.may_be_down = !site.addresses().is_empty();
         let mut resolved = ResolvedProbe::new(probe.url.clone(), Probe::Http(probe));

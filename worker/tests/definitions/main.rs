@@ -1,0 +1,17 @@
+//! Sites and forwards as owners write them: what the real programs say of the rendered files, and
+//! what a started HAProxy answers.
+
+#[cfg(test)]
+mod edge;
+#[cfg(test)]
+mod fixture;
+#[cfg(test)]
+mod gates;
+#[cfg(test)]
+mod generated;
+#[cfg(test)]
+mod mistakes;
+#[cfg(test)]
+mod recipes;
+#[cfg(test)]
+mod traffic;

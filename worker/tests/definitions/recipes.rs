@@ -1,0 +1,47 @@
+//! The page of recipes.
+
+use std::fs;
+
+use windlass::check::CheckCache;
+
+use crate::fixture::{Repository, lines, root};
+
+/// The starter with every example of the page. `authority`: a certificate in PEM.
+pub(crate) fn all(authority: &str) -> Repository {
+    let page = fs::read_to_string(root().join("docs/recipes.md")).unwrap();
+    let mut repository = Repository::starter();
+    for recipe in page.split("\n## ").skip(1) {
+        let blocks = recipe.split("```yaml ").skip(1);
+        let files =
+            blocks.map(|block| block.split_once("```").unwrap().0.split_once('\n').unwrap());
+        let files: Vec<(&str, &str)> = files.collect();
+        assert!(!files.is_empty(), "no example: {recipe}");
+        for (path, text) in files {
+            repository = match path.strip_prefix('+') {
+                None => repository.with(&[(path, text)]),
+                Some(path) => {
+                    let old = String::from_utf8_lossy(repository.snapshot.file(path).unwrap());
+                    let whole = format!("{old}{text}");
+                    repository.with(&[(path, &whole)])
+                }
+            };
+        }
+    }
+    let entry = "{ path: /etc/haproxy/ca/office.pem, source: office.pem }";
+    assert!(page.contains(entry));
+    repository
+        .with(&[("components/haproxy/office.pem", authority)])
+        .edited(
+            "components/haproxy/component.yaml",
+            "\nfiles:\n",
+            &format!("\nfiles:\n  - {entry}\n"),
+        )
+}
+
+#[tokio::test]
+async fn every_example_passes_the_real_programs() {
+    let dir = tempfile::tempdir().unwrap();
+    let authority = crate::edge::self_signed(dir.path(), "office");
+    let findings = all(&authority).check(&CheckCache::default()).await;
+    assert_eq!(lines(&findings), "");
+}
