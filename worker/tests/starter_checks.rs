@@ -111,8 +111,8 @@ async fn a_map_that_names_no_backend_is_refused_with_its_line() -> Result<()> {
     let broken = replaced(
         starter()?,
         path,
-        "site-{{ site.name }}",
-        "sight-{{ site.name }}",
+        "route.id",
+        "\"sight-\" ~ route.name",
     )?;
     let (findings, ..) = checked(&broken, &CheckCache::default()).await?;
     let excerpt = quoted(&findings, "is sent to sight-www")?;

@@ -132,7 +132,7 @@ checks:
           END { exit bad }' \
           haproxy.cfg hosts.map secure-hosts.map $(ls paths.map 2>/dev/null)
       WINDLASS_CHECK=1 haproxy -dW -c -f /etc/haproxy/haproxy.cfg
-    finding: '\[(?:ALERT|WARNING)\]\s+\(\d+\) : (?:config : )?(?:parsing \[(?<file>/[^:\]]+):(?<line>\d+)\] ?: ?)?(?<message>.+)'
+    finding: '\[(?:ALERT|WARNING)\]\s+\(\d+\) : (?:config : )?(?:(?:parsing )?\[(?<file>/[^:\]]+):(?<line>\d+)\] ?: ?)?(?<message>.+)'
     fail_on: '\[(?:ALERT|WARNING)\]'
 
 takeover:

@@ -6,7 +6,7 @@ use tokio_util::sync::CancellationToken;
 use windlass::check::{CheckCache, Checker, Sandbox};
 use windlass::git::checkout::snapshot_worktree;
 use windlass::secrets::{self, Directories};
-use windlass_core::check::owner_line::lead_to_owner;
+use windlass_core::check::lead_to_owner;
 use windlass_core::finding::Findings;
 use windlass_core::release::Bundle;
 use windlass_core::render::{self, Inputs, RenderCache};

@@ -219,7 +219,7 @@ fn applications_are_asked_as_they_speak() {
     }
 
     for port in [25, 465] {
-        let (to, from) = (format!("203.0.113.50:{port} "), format!("from={STRANGER} "));
+        let (to, from) = (format!(":{port} / "), format!("from={STRANGER} "));
         edge.answers(STRANGER, &[&format!("http://edge:{port}/")], &[&to, &from]);
     }
     edge.answers(OFFICE, &["http://edge:6007/"], &["10.8.0.22:6007 "]);

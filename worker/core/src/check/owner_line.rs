@@ -18,6 +18,8 @@ use crate::yaml::single_values;
 
 /// So often it renders at most, for all findings together.
 const MOST: usize = 12;
+/// So many findings are looked for among the owner's own lines, each with a pass over all files.
+const MOST_OWN: usize = 100;
 /// Folders of definitions.
 const FOLDERS: [&str; 6] = [
     "nodes",
@@ -83,16 +85,18 @@ struct Unanswered(usize);
 impl<'a> OwnerSearch<'a> {
     pub fn new(findings: Findings, base: &Snapshot, result: &'a Snapshot, bundle: &Bundle) -> Self {
         let mut lines: Vec<RefusedLine> = Vec::new();
-        let findings = findings.into_iter().enumerate().map(|(number, finding)| {
-            if let Some(own) = (number < MOST)
+        let mut told = BTreeSet::new();
+        let findings = findings.into_iter().enumerate().filter_map(|(number, finding)| {
+            if let Some(own) = (number < MOST_OWN)
                 .then(|| own_line(&finding, result))
                 .flatten()
             {
-                return led(finding, &own);
+                // One option of the owner's may stand in many lines.
+                return told.insert(own.clone()).then(|| led(finding, &own));
             }
             let line = RefusedLine::of(&finding, bundle);
             lines.extend(line.filter(|line| !lines.iter().any(|other| line.is_like(other))));
-            finding
+            Some(finding)
         });
         let findings: Findings = findings.collect();
         // Each may need renderings of its own.

@@ -143,7 +143,7 @@ fn hint(text: &str) -> String {
     if protocol.is_some_and(|own| !matches!(own, "tcp" | "udp")) {
         return "after the `/` write `tcp` or `udp`".to_owned();
     }
-    "write a number from 1 to 65535, or a range such as 6000:6010".to_owned()
+    "write a number from 1 to 65535, or a range such as 6000-6010".to_owned()
 }
 
 /// The port that people mean who write it as other programs do: `8080:tcp`, `tcp/8080`.

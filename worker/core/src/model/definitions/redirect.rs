@@ -54,6 +54,14 @@ impl RedirectUrl {
             Some(("http", rest)) => (false, rest),
             _ => return Err(without_scheme(&shown)),
         };
+        if let Some((before, _)) = rest.split_once(['$', '{']) {
+            let authority = before.split('/').next().unwrap_or_default();
+            let authority: String = authority.chars().take(80).collect();
+            return Err(format!(
+                "a redirect has no variables: write `redirect: {}{authority}`, which keeps path and query",
+                scheme(https)
+            ));
+        }
         let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
         let (host, port) = match authority.split_once(':') {
             Some((host, port)) => (host, Some(port)),
@@ -62,12 +70,6 @@ impl RedirectUrl {
         let no_port = |_| format!("{shown:?} has no port number after its `:`");
         let path = match path {
             "" => None,
-            _ if path.contains(['$', '{', '}']) => {
-                return Err(format!(
-                    "a redirect has no variables: write `redirect: {}{authority}`, which keeps path and query",
-                    scheme(https)
-                ));
-            }
             _ if path.starts_with('/') => Some(path.parse()?),
             _ => Some(format!("/{path}").parse()?),
         };
