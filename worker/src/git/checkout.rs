@@ -26,8 +26,19 @@ pub fn snapshot_worktree(dir: &Path) -> Result<Snapshot, GitError> {
     let dir = canonical(dir)?;
     let (name, subject) = WORKTREE;
     let mut builder = SnapshotBuilder::new(name.to_owned(), subject.to_owned());
-    Worktree::open(&dir).read(&dir, "", 1, &mut builder)?;
-    Ok(builder.snapshot)
+    let worktree = Worktree::open(&dir);
+    worktree.read(&dir, "", 1, &mut builder)?;
+    let above = tree::attributes_above(&worktree.prefix, |path| worktree.small_file(path));
+    Ok(builder.snapshot.with_plain_text(&above))
+}
+
+/// Whether a repository would take the files of this folder.
+pub fn is_in_repository(dir: &Path) -> bool {
+    libgit2::apply();
+    canonical(dir).is_ok_and(|dir| {
+        let worktree = Worktree::open(&dir);
+        worktree.repository.is_some() && !worktree.ignores("cluster.yaml", false)
+    })
 }
 
 /// Reads the same folder at a revision (`HEAD~2`, a branch, a commit).
@@ -207,6 +218,14 @@ impl Worktree {
             .unwrap_or_default();
         let prefix = if inner.is_empty() { inner } else { inner + "/" };
         Self { repository, prefix }
+    }
+
+    /// A regular file, by its path from the repository's root.
+    fn small_file(&self, path: &str) -> Option<Vec<u8>> {
+        let path = self.repository.as_ref()?.0.workdir()?.join(path);
+        let about = fs::symlink_metadata(&path).ok()?;
+        let fits = about.is_file() && about.len() <= MAX_FILE_BYTES;
+        fits.then(|| fs::read(path).ok()).flatten()
     }
 
     fn ignores(&self, path: &str, is_dir: bool) -> bool {

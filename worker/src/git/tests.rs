@@ -317,3 +317,31 @@ fn a_repository_of_sha_256_is_told_as_such() {
     let error = snapshot_rev(&world.origin(), "HEAD").unwrap_err();
     assert!(matches!(error, GitError::Format { .. }), "{error:?}");
 }
+
+#[test]
+fn a_checkout_and_its_commit_have_the_same_text() {
+    let world = GitFixture::new();
+    let dir = world.origin().join("infra/edge");
+    fs::create_dir_all(&dir).unwrap();
+    let attributes = "*.sh text eol=crlf\ninfra/**/*.http -text\n";
+    fs::write(world.origin().join(".gitattributes"), attributes).unwrap();
+    let files: [(&str, &[u8], &[u8]); 4] = [
+        ("run.sh", b"#!/bin/sh\r\n", b"#!/bin/sh\n"),
+        ("cluster.yaml", b"\xff\xfea\0\r\0\n\0", b"a\n"),
+        ("503.http", b"HTTP/1.1 503\r\n", b"HTTP/1.1 503\r\n"),
+        ("logo.png", b"\x89PNG\r\n\0", b"\x89PNG\r\n\0"),
+    ];
+    for (name, saved, _) in files {
+        fs::write(dir.join(name), saved).unwrap();
+    }
+    world.git(&["add", "-A"]);
+    world.git(&["commit", "--quiet", "-m", "From Windows"]);
+    let checkout = snapshot_worktree(&dir).unwrap();
+    assert_eq!(
+        checkout.entries,
+        snapshot_rev(&dir, "HEAD").unwrap().entries
+    );
+    for (name, _, read) in files {
+        assert_eq!(checkout.file(name), Some(read), "{name}");
+    }
+}

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use git2::{Commit, ObjectType, Oid, Repository, Tree, TreeEntry};
 use windlass_core::snapshot::{
-    MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TOTAL_BYTES, Snapshot, SnapshotEntry,
+    ATTRIBUTES_FILE, MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TOTAL_BYTES, Snapshot, SnapshotEntry,
 };
 
 /// The mode of a symbolic link.
@@ -30,10 +30,32 @@ pub(super) fn snapshot_of_tree<'repo>(
     folder: &str,
 ) -> Result<Snapshot, git2::Error> {
     let mut builder = SnapshotBuilder::new(commit, subject);
+    let above = attributes_above(folder, |path| {
+        let entry = tree.get_path(std::path::Path::new(path)).ok()?;
+        let fits = size_of(repository, entry.id()).ok()? <= MAX_FILE_BYTES;
+        let id = (fits && entry.filemode() != SYMLINK).then(|| entry.id())?;
+        Some(repository.find_blob(id).ok()?.content().to_vec())
+    });
     if let Some(tree) = subtree(repository, tree, folder)? {
         read(repository, &tree, "", 1, &mut builder)?;
     }
-    Ok(builder.snapshot)
+    Ok(builder.snapshot.with_plain_text(&above))
+}
+
+/// The `.gitattributes` of the folders around `folder`, as `Snapshot::with_plain_text` takes them.
+/// `read` is given a path from the repository's root.
+pub(super) fn attributes_above(
+    folder: &str,
+    read: impl Fn(&str) -> Option<Vec<u8>>,
+) -> Vec<(&str, Vec<u8>)> {
+    let mut outer = String::new();
+    let names = folder.split('/').filter(|name| !name.is_empty());
+    let files = names.map(|name| {
+        let bytes = read(&format!("{outer}{ATTRIBUTES_FILE}"));
+        outer.extend([name, "/"]);
+        (name, bytes.unwrap_or_default())
+    });
+    files.collect()
 }
 
 /// A snapshot that is being read, within the limits.

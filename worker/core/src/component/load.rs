@@ -7,9 +7,10 @@ use super::folder::Folder;
 use super::format::Component;
 use super::{order, validate};
 use crate::codes::components as codes;
+use crate::codes::definitions::NOT_TEXT;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::{ComponentName, Digest};
-use crate::snapshot::{Snapshot, SnapshotEntry};
+use crate::snapshot::{Snapshot, SnapshotEntry, not_text};
 use crate::yaml;
 
 /// All components, each after those that it names in `after`.
@@ -40,7 +41,8 @@ pub fn load(snapshot: &Snapshot) -> (Components, Findings) {
     for (name, files) in by_folder(snapshot) {
         match read(name, files) {
             Ok(folder) => {
-                let found = validate::folder(&folder);
+                let mut found = validate::folder(&folder);
+                found.extend(unreadable(&folder));
                 if !found.has_errors() {
                     folders.push(Arc::new(folder));
                 }
@@ -61,6 +63,32 @@ pub fn load(snapshot: &Snapshot) -> (Components, Findings) {
         offered,
     };
     (components, findings.sorted())
+}
+
+/// Templates that are not text, and scripts whose CRLF `.gitattributes` keeps.
+fn unreadable(folder: &Folder) -> impl Iterator<Item = Finding> {
+    folder.files.iter().filter_map(|(name, bytes)| {
+        let path = folder.path_of(name);
+        let entries = folder.definition.files.iter();
+        let mut templates = entries.filter_map(|file| file.template.as_ref());
+        let is_template = name.ends_with(".tera") || templates.any(|own| own.value == *name);
+        if is_template && str::from_utf8(bytes).is_err() {
+            let cause = not_text(&path, bytes)?;
+            let finding = Finding::error(codes::TEMPLATE_SYNTAX, cause.message);
+            return Some(finding.at(cause.at).hint(cause.hint));
+        }
+        let first = bytes
+            .strip_prefix(b"#!")?
+            .split(|byte| *byte == b'\n')
+            .next()?;
+        first.ends_with(b"\r").then(|| {
+            let message = "the script has Windows line ends (CRLF), so a node cannot run it";
+            let hint =
+                format!("save it with LF, or add `{path} text` at the end of .gitattributes");
+            let finding = Finding::error(NOT_TEXT, message);
+            finding.at(Location::new(&path, 1, 1)).hint(hint)
+        })
+    })
 }
 
 type Files = BTreeMap<String, Arc<[u8]>>;
@@ -89,9 +117,14 @@ fn read(name: &str, files: Files) -> Result<Folder, Findings> {
             codes::FILE_MISSING,
             format!("components/{name} has no component.yaml"),
         );
+        let mut names = files.keys();
+        let hint = match names.find(|name| name.to_lowercase().starts_with("component.y")) {
+            Some(other) => format!("rename `{other}` to `component.yaml`"),
+            None => "write one, or delete the folder".to_owned(),
+        };
         return Err(Findings::from_iter([finding
             .at(Location::file(file))
-            .hint("write one, or delete the folder")]));
+            .hint(hint)]));
     };
     let definition: Component = yaml::parse(&file, bytes)?;
     if definition.name.as_str() != name {
