@@ -1,34 +1,55 @@
 //! Reads YAML; nothing else in the core uses the parser. Untrusted bytes become typed values,
 //! bounded in depth, nodes and aliases, and every refusal becomes a finding with a place and a
 //! hint. Duplicate keys are errors, because "the last one wins" silently loses a node or a record.
+//!
+//! A file that fits its type is read once. Any other is read again, kindly: see `kindly`.
 
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
-mod all_errors;
+mod advice;
 mod at;
-mod error_collector;
+mod empty_switches;
 mod explain;
+mod kindly;
 mod nearest;
+mod phrasebook;
 mod read;
+mod reread;
+mod shape;
+mod spaces;
+mod traps;
 mod tree;
+mod typed;
 mod within;
 mod words;
 
 pub use at::At;
 pub use nearest::{did_you_mean, nearest};
 pub use tree::locate;
-pub(crate) use tree::single_values;
+pub(crate) use tree::{locate_key, single_values};
+pub(crate) use typed::ascii_name;
 pub(crate) use within::within;
 
 use crate::finding::Findings;
+use crate::snapshot::as_text;
 use read::{read, text};
 
 /// Parses a file with one document, and reports all its mistakes at once.
 pub fn parse<T: DeserializeOwned + JsonSchema>(file: &str, bytes: &[u8]) -> Result<T, Findings> {
-    let text = text(file, bytes).map_err(|finding| Findings::from_iter([*finding]))?;
-    read(text).map_err(|error| all_errors::all::<T>(file, text, &error))
+    let bytes = as_text(bytes);
+    let text = text(file, &bytes).map_err(|finding| Findings::from_iter([*finding]))?;
+    let mut result = match read(text) {
+        Ok(value) if !empty_switches::may_have(&T::schema_name(), text) => return Ok(value),
+        _ => kindly::read(file, text),
+    };
+    for text in spaces::plainer(text) {
+        result = result.or_else(|_| kindly::read(file, &text));
+    }
+    result
 }
 
+#[cfg(test)]
+mod phrasebook_tests;
 #[cfg(test)]
 mod tests;

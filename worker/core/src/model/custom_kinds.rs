@@ -84,8 +84,11 @@ fn definitions(
             }
         };
         match cache.own.parse(path, bytes) {
-            Ok(value) => {
-                if let Some(validator) = &validator {
+            Ok(mut value) => {
+                if let Some((validator, schema)) = &validator
+                    && !validator.is_valid(&value)
+                {
+                    value = Arc::new(read_kindly(validator, schema, Value::clone(&value)));
                     findings.extend(violations(validator, path, bytes, &value));
                 }
                 definitions.insert(
@@ -104,7 +107,7 @@ fn definitions(
 
 /// The schema may be hostile: patterns run in time linear to their input, and nothing outside the
 /// schema is fetched.
-fn validator(snapshot: &Snapshot, kind: &str) -> Result<Validator, Box<Finding>> {
+fn validator(snapshot: &Snapshot, kind: &str) -> Result<(Validator, Value), Box<Finding>> {
     let path = format!("{FOLDER}{kind}/schema.json");
     let broken = |message: String, line: usize, column: usize| {
         let at = Location::new(&path, number(line), number(column));
@@ -121,10 +124,52 @@ fn validator(snapshot: &Snapshot, kind: &str) -> Result<Validator, Box<Finding>>
         let message = format!("the schema is not JSON: {error}");
         broken(message, error.line(), error.column())
     })?;
-    jsonschema::options()
+    let validator = jsonschema::options()
         .with_pattern_options(PatternOptions::regex())
         .build(&schema)
-        .map_err(|error| broken(format!("the schema cannot be used: {error}"), 0, 0))
+        .map_err(|error| broken(format!("the schema cannot be used: {error}"), 0, 0))?;
+    Ok((validator, schema))
+}
+
+/// As for the built-in kinds: one value is a list of one, a whole number may stand for a text, and
+/// a list or map with nothing below its key is left out.
+fn read_kindly(validator: &Validator, schema: &Value, mut value: Value) -> Value {
+    // The item of a new list may need a change itself.
+    for _ in 0..3 {
+        let wrong_types = validator.iter_errors(&value).filter_map(|error| {
+            let rule = error.schema_path().as_str();
+            let types = schema.pointer(rule).filter(|_| rule.ends_with("/type"))?;
+            Some((error.instance_path().as_str().to_owned(), types))
+        });
+        let wrong_types: Vec<(String, &Value)> = wrong_types.collect();
+        for (pointer, types) in wrong_types {
+            adapt(&mut value, &pointer, types);
+        }
+    }
+    value
+}
+
+fn adapt(root: &mut Value, pointer: &str, types: &Value) -> Option<()> {
+    let takes = |kind: &str| {
+        let mut listed = types.as_array().into_iter().flatten();
+        types == kind || listed.any(|own| own == kind)
+    };
+    let value = root.pointer_mut(pointer)?;
+    match value {
+        Value::Null if takes("array") || takes("object") => {
+            let (above, key) = pointer.rsplit_once('/')?;
+            let key = key.replace("~1", "/").replace("~0", "~");
+            root.pointer_mut(above)?.as_object_mut()?.shift_remove(&key);
+        }
+        // `1.10` is not the text `1.1`.
+        Value::Number(number) if takes("string") && !number.is_f64() => {
+            *value = Value::from(number.to_string());
+        }
+        Value::Null | Value::Array(_) => {}
+        _ if takes("array") => *value = Value::Array(vec![value.take()]),
+        _ => {}
+    }
+    Some(())
 }
 
 fn violations(validator: &Validator, path: &str, bytes: &[u8], value: &Value) -> Vec<Finding> {
@@ -144,4 +189,26 @@ fn violations(validator: &Validator, path: &str, bytes: &[u8], value: &Value) ->
 
 fn number(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_kind_of_ones_own_is_read_as_kindly_as_the_others() {
+        let schema = r##"{ "$defs": { "texts": { "type": "array", "items": { "type": "string" } } },
+            "properties": { "on": { "$ref": "#/$defs/texts" }, "tags": { "type": "array" } } }"##;
+        let files = [
+            ("definitions/volume/schema.json", schema),
+            ("definitions/volume/data.yaml", "on: 7\ntags:\n"),
+        ];
+        let mut findings = Findings::default();
+        let snapshot = Snapshot::of_texts("c", files);
+        let kinds = load(&snapshot, &ModelCache::default(), &mut findings);
+        assert_eq!(findings, Findings::default());
+        assert_eq!(*kinds["volume"]["data"].value, json!({ "on": ["7"] }));
+    }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use crate::codes::definitions as codes;
 use crate::encrypted_secrets;
 use crate::finding::{Finding, Findings, Location};
-use crate::snapshot::{Snapshot, SnapshotEntry};
+use crate::snapshot::{Snapshot, SnapshotEntry, not_text};
 use crate::yaml::{did_you_mean, nearest};
 
 /// Folders with one definition a file.
@@ -41,6 +41,7 @@ pub(super) fn survey(snapshot: &Snapshot, findings: &mut Findings) {
             SnapshotEntry::File(bytes) if bytes.starts_with(POINTER) && is_read(path) => {
                 findings.push(pointer(path));
             }
+            SnapshotEntry::File(bytes) if is_page(path) => findings.extend(garbled(path, bytes)),
             SnapshotEntry::File(_) if holds_root(&cluster, path) => {}
             SnapshotEntry::File(_) if others.contains(folder(path)) => {}
             SnapshotEntry::File(_) => findings.extend(misplaced(path, &mut reported_folder)),
@@ -56,6 +57,71 @@ pub(super) fn survey(snapshot: &Snapshot, findings: &mut Findings) {
             ),
         }
     }
+}
+
+/// The one finding for a repository whose cluster.yaml is misnamed or in a folder below. All else
+/// that could be said of its files would mislead.
+pub(super) fn cluster_elsewhere(snapshot: &Snapshot) -> Option<Finding> {
+    const MOST_FOLDERS: usize = 5;
+    if snapshot.entries.contains_key("cluster.yaml") {
+        return None;
+    }
+    let paths = || snapshot.entries.keys();
+    let finding = |message| Finding::error(codes::NO_CLUSTER, message);
+    if let Some(path) = paths().find(|path| yaml_name(path).as_deref() == Some("cluster.yaml")) {
+        let finding = finding("the repository has no cluster.yaml").at(Location::file(path));
+        return Some(finding.hint("rename this file to `cluster.yaml`"));
+    }
+    let folders = paths().filter_map(|path| path.strip_suffix("/cluster.yaml"));
+    let folders = folders.filter(|inner| !is_known(inner.split('/').next().unwrap_or(inner)));
+    let options = folders
+        .take(MOST_FOLDERS)
+        .map(|folder| match folder.contains(' ') {
+            true => format!("`-C '{folder}'`"),
+            false => format!("`-C {folder}`"),
+        });
+    let options: Vec<String> = options.collect();
+    let hint = format!(
+        "try {}; a worker is given the folder as `repository.path`",
+        options.join(" or ")
+    );
+    let message = "there is no cluster.yaml here, but in a folder below";
+    (!options.is_empty()).then(|| finding(message).hint(hint))
+}
+
+/// The name that a file defines, by its path within a folder of definitions.
+pub(super) fn definition_name<'a>(folder: &str, path: &'a str) -> Option<&'a str> {
+    // macOS keeps a file's attributes in `._<name>` where the disk cannot.
+    let name = path
+        .strip_suffix(".yaml")
+        .filter(|name| !name.starts_with("._"))?;
+    // A reverse zone of less than a /24 has a slash in its name (RFC 2317).
+    let is_classless = folder == "zones"
+        && name.starts_with(|c: char| c.is_ascii_digit())
+        && name.ends_with(".in-addr.arpa");
+    (is_classless || !name.contains('/')).then_some(name)
+}
+
+/// The name that was meant by `blog.yml`, `blog.YAML`, or the `blog.yaml.txt` of an editor that
+/// hides extensions.
+fn yaml_name(name: &str) -> Option<String> {
+    let lower = name.to_lowercase();
+    let bare = lower.strip_suffix(".txt").unwrap_or(&lower);
+    let stem = bare
+        .strip_suffix(".yaml")
+        .or_else(|| bare.strip_suffix(".yml"))?;
+    Some(format!("{stem}.yaml"))
+}
+
+fn is_page(path: &str) -> bool {
+    folder(path) == "errors" && path.ends_with(".html")
+}
+
+/// Templates see a page as text, with `\u{fffd}` for each byte that is not UTF-8.
+fn garbled(path: &str, bytes: &[u8]) -> Option<Finding> {
+    let cause = not_text(path, bytes)?;
+    let finding = Finding::warning(codes::NOT_TEXT, cause.message);
+    Some(finding.at(cause.at).hint(cause.hint))
 }
 
 /// Folders with clusters of their own.
@@ -117,7 +183,17 @@ fn misplaced<'a>(path: &'a str, reported: &mut Option<&'a str>) -> Option<Findin
         return misplaced_at_top(path);
     };
     if DEFINITION_FOLDERS.contains(&folder) {
-        return misplaced_definition(path, rest);
+        return misplaced_definition(path, folder, rest);
+    }
+    if let ("definitions", Some(name)) = (folder, yaml_name(path))
+        && !path.ends_with(".yaml")
+    {
+        let finding = Finding::warning(codes::UNKNOWN_FILE, "nothing reads this file");
+        return Some(
+            finding
+                .at(Location::file(path))
+                .hint(format!("rename it to `{name}`")),
+        );
     }
     let known = OTHER_FOLDERS
         .iter()
@@ -158,17 +234,19 @@ fn misplaced_at_top(path: &str) -> Option<Finding> {
 }
 
 /// In a folder of definitions, YAML that is not read is a definition lost: an error.
-fn misplaced_definition(path: &str, rest: &str) -> Option<Finding> {
-    let is_yaml = rest.ends_with(".yaml");
-    if (is_yaml && !rest.contains('/')) || rest.starts_with('.') || rest.ends_with(".md") {
+fn misplaced_definition(path: &str, folder: &str, rest: &str) -> Option<Finding> {
+    if definition_name(folder, rest).is_some() || rest.starts_with('.') || rest.ends_with(".md") {
         return None;
     }
-    let hint = if rest.ends_with(".yml") {
-        "rename it, so that it ends in `.yaml`".to_owned()
-    } else {
-        "write each definition to a file `<name>.yaml` directly in this folder".to_owned()
+    let meant = yaml_name(rest);
+    let lost = meant.is_some() || rest.ends_with(".json");
+    let hint = match meant.filter(|_| !rest.contains('/')) {
+        Some(name) if rest.ends_with(".txt") => {
+            format!("rename it to `{name}`: an editor added `.txt`, which Windows may not show")
+        }
+        Some(name) => format!("rename it to `{name}`"),
+        None => "write each definition to a file `<name>.yaml` directly in this folder".to_owned(),
     };
-    let lost = is_yaml || rest.ends_with(".yml") || rest.ends_with(".json");
     let finding = if lost {
         Finding::error(codes::UNKNOWN_FILE, "nothing reads this file")
     } else {
@@ -218,5 +296,44 @@ mod tests {
             ]
         );
         assert_eq!(codes(&[("site/x.yaml", "")]), ["WL109 site/x.yaml"]);
+    }
+
+    fn hints(files: &[&str]) -> Vec<String> {
+        let snapshot = Snapshot::of_texts("c", files.iter().map(|path| (*path, "")));
+        let mut findings = Findings::default();
+        match cluster_elsewhere(&snapshot) {
+            Some(finding) => findings.push(finding),
+            None => survey(&snapshot, &mut findings),
+        }
+        assert!(findings.has_errors());
+        findings.into_iter().filter_map(|it| it.hint).collect()
+    }
+
+    #[test]
+    fn a_cluster_in_a_folder_below_is_named() {
+        assert_eq!(
+            hints(&["src/main.c", "infra/edge/cluster.yaml", "lab/cluster.yaml"]),
+            ["try `-C infra/edge` or `-C lab`; a worker is given the folder as `repository.path`"]
+        );
+    }
+
+    #[test]
+    fn a_misnamed_definition_is_an_error_with_its_right_name() {
+        assert_eq!(
+            hints(&[
+                "cluster.yaml",
+                "sites/a.YAML",
+                "sites/blog.yaml.txt",
+                "sites/._x.yaml"
+            ]),
+            [
+                "rename it to `a.yaml`",
+                "rename it to `blog.yaml`: an editor added `.txt`, which Windows may not show"
+            ]
+        );
+        assert_eq!(
+            hints(&["cluster.yml"]),
+            ["rename this file to `cluster.yaml`"]
+        );
     }
 }

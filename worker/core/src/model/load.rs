@@ -36,6 +36,13 @@ pub fn load(snapshot: &Snapshot) -> Loaded {
 /// Loads a snapshot; files that are in the cache are not parsed again.
 pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
     cache.begin();
+    if let Some(finding) = files::cluster_elsewhere(snapshot) {
+        let findings = Findings::from_iter([finding]);
+        return Loaded {
+            model: None,
+            findings,
+        };
+    }
     let mut findings = Findings::default();
     files::survey(snapshot, &mut findings);
     let mut model = model(snapshot, cache, &mut findings);
@@ -130,11 +137,9 @@ where
         .range(prefix.clone()..)
         .take_while(|(path, _)| path.starts_with(&prefix))
         .filter_map(|(path, entry)| {
-            let stem = path[prefix.len()..].strip_suffix(".yaml")?;
+            let stem = files::definition_name(folder, &path[prefix.len()..])?;
             match entry {
-                SnapshotEntry::File(bytes) if !stem.contains('/') => {
-                    Some((path.as_str(), stem, &**bytes))
-                }
+                SnapshotEntry::File(bytes) => Some((path.as_str(), stem, &**bytes)),
                 _ => None,
             }
         })
@@ -144,7 +149,11 @@ where
         .map(|(path, stem, bytes)| {
             let value = store.parse(path, bytes);
             let name = stem.parse().map_err(|error: K::Err| {
-                Finding::error(codes::BAD_FILE_NAME, error.to_string()).at(Location::file(path))
+                let finding = Finding::error(codes::BAD_FILE_NAME, error.to_string());
+                Finding {
+                    hint: better_name::<K>(stem).map(|name| format!("rename it to `{name}.yaml`")),
+                    ..finding.at(Location::file(path))
+                }
             });
             match (name, value) {
                 (Ok(name), Ok(value)) => Ok((
@@ -172,6 +181,15 @@ where
         }
     }
     definitions
+}
+
+/// A valid name that is like this one.
+fn better_name<K: FromStr>(stem: &str) -> Option<String> {
+    let stem = stem.trim_end_matches(".yaml").trim_matches(['.', ' ']);
+    let name = yaml::ascii_name(&stem.replace([' ', '_'], "-"))?;
+    let dashed = name.replace('.', "-");
+    let mut names = [name, dashed].into_iter();
+    names.find(|name| name.parse::<K>().is_ok())
 }
 
 #[cfg(test)]

@@ -29,14 +29,6 @@ fn place(file: &str, error: &Error) -> Location {
     )
 }
 
-/// The key that is missing, where that is what the parser refused.
-pub(super) fn missing(error: &Error) -> Option<&str> {
-    match innermost(error) {
-        Error::SerdeMissingField { field, .. } => Some(field),
-        _ => None,
-    }
-}
-
 pub(super) fn missing_key(field: &str) -> Finding {
     Finding::error(codes::MISSING_KEY, format!("the key `{field}` is missing"))
         .hint(format!("add `{field}:`"))
@@ -51,7 +43,7 @@ pub(super) fn duplicate(key: &str) -> Finding {
 }
 
 /// The cause of an error that the parser wrapped for an alias or a snippet.
-fn innermost(error: &Error) -> &Error {
+pub(super) fn innermost(error: &Error) -> &Error {
     let mut error = error.without_snippet();
     while let Error::AliasError { error: inner, .. } = error {
         error = inner.without_snippet();

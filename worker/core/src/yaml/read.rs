@@ -3,9 +3,9 @@
 use serde::de::DeserializeOwned;
 use serde_yaml::{DuplicateKeyPolicy, Options};
 
-use super::at::small;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Location};
+use crate::snapshot::not_text;
 
 pub(super) fn read<T: DeserializeOwned>(text: &str) -> Result<T, serde_yaml::Error> {
     serde_yaml::from_str_with_options(text, options())
@@ -15,18 +15,10 @@ pub(super) fn text<'a>(file: &str, bytes: &'a [u8]) -> Result<&'a str, Box<Findi
     let refused = |message: &str, at: Location, hint: &str| {
         Box::new(Finding::error(codes::NOT_TEXT, message).at(at).hint(hint))
     };
-    let text = std::str::from_utf8(bytes).map_err(|error| {
-        let before = &bytes[..error.valid_up_to()];
-        let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-        let in_line = before.iter().rev().take_while(|byte| **byte != b'\n');
-        let at = Location::new(file, small(line as u64), small(1 + in_line.count() as u64));
-        refused("the file is not UTF-8 text", at, "save it as UTF-8")
-    })?;
-    if text.starts_with('\u{feff}') {
-        let at = Location::new(file, 1, 1);
-        let hint = "save it as UTF-8 without BOM";
-        return Err(refused("the file begins with a byte order mark", at, hint));
+    if let Some(cause) = not_text(file, bytes) {
+        return Err(refused(&cause.message, cause.at, cause.hint));
     }
+    let text = str::from_utf8(bytes).unwrap_or_default();
     let empty = |line: &str| {
         let line = line.trim();
         line.is_empty() || line.starts_with('#') || line == "---"

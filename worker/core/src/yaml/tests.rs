@@ -105,7 +105,7 @@ fn every_kind_of_mistake_has_its_code_and_place() {
     assert_eq!(refused(b"map: {a: x,\n b: y,\n a: z}\n"), ("WL105", 3, 2));
     assert_eq!(refused(b"port: 1\n---\nport: 2\n").0, "WL106");
     assert_eq!(refused(b"map: {a: \"\n \xff\"}"), ("WL106", 2, 2));
-    assert_eq!(refused(b"\xef\xbb\xbfport: 1\n"), ("WL106", 1, 1));
+    assert_eq!(refused(b"on: true\np\0o\0"), ("WL106", 2, 2));
     assert_eq!(refused(b"# nothing\n---\n\n"), ("WL106", 0, 0));
     assert_eq!(refused(b""), ("WL106", 0, 0));
 }
@@ -150,7 +150,6 @@ fn no_message_has_words_of_rust() {
         "count: [1]",
         "size: -5",
         "share: half",
-        "words: one",
         "words: {a: b}",
         "words: [[a]]",
         "word: [a]",
@@ -161,7 +160,7 @@ fn no_message_has_words_of_rust() {
         "thing: [1]",
         "thing: {port: -1}",
         "choice: {one: a, two: [1]}",
-        "choice: {two: 1}",
+        "choice: {two: x}",
         "choice: [one]",
         "choice: one",
         "choice: 3",
@@ -252,6 +251,24 @@ fn values_know_their_place() {
 }
 
 #[test]
+fn a_kind_reading_keeps_values_and_places() {
+    let text = "words: 1.10\nword: \"a\u{a0}b\"\nmap:\n#  a: b\nchoice:\n\u{a0}\u{a0}two:\u{a0}7\nthing: { map: { a: 007 } }\n";
+    let values: Values = parse("x.yaml", text.as_bytes()).unwrap();
+    assert_eq!(values.words, ["1.10"]);
+    assert_eq!(values.word.unwrap().value, "a\u{a0}b");
+    assert!(values.map.is_empty());
+    assert!(matches!(values.choice, Some(Choice::Two(list)) if list == [7]));
+    let a = &values.thing.unwrap().map["a"];
+    assert_eq!((a.as_str(), a.line, a.column), ("007", 7, 20));
+    let whole: Whole = parse(
+        "x.yaml",
+        b"name: x\nsize: 1\nparts: { port: 1, on: true }\n",
+    )
+    .unwrap();
+    assert_eq!((whole.parts[0].column, whole.parts[0].port.column), (8, 16));
+}
+
+#[test]
 fn near_words_are_offered() {
     assert_eq!(
         did_you_mean("adresses", &["addresses", "roles"]),
@@ -264,6 +281,14 @@ fn near_words_are_offered() {
 }
 
 proptest! {
+    #[test]
+    fn no_text_makes_a_hint_panic(
+        text in "(hosts|on|port|tls|auth|role|a\\.org|ü|“|\u{a0}|: |\n|  |[-:,*@&#'\"\\\\{}\\[\\]\t/1]){0,16}"
+    ) {
+        let refused = parse::<crate::model::Site>("x.yaml", text.as_bytes()).err();
+        prop_assert!(refused.is_none_or(|findings| findings.has_errors()));
+    }
+
     #[test]
     fn no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
         let _ = parse::<Thing>("x.yaml", &bytes);

@@ -9,14 +9,22 @@ use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use super::at::{At, small};
-use super::error_collector::Steps;
 use super::read::{read, text};
+use super::spaces::between_values;
 use crate::finding::Location;
+use crate::snapshot::as_text;
+
+/// A place in the document: the number of the entry at each level from the root. Entries are
+/// counted, because a key may be of any type, or wrong itself.
+pub(super) type Steps = Vec<usize>;
 
 pub(super) enum Tree {
     Map(Vec<(At<String>, Placed)>),
     List(Vec<Placed>),
-    Leaf,
+    Text(String),
+    /// A number or a boolean, as YAML understands it.
+    Plain(String),
+    Null,
 }
 
 /// A part of the document with its place there.
@@ -28,6 +36,13 @@ pub(super) struct Placed {
 impl Placed {
     pub(super) fn location(&self, file: &str) -> Location {
         Location::new(file, small(self.at.line()), small(self.at.column()))
+    }
+
+    /// Whether nothing is written here, not even `null`.
+    pub(super) fn is_blank(&self, text: &str) -> bool {
+        let written = range(&self.at).and_then(|range| text.get(range));
+        let is_spelt = matches!(written, Some("~" | "null" | "Null" | "NULL"));
+        matches!(self.tree, Tree::Null) && !is_spelt
     }
 
     fn collect(&self, file: &str, text: &str, path: &mut Vec<String>, to: &mut Vec<SingleValue>) {
@@ -47,7 +62,7 @@ impl Placed {
                     below(index.to_string(), value);
                 }
             }
-            Tree::Leaf => {
+            Tree::Text(_) | Tree::Plain(_) | Tree::Null => {
                 let range = range(&self.at).and_then(|range| {
                     let length = text.get(range.clone())?.trim_end().len();
                     Some(range.start..range.start + length)
@@ -108,10 +123,7 @@ pub(crate) fn single_values(file: &str, bytes: &[u8]) -> Vec<SingleValue> {
 
 /// The place of the value that a JSON pointer names, or of the nearest value around it.
 pub fn locate(file: &str, bytes: &[u8], pointer: &str) -> Location {
-    let tree = text(file, bytes)
-        .ok()
-        .and_then(|text| read::<Placed>(text).ok());
-    let Some(tree) = tree else {
+    let Some(tree) = document(file, bytes) else {
         return Location::file(file);
     };
     let mut at = &tree;
@@ -126,7 +138,7 @@ pub fn locate(file: &str, bytes: &[u8], pointer: &str) -> Location {
                 .parse::<usize>()
                 .ok()
                 .and_then(|index| values.get(index)),
-            Tree::Leaf => None,
+            _ => None,
         };
         match below {
             Some(below) => at = below,
@@ -136,12 +148,44 @@ pub fn locate(file: &str, bytes: &[u8], pointer: &str) -> Location {
     at.location(file)
 }
 
+/// The place of the last of these keys, each below the one before it.
+pub(crate) fn locate_key(file: &str, bytes: &[u8], keys: &[&str]) -> Option<Location> {
+    let tree = document(file, bytes)?;
+    let (last, above) = keys.split_last()?;
+    let mut above = above.iter();
+    let map = above.try_fold(&tree, |at, key| Some(&at.named(key)?.1))?;
+    Some(map.named(last)?.0.location(file))
+}
+
+fn document(file: &str, bytes: &[u8]) -> Option<Placed> {
+    read(&between_values(text(file, &as_text(bytes)).ok()?)).ok()
+}
+
 impl Tree {
+    /// None unless it is a map.
+    pub(super) fn entries(&self) -> &[(At<String>, Placed)] {
+        match self {
+            Self::Map(entries) => entries,
+            _ => &[],
+        }
+    }
+
+    pub(super) fn named(&self, key: &str) -> Option<&(At<String>, Placed)> {
+        self.entries().iter().find(|(own, _)| own.value == key)
+    }
+
+    pub(super) fn scalar(&self) -> Option<&str> {
+        match self {
+            Self::Text(text) | Self::Plain(text) => Some(text),
+            _ => None,
+        }
+    }
+
     pub(super) fn entry(&self, index: usize) -> Option<&Placed> {
         match self {
             Self::Map(entries) => entries.get(index).map(|(_, value)| value),
             Self::List(values) => values.get(index),
-            Self::Leaf => None,
+            _ => None,
         }
     }
 
@@ -174,7 +218,7 @@ impl Tree {
                     descend(index, value, None);
                 }
             }
-            Self::Leaf => {}
+            _ => {}
         }
     }
 }
@@ -187,23 +231,23 @@ impl<'de> Deserialize<'de> for Tree {
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("anything")
             }
-            fn visit_bool<E>(self, _: bool) -> Result<Tree, E> {
-                Ok(Tree::Leaf)
+            fn visit_bool<E>(self, value: bool) -> Result<Tree, E> {
+                Ok(Tree::Plain(value.to_string()))
             }
-            fn visit_i64<E>(self, _: i64) -> Result<Tree, E> {
-                Ok(Tree::Leaf)
+            fn visit_i64<E>(self, value: i64) -> Result<Tree, E> {
+                Ok(Tree::Plain(value.to_string()))
             }
-            fn visit_u64<E>(self, _: u64) -> Result<Tree, E> {
-                Ok(Tree::Leaf)
+            fn visit_u64<E>(self, value: u64) -> Result<Tree, E> {
+                Ok(Tree::Plain(value.to_string()))
             }
-            fn visit_f64<E>(self, _: f64) -> Result<Tree, E> {
-                Ok(Tree::Leaf)
+            fn visit_f64<E>(self, value: f64) -> Result<Tree, E> {
+                Ok(Tree::Plain(value.to_string()))
             }
-            fn visit_str<E>(self, _: &str) -> Result<Tree, E> {
-                Ok(Tree::Leaf)
+            fn visit_str<E>(self, value: &str) -> Result<Tree, E> {
+                Ok(Tree::Text(value.to_owned()))
             }
             fn visit_unit<E>(self) -> Result<Tree, E> {
-                Ok(Tree::Leaf)
+                Ok(Tree::Null)
             }
             fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Tree, A::Error> {
                 let mut values = Vec::new();

@@ -1,47 +1,64 @@
-//! Wraps a deserializer to leave values out and to record where reading fails, so that a file can
-//! be read again without its wrong values. Places are counted (the third entry of the first one),
-//! because a key may be of any type, or wrong itself.
+//! Wraps the parser for a second reading: it leaves values out, takes one value for a list of one,
+//! and records where reading fails. The parser still reads the file as it is written, so every
+//! value keeps its line and column.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use serde::Deserialize;
 use serde::de::{
-    DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess, SeqAccess, Visitor,
+    DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess, SeqAccess,
+    VariantAccess, Visitor,
 };
 
-/// A place in the document: the number of the entry at each level from the root.
-pub(super) type Steps = Vec<usize>;
+use super::tree::{Placed, Steps, Tree};
 
 /// How the parser asks for a value with its place: a map of its own around the value.
 const SPANNED: &str = "__yaml_spanned";
+/// The entry of that map that holds the value.
+const SPANNED_VALUE: usize = 1;
 
-#[derive(Debug, Clone)]
+/// What is read otherwise than it is written.
+#[derive(Default)]
+pub(super) struct Changes {
+    pub(super) left_out: BTreeSet<Steps>,
+    /// Numbers that stand for their text.
+    pub(super) texts: BTreeSet<Steps>,
+    /// Texts that stand for a number.
+    pub(super) numbers: BTreeMap<Steps, u64>,
+}
+
+#[derive(Debug, Clone, Default)]
 pub(super) struct ReadFailure {
     pub(super) steps: Steps,
-    /// The struct that was being read there.
-    pub(super) of: Option<&'static str>,
+    /// What to leave out to get past it: a variant goes as a whole.
+    pub(super) whole: Steps,
 }
 
 /// One attempt to read the file.
 pub(super) struct Pass<'s> {
-    left_out: &'s BTreeSet<Steps>,
+    tree: &'s Placed,
+    changes: &'s Changes,
     failure: RefCell<Option<ReadFailure>>,
 }
 
 impl<'s> Pass<'s> {
-    pub(super) fn without(left_out: &'s BTreeSet<Steps>) -> Self {
+    pub(super) fn new(tree: &'s Placed, changes: &'s Changes) -> Self {
         Self {
-            left_out,
+            tree,
+            changes,
             failure: RefCell::default(),
         }
     }
 
-    pub(super) fn reader<D>(&self, deserializer: D) -> ErrorCollector<'_, D> {
+    pub(super) fn reader<D>(&self, deserializer: D) -> Reread<'_, D> {
         let place = Place {
             pass: self,
             steps: Steps::new(),
+            written: Some(self.tree),
             spanned: false,
+            in_variant: false,
         };
         place.around(deserializer)
     }
@@ -55,45 +72,64 @@ impl<'s> Pass<'s> {
 struct Place<'p> {
     pass: &'p Pass<'p>,
     steps: Steps,
+    written: Option<&'p Placed>,
     /// Within the parser's own map around a value, whose entries are not levels of the document.
     spanned: bool,
+    /// The only entry of a map that names a variant.
+    in_variant: bool,
 }
 
 impl<'p> Place<'p> {
-    fn around<I>(self, inner: I) -> ErrorCollector<'p, I> {
-        ErrorCollector { inner, place: self }
+    fn around<I>(self, inner: I) -> Reread<'p, I> {
+        Reread { inner, place: self }
     }
 
     fn below(&self, index: usize) -> Self {
-        let mut steps = self.steps.clone();
+        let mut below = self.clone();
+        below.spanned = false;
         if !self.spanned {
-            steps.push(index);
+            below.steps.push(index);
+            below.written = self.written.and_then(|written| written.entry(index));
+            below.in_variant = false;
         }
-        Self {
-            pass: self.pass,
-            steps,
-            spanned: false,
+        below
+    }
+
+    /// Of the variant's name and value. A variant may also be a word, or be named by a tag.
+    fn of_variant(&self) -> Self {
+        match self.tree() {
+            Some(Tree::Map(_)) => Self {
+                in_variant: true,
+                ..self.below(0)
+            },
+            _ => self.clone(),
         }
+    }
+
+    fn tree(&self) -> Option<&'p Tree> {
+        self.written.map(|written| &**written)
     }
 
     fn is_left_out(&self, index: usize) -> bool {
-        !self.spanned && self.pass.left_out.contains(&self.below(index).steps)
+        let left_out = &self.pass.changes.left_out;
+        !self.spanned && !left_out.is_empty() && left_out.contains(&self.below(index).steps)
     }
 
     /// The innermost place fails first, and only that one is kept.
-    fn failed(&self, of: Option<&'static str>) {
-        self.pass
-            .failure
-            .borrow_mut()
-            .get_or_insert_with(|| ReadFailure {
-                steps: self.steps.clone(),
-                of,
-            });
+    fn failed(&self) {
+        self.pass.failure.borrow_mut().get_or_insert_with(|| {
+            let mut whole = self.steps.clone();
+            if self.in_variant {
+                whole.pop();
+            }
+            let steps = self.steps.clone();
+            ReadFailure { steps, whole }
+        });
     }
 }
 
 /// A deserializer, visitor or seed at its place.
-pub(super) struct ErrorCollector<'p, I> {
+pub(super) struct Reread<'p, I> {
     inner: I,
     place: Place<'p>,
 }
@@ -105,6 +141,21 @@ struct Entries<'p, A> {
     next: usize,
 }
 
+/// One value as a list.
+struct OnlyItem<D>(Option<D>);
+
+impl<'de, D: Deserializer<'de>> SeqAccess<'de> for OnlyItem<D> {
+    type Error = D::Error;
+
+    fn next_element_seed<S: DeserializeSeed<'de>>(
+        &mut self,
+        seed: S,
+    ) -> Result<Option<S::Value>, D::Error> {
+        let item = self.0.take();
+        item.map(|item| seed.deserialize(item)).transpose()
+    }
+}
+
 macro_rules! pass_on {
     ($($name:ident)*) => {$(
         fn $name<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
@@ -113,15 +164,38 @@ macro_rules! pass_on {
     )*};
 }
 
-impl<'de, D: Deserializer<'de>> Deserializer<'de> for ErrorCollector<'_, D> {
+impl<'de, D: Deserializer<'de>> Deserializer<'de> for Reread<'_, D> {
     type Error = D::Error;
 
     pass_on! {
-        deserialize_any deserialize_bool deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64
+        deserialize_bool deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64
         deserialize_i128 deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 deserialize_u128
         deserialize_f32 deserialize_f64 deserialize_char deserialize_str deserialize_string
-        deserialize_bytes deserialize_byte_buf deserialize_option deserialize_unit deserialize_seq
+        deserialize_bytes deserialize_byte_buf deserialize_option deserialize_unit
         deserialize_map deserialize_identifier deserialize_ignored_any
+    }
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
+        let changes = self.place.pass.changes;
+        if !self.place.spanned {
+            if changes.texts.contains(&self.place.steps) {
+                return self.inner.deserialize_string(visitor);
+            }
+            if let Some(number) = changes.numbers.get(&self.place.steps) {
+                IgnoredAny::deserialize(self.inner)?;
+                return visitor.visit_u64(*number);
+            }
+        }
+        self.inner.deserialize_any(self.place.around(visitor))
+    }
+
+    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
+        match self.place.tree() {
+            Some(Tree::Text(_) | Tree::Plain(_) | Tree::Map(_)) => {
+                visitor.visit_seq(OnlyItem(Some(self)))
+            }
+            _ => self.inner.deserialize_seq(self.place.around(visitor)),
+        }
     }
 
     fn deserialize_unit_struct<V: Visitor<'de>>(
@@ -172,19 +246,17 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for ErrorCollector<'_, D> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, D::Error> {
-        let place = self.place.clone();
         let visitor = self.place.around(visitor);
-        let read = self.inner.deserialize_struct(name, fields, visitor);
-        read.inspect_err(|_| place.failed(Some(name)))
+        self.inner.deserialize_struct(name, fields, visitor)
     }
 
-    /// A variant is one value: mistakes within it are reported one at a time.
     fn deserialize_enum<V: Visitor<'de>>(
         self,
         name: &'static str,
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, D::Error> {
+        let visitor = self.place.around(visitor);
         self.inner.deserialize_enum(name, variants, visitor)
     }
 
@@ -201,7 +273,7 @@ macro_rules! hand_over {
     )*};
 }
 
-impl<'de, V: Visitor<'de>> Visitor<'de> for ErrorCollector<'_, V> {
+impl<'de, V: Visitor<'de>> Visitor<'de> for Reread<'_, V> {
     type Value = V::Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -242,17 +314,56 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for ErrorCollector<'_, V> {
     }
 
     fn visit_enum<A: EnumAccess<'de>>(self, inner: A) -> Result<V::Value, A::Error> {
-        self.inner.visit_enum(inner)
+        self.inner.visit_enum(self.place.of_variant().around(inner))
     }
 }
 
-impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for ErrorCollector<'_, S> {
+impl<'de, 'p, A: EnumAccess<'de>> EnumAccess<'de> for Reread<'p, A> {
+    type Error = A::Error;
+    type Variant = Reread<'p, A::Variant>;
+
+    fn variant_seed<S: DeserializeSeed<'de>>(
+        self,
+        seed: S,
+    ) -> Result<(S::Value, Self::Variant), A::Error> {
+        let read = self.inner.variant_seed(seed);
+        let (name, variant) = read.inspect_err(|_| self.place.failed())?;
+        Ok((name, self.place.around(variant)))
+    }
+}
+
+impl<'de, A: VariantAccess<'de>> VariantAccess<'de> for Reread<'_, A> {
+    type Error = A::Error;
+
+    fn unit_variant(self) -> Result<(), A::Error> {
+        self.inner.unit_variant()
+    }
+
+    fn newtype_variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<S::Value, A::Error> {
+        self.inner.newtype_variant_seed(self.place.around(seed))
+    }
+
+    fn tuple_variant<V: Visitor<'de>>(self, len: usize, visitor: V) -> Result<V::Value, A::Error> {
+        self.inner.tuple_variant(len, self.place.around(visitor))
+    }
+
+    fn struct_variant<V: Visitor<'de>>(
+        self,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, A::Error> {
+        self.inner
+            .struct_variant(fields, self.place.around(visitor))
+    }
+}
+
+impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Reread<'_, S> {
     type Value = S::Value;
 
     fn deserialize<D: Deserializer<'de>>(self, inner: D) -> Result<S::Value, D::Error> {
         let place = self.place.clone();
         let read = self.inner.deserialize(self.place.around(inner));
-        read.inspect_err(|_| place.failed(None))
+        read.inspect_err(|_| place.failed())
     }
 }
 
@@ -268,12 +379,16 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Entries<'_, A> {
             self.next += 1;
         }
         let key = self.inner.next_key_seed(seed);
-        key.inspect_err(|_| self.place.below(self.next).failed(None))
+        key.inspect_err(|_| self.place.below(self.next).failed())
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, A::Error> {
-        let place = self.place.below(self.next);
+        let index = self.next;
         self.next += 1;
+        if self.place.spanned && index != SPANNED_VALUE {
+            return self.inner.next_value_seed(seed);
+        }
+        let place = self.place.below(index);
         self.inner.next_value_seed(place.around(seed))
     }
 }
