@@ -14,6 +14,7 @@ use super::each::{Item, items};
 use super::engine::Engine;
 use super::inline_templates;
 use super::inputs::Inputs;
+use super::vars::at_override;
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::component::format::FileEntry;
@@ -159,7 +160,11 @@ impl<'a> Entry<'a> {
         };
         made.map_err(|finding| {
             let message = self.maker.inputs.materials.scrub(&finding.message);
-            Finding { message, ..finding }.in_component(self.maker.folder.name())
+            let folder = self.maker.folder;
+            let finding = Finding { message, ..finding }.in_component(folder.name());
+            let vars = self.maker.scope.get("vars");
+            let files = vars.map_or(&[][..], |vars| &vars.files[..]);
+            at_override(self.maker.inputs.snapshot, folder, files, finding)
         })
     }
 
