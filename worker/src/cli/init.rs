@@ -12,6 +12,7 @@ use windlass_core::report::terminal::Layout;
 use super::Exit;
 use super::output::Output;
 use super::typed::quoted;
+use crate::git::checkout;
 
 static TEMPLATE: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../repo-template");
 /// Git ignores a hook that is not executable, and the files in the program have no modes.
@@ -22,8 +23,8 @@ pub(super) fn run(output: &Output, dir: &Path) -> anyhow::Result<Exit> {
         && dir
             .read_dir()
             .with_context(|| format!("cannot read {}", dir.display()))?
-            .next()
-            .is_some()
+            // A new clone has only this.
+            .any(|entry| !entry.is_ok_and(|entry| entry.file_name() == ".git"))
     {
         bail!("{} is not empty; give a new or empty folder", dir.display());
     }
@@ -48,6 +49,11 @@ fn next_steps(dir: &Path) -> Message {
     let shown = dir.display().to_string();
     let headline = Text::default().name(&shown);
     let headline = headline.words(format!(" has a starter repository: {nodes} and {sites}."));
+    // A repository within another would be committed there as a link, without its files.
+    let commit = match checkout::is_in_repository(dir) {
+        true => "git add . && git commit -m 'Our machines' .",
+        false => "git init -b main && git add -A && git commit -m 'Our machines'",
+    };
     let message = Message::new(Level::Fine, headline);
     let message = match shown.as_str() {
         "." | "./" => message,
@@ -55,10 +61,7 @@ fn next_steps(dir: &Path) -> Message {
     };
     message
         .step("Put your machines into nodes/ and cluster.yaml, and remove the examples.")
-        .step(
-            Step::new("Commit them:")
-                .command("git init -b main && git add -A && git commit -m 'Our machines'"),
-        )
+        .step(Step::new("Commit them:").command(commit))
         .step(Step::new("Check every file:").command("windlass check"))
         .step(Step::new("See what a roll lacks:").command("windlass doctor --nodes"))
         .step(Step::new("See what it would change:").command("windlass plan"))
@@ -90,6 +93,24 @@ mod tests {
         assert!(text.contains("cd 'my cluster'\n"), "{text}");
         let here = Layout::default().message(&next_steps(Path::new(".")));
         assert!(!here.contains("cd "), "{here}");
+    }
+
+    #[test]
+    fn within_a_repository_no_second_one_is_advised() {
+        let root = tempfile::tempdir().unwrap();
+        let dir = root.path().join("infra/edge");
+        write(&dir).unwrap();
+        let advises_init = || {
+            Layout::default()
+                .message(&next_steps(&dir))
+                .contains("git init")
+        };
+        assert!(advises_init());
+        git2::Repository::init(root.path()).unwrap();
+        assert!(!advises_init());
+        fs::write(root.path().join(".gitignore"), "infra/\n").unwrap();
+        assert!(advises_init());
+        assert!(dir.join(".gitattributes").is_file());
     }
 
     #[test]
