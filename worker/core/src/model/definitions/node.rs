@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::ids::NodeName;
 use crate::model::names::{Host, Label, UserName};
 use crate::model::retired::Retired;
 use crate::model::scalars::{OneOrMany, Port};
@@ -60,6 +61,9 @@ pub struct Ssh {
     /// Where sshd itself listens, a port or a list, if that is not `port` alone: behind a router, or while the port moves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listen: Option<At<OneOrMany<Port>>>,
+    /// Another node through which the worker connects, as with `ssh -J`. That node dials the address and port.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub jump: Option<At<NodeName>>,
     #[serde(default = "ssh_user")]
     pub user: UserName,
     /// The node's public host keys as in /etc/ssh/ssh_host_*_key.pub; any other is refused.
