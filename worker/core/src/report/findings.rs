@@ -355,7 +355,7 @@ mod tests {
             .chars()
             .filter(|c| is_hidden(*c) && *c != '\n')
             .collect();
-        assert_eq!(hidden, [], "{shown}");
+        assert_eq!(hidden, [] as [char; 0], "{shown}");
         let coloured = text(&findings, &snapshot, Style::Colour);
         assert!(coloured.contains("\u{1b}[") && !coloured.contains("\u{1b}[2J"));
     }
