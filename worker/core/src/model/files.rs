@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::names::is_classless;
 use crate::codes::definitions as codes;
 use crate::encrypted_secrets;
 use crate::finding::{Finding, Findings, Location};
@@ -160,7 +161,8 @@ fn misplaced_at_top(path: &str) -> Option<Finding> {
 /// In a folder of definitions, YAML that is not read is a definition lost: an error.
 fn misplaced_definition(path: &str, rest: &str) -> Option<Finding> {
     let is_yaml = rest.ends_with(".yaml");
-    if (is_yaml && !rest.contains('/')) || rest.starts_with('.') || rest.ends_with(".md") {
+    let is_named = !rest.contains('/') || rest.strip_suffix(".yaml").is_some_and(is_classless);
+    if (is_yaml && is_named) || rest.starts_with('.') || rest.ends_with(".md") {
         return None;
     }
     let hint = if rest.ends_with(".yml") {

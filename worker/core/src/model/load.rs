@@ -12,6 +12,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::cache::{ModelCache, ParsedFiles};
+use super::names::is_classless;
 use super::{Cluster, Defined, Model, crosscheck, custom_kinds, files};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
@@ -132,7 +133,7 @@ where
         .filter_map(|(path, entry)| {
             let stem = path[prefix.len()..].strip_suffix(".yaml")?;
             match entry {
-                SnapshotEntry::File(bytes) if !stem.contains('/') => {
+                SnapshotEntry::File(bytes) if !stem.contains('/') || is_classless(stem) => {
                     Some((path.as_str(), stem, &**bytes))
                 }
                 _ => None,

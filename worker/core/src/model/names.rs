@@ -146,7 +146,19 @@ fn check_host(value: &str) -> Result<(), String> {
     Ok(())
 }
 
+/// Whether a name is that of a reverse zone of less than 256 addresses, `0/27.2.0.192.in-addr.arpa`
+/// (RFC 2317). Its file is in the folder `zones/0`.
+pub(super) fn is_classless(name: &str) -> bool {
+    let is_number = |text: &str| text.parse::<u8>().is_ok() && !text.starts_with('+');
+    let rest = name.strip_suffix(".in-addr.arpa");
+    let parts = rest.and_then(|rest| rest.split_once('/'));
+    parts.is_some_and(|(first, rest)| is_number(first) && rest.split('.').all(is_number))
+}
+
 fn check_domain(value: &str) -> Result<(), String> {
+    if is_classless(value) && value.len() <= 253 {
+        return Ok(());
+    }
     check_dotted(value, "_", "domain name")
 }
 
