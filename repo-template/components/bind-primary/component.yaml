@@ -1,13 +1,12 @@
 name: bind-primary
-description: The hidden primary. Holds the zone files and hands them to the secondaries; the world never asks it.
+description: The primary. Holds the zone files and hands them to the secondaries; the world asks it only for a zone that has none.
 on: { role: dns-primary }
 after: [base, firewall]
 
 vars:
-  # Networks whose addresses of this node it listens on, besides 127.0.0.1; empty: all of its addresses.
+  # Networks whose addresses of this node it listens on, besides 127.0.0.1 and the cluster's `internal`; empty: all of its addresses.
   networks: []
-  # And on these, in BIND's words, where the machine does not hold its address in the definitions itself: behind a
-  # router, or where a provider translates addresses: [192.168.1.50]
+  # And on these, in BIND's words: [192.168.1.50]. An address that a router or provider translates is `listen` of the node.
   listen: []
   # Who may ask it, in BIND's words.
   allow_query: [any]
@@ -17,8 +16,9 @@ offers:
 
 packages: [bind9, bind9-utils, bind9-dnsutils]
 # Base64, as `tsig-keygen -a hmac-sha256 xfer` makes it; the same for all servers. acme_key only where `acme` in
-# cluster.yaml has `dns`: with it the worker writes to the zone for challenges.
-secrets: [xfer_key, acme_key]
+# cluster.yaml has `dns`: with it the worker writes to the zone for challenges. zones.key: those that zones name
+# in `secondaries.key`.
+secrets: [xfer_key, acme_key, zones.key]
 units: [named]
 
 files:
@@ -44,6 +44,19 @@ files:
     mode: "0640"
     owner: root:bind
     secret: true
+  - path: /etc/bind/secondaries.key
+    when: "[z for z in zones if z.is_primary and z.other_secondaries.key is defined] | length > 0"
+    content: |
+      {% set keys = [z.other_secondaries.key for z in zones if z.is_primary and z.other_secondaries.key is defined] -%}
+      {% for name in keys | unique -%}
+      key "{{ name }}" {
+          algorithm hmac-sha256;
+          secret "{{ secrets[name] }}";
+      };
+      {% endfor -%}
+    mode: "0640"
+    owner: root:bind
+    secret: true
   # What a zone that changes by itself begins with. It lives in /var/lib/bind, where no roll overwrites it.
   - each: zone in zones
     when: zone.is_primary and zone.dynamic
@@ -51,7 +64,8 @@ files:
     template: dynamic.db.tera
   - each: zone in zones
     when: zone.is_primary and not zone.dynamic
-    path: /etc/bind/zones/{{ zone.name }}.db
+    # `+` stands for the `/` that the name of a reverse zone may have.
+    path: /etc/bind/zones/{{ zone.file_name }}.db
     template: zone.db.tera
     serial: true
 
@@ -75,7 +89,7 @@ checks:
       bad=0
       for file in /etc/bind/zones/*.db /etc/bind/dynamic/*.db; do
           if [ ! -e "$file" ]; then continue; fi
-          zone=$(basename "$file" .db)
+          zone=$(basename "$file" .db | tr + /)
           named-checkzone -i local -k fail -m fail -M fail -n fail -r fail -S fail -T warn "$zone" "$file" || bad=1
       done
       exit "$bad"
@@ -94,8 +108,8 @@ takeover:
   - label: zones
     run: sh takeover.sh
     given: |
-      {% for network, address in node.addresses -%}
-      {% if vars.networks | length == 0 or network in vars.networks -%}
+      {% for network, address in node.listen -%}
+      {% if vars.networks | length == 0 or network in vars.networks or network == cluster.internal | default(value="") -%}
       listen {{ address }}
       {% endif -%}
       {% endfor -%}
@@ -166,7 +180,7 @@ apply:
       served() { dig +norec +short +time=1 +tries=1 @127.0.0.1 "$1" SOA | awk '{ print $3 }'; }
       for file in /etc/bind/zones/*.db; do
           if [ ! -e "$file" ]; then continue; fi
-          zone=$(basename "$file" .db)
+          zone=$(basename "$file" .db | tr + /)
           if [ "$(served "$zone" || true)" != "$(wanted "$file")" ]; then rndc reload "$zone" || true; fi
           tries=0
           until [ "$(served "$zone" || true)" = "$(wanted "$file")" ]; do
@@ -186,13 +200,13 @@ before:
   - command: |
       # the machine has an address that named listens on
       held=$(ip -o address show | awk '{ sub("/.*", "", $4); print $4 }')
-      for address in{% for network, a in node.addresses %}{% if vars.networks | length == 0 or network in vars.networks %} {{ a }}{% endif %}{% endfor %}{% for a in vars.listen %} {{ a | shell_quote }}{% endfor %}; do
+      for address in{% for network, a in node.listen %}{% if vars.networks | length == 0 or network in vars.networks or network == cluster.internal | default(value="") %} {{ a }}{% endif %}{% endfor %}{% for a in vars.listen %} {{ a | shell_quote }}{% endfor %}; do
           # No single address: BIND knows which it means.
           case $address in */* | *[!0-9a-f.:]*) exit 0 ;; esac
           if printf '%s\n' "$held" | grep -qxF "$address"; then exit 0; fi
       done
       own=$(ip -4 route get 192.0.2.1 2>/dev/null | sed -n 's/.* src \([0-9.]*\).*/\1/p')
-      echo "this machine has no address for named; behind a router, write in nodes/{{ node.name }}.yaml: vars: { bind-primary: { listen: [${own:-its own address}] } }"
+      echo "this machine has no address for named; where a router or provider translates addresses, write in nodes/{{ node.name }}.yaml: listen: { {% if cluster.edge.network in node.addresses %}{{ cluster.edge.network }}{% else %}NETWORK{% endif %}: ${own:-its own address} }"
       exit 1
     deadline: 5s
 

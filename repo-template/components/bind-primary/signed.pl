@@ -6,7 +6,7 @@ use Socket;
 
 my ($new, %new, @servers) = ($ENV{WINDLASS_NEW});
 open(my $paths, '<', $new) or die "$new: $!\n";
-m{^/etc/bind/zones/(.+)\.db$} and $new{$1} = 1 while <$paths>;
+m{^/etc/bind/zones/(.+)\.db$} and $new{$1 =~ tr{+}{/}r} = 1 while <$paths>;
 if (open(my $conf, '<', '/etc/resolv.conf')) {
     /^nameserver\s+([0-9.]+)\s*$/ and push @servers, $1 while <$conf>;
 }

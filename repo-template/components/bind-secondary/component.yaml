@@ -4,10 +4,9 @@ on: { role: dns-secondary }
 after: [base, firewall]
 
 vars:
-  # Networks whose addresses of this node it listens on, besides 127.0.0.1; empty: all of its addresses.
+  # Networks whose addresses of this node it listens on, besides 127.0.0.1 and the cluster's `internal`; empty: all of its addresses.
   networks: []
-  # And on these, in BIND's words, where the machine does not hold its address in the definitions itself: behind a
-  # router, or where a provider translates addresses: [192.168.1.50]
+  # And on these, in BIND's words: [192.168.1.50]. An address that a router or provider translates is `listen` of the node.
   listen: []
   # Equal answers a second to one network; 0: no limit.
   rate_limit: 100
@@ -50,8 +49,8 @@ takeover:
   - label: zones
     run: sh takeover.sh
     given: |
-      {% for network, address in node.addresses -%}
-      {% if vars.networks | length == 0 or network in vars.networks -%}
+      {% for network, address in node.listen -%}
+      {% if vars.networks | length == 0 or network in vars.networks or network == cluster.internal | default(value="") -%}
       listen {{ address }}
       {% endif -%}
       {% endfor -%}
@@ -100,13 +99,13 @@ before:
   - command: |
       # the machine has an address that named listens on
       held=$(ip -o address show | awk '{ sub("/.*", "", $4); print $4 }')
-      for address in{% for network, a in node.addresses %}{% if vars.networks | length == 0 or network in vars.networks %} {{ a }}{% endif %}{% endfor %}{% for a in vars.listen %} {{ a | shell_quote }}{% endfor %}; do
+      for address in{% for network, a in node.listen %}{% if vars.networks | length == 0 or network in vars.networks or network == cluster.internal | default(value="") %} {{ a }}{% endif %}{% endfor %}{% for a in vars.listen %} {{ a | shell_quote }}{% endfor %}; do
           # No single address: BIND knows which it means.
           case $address in */* | *[!0-9a-f.:]*) exit 0 ;; esac
           if printf '%s\n' "$held" | grep -qxF "$address"; then exit 0; fi
       done
       own=$(ip -4 route get 192.0.2.1 2>/dev/null | sed -n 's/.* src \([0-9.]*\).*/\1/p')
-      echo "this machine has no address for named; behind a router, write in nodes/{{ node.name }}.yaml: vars: { bind-secondary: { listen: [${own:-its own address}] } }"
+      echo "this machine has no address for named; where a router or provider translates addresses, write in nodes/{{ node.name }}.yaml: listen: { {% if cluster.edge.network in node.addresses %}{{ cluster.edge.network }}{% else %}NETWORK{% endif %}: ${own:-its own address} }"
       exit 1
     deadline: 5s
 

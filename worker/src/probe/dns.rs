@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use hickory_proto::op::Message;
 use hickory_proto::rr::{RData, RecordType};
+use hickory_proto::serialize::binary::BinEncodable as _;
 use windlass_core::gate::DnsExpect;
+use windlass_core::model::{self, derive::spellings};
 
 use super::tcp;
 use crate::dns_client::{self, NoAnswer, value_text};
@@ -19,8 +21,7 @@ pub(super) async fn probe(
     timeout: Duration,
 ) -> Result<String, String> {
     let kind = match expect {
-        DnsExpect::Answer(_) => RecordType::from_str(&rtype.to_ascii_uppercase())
-            .map_err(|_| format!("{rtype:?} is not a record type"))?,
+        DnsExpect::Answer(_) => record_type(rtype)?,
         DnsExpect::Serial { .. } | DnsExpect::Authoritative => RecordType::SOA,
     };
     let answer = ask(server, name, kind, timeout).await?;
@@ -41,6 +42,13 @@ pub(super) async fn probe(
                 Err(format!("serial {here} is behind {there}"))
             }
         }
+    }
+}
+
+fn record_type(name: &str) -> Result<RecordType, String> {
+    match name.parse::<model::RecordType>() {
+        Ok(kind) => Ok(kind.number().into()),
+        Err(why) => RecordType::from_str(&name.to_ascii_uppercase()).map_err(|_| why),
     }
 }
 
@@ -91,25 +99,36 @@ fn compare_records(
     kind: RecordType,
     expected: &[String],
 ) -> Result<String, String> {
-    let seen: Vec<String> = answer
+    let seen: Vec<Vec<String>> = answer
         .answers
         .iter()
         .filter(|record| record.record_type() == kind)
-        .map(|record| value_text(&record.data))
+        .map(|record| texts(&record.data))
         .collect();
-    let all = seen.join(", ");
+    let all = seen.iter().filter_map(|texts| texts.first().cloned());
+    let all = all.collect::<Vec<String>>().join(", ");
     for record in expected {
         if !seen
             .iter()
+            .flatten()
             .any(|seen| normalized(seen, kind) == normalized(record, kind))
         {
             return Err(match seen.is_empty() {
-                true => format!("no {kind} record"),
+                true => format!("no {} record", model::RecordType::of_number(kind.into())),
                 false => format!("{all} instead of {record}"),
             });
         }
     }
     Ok(all)
+}
+
+/// The ways to write a record, the most readable first.
+fn texts(data: &RData) -> Vec<String> {
+    let kind = model::RecordType::of_number(data.record_type().into());
+    let bytes = data.to_bytes().ok();
+    let others = bytes.into_iter().flat_map(|bytes| spellings(kind, &bytes));
+    let known = (!matches!(data, RData::Unknown { .. })).then(|| value_text(data));
+    known.into_iter().chain(others).collect()
 }
 
 /// One form for each meaning: case, white space, the last dot and the quotes of a text do not
@@ -122,10 +141,12 @@ fn normalized(record: &str, kind: RecordType) -> String {
         };
     }
     let words = record.split_whitespace().map(|word| {
-        let word = word.trim_end_matches('.').to_ascii_lowercase();
+        // The lists of HTTPS records are printed with a comma at their end, and flags with `=`.
+        let word = word.replace('"', "").to_ascii_lowercase();
+        let word = word.trim_end_matches(['.', ',', '=']);
         match word.parse::<std::net::Ipv6Addr>() {
             Ok(address) => address.to_string(),
-            Err(_) => word.trim_matches('"').to_owned(),
+            Err(_) => word.to_owned(),
         }
     });
     words.collect::<Vec<_>>().join(" ")

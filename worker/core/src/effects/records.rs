@@ -40,7 +40,8 @@ impl PublicRecords {
             }
             if let Some(own) = model.zones.get(zone) {
                 // The shorter one counts: the SOA's own TTL, or its last field (RFC 2308).
-                let seconds = own.ttl.get().min(own.minimum.get());
+                let (_, ttl) = rdata::soa::served(zone, own);
+                let seconds = ttl.get().min(own.minimum.get());
                 records.zones.insert(zone.to_string(), seconds);
             }
             for set in sets.into_iter().filter(|set| !challenge::is_alias(set)) {
@@ -163,7 +164,12 @@ fn shown(kind: RecordType, value: &str) -> String {
         RecordType::Txt => rdata::unquoted(value)
             .map(|pieces| pieces.concat())
             .and_then(|bytes| String::from_utf8(bytes).ok()),
-        RecordType::Cname | RecordType::Mx | RecordType::Ns | RecordType::Ptr | RecordType::Srv => {
+        RecordType::Cname
+        | RecordType::Dname
+        | RecordType::Mx
+        | RecordType::Ns
+        | RecordType::Ptr
+        | RecordType::Srv => {
             value
                 .strip_suffix('.')
                 // A dot alone says that there is none.

@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::names::{CertName, DomainName};
+use super::names::{CertName, DomainName, HostName};
 use super::record_set::{RecordSet, Sets, add, is_delegated, relative};
 use super::scalars::Seconds;
 use super::zone::{RecordType, Zone};
-use super::{Certificate, Challenge, Defined, Model, zone_above};
+use super::{Certificate, Challenge, Defined, Model, rdata, zone_above};
 use crate::yaml::At;
 
 /// The secret that signs changes of the challenge zone (TSIG, hmac-sha256), in base64 as
@@ -80,16 +80,58 @@ pub(super) fn derive_zone(model: &mut Model) {
         return;
     };
     let short = || At::nowhere(Seconds::new(TTL));
+    let mut zone = Zone {
+        ttl: short(),
+        minimum: short(),
+        records: Vec::new(),
+        ..Zone::clone(parent)
+    };
+    // Servers of others do not know this zone, and no order could wait for them.
+    if !zone.secondaries.address.is_empty() {
+        let servers = zone.nameservers.iter();
+        let own = servers.filter(|host| is_node(model, host));
+        let own: Vec<_> = own.cloned().collect();
+        if !own.is_empty() {
+            zone.nameservers = own;
+            zone.secondaries.address.clear();
+            zone.secondaries.key = None;
+        }
+    }
     let zone = Defined {
         file: Arc::clone(&parent.file),
-        value: Arc::new(Zone {
-            ttl: short(),
-            minimum: short(),
-            records: Vec::new(),
-            ..Zone::clone(parent)
-        }),
+        value: Arc::new(zone),
     };
     model.zones.insert(name, zone);
+}
+
+/// Whether a name server is called like a node, or has a record with a node's address.
+fn is_node(model: &Model, host: &HostName) -> bool {
+    let Some((name, zone)) = zone_above(model, host.as_str()) else {
+        return false;
+    };
+    let records = [RecordType::A, RecordType::Aaaa].into_iter();
+    let records = records.flat_map(|kind| zone.records_of(kind));
+    let own = records.filter(|record| {
+        let owner = rdata::owner(&record.name, record.kind.value, name);
+        owner.is_ok_and(|owner| owner == host.as_str())
+    });
+    let mut addresses = own
+        .flat_map(|record| {
+            let values = record.values();
+            values.filter_map(|value| rdata::rdata(record.kind.value, value, name).ok())
+        })
+        .peekable();
+    if addresses.peek().is_none() {
+        let owner = relative(host.as_str(), name);
+        return model.nodes.contains_key(owner.as_str());
+    }
+    addresses.any(|address| {
+        let mut all = model
+            .nodes
+            .values()
+            .flat_map(|node| node.addresses.values());
+        all.any(|own| address.text.parse() == Ok(own.value))
+    })
 }
 
 /// The zone of the repository that contains another one.

@@ -1,13 +1,19 @@
 //! Derives the full record set of every zone: its own records and those that follow from sites and
 //! name servers, each with the place that it comes from.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::names::DomainName;
-use super::record_set::{RecordSet, Sets, add, add_address, is_addressed, is_delegated, relative};
+use super::names::{DomainName, HostName};
+pub use super::rdata::wire::spellings;
+use super::record_set::{
+    RecordSet, Sets, add, add_address, is_addressed, is_elsewhere, relative, upwards,
+};
+use super::scalars::Seconds;
 use super::zone::{RecordType, Zone};
 use super::{Defined, Model, Node, Site, address_of, challenge, rdata, zone_of};
+use crate::finding::Location;
+use crate::yaml::At;
 
 /// Every zone with its record sets, by owner and type; the apex comes first.
 pub fn zones(model: &Model) -> BTreeMap<&DomainName, Vec<RecordSet>> {
@@ -16,10 +22,21 @@ pub fn zones(model: &Model) -> BTreeMap<&DomainName, Vec<RecordSet>> {
         .iter()
         .map(|(name, zone)| (name, own_records(model, name, zone)))
         .collect();
-    for site in model.sites.values().filter(|site| site.dns.manage) {
-        publish(model, site, &mut zones);
+    let edge = edge_addresses(model);
+    let mut wildcards = Vec::new();
+    for (site, host) in managed_names(model) {
+        let Some((name, zone)) = zone_of(model, host) else {
+            continue;
+        };
+        let owner = relative(host.as_str(), name);
+        let (ttl, from) = (site.dns.ttl.unwrap_or(zone.ttl).value, site.place(host));
+        let sets = zones.entry(name).or_default();
+        if publish(sets, &owner, ttl, &edge, &from) && owner.starts_with('*') {
+            wildcards.push((name, owner, ttl, from));
+        }
     }
     challenge::publish(model, &mut zones);
+    complete_wildcards(model, &mut zones, &edge, wildcards);
     let in_order = |(name, sets): (_, Sets)| (name, sets.into_values().collect());
     zones.into_iter().map(in_order).collect()
 }
@@ -39,6 +56,10 @@ fn own_records(model: &Model, name: &DomainName, zone: &Defined<Zone>) -> Sets {
     }
     for record in &zone.records {
         let kind = record.kind.value;
+        // Templates write it themselves, around the serial.
+        if kind == RecordType::Soa {
+            continue;
+        }
         let Ok(owner) = rdata::owner(&record.name, kind, name) else {
             continue;
         };
@@ -72,27 +93,66 @@ fn own_records(model: &Model, name: &DomainName, zone: &Defined<Zone>) -> Sets {
     sets
 }
 
-fn publish(model: &Model, site: &Defined<Site>, zones: &mut BTreeMap<&DomainName, Sets>) {
-    for host in &site.hosts {
-        let Some((name, zone)) = zone_of(model, host) else {
-            continue;
-        };
-        let Some(sets) = zones.get_mut(name) else {
-            continue;
-        };
-        let owner = relative(host.as_str(), name);
-        let is_delegation = |name: &str| sets.contains_key(&(name.to_owned(), RecordType::Ns));
-        if is_addressed(sets, &owner) || is_delegated(&owner, is_delegation) {
-            continue;
-        }
-        let ttl = site.dns.ttl.unwrap_or(zone.ttl).value;
-        for (_, node) in model
-            .in_order()
-            .filter(|(_, node)| node.has_role(model.cluster.edge.role.as_str()))
-            .filter(|(_, node)| !node.is_leaving())
-        {
-            for address in published(model, node) {
-                add_address(sets, &owner, ttl, address, &site.place(host));
+/// The names of sites that get address records.
+pub(super) fn managed_names(
+    model: &Model,
+) -> impl Iterator<Item = (&Defined<Site>, &At<HostName>)> {
+    held_names(model).filter(|(site, _)| site.dns.manage)
+}
+
+fn held_names(model: &Model) -> impl Iterator<Item = (&Defined<Site>, &At<HostName>)> {
+    let sites = model.sites.values();
+    sites.flat_map(|site| site.hosts.iter().map(move |host| (site, host)))
+}
+
+/// The addresses that sites are published at.
+pub(super) fn edge_addresses(model: &Model) -> Vec<IpAddr> {
+    let role = model.cluster.edge.role.as_str();
+    let nodes = model.in_order().map(|(_, node)| node);
+    let edge = nodes.filter(|node| node.has_role(role) && !node.is_leaving());
+    edge.flat_map(|node| published(model, node)).collect()
+}
+
+/// Gives a name the edge's addresses, unless the zone says already where it leads.
+fn publish(sets: &mut Sets, owner: &str, ttl: Seconds, edge: &[IpAddr], from: &Location) -> bool {
+    let has = |name: &str, kind| sets.contains_key(&(name.to_owned(), kind));
+    if is_addressed(sets, owner) || is_elsewhere(owner, has) {
+        return false;
+    }
+    for address in edge {
+        add_address(sets, owner, ttl, *address, from);
+    }
+    true
+}
+
+/// A wildcard does not answer for a name that exists, if only with a text or as the end of a longer
+/// name (RFC 4592). The site serves such a name all the same, so it gets the addresses itself.
+fn complete_wildcards<'a>(
+    model: &Model,
+    zones: &mut BTreeMap<&'a DomainName, Sets>,
+    edge: &[IpAddr],
+    wildcards: Vec<(&'a DomainName, String, Seconds, Location)>,
+) {
+    if wildcards.is_empty() {
+        return;
+    }
+    let mut by_zone: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+    for (zone, owner, ttl, from) in wildcards {
+        let parent = upwards(&owner).nth(1).unwrap_or("@").to_owned();
+        by_zone.entry(zone).or_default().insert(parent, (ttl, from));
+    }
+    let of_sites: BTreeSet<&str> = held_names(model).map(|(_, host)| host.as_str()).collect();
+    for (zone, parents) in by_zone {
+        let sets = zones.entry(zone).or_default();
+        let names = sets.keys().flat_map(|(owner, _)| upwards(owner));
+        let hidden: BTreeMap<String, _> = names
+            .filter_map(|name| Some((name.to_owned(), parents.get(upwards(name).nth(1)?)?)))
+            .collect();
+        for (owner, (ttl, from)) in hidden {
+            let host = format!("{owner}.{zone}");
+            let is_taken = of_sites.contains(host.as_str()) || model.zones.contains_key(&*host);
+            if rdata::is_name(&host, true) && !is_taken {
+                publish(sets, &owner, *ttl, edge, from);
             }
         }
     }

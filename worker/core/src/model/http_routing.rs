@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::names::{DomainName, HostName};
-use super::record_set::{RecordSet, is_delegated, relative};
+use super::record_set::{RecordSet, is_elsewhere, relative};
 use super::zone::RecordType;
 use super::{Model, zone_of};
 use crate::ids::NodeName;
@@ -64,11 +64,8 @@ fn follow(
         through.insert(zone.clone());
         let sets = zones.get(zone).map_or(&[][..], Vec::as_slice);
         let owner = relative(name.as_str(), zone);
-        let is_delegation = |name: &str| {
-            sets.iter()
-                .any(|set| set.kind == RecordType::Ns && set.name == name)
-        };
-        if is_delegated(&owner, is_delegation) {
+        let has = |name: &str, kind| sets.iter().any(|set| set.kind == kind && set.name == name);
+        if is_elsewhere(&owner, has) {
             return Routing::Elsewhere;
         }
         let Some(owner) = closest(sets, &owner) else {

@@ -1,6 +1,7 @@
 //! The records of a zone while it is put together, by owner and type.
 
 use std::collections::BTreeMap;
+use std::iter::successors;
 use std::net::IpAddr;
 
 use super::names::DomainName;
@@ -48,6 +49,21 @@ pub(super) fn is_delegated(owner: &str, is_delegation: impl Fn(&str) -> bool) ->
         rest = name.split_once('.').map(|(_, parent)| parent);
     }
     false
+}
+
+/// An owner, then each name above it up to `@`.
+pub(super) fn upwards(owner: &str) -> impl Iterator<Item = &str> {
+    successors(Some(owner), |name| match name.split_once('.') {
+        Some((_, parent)) => Some(parent),
+        None => (*name != "@").then_some("@"),
+    })
+}
+
+/// Whether nobody gets the zone's own records of a name: it is delegated, or below a DNAME.
+pub(super) fn is_elsewhere(owner: &str, has: impl Fn(&str, RecordType) -> bool) -> bool {
+    let mut above = upwards(owner).skip(1);
+    is_delegated(owner, |name| has(name, RecordType::Ns))
+        || above.any(|name| has(name, RecordType::Dname))
 }
 
 pub(super) fn add(

@@ -1,9 +1,13 @@
-//! `zones/*.yaml`: a DNS zone, served by a hidden primary and its secondaries.
-
-use std::fmt;
+//! `zones/*.yaml`: a DNS zone, served by a primary and its secondaries.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+mod record_type;
+mod secondaries;
+
+pub use record_type::RecordType;
+pub use secondaries::{Secondaries, SecondaryAddress};
 
 use super::definitions::Placement;
 use super::names::{DomainName, HostName};
@@ -21,8 +25,9 @@ pub struct Zone {
     pub contact: At<String>,
     /// The one node that holds the zone file.
     pub primary: Placement,
-    /// The nodes that fetch the zone and answer for it.
-    pub secondaries: Placement,
+    /// The servers that fetch the zone and answer for it. Without any, the primary answers.
+    #[serde(default, skip_serializing_if = "Secondaries::is_left_out")]
+    pub secondaries: Secondaries,
     /// Names for the NS records. One called `<node>.<zone>` gets that node's address; any other name inside the
     /// zone needs an address record.
     pub nameservers: Vec<At<HostName>>,
@@ -37,6 +42,24 @@ pub struct Zone {
     pub minimum: At<Seconds>,
     #[serde(default)]
     pub records: Vec<Record>,
+}
+
+impl Zone {
+    /// The names of the secrets that the zone needs.
+    pub fn secrets(&self) -> impl Iterator<Item = &At<String>> {
+        self.secondaries.key.iter()
+    }
+
+    /// The nodes to ask what the zone holds: its secondaries, else its primary.
+    pub fn answering(&self) -> &Placement {
+        self.secondaries.placement.as_ref().unwrap_or(&self.primary)
+    }
+
+    pub fn records_of(&self, kind: RecordType) -> impl Iterator<Item = &Record> {
+        self.records
+            .iter()
+            .filter(move |own| own.kind.value == kind)
+    }
 }
 
 fn hour() -> At<Seconds> {
@@ -63,6 +86,7 @@ pub struct Record {
     pub name: At<String>,
     #[serde(rename = "type")]
     pub kind: At<RecordType>,
+    /// What follows the type in a zone file. A text needs no quotes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<At<String>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -77,48 +101,9 @@ impl Record {
     }
 }
 
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "UPPERCASE")]
-pub enum RecordType {
-    A,
-    Aaaa,
-    Caa,
-    Cname,
-    Ds,
-    Mx,
-    Ns,
-    Ptr,
-    Srv,
-    Sshfp,
-    Tlsa,
-    Txt,
-}
-
-impl RecordType {
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::A => "A",
-            Self::Aaaa => "AAAA",
-            Self::Caa => "CAA",
-            Self::Cname => "CNAME",
-            Self::Ds => "DS",
-            Self::Mx => "MX",
-            Self::Ns => "NS",
-            Self::Ptr => "PTR",
-            Self::Srv => "SRV",
-            Self::Sshfp => "SSHFP",
-            Self::Tlsa => "TLSA",
-            Self::Txt => "TXT",
-        }
-    }
-}
-
-impl fmt::Display for RecordType {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
-    }
+/// A zone's name as a part of a path: `+` stands for the `/` that a reverse zone may have.
+pub fn file_name(zone: &DomainName) -> String {
+    zone.as_str().replace('/', "+")
 }
 
 /// A mail address as the SOA has it (`hostmaster.example.org.`); `None` where it is none.

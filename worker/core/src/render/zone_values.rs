@@ -4,21 +4,26 @@ use std::sync::Arc;
 
 use tera::Value;
 
+pub(super) mod unread;
+
 use super::values::{Files, Named, object, text, texts};
 use crate::ids::NodeName;
 use crate::model::names::DomainName;
+use crate::model::rdata::soa;
 use crate::model::record_set::RecordSet;
-use crate::model::{Defined, Model, Zone, derive, published_address};
+use crate::model::zone::{Secondaries, file_name};
+use crate::model::{Defined, Model, Zone, derive, peer_address};
 
 /// What all nodes share of the zones.
 pub(super) struct ZoneValues<'a> {
+    model: &'a Model,
     zones: Vec<SharedZone<'a>>,
 }
 
 struct SharedZone<'a> {
     primary: Vec<&'a NodeName>,
     secondaries: Vec<&'a NodeName>,
-    /// Without `is_primary` and `is_secondary`.
+    /// Without the values that depend on the node.
     value: tera::Map,
     files: Files,
 }
@@ -31,6 +36,7 @@ impl<'a> ZoneValues<'a> {
             shared_zone(model, name, zone, records)
         });
         Self {
+            model,
             zones: zones.collect(),
         }
     }
@@ -44,6 +50,14 @@ impl<'a> ZoneValues<'a> {
             let is_secondary = shared.secondaries.contains(&node);
             value.insert("is_primary".into(), Value::from(is_primary));
             value.insert("is_secondary".into(), Value::from(is_secondary));
+            for (key, servers) in [
+                ("primary_addresses", &shared.primary),
+                ("secondary_addresses", &shared.secondaries),
+            ] {
+                let servers = servers.iter();
+                let addresses = servers.filter_map(|to| peer_address(self.model, node, to));
+                value.insert(key.into(), texts(addresses));
+            }
             values.push(Value::from(value));
             files.push(Arc::clone(&shared.files));
         }
@@ -75,12 +89,7 @@ fn zone_value(model: &Model, name: &DomainName, zone: &Zone, records: &[RecordSe
         model.nodes_of(&zone.primary),
         model.nodes_of(&zone.secondaries),
     );
-    let addresses = |nodes: &[&NodeName]| {
-        let addresses = nodes
-            .iter()
-            .filter_map(|node| published_address(model, node));
-        texts(addresses)
-    };
+    let (soa_primary, soa_ttl) = soa::served(name, zone);
     let seconds = |seconds: u32| Value::from(seconds);
     let sets = records.iter().map(|set| {
         Value::from(object([
@@ -92,12 +101,14 @@ fn zone_value(model: &Model, name: &DomainName, zone: &Zone, records: &[RecordSe
     });
     object([
         ("name", text(name)),
+        ("file_name", text(file_name(name))),
         ("ttl", seconds(zone.ttl.get())),
         ("contact", text(&zone.contact)),
         ("primary", texts(&primary)),
         ("secondaries", texts(&secondaries)),
-        ("primary_addresses", addresses(&primary)),
-        ("secondary_addresses", addresses(&secondaries)),
+        ("other_secondaries", other_secondaries(&zone.secondaries)),
+        ("soa_primary", text(soa_primary)),
+        ("soa_ttl", seconds(soa_ttl.get())),
         ("nameservers", texts(&zone.nameservers)),
         ("refresh", seconds(zone.refresh.get())),
         ("retry", seconds(zone.retry.get())),
@@ -109,4 +120,14 @@ fn zone_value(model: &Model, name: &DomainName, zone: &Zone, records: &[RecordSe
             Value::from(model.dynamic_zone().as_ref() == Some(name)),
         ),
     ])
+}
+
+fn other_secondaries(secondaries: &Secondaries) -> Value {
+    let addresses = &secondaries.address;
+    let single = addresses.iter().filter_map(|address| address.single());
+    let mut value = object([("addresses", texts(addresses)), ("notify", texts(single))]);
+    if let Some(key) = &secondaries.key {
+        value.insert("key".into(), text(key));
+    }
+    Value::from(value)
 }

@@ -11,6 +11,7 @@ async fn named(serial: u32) -> (Server, SocketAddr) {
         "$TTL 300\n@ IN SOA ns1.example.org. hostmaster.example.org. ( {serial} 3600 900 604800 300 )\n\
          @ IN NS ns1\nns1 IN A 10.80.0.11\n@ IN MX 10 mail\nmail IN A 10.80.0.12\n\
          two IN A 10.80.0.1\ntwo IN A 10.80.0.2\nsix IN AAAA 2001:db8::1\n\
+         @ IN HTTPS 1 . alpn=h2,h3\nold IN DNAME example.net.\nx IN TYPE65280 \\# 2 abcd\n\
          txt IN TXT \"v=spf1 -all\"\nlarge IN TXT {}\n",
         format!("\"{}\" ", "x".repeat(200)).repeat(15)
     );
@@ -64,6 +65,9 @@ async fn answers_are_compared_as_zone_files_write_them() {
         ("example.org", "MX", vec!["10 Mail.example.org."]),
         ("six.example.org", "AAAA", vec!["2001:db8:0:0::1"]),
         ("txt.example.org", "TXT", vec!["\"v=spf1 -all\""]),
+        ("example.org", "TYPE65", vec!["1 . alpn=\"h2,h3\""]),
+        ("old.example.org", "DNAME", vec!["example.net."]),
+        ("x.example.org", "TYPE65280", vec!["\\# 2 ABCD"]),
         ("large.example.org", "TXT", vec![large.as_str()]),
     ] {
         let result = answer(at, name, rtype, &wanted).await;

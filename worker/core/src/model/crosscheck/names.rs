@@ -23,7 +23,7 @@ fn placements<'a>(view: &View<'a>) -> Vec<(&'a str, &'a Placement)> {
     let zones = model.zones.values().flat_map(|zone| {
         [
             (&*zone.file, &zone.primary),
-            (&*zone.file, &zone.secondaries),
+            (&*zone.file, &*zone.secondaries),
         ]
     });
     sites.chain(forwards).chain(zones).collect()

@@ -1,11 +1,16 @@
 //! Checks a zone's own records, each by itself and together with the others of its name.
 
-use super::view::View;
+mod unheard;
+
+use super::view::{View, ZoneView};
 use crate::codes::definitions as codes;
-use crate::finding::{Finding, Findings};
+use crate::finding::{Finding, Findings, Location};
 use crate::model::RecordType;
+use crate::model::scalars::Seconds;
 
 const WEEK: u32 = 7 * 86400;
+/// Resolvers take a longer TTL for 0 (RFC 2181 §8).
+const LONGEST: u32 = u32::MAX / 2;
 
 /// Names and values have the form that their type requires.
 pub(super) fn values(view: &View<'_>, findings: &mut Findings) {
@@ -17,6 +22,15 @@ pub(super) fn values(view: &View<'_>, findings: &mut Findings) {
                     .hint(problem.hint.clone()),
             );
         }
+        for (value, rdata) in zone.records.iter().flat_map(|parsed| &parsed.values) {
+            findings.extend(rdata.doubt.as_ref().map(|doubt| {
+                Finding::warning(doubt.code, doubt.message.clone())
+                    .at(zone.zone.place(value))
+                    .hint(doubt.hint.clone())
+            }));
+        }
+        findings.extend(keys_of_unsigned(zone));
+        unheard::records(zone, findings);
         for record in &zone.zone.records {
             let both = record.value.is_some() && record.values.is_some();
             if both || record.values().next().is_none() {
@@ -43,6 +57,27 @@ pub(super) fn values(view: &View<'_>, findings: &mut Findings) {
             }
         }
     }
+    unheard::sites(view, findings);
+}
+
+/// CDS and CDNSKEY records name a key of the zone, or with algorithm 0 ask the zone above to remove
+/// its DS records (RFC 8078). Name servers refuse others, and name no line.
+fn keys_of_unsigned(zone: &ZoneView<'_>) -> Option<Finding> {
+    let apex = zone.owners.get("@")?;
+    if apex.iter().any(|set| set.kind.name() == "DNSKEY") {
+        return None;
+    }
+    let mut sets = apex
+        .iter()
+        .filter(|set| matches!(set.kind.name(), "CDS" | "CDNSKEY"));
+    let names_key = |value: &String| !value.starts_with("0 ") && !value.starts_with('\\');
+    let set = sets.find(|set| set.values.iter().any(names_key))?;
+    let message = format!(
+        "the {} record names a key that the zone does not have",
+        set.kind
+    );
+    let finding = Finding::error(codes::RECORD_VALUE, message).at(set.from.clone());
+    Some(finding.hint("remove it, or add the key as a DNSKEY record; Windlass does not sign zones"))
 }
 
 /// A CNAME is the only record of its name, and never at the apex.
@@ -71,7 +106,8 @@ pub(super) fn cnames(view: &View<'_>, findings: &mut Findings) {
                     .hint("keep one of them: a name is an alias of exactly one other"),
                 );
             }
-            if let Some(other) = sets.iter().find(|set| set.kind != RecordType::Cname) {
+            let may_stay = |kind: RecordType| matches!(kind.name(), "CNAME" | "RRSIG" | "NSEC");
+            if let Some(other) = sets.iter().find(|set| !may_stay(set.kind)) {
                 findings.push(
                     conflict(format!(
                         "`{owner}` has a CNAME and {} beside it",
@@ -85,57 +121,50 @@ pub(super) fn cnames(view: &View<'_>, findings: &mut Findings) {
     }
 }
 
-/// TTLs are in range, and the same within a record set.
+/// TTLs are usual ones, and the same within a record set.
 pub(super) fn ttls(view: &View<'_>, findings: &mut Findings) {
     for zone in view.zones.values() {
         let written = zone.zone.records.iter().filter_map(|record| record.ttl);
         for ttl in written.chain([zone.zone.ttl]) {
-            if ttl.get() == 0 || ttl.get() > WEEK {
-                findings.push(
-                    Finding::error(
-                        codes::TTL,
-                        format!("a TTL of {ttl} is outside 1s to 7 days"),
-                    )
-                    .at(zone.zone.place(&ttl))
-                    .hint("choose one in this range: caches keep a mistake for as long as the TTL"),
-                );
-            }
+            findings.extend(odd(ttl.value, zone.zone.place(&ttl)));
         }
         for parsed in &zone.records {
             let own = parsed.record.ttl.unwrap_or(zone.zone.ttl);
-            let Some(set) = zone.set(&parsed.owner, parsed.record.kind.value) else {
+            let set = zone.set(&parsed.owner, parsed.record.kind.value);
+            let Some(set) = set.filter(|set| set.ttl != own.value) else {
                 continue;
             };
-            if set.ttl != own.value {
-                findings.push(
-                    Finding::error(
-                        codes::TTL,
-                        format!(
-                            "the {} records of `{}` have different TTLs",
-                            set.kind, set.name
-                        ),
-                    )
+            let (kind, name, ttl) = (set.kind, &set.name, set.ttl);
+            let message =
+                format!("the {kind} records of `{name}` have different TTLs: all get {ttl}");
+            findings.push(
+                Finding::warning(codes::TTL, message)
                     .at(zone.zone.place(&parsed.record.name))
                     .related(set.from.clone(), "first defined here")
-                    .hint("write one TTL for all of them: name servers ignore all but the first"),
-                );
-            }
-        }
-    }
-    for site in view.model.sites.values() {
-        if let Some(ttl) = site
-            .dns
-            .ttl
-            .filter(|ttl| ttl.get() == 0 || ttl.get() > WEEK)
-        {
-            findings.push(
-                Finding::error(
-                    codes::TTL,
-                    format!("a TTL of {ttl} is outside 1s to 7 days"),
-                )
-                .at(site.place(&ttl))
-                .hint("choose one in this range: caches keep a mistake for as long as the TTL"),
+                    .hint("write one TTL for all of them"),
             );
         }
     }
+    for site in view.model.sites.values() {
+        let ttl = site.dns.ttl;
+        findings.extend(ttl.and_then(|ttl| odd(ttl.value, site.place(&ttl))));
+    }
+}
+
+fn odd(ttl: Seconds, place: Location) -> Option<Finding> {
+    let finding = match ttl.get() {
+        0 => Finding::warning(codes::TTL, "with a TTL of 0s, no resolver keeps the answer")
+            .hint("write `ttl: 30s`, unless every client must ask your servers each time"),
+        1..=WEEK => return None,
+        seconds if seconds <= LONGEST => {
+            Finding::warning(codes::TTL, format!("a TTL of {ttl} is longer than 7 days"))
+                .hint("write `ttl: 1d`: caches keep a mistake for as long as the TTL")
+        }
+        _ => Finding::error(
+            codes::TTL,
+            format!("a TTL of {ttl} is longer than DNS allows"),
+        )
+        .hint("write `ttl: 1d`"),
+    };
+    Some(finding.at(place))
 }

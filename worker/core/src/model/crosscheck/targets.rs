@@ -6,18 +6,22 @@ use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::model::RecordType;
 use crate::model::names::is_under;
-use crate::model::rdata::Pointer;
-use crate::model::record_set::relative;
+use crate::model::rdata::{Pointer, is_name};
+use crate::model::record_set::{RecordSet, relative};
 use crate::yaml::At;
 
 /// A relative target with a dot in it is almost always an absolute name without its last dot.
 pub(super) fn dots(view: &View<'_>, findings: &mut Findings) {
     for zone in view.zones.values() {
-        for Pointing { value, pointer, .. } in pointing(zone) {
-            if is_plausible(zone, pointer) {
+        for Pointing {
+            value,
+            parsed,
+            pointer,
+        } in pointing(zone)
+        {
+            let Some(written) = without_its_dot(zone, parsed, pointer) else {
                 continue;
-            }
-            let written = value.split_ascii_whitespace().last().unwrap_or(value);
+            };
             findings.push(
                 Finding::error(
                     codes::MISSING_DOT,
@@ -54,7 +58,7 @@ pub(super) fn resolve(view: &View<'_>, findings: &mut Findings) {
         } in pointing(zone)
         {
             // `dots` reports the others.
-            if is_plausible(zone, pointer) {
+            if without_its_dot(zone, parsed, pointer).is_none() {
                 let kind = parsed.record.kind.value;
                 let place = zone.zone.place(value);
                 let target = Target {
@@ -64,6 +68,7 @@ pub(super) fn resolve(view: &View<'_>, findings: &mut Findings) {
                     place,
                 };
                 findings.extend(target.problem(view, zone));
+                findings.extend(target.reverse_to_no_host(zone));
             }
         }
     }
@@ -89,12 +94,19 @@ fn pointing<'z, 'a>(zone: &'z ZoneView<'a>) -> impl Iterator<Item = Pointing<'z,
     })
 }
 
-/// A relative name with a dot is intended if the zone has that name.
-fn is_plausible(zone: &ZoneView<'_>, pointer: &Pointer) -> bool {
-    !pointer.dotted
-        || zone
-            .owners
-            .contains_key(&relative(&pointer.name, zone.name))
+/// A relative name with a dot is intended if the zone has or delegates that name, or if it ends
+/// like no domain does: `_sip._udp`.
+fn without_its_dot<'p>(
+    zone: &ZoneView<'_>,
+    parsed: &Parsed<'_>,
+    pointer: &'p Pointer,
+) -> Option<&'p str> {
+    let written = pointer.dotted.as_deref()?;
+    let name = relative(&pointer.name, zone.name);
+    let is_subtree = parsed.record.kind.value == RecordType::Dname && zone.parents.contains(&name);
+    let is_service = written.rsplit('.').next()?.starts_with('_');
+    let is_known = zone.owners.contains_key(&name) || zone.cut(&name).is_some();
+    (!is_known && !is_subtree && !is_service).then_some(written)
 }
 
 /// A name that a record points to.
@@ -113,42 +125,63 @@ impl Target<'_> {
             return None;
         }
         let name = relative(self.name, home.name);
-        let cut = home.cut(&name);
+        let cut = home.cut(&name).map(|set| set.name.as_str());
+        let is_here = std::ptr::eq(home, zone);
         // Below a delegation other servers answer; only that delegation's own servers need
         // addresses here.
-        let glue =
-            self.kind == RecordType::Ns && std::ptr::eq(home, zone) && cut == Some(self.owner);
+        let glue = self.kind == RecordType::Ns && is_here && cut == Some(self.owner);
         if cut.is_some() && !glue {
             return None;
         }
-        let alias = home.set(&name, RecordType::Cname);
-        let addressed = home
-            .set(&name, RecordType::A)
-            .or_else(|| home.set(&name, RecordType::Aaaa))
-            .is_some();
+        let redirection = home.redirection(&name);
+        let source = home.source(&name);
+        // Wildcards give no glue.
+        let answering = source.filter(|source| self.kind != RecordType::Ns || *source == name);
+        let has = |kind| home.set(answering?, kind);
         match self.kind {
-            RecordType::Cname | RecordType::Ptr => (!home.answers(&name)).then(|| self.dangling()),
-            _ if addressed => None,
-            _ if alias.is_some() => Some(self.aliased(alias.map(|set| set.from.clone()))),
-            RecordType::Ns if is_reported_for_edge(view, &name) => None,
-            RecordType::Ns => Some(self.unaddressed()),
-            _ => (!home.answers(&name)).then(|| self.unaddressed()),
+            RecordType::Cname | RecordType::Ptr => {
+                (source.is_none() && redirection.is_none()).then(|| self.dangling())
+            }
+            RecordType::Mx | RecordType::Ns | RecordType::Srv => {
+                let address = has(RecordType::A).or_else(|| has(RecordType::Aaaa));
+                let is_addressed = address.is_some();
+                let alias = has(RecordType::Cname).filter(|_| !is_addressed);
+                if let Some(alias) = redirection.or(alias) {
+                    return Some(self.aliased(alias));
+                }
+                let is_excused = match self.kind {
+                    RecordType::Ns => is_reported_for_edge(view, &name),
+                    _ => !is_here && source.is_some(),
+                };
+                (!is_addressed && !is_excused).then(|| self.unaddressed())
+            }
+            _ => None,
         }
     }
 
     /// The zone of the repository that holds the target; glue is in the zone that delegates.
     fn home<'v, 'a>(&self, view: &'v View<'a>, zone: &'v ZoneView<'a>) -> Option<&'v ZoneView<'a>> {
-        let own_cut = || zone.cut(&relative(self.name, zone.name)) == Some(self.owner);
+        let own_cut = || {
+            let cut = zone.cut(&relative(self.name, zone.name));
+            cut.is_some_and(|cut| cut.name == self.owner)
+        };
         if self.kind == RecordType::Ns && is_under(self.name, zone.name.as_str()) && own_cut() {
             return Some(zone);
         }
-        let mut rest = self.name;
-        loop {
-            if let Some(home) = view.zones.get(rest) {
-                return Some(home);
-            }
-            rest = rest.split_once('.')?.1;
-        }
+        view.zone_of(self.name)
+    }
+
+    /// An address leads back to a host. Only service discovery has other names there (RFC 6763).
+    fn reverse_to_no_host(&self, zone: &ZoneView<'_>) -> Option<Finding> {
+        let trees = ["in-addr.arpa", "ip6.arpa"];
+        let is_reverse = trees.iter().any(|tree| is_under(zone.name.as_str(), tree));
+        let of_address = self.kind == RecordType::Ptr && !self.owner.contains("._dns-sd._udp");
+        (is_reverse && of_address && !is_name(self.name, true)).then(|| {
+            let message = format!("{} is not the name of a host", self.name);
+            Finding::error(codes::RECORD_VALUE, message)
+                .at(self.place.clone())
+                .hint("write the host's full name of a-z, 0-9 and `-`, with a dot at its end")
+        })
     }
 
     fn dangling(&self) -> Finding {
@@ -160,20 +193,16 @@ impl Target<'_> {
         .hint("add the name to its zone, or point elsewhere")
     }
 
-    fn aliased(&self, alias: Option<Location>) -> Finding {
-        let finding = Finding::error(
-            codes::TARGET_IS_CNAME,
-            format!(
-                "{} records must not point to an alias, which {} is",
-                self.kind, self.name
-            ),
-        )
-        .at(self.place.clone())
-        .hint("point to the name that has the addresses");
-        match alias {
-            Some(place) => finding.related(place, "the CNAME is defined here"),
-            None => finding,
-        }
+    fn aliased(&self, alias: &RecordSet) -> Finding {
+        let (kind, name) = (self.kind, self.name);
+        let message = format!("{kind} records must not point to an alias, which {name} is");
+        Finding::error(codes::TARGET_IS_CNAME, message)
+            .at(self.place.clone())
+            .related(
+                alias.from.clone(),
+                format!("the {} is defined here", alias.kind),
+            )
+            .hint("point to the name that has the addresses")
     }
 
     fn unaddressed(&self) -> Finding {
@@ -190,40 +219,4 @@ fn is_reported_for_edge(view: &View<'_>, name: &str) -> bool {
         node.has_role(cluster.edge.role.as_str())
             || !cluster.networks.contains_key(&cluster.edge.network.value)
     })
-}
-
-impl ZoneView<'_> {
-    /// The delegation that covers a name relative to the zone.
-    fn cut(&self, name: &str) -> Option<&str> {
-        let mut rest = Some(name);
-        while let Some(owner) = rest {
-            if owner != "@"
-                && let Some((owner, sets)) = self.owners.get_key_value(owner)
-                && sets.iter().any(|set| set.kind == RecordType::Ns)
-            {
-                return Some(owner);
-            }
-            rest = owner.split_once('.').map(|(_, parent)| parent);
-        }
-        None
-    }
-
-    /// Whether the zone has anything at the name, by itself or by a wildcard above it.
-    fn answers(&self, name: &str) -> bool {
-        if self.owners.contains_key(name) {
-            return true;
-        }
-        let mut rest = name;
-        loop {
-            let parent = rest.split_once('.').map(|(_, parent)| parent);
-            let wildcard = parent.map_or_else(|| "*".to_owned(), |parent| format!("*.{parent}"));
-            if self.owners.contains_key(&wildcard) {
-                return true;
-            }
-            match parent {
-                Some(parent) => rest = parent,
-                None => return false,
-            }
-        }
-    }
 }

@@ -1,11 +1,11 @@
 //! The data that the checks share, computed once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::finding::Location;
 use crate::model::names::DomainName;
 use crate::model::rdata::{self, Problem, Rdata};
-use crate::model::record_set::{RecordSet, relative};
+use crate::model::record_set::{RecordSet, relative, upwards};
 use crate::model::{Defined, Model, Record, RecordType, Zone, derive};
 use crate::snapshot::Snapshot;
 use crate::yaml::At;
@@ -24,6 +24,8 @@ pub(super) struct ZoneView<'a> {
     pub(super) problems: Vec<(Problem, Location)>,
     /// Everything the zone will hold, by owner relative to it.
     pub(super) owners: BTreeMap<String, Vec<RecordSet>>,
+    /// The names that longer ones end in.
+    pub(super) parents: BTreeSet<String>,
 }
 
 pub(super) struct Parsed<'a> {
@@ -46,6 +48,11 @@ impl<'a> View<'a> {
             zones: zones.collect(),
         }
     }
+
+    /// The zone that holds a name: the longest that it ends in.
+    pub(super) fn zone_of(&self, name: &str) -> Option<&ZoneView<'a>> {
+        upwards(name).find_map(|name| self.zones.get(name))
+    }
 }
 
 impl<'a> ZoneView<'a> {
@@ -56,8 +63,11 @@ impl<'a> ZoneView<'a> {
             records: Vec::new(),
             problems: Vec::new(),
             owners: BTreeMap::new(),
+            parents: BTreeSet::new(),
         };
         for set in sets {
+            let above = upwards(&set.name).skip(1);
+            view.parents.extend(above.map(str::to_owned));
             view.owners.entry(set.name.clone()).or_default().push(set);
         }
         for record in &zone.records {
@@ -91,5 +101,31 @@ impl<'a> ZoneView<'a> {
 
     pub(super) fn set(&self, owner: &str, kind: RecordType) -> Option<&RecordSet> {
         self.owners.get(owner)?.iter().find(|set| set.kind == kind)
+    }
+
+    /// The NS records that delegate a name. Of several the highest count: the others are below them.
+    pub(super) fn cut(&self, name: &str) -> Option<&RecordSet> {
+        let names = upwards(name).filter(|name| *name != "@");
+        names
+            .filter_map(|name| self.set(name, RecordType::Ns))
+            .last()
+    }
+
+    /// The DNAME that a name is below.
+    pub(super) fn redirection(&self, name: &str) -> Option<&RecordSet> {
+        let mut above = upwards(name).skip(1);
+        above.find_map(|name| self.set(name, RecordType::Dname))
+    }
+
+    /// The owner whose records answer for a name: itself, or a wildcard (RFC 4592).
+    pub(super) fn source(&self, name: &str) -> Option<&str> {
+        let exists = |name: &&str| self.owners.contains_key(*name) || self.parents.contains(*name);
+        let source = match upwards(name).find(exists)? {
+            closest if closest == name => name.to_owned(),
+            "@" => "*".to_owned(),
+            closest => format!("*.{closest}"),
+        };
+        let (source, _) = self.owners.get_key_value(&source)?;
+        Some(source)
     }
 }

@@ -1,0 +1,131 @@
+//! The names in records: owners, and the names that values point to. Name servers refuse a zone for
+//! one name of a host that has more than letters, digits and `-`.
+
+use std::net::Ipv4Addr;
+
+use super::problem::{Problem, shown};
+use crate::codes::definitions as codes;
+use crate::model::names::{DomainName, is_under};
+use crate::model::zone::RecordType;
+
+/// The name that a value points to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Pointer {
+    /// Absolute, without the dot at its end; empty for `.`, which says that there is none.
+    pub(crate) name: String,
+    /// As it is written, if that is relative although it has a dot within.
+    pub(crate) dotted: Option<String>,
+}
+
+/// The absolute owner name (lower case, no dot at its end) of a record in a zone.
+pub(crate) fn owner(name: &str, kind: RecordType, zone: &DomainName) -> Result<String, Problem> {
+    let shown = || shown(name);
+    let zone = zone.as_str();
+    if let Some(problem) = not_ascii(name) {
+        let code = codes::OWNER_NAME;
+        return Err(Problem { code, ..problem });
+    }
+    let absolute = if name == "@" {
+        zone.to_owned()
+    } else if let Some(absolute) = name.strip_suffix('.') {
+        absolute.to_ascii_lowercase()
+    } else if is_under(&name.to_ascii_lowercase(), zone) {
+        let shown = shown();
+        return Err(Problem::new(
+            codes::MISSING_DOT,
+            format!("`{shown}` would become `{shown}.{zone}`"),
+            format!("write it relative to the zone, or with a dot at its end: `{shown}.`"),
+        ));
+    } else {
+        format!("{}.{zone}", name.to_ascii_lowercase())
+    };
+    let below = absolute.strip_prefix("*.").unwrap_or(&absolute);
+    let of_host = matches!(kind, RecordType::A | RecordType::Aaaa | RecordType::Mx);
+    let invalid = |hint: &str| {
+        let message = format!("`{}` is not a valid owner name of {kind} records", shown());
+        Err(Problem::new(codes::OWNER_NAME, message, hint))
+    };
+    if absolute.len() > 253 || (name != "@" && !is_name(below, of_host)) {
+        return invalid(if of_host {
+            "use a-z, 0-9 and, within, `-`; `@` is the zone itself; `*` may only come first"
+        } else {
+            "use a-z, 0-9, `-` and `_`; `@` is the zone itself; `*` may only come first"
+        });
+    }
+    match kind {
+        _ if !is_under(&absolute, zone) => Err(Problem::new(
+            codes::OUT_OF_ZONE,
+            format!("`{}` is outside the zone {zone}", shown()),
+            "move the record to the zone that holds the name; name servers ignore it here",
+        )),
+        RecordType::Soa if absolute != zone => invalid("write `name: \"@\"`"),
+        RecordType::Ds if absolute == zone => {
+            invalid("give it to the registrar: a zone's DS record belongs into the zone above")
+        }
+        RecordType::Ns if below != absolute => invalid("delegate each name by itself"),
+        _ => Ok(absolute),
+    }
+}
+
+/// Reverse zones of less than 256 addresses have a `/` in their names (RFC 2317).
+pub(crate) fn is_name(name: &str, of_host: bool) -> bool {
+    let also: &[u8] = match of_host {
+        true => b"-",
+        false if name.ends_with(".in-addr.arpa") => b"-_/",
+        false => b"-_",
+    };
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || also.contains(&byte);
+    let label = |label: &str| {
+        !label.is_empty()
+            && label.len() <= 63
+            && label.bytes().all(is_allowed)
+            && !label.starts_with('-')
+            && !label.ends_with('-')
+    };
+    name.len() <= 253 && name.split('.').all(label)
+}
+
+/// `None` if the word is no name.
+pub(super) fn pointer(word: &str, zone: &DomainName) -> Option<Pointer> {
+    let lower = word.to_ascii_lowercase();
+    let (name, is_dotted) = match lower.strip_suffix('.') {
+        Some(absolute) => (absolute.to_owned(), false),
+        None if lower == "@" => (zone.as_str().to_owned(), false),
+        None => (format!("{lower}.{zone}"), lower.contains('.')),
+    };
+    let dotted = is_dotted.then(|| word.to_owned());
+    (word == "." || is_name(&name, false)).then_some(Pointer { name, dotted })
+}
+
+/// Why a word cannot be the name of a server, although it may be a name.
+pub(super) fn not_a_host(kind: RecordType, word: &str, pointer: &Pointer) -> Option<Problem> {
+    let hint = if word.trim_end_matches('.').parse::<Ipv4Addr>().is_ok() {
+        "give the address a name with an A record, and write that name here"
+    } else if !pointer.name.is_empty() && !is_name(&pointer.name, true) {
+        "write a name of a-z, 0-9 and `-`; one outside this zone has a dot at its end"
+    } else {
+        return None;
+    };
+    let word = shown(word);
+    let message = format!("{kind} records point to the name of a host, and `{word}` is none");
+    Some(Problem::of_value(message, hint))
+}
+
+/// Answers a name with letters beyond ASCII with the form that DNS has for it.
+pub(super) fn not_ascii(name: &str) -> Option<Problem> {
+    if name.is_ascii() {
+        return None;
+    }
+    // Encoding takes quadratic time, and no name is longer.
+    let ascii = (name.len() <= 1024).then(|| idna::domain_to_ascii(name).ok());
+    let ascii = ascii.flatten().filter(|ascii| {
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.*".contains(&byte);
+        !ascii.is_empty() && ascii.bytes().all(is_plain)
+    });
+    let message = format!("`{}` has characters that DNS does not have", shown(name));
+    let hint = match ascii {
+        Some(ascii) => format!("write `{ascii}`"),
+        None => "write it with a-z, 0-9 and `-`".to_owned(),
+    };
+    Some(Problem::of_value(message, hint))
+}
