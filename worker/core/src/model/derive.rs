@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::names::{DomainName, HostName};
+use super::names::{DomainName, HostPattern};
 pub use super::rdata::wire::spellings;
 use super::record_set::{
     RecordSet, Sets, add, add_address, is_addressed, is_elsewhere, relative, upwards,
@@ -24,7 +24,7 @@ pub fn zones(model: &Model) -> BTreeMap<&DomainName, Vec<RecordSet>> {
         .collect();
     let edge = edge_addresses(model);
     let mut wildcards = Vec::new();
-    for (site, host) in managed_names(model) {
+    for (site, host) in held_names(model).filter(|(site, _)| site.dns.manage) {
         let Some((name, zone)) = zone_of(model, host) else {
             continue;
         };
@@ -93,16 +93,9 @@ fn own_records(model: &Model, name: &DomainName, zone: &Defined<Zone>) -> Sets {
     sets
 }
 
-/// The names of sites that get address records.
-pub(super) fn managed_names(
-    model: &Model,
-) -> impl Iterator<Item = (&Defined<Site>, &At<HostName>)> {
-    held_names(model).filter(|(site, _)| site.dns.manage)
-}
-
-fn held_names(model: &Model) -> impl Iterator<Item = (&Defined<Site>, &At<HostName>)> {
+fn held_names(model: &Model) -> impl Iterator<Item = (&Defined<Site>, &At<HostPattern>)> {
     let sites = model.sites.values();
-    sites.flat_map(|site| site.hosts.iter().map(move |host| (site, host)))
+    sites.flat_map(|site| site.held().map(move |host| (site, host)))
 }
 
 /// The addresses that sites are published at.

@@ -113,20 +113,22 @@ fn a_certificates_name_is_taken_once() {
 #[test]
 fn names_to_be_ordered_can_be_proven() {
     let elsewhere = "  - { name: blog, type: A, value: 203.0.113.7 }";
-    finds(&ordering(AUTHORITY, elsewhere), &[("WL155", BLOG, 1)]);
+    let both = [("WL155", BLOG, 1), ("WL121", "zones/example.org.yaml", 10)];
+    finds(&ordering(AUTHORITY, elsewhere), &both);
     let no_edge = "  - { name: blog, type: A, value: 10.80.0.20 }";
-    finds(&ordering(AUTHORITY, no_edge), &[("WL155", BLOG, 1)]);
+    finds(&ordering(AUTHORITY, no_edge), &both);
     // An alias of a name that the edge has, one of a name that is elsewhere, a delegated name: all
     // may be validated.
+    let away = "  - { name: blog, type: CNAME, value: blog.example.net. }";
+    finds(&ordering(AUTHORITY, away), &both[1..]);
     for record in [
         "  - { name: blog, type: CNAME, value: shop }",
-        "  - { name: blog, type: CNAME, value: blog.example.net. }",
         "  - { name: blog, type: NS, value: ns.example.net. }",
     ] {
         finds(&ordering(AUTHORITY, record), &[]);
     }
     let alias = "  - { name: blog, type: CNAME, value: mail }";
-    finds(&ordering(AUTHORITY, alias), &[("WL155", BLOG, 1)]);
+    finds(&ordering(AUTHORITY, alias), &both);
     for (names, found) in [
         ("[\"*.example.org\"]", 1),
         ("[nobody.example.org]", 1),

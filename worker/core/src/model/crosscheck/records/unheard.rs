@@ -21,7 +21,14 @@ pub(super) fn sites(view: &View<'_>, findings: &mut Findings) {
         .iter()
         .flat_map(|(name, zone)| zone.records.iter().map(|own| (*name, own.owner.as_str())))
         .collect();
-    for (site, host) in derive::managed_names(view.model) {
+    let sites = view.model.sites.values();
+    let names = sites.flat_map(|site| site.names().map(move |host| (site, host)));
+    let mut told = BTreeSet::new();
+    for (site, host) in names {
+        let holder = site.holders.get(host.as_str());
+        let holder = holder
+            .and_then(|name| view.model.sites.get(name))
+            .unwrap_or(site);
         let Some(zone) = view.zone_of(host.as_str()) else {
             continue;
         };
@@ -40,10 +47,13 @@ pub(super) fn sites(view: &View<'_>, findings: &mut Findings) {
         let Some(set) = zone.redirection(&owner).or_else(written) else {
             continue;
         };
+        if !holder.dns.manage || !told.insert(host.as_str()) {
+            continue;
+        }
         if zone.cut(&owner).is_some() || addresses(view, host.as_str()).as_ref() == Some(&edge) {
             continue;
         }
-        let (kind, file, values) = (set.kind, &site.file, set.values.join(", "));
+        let (kind, file, values) = (set.kind, &holder.file, set.values.join(", "));
         let message = format!("this {kind} record wins over the site: {host} leads to {values}");
         findings.push(
             Finding::warning(codes::HOST_WITHOUT_ZONE, message)
