@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::names::is_classless;
 use crate::codes::definitions as codes;
 use crate::encrypted_secrets;
 use crate::finding::{Finding, Findings, Location};
@@ -95,11 +96,7 @@ pub(super) fn definition_name<'a>(folder: &str, path: &'a str) -> Option<&'a str
     let name = path
         .strip_suffix(".yaml")
         .filter(|name| !name.starts_with("._"))?;
-    // A reverse zone of less than a /24 has a slash in its name (RFC 2317).
-    let is_classless = folder == "zones"
-        && name.starts_with(|c: char| c.is_ascii_digit())
-        && name.ends_with(".in-addr.arpa");
-    (is_classless || !name.contains('/')).then_some(name)
+    (!name.contains('/') || folder == "zones" && is_classless(name)).then_some(name)
 }
 
 /// The name that was meant by `blog.yml`, `blog.YAML`, or the `blog.yaml.txt` of an editor that

@@ -5,7 +5,7 @@ use crate::finding::Location;
 use crate::yaml::At;
 
 /// The keys of definitions that name a secret, as components list them.
-pub const SECRET_KEYS: [&str; 1] = ["sites.auth"];
+pub const SECRET_KEYS: [&str; 2] = ["sites.auth", "zones.key"];
 
 impl Model {
     /// The secrets that an entry of a component's `secrets` stands for, each with the place that
@@ -21,6 +21,12 @@ impl Model {
                 let users = sites.filter_map(|site| Some((site, &site.auth.as_ref()?.users)));
                 users
                     .map(|(site, at)| (at.as_str(), site.place(at)))
+                    .collect()
+            }
+            "zones.key" => {
+                let zones = self.zones.values();
+                let keys = zones.flat_map(|zone| zone.secrets().map(move |at| (zone, at)));
+                keys.map(|(zone, at)| (at.as_str(), zone.place(at)))
                     .collect()
             }
             name => vec![(name, entry.location(file))],

@@ -26,7 +26,7 @@ fn placements<'a>(view: &View<'a>) -> Vec<(&'a str, Placement)> {
     let zones = model.zones.values().flat_map(|zone| {
         [
             (&*zone.file, &zone.primary),
-            (&*zone.file, &zone.secondaries),
+            (&*zone.file, &*zone.secondaries),
         ]
     });
     let others = forwards.chain(zones).map(|(file, own)| (file, own.clone()));
