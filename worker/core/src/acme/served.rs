@@ -14,7 +14,7 @@ use crate::codes::checks as codes;
 use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
 use crate::model::names::Label;
-use crate::model::{Model, Placement, address_of};
+use crate::model::{Model, Placement, published_address};
 
 /// The earliest alert, however long a certificate lives: a renewal by hand needs no more time.
 const EARLIEST: SignedDuration = SignedDuration::from_hours(30 * 24);
@@ -42,8 +42,7 @@ pub fn places(model: &Model) -> Vec<TlsEndpoint> {
             continue;
         };
         for name in &nodes {
-            let node = model.nodes.get(*name);
-            let address = node.and_then(|node| address_of(node, &edge.network));
+            let address = published_address(model, name);
             let known = places.iter().any(|endpoint| {
                 endpoint.certificate == certificate.value && endpoint.node == **name
             });

@@ -4,7 +4,11 @@ use std::sync::Arc;
 
 use tera::Value;
 
+use super::inputs::Inputs;
 use super::values::{Named, from_json, named, object, text, texts};
+use crate::codes::components as codes;
+use crate::component::Folder;
+use crate::finding::Finding;
 use crate::ids::NodeName;
 use crate::model::{Defined, Model, Node, address_of};
 
@@ -18,7 +22,7 @@ pub(super) fn cluster(model: &Model) -> Arc<Named> {
         edge.insert("network6".into(), text(network));
     }
     let networks = cluster.networks.iter();
-    let value = object([
+    let mut value = object([
         ("name", text(&cluster.name)),
         ("domain", text(&cluster.domain)),
         (
@@ -28,6 +32,9 @@ pub(super) fn cluster(model: &Model) -> Arc<Named> {
         ("order", texts(&cluster.order)),
         ("edge", Value::from(edge)),
     ]);
+    if let Some(network) = &cluster.internal {
+        value.insert("internal".into(), text(network));
+    }
     Named::new(Value::from(value), vec![Arc::clone(&cluster.file)])
 }
 
@@ -64,6 +71,9 @@ pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {
     if let Some(address) = address {
         ssh.insert("address".into(), text(address));
     }
+    if let Some(jump) = &node.ssh.jump {
+        ssh.insert("jump".into(), text(jump));
+    }
     // Templates send traffic to the nodes of a role, so a retired node shows none.
     let roles = node
         .roles
@@ -91,4 +101,99 @@ pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {
         ),
         ("ssh", Value::from(ssh)),
     ]))
+}
+
+/// Warns of components that read `node.addresses` and not `node.listen`, where the two differ. It
+/// is no error, because a component may need just the address that others dial.
+#[cfg_attr(not(test), expect(dead_code, reason = "`unread` is to call it"))]
+pub(super) fn unread_listen(
+    inputs: &Inputs<'_>,
+    how_to_update: impl Fn(&str) -> String,
+) -> Vec<Finding> {
+    let names = |folder: &Folder, word: &str| {
+        let mut texts = folder.files.values();
+        texts.any(|text| text.windows(word.len()).any(|part| part == word.as_bytes()))
+    };
+    let is_old = |folder: &Folder| names(folder, "node.addresses") && !names(folder, "node.listen");
+    let mut findings = Vec::new();
+    for (name, node) in inputs.model.in_order() {
+        let translated = node.listen.iter().find_map(|(network, held)| {
+            let dialled = address_of(node, network).filter(|own| *own != held.value)?;
+            Some((dialled, held))
+        });
+        let Some((dialled, held)) = translated else {
+            continue;
+        };
+        let all = inputs.components.iter();
+        for folder in all.filter(|folder| folder.is_on(name, node) && is_old(folder)) {
+            let component = folder.name().as_str();
+            let message = format!(
+                "the component `{component}` ignores `listen`: it uses {dialled}, and {name} holds {held}"
+            );
+            let hint = format!(
+                "put `node.listen` where it has `node.addresses` for what the machine itself holds. If it is a \
+                 starter's component: {}",
+                how_to_update(component)
+            );
+            let finding = Finding::warning(codes::UNREAD, message);
+            findings.push(finding.at(node.place(held)).hint(hint));
+        }
+    }
+    findings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{RenderCache, example};
+    use super::*;
+    use crate::model::example::put;
+    use crate::snapshot::Snapshot;
+
+    fn translated(template: &str) -> Snapshot {
+        let listen = "listen: { public: 10.0.0.5 }\nssh:\n  jump: vps2";
+        let mut snapshot = example::edited("nodes/vps1.yaml", "ssh:", listen);
+        put(&mut snapshot, example::TEMPLATE_FILE, template);
+        snapshot
+    }
+
+    #[test]
+    fn templates_see_listen_jump_and_internal() {
+        let mut snapshot = translated(
+            "{{ node.listen.public }} {{ node.ssh.jump | default(value='-') }} {{ cluster.internal }}",
+        );
+        let cluster = String::from_utf8_lossy(snapshot.file("cluster.yaml").unwrap());
+        let cluster = format!("{cluster}internal: public\n");
+        put(&mut snapshot, "cluster.yaml", &cluster);
+        let result = example::rendered(&snapshot, &mut RenderCache::default());
+        assert_eq!(example::errors(&result.findings), [""; 0]);
+        let releases = result.bundle.unwrap().releases;
+        let file = |node: &str| {
+            let release = &releases[&node.parse::<NodeName>().unwrap()];
+            let path: crate::ids::NodePath = "/etc/edge/edge.cfg".parse().unwrap();
+            String::from_utf8_lossy(&release.contents[&path]).into_owned()
+        };
+        assert_eq!(file("vps1"), "10.0.0.5 vps2 public");
+        assert_eq!(file("vps2"), "10.80.0.12 - public");
+    }
+
+    #[test]
+    fn a_component_that_ignores_listen_is_named() {
+        let told = |template: &str| {
+            let snapshot = translated(template);
+            let inputs = Inputs {
+                snapshot: &snapshot,
+                model: &crate::model::load(&snapshot).model.unwrap(),
+                components: &crate::component::load(&snapshot).0,
+                materials: &example::materials(),
+            };
+            let findings = unread_listen(&inputs, str::to_owned).into_iter();
+            findings.map(|finding| finding.message).collect::<Vec<_>>()
+        };
+        assert_eq!(
+            told("{{ node.addresses.public }}"),
+            ["the component `edge` ignores `listen`: it uses 10.80.0.11, and vps1 holds 10.0.0.5"]
+        );
+        assert!(told("{{ node.addresses.public }} {{ node.listen.public }}").is_empty());
+        assert!(told("{{ node.name }}").is_empty());
+    }
 }

@@ -1,11 +1,13 @@
 //! Checks that the policy of rolls can be carried out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
-use crate::model::Wave;
+use crate::ids::NodeName;
+use crate::model::{Model, Wave};
+use crate::yaml::At;
 
 /// Waves are not empty, and no node is in two of them.
 pub(super) fn waves_are_sane(view: &View<'_>, findings: &mut Findings) {
@@ -35,6 +37,7 @@ pub(super) fn waves_are_sane(view: &View<'_>, findings: &mut Findings) {
         let Wave::Nodes(nodes) = &wave.value else {
             continue;
         };
+        findings.extend(with_their_jumps(view.model, nodes));
         for node in nodes {
             if let Some(first) = seen.insert(&node.value, node) {
                 findings.push(
@@ -46,6 +49,25 @@ pub(super) fn waves_are_sane(view: &View<'_>, findings: &mut Findings) {
             }
         }
     }
+}
+
+/// The nodes of a named wave whose jump node is in it too. Its turn could cut the connection that
+/// must confirm theirs.
+fn with_their_jumps(model: &Model, wave: &[At<NodeName>]) -> Vec<Finding> {
+    let names: BTreeSet<&NodeName> = wave.iter().map(|name| &name.value).collect();
+    let together = wave.iter().filter_map(|name| {
+        let node = model.nodes.get(&name.value)?;
+        let jump = node.ssh.jump.as_ref()?;
+        (jump.value != name.value && names.contains(&jump.value)).then(|| {
+            let message =
+                format!("`{name}` is reached through `{jump}`, so they cannot be in one wave");
+            Finding::error(codes::WAVES, message)
+                .at(model.cluster.place(name))
+                .related(node.place(jump), "the jump node is named here")
+                .hint(format!("move it to a wave of its own: `[{name}]`"))
+        })
+    });
+    together.collect()
 }
 
 /// A node can become healthy before its time is over.

@@ -1,9 +1,13 @@
 //! Checks how the worker reaches the nodes, and how it identifies them.
 
+use super::addresses::family;
 use super::unknown::unknown;
 use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
+use crate::ids::NodeName;
+use crate::model::{Defined, Model, Node, address_of, has_family};
+use crate::yaml::At;
 
 /// Host keys of sshd: the type, and how the key itself begins in base64 (its type once more).
 const KEY_TYPES: [(&str, &str); 5] = [
@@ -55,6 +59,93 @@ pub(super) fn ways_in(view: &View<'_>, findings: &mut Findings) {
             ),
         }
     }
+}
+
+/// A jump node is another node that stays, and that the worker reaches directly.
+pub(super) fn jumps(view: &View<'_>, findings: &mut Findings) {
+    let model = view.model;
+    for (name, node) in &model.nodes {
+        if let Some(jump) = &node.ssh.jump {
+            let finding = bad_jump(model, name, node, jump);
+            findings.extend(finding.map(|finding| finding.at(node.place(jump))));
+        }
+    }
+    findings.extend(challenges_behind_jump(model));
+}
+
+fn bad_jump(model: &Model, name: &NodeName, node: &Node, jump: &At<NodeName>) -> Option<Finding> {
+    let Some(through) = model.nodes.get(&jump.value) else {
+        let others = model.nodes.keys().filter(|other| *other != name);
+        let others = others.map(NodeName::as_str);
+        return Some(unknown(codes::UNKNOWN_NODE, "node", jump.as_str(), others));
+    };
+    if jump.value == *name {
+        let message = format!("`{name}` cannot be reached through itself");
+        let hint = "name a node that the worker reaches directly, or remove `jump`";
+        return Some(Finding::error(codes::SSH, message).hint(hint));
+    }
+    if let Some(next) = &through.ssh.jump {
+        return Some(second_hop(model, name, jump, through, next));
+    }
+    if through.is_retired() && !node.is_retired() {
+        let message = format!("`{name}` is reached through `{jump}`, which is retired");
+        let hint = "name another node that the worker reaches directly";
+        return Some(Finding::error(codes::RETIRED, message).hint(hint));
+    }
+    let address = address_of(node, node.ssh.network.as_ref()?)?;
+    (!has_family(through, address)).then(|| {
+        let family = family(address);
+        let message = format!("`{jump}` is to dial {address}, but it has no {family} address");
+        Finding::warning(codes::SSH, message).hint(format!(
+            "choose an `ssh.network` that both nodes are in, or add the {family} address of `{jump}` to its file"
+        ))
+    })
+}
+
+fn second_hop(
+    model: &Model,
+    name: &NodeName,
+    jump: &NodeName,
+    through: &Defined<Node>,
+    next: &At<NodeName>,
+) -> Finding {
+    let finding = if next.value == *name {
+        let message = format!("`{name}` and `{jump}` are each reached through the other");
+        Finding::error(codes::SSH, message)
+            .hint("remove `jump` from the one that the worker reaches directly")
+    } else {
+        let message = format!(
+            "`{name}` is reached through `{jump}`, and that through `{next}`: the worker takes one jump only"
+        );
+        let last = model.nodes.get(&next.value);
+        let hint = match last.filter(|last| last.ssh.jump.is_none()) {
+            Some(_) => {
+                format!("write `jump: {next}`, with an address of `{name}` that `{next}` reaches")
+            }
+            None => "name a node that the worker reaches directly".to_owned(),
+        };
+        Finding::error(codes::SSH, message).hint(hint)
+    };
+    finding.related(through.place(next), "the second jump")
+}
+
+/// The worker sends the records of DNS challenges to the primary itself, not over SSH.
+fn challenges_behind_jump(model: &Model) -> Option<Finding> {
+    let dns = model.cluster.acme.as_ref()?.dns.as_ref()?;
+    let zone = model.dynamic_zone().filter(|_| dns.network.is_none())?;
+    let name = *model.nodes_of(&model.zones.get(&zone)?.primary).first()?;
+    let node = model.nodes.get(name)?;
+    let is_edge = node.has_role(model.cluster.edge.role.as_str());
+    let jump = node.ssh.jump.as_ref().filter(|_| !is_edge)?;
+    let message = format!(
+        "the worker writes DNS challenges to port 53 of `{name}` directly, not through `{jump}`"
+    );
+    let hint = format!(
+        "name the network in which the worker reaches that port as `acme.dns.network` in cluster.yaml, or give \
+         zones/{zone}.yaml a primary that it reaches"
+    );
+    let finding = Finding::warning(codes::CHALLENGE_ZONE, message);
+    Some(finding.at(node.place(jump)).hint(hint))
 }
 
 /// sshd has a port.

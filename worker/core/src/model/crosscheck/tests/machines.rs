@@ -1,8 +1,8 @@
-//! Nodes that are retired, and the ports of their sshd.
+//! Nodes that are retired, the ports of their sshd, their jump nodes and their addresses.
 
 use super::{CLUSTER, GIT, SHOP, VPS1, VPS2, ZONE, finds};
 use crate::model::example::{edited, put};
-use crate::model::load;
+use crate::model::{jumped_addresses, load, peer_address, published_address};
 use crate::snapshot::Snapshot;
 
 /// The example, in which a node has a further line in its file.
@@ -109,4 +109,164 @@ fn a_file_that_went_first_is_told_how_a_machine_goes() {
     snapshot.commit = "c".to_owned();
     let hint = load(&snapshot).findings.iter().next().unwrap().hint.clone();
     assert!(hint.unwrap().contains("`retired: true`"));
+}
+
+const HOME: &str = "nodes/homelab.yaml";
+
+/// The example with these jumps, each in line 4 of its file.
+fn jumping(jumps: &[(&str, &str)]) -> Snapshot {
+    let mut snapshot = crate::model::example::snapshot();
+    for (path, jump) in jumps {
+        replace(
+            &mut snapshot,
+            path,
+            "ssh:",
+            &format!("ssh:\n  jump: {jump}"),
+        );
+    }
+    snapshot
+}
+
+fn first_hint(snapshot: &Snapshot) -> String {
+    let first = load(snapshot).findings.into_iter().next();
+    first.unwrap().hint.unwrap()
+}
+
+#[test]
+fn a_jump_node_is_another_node_that_the_worker_reaches_directly() {
+    finds(&jumping(&[(HOME, "vps1"), (VPS2, "vps1")]), &[]);
+    finds(&jumping(&[(HOME, "vps7")]), &[("WL122", HOME, 4)]);
+    finds(&jumping(&[(HOME, "homelab")]), &[("WL131", HOME, 4)]);
+    let circle = jumping(&[(VPS1, "vps2"), (VPS2, "vps1")]);
+    finds(&circle, &[("WL131", VPS1, 4), ("WL131", VPS2, 4)]);
+    let long = jumping(&[(HOME, "vps1"), (VPS1, "vps2"), (VPS2, "homelab")]);
+    finds(&long, &[HOME, VPS1, VPS2].map(|file| ("WL131", file, 4)));
+    let hops = jumping(&[(HOME, "vps2"), (VPS2, "vps1")]);
+    finds(&hops, &[("WL131", HOME, 4)]);
+    assert!(first_hint(&hops).starts_with("write `jump: vps1`"));
+
+    let mut retired = jumping(&[(HOME, "vps2")]);
+    replace(&mut retired, VPS2, "roles:", "retired: true\nroles:");
+    replace(&mut retired, ZONE, ", vps2.example.org", "");
+    finds(&retired, &[("WL165", HOME, 4)]);
+
+    let mut other_family = jumping(&[(VPS1, "vps2")]);
+    replace(
+        &mut other_family,
+        VPS1,
+        "network: public",
+        "network: public6",
+    );
+    finds(&other_family, &[("WL131", VPS1, 4)]);
+}
+
+#[test]
+fn a_named_wave_does_not_hold_a_node_and_its_jump_node() {
+    let mut snapshot = jumping(&[(HOME, "vps1")]);
+    replace(&mut snapshot, CLUSTER, "[homelab]]", "[homelab, vps2]]");
+    finds(&snapshot, &[]);
+    replace(
+        &mut snapshot,
+        CLUSTER,
+        "[homelab, vps2]]",
+        "[homelab, vps1]]",
+    );
+    finds(&snapshot, &[("WL128", CLUSTER, 9)]);
+}
+
+#[test]
+fn behind_a_jump_only_an_edge_nodes_public_address_counts_as_published() {
+    let mut snapshot = jumping(&[(HOME, "vps2"), (VPS1, "vps2")]);
+    replace(
+        &mut snapshot,
+        HOME,
+        "ssh:",
+        "listen: { public: 192.168.1.5 }\nssh:",
+    );
+    let all = jumped_addresses(&load(&snapshot).model.unwrap());
+    let all = all.iter().map(|(address, own)| {
+        format!(
+            "{address} {} {} {}",
+            own.held, own.is_public, own.is_published
+        )
+    });
+    assert_eq!(
+        all.collect::<Vec<_>>(),
+        [
+            "10.80.0.11 10.80.0.11 true true",
+            "10.80.0.20 192.168.1.5 true false",
+            "2001:db8:80::11 2001:db8:80::11 false false"
+        ]
+    );
+}
+
+#[test]
+fn listen_stands_for_an_address_of_the_node_in_its_family() {
+    finds(&with_line(VPS2, "listen: { public: 192.168.1.5 }"), &[]);
+    let other = with_line(VPS2, "listen: { lan: 192.168.1.5 }");
+    finds(&other, &[("WL124", VPS2, 1)]);
+    assert!(first_hint(&other).contains("`listen: { public: 192.168.1.5 }`"));
+    for bad in ["\"fd00::5\"", "0.0.0.0", "127.0.0.1"] {
+        let line = format!("listen: {{ public: {bad} }}");
+        finds(&with_line(VPS2, &line), &[("WL125", VPS2, 1)]);
+    }
+}
+
+#[test]
+fn the_internal_network_exists() {
+    let internal = |name| edited(CLUSTER, "policy:", &format!("internal: {name}\npolicy:"));
+    finds(&internal("public6"), &[]);
+    finds(&internal("mesh"), &[("WL124", CLUSTER, 8)]);
+}
+
+#[test]
+fn an_edge_node_may_have_ipv6_alone() {
+    let mut snapshot = edited(VPS2, "public: 10.80.0.12", "public6: \"2001:db8:80::12\"");
+    replace(&mut snapshot, VPS2, "network: public", "network: public6");
+    let hints = load(&snapshot).findings.into_iter().filter_map(|f| f.hint);
+    assert!(
+        hints
+            .collect::<String>()
+            .contains("add `network6: public6` to `edge`")
+    );
+    replace(
+        &mut snapshot,
+        CLUSTER,
+        "network: public }",
+        "network: public, network6: public6 }",
+    );
+    // vps2 shares IPv6 with vps1, and nothing with the primary.
+    finds(&snapshot, &[("WL150", ZONE, 0)]);
+
+    let mesh = "networks:\n  mesh: 10.8.0.0/24";
+    replace(&mut snapshot, CLUSTER, "networks:", mesh);
+    replace(
+        &mut snapshot,
+        VPS2,
+        "addresses: {",
+        "addresses: { mesh: 10.8.0.12,",
+    );
+    replace(
+        &mut snapshot,
+        HOME,
+        "addresses: {",
+        "addresses: { mesh: 10.8.0.20,",
+    );
+    finds(&snapshot, &[]);
+    let model = load(&snapshot).model.unwrap();
+    let published = published_address(&model, &"vps2".parse().unwrap());
+    assert_eq!(published.unwrap().to_string(), "2001:db8:80::12");
+    for (from, to, address) in [
+        ("vps2", "vps1", "2001:db8:80::11"),
+        ("vps1", "vps2", "2001:db8:80::12"),
+        ("vps2", "homelab", "10.8.0.20"),
+        ("homelab", "vps2", "10.8.0.12"),
+        ("homelab", "vps1", "10.80.0.11"),
+    ] {
+        let found = peer_address(&model, &from.parse().unwrap(), &to.parse().unwrap());
+        assert_eq!(found.unwrap().to_string(), address, "{from} to {to}");
+    }
+    let watched = crate::acme::places(&model).into_iter();
+    let watched: Vec<_> = watched.map(|own| own.connect.to_string()).collect();
+    assert_eq!(watched, ["10.80.0.11:443", "[2001:db8:80::12]:443"]);
 }
