@@ -1,6 +1,6 @@
 # At home. The address is the one that the worker and the secondaries reach it at.
-# Behind a router, named also needs the address that the machine itself has:
-#   vars: { bind-primary: { listen: [192.168.1.50] } }
+# Behind a router, add the address that the machine itself has: `listen: { public: 192.168.1.50 }`.
+# Where the worker cannot reach it and a VPS can, add `jump: vps1` to `ssh`.
 roles: [dns-primary]
 addresses:
   public: 203.0.113.50

@@ -4,8 +4,10 @@
 mod machines {
     mod addresses;
     mod fixture;
+    mod jump;
     mod port;
     mod renamed;
     mod replaced;
     mod retired;
+    mod translated;
 }

@@ -804,9 +804,15 @@ apt_install() {
 
 # ---- Verbs ------------------------------------------------------------------------------------------------
 
+tell_addresses() { # those of the interfaces, and those that lead out; `route get` sends nothing
+	printf 'address show\nroute get 192.0.2.1\nroute get 2001:db8::1\n' | ip -oneline -force -batch - 2>/dev/null |
+		sed -n -e "s/.* inet6\{0,1\} \([0-9a-f.:]*\).*/address$tab\1/p" -e "s/.* src \([0-9a-f.:]*\).*/outbound$tab\1/p"
+}
+
 verb_status() {
 	read -r boot </proc/sys/kernel/random/boot_id
 	printf 'boot\t%s\nclock\t%s\n' "$boot" "$(date +%s)"
+	tell_addresses
 	get "$root/cluster"
 	[ -z "$got" ] || printf 'cluster\t%s\n' "$got"
 	get "$root/fence"
@@ -1033,13 +1039,15 @@ cover() { # cover DIR TMP: what is written below DIR from now on lands in TMP
 }
 
 run_checks() { # one process namespace each: nothing that a check starts outlives it
+	connection
+	arrived=${got##* }
 	while IFS=$tab read -r key number limit _; do
 		[ "$key" = check ] || continue
 		script=$at/script/check-$number
 		mkdir "/tmp/check-$number" && cd "/tmp/check-$number" || exit 1
 		[ ! -d "$script.d" ] || cp -R "$script.d/." .
 		output=$({
-			timeout -k 2 "$limit" env -i PATH="$PWD:$PATH" HOME=/root LC_ALL=C.UTF-8 \
+			timeout -k 2 "$limit" env -i PATH="$PWD:$PATH" HOME=/root LC_ALL=C.UTF-8 WINDLASS_SSH_PORT="$arrived" \
 				unshare -p -f --mount-proc --kill-child sh -eu "$script" </dev/null 2>&1
 			echo $? >"$scratch/code"
 		} | { head -c 65536 && cat >/dev/null; } | base64 -w 0)

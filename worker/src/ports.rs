@@ -6,10 +6,12 @@ mod shared_store;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
+use tokio::io::DuplexStream;
 use windlass_core::gate::{Gate, ProbeResult};
 use windlass_core::ids::{ClusterName, NodeName, NodePath};
+use windlass_core::model::JumpedAddress;
 use windlass_core::observed::{Found, NodeState};
 use windlass_core::plan::Turn;
 use windlass_core::release::{Questions, Release};
@@ -102,6 +104,18 @@ pub trait NodeReader: Send + Sync {
 }
 
 pub trait NodeWriter: NodeReader {
+    /// Whose address this is, if that node is reached through another.
+    fn jumped(&self, _: IpAddr) -> Option<&JumpedAddress> {
+        None
+    }
+    /// A TCP connection that the node itself makes, for gates that the worker cannot reach.
+    fn connect(
+        &self,
+        node: &NodeName,
+        _: SocketAddr,
+    ) -> impl Future<Output = Result<DuplexStream, String>> + Send {
+        std::future::ready(Err(format!("{node} relays no connections")))
+    }
     /// The stored contents of these files of the current release, only the secret ones. Not for
     /// readers: a preview gets nothing that can see a secret.
     fn read_secrets(

@@ -21,6 +21,9 @@ files:
     source: 00-windlass.conf
   - path: /etc/ssh/sshd_config.d/50-windlass.conf
     template: 50-windlass.conf.tera
+  - path: /etc/ssh/sshd_config.d/60-jump-windlass.conf
+    when: "[n for n in nodes if n.ssh.jump is defined and n.ssh.jump == node.name] | length > 0"
+    template: 60-jump-windlass.conf.tera
 
 checks:
   # On the worker only our own files are known. They are asked with a host key made for the occasion.
@@ -29,9 +32,16 @@ checks:
     on: worker
     finding: '(?:(?<file>/etc/ssh/[^:\s]+):? line (?<line>\d+): )?(?<message>.+)'
   - label: sshd takes it all, lets the worker in and takes no passwords
-    run: sh may-log-in.sh /etc/ssh/sshd_config {{ node.ssh.user }}
+    run: DIALLED={{ node.ssh.port }} sh may-log-in.sh /etc/ssh/sshd_config {{ node.ssh.user }}
     on: node
     finding: '(?:(?<file>/etc/ssh/[^:\s]+):? line (?<line>\d+): )?(?<message>.+)'
+  - label: sshd forwards the worker to the nodes behind this one
+    when: "[n for n in nodes if n.ssh.jump is defined and n.ssh.jump == node.name] | length > 0"
+    run: |
+      sh may-forward.sh {{ node.ssh.user }}
+      {%- for n in nodes %}{% if n.ssh.jump is defined and n.ssh.jump == node.name %} {{ n.name }} {{ n.ssh.address | shell_quote }} {{ n.ssh.port }}{% endif %}{% endfor %}
+    on: node
+    finding: '(?<message>the worker could not reach .+)'
 
 apply:
   - when: /etc/ssh/sshd_config.d/**

@@ -29,6 +29,14 @@ if [ "$user" = root ] && has 'permitrootlogin no'; then
     echo "root could not log in: PermitRootLogin is no"
     exit 1
 fi
+# A router has translated the port that the worker dialled. Where systemd listens for sshd, sshd's own ports say nothing.
+arrived=${WINDLASS_SSH_PORT-}
+if [ -n "$arrived" ] && [ "$arrived" != "${DIALLED:-$arrived}" ] && ! has "listenaddress .*:$arrived" &&
+    ! [ -L /etc/systemd/system/sockets.target.wants/ssh.socket ]; then
+    echo "the worker dials port $DIALLED and arrives at port $arrived, where sshd would not listen:" \
+        "write \`ssh: { port: $DIALLED, listen: $arrived }\` in the node's file"
+    exit 1
+fi
 # Patterns, perhaps with a host behind an @, which only a real login could judge.
 set -f
 allowed=$(printf '%s\n' "$settings" | awk '$1 == "allowusers" { print $2 }')

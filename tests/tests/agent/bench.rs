@@ -134,6 +134,7 @@ fn target(node: &Node, user: &str, sudo: bool) -> SshTarget {
         user: user.to_owned(),
         host_keys: vec![node.host_key().to_owned()],
         sudo,
+        jump: None,
     }
 }
 

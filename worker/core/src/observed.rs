@@ -2,6 +2,7 @@
 //! which may be out of date or lost.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -36,6 +37,16 @@ pub struct NodeState {
     /// The rolls that went back on this node, as its turns named them (`Turn::combination`), newest last.
     #[serde(default)]
     pub failed: Vec<Digest>,
+    #[serde(skip)]
+    pub addresses: HeldAddresses,
+}
+
+/// The addresses of a machine's interfaces; empty where it could not list them.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct HeldAddresses {
+    pub all: Vec<IpAddr>,
+    /// Those from which it sends to the internet, one for each family at most.
+    pub outbound: Vec<IpAddr>,
 }
 
 impl NodeState {

@@ -15,8 +15,10 @@ pub(super) fn example_nodes(
     targets: &BTreeMap<NodeName, SshTarget>,
 ) -> BTreeMap<NodeName, String> {
     let example = |(name, target): (&NodeName, &SshTarget)| {
-        let host = &target.host;
-        let file = &model.nodes.get(name)?.file;
+        // A jump node is dialled first.
+        let jump = target.jump.as_deref().filter(|_| !is_example(&target.host));
+        let (owner, host) = jump.map_or((name, &target.host), |own| (&own.name, &own.target.host));
+        let file = &model.nodes.get(owner)?.file;
         let why = format!("{host} is an example's address: put your machine's into {file}");
         is_example(host).then(|| (name.clone(), why))
     };

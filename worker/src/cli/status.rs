@@ -117,9 +117,19 @@ fn logins(targets: &BTreeMap<NodeName, SshTarget>) -> BTreeMap<NodeName, String>
             SSH_PORT => String::new(),
             port => format!("-p {port} "),
         };
+        let jump = target.jump.as_deref().map_or_else(String::new, |jump| {
+            let SshTarget {
+                user, host, port, ..
+            } = &jump.target;
+            match (host.contains(':'), *port) {
+                (true, port) => format!("-J '{user}@[{host}]:{port}' "),
+                (false, SSH_PORT) => format!("-J {user}@{host} "),
+                (false, port) => format!("-J {user}@{host}:{port} "),
+            }
+        });
         (
             name.clone(),
-            format!("ssh {port}{}@{}", target.user, target.host),
+            format!("ssh {jump}{port}{}@{}", target.user, target.host),
         )
     };
     targets.iter().map(login).collect()

@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use tokio::time::timeout;
 use windlass_core::component::{Components, format::Selector};
 use windlass_core::ids::NodeName;
-use windlass_core::model::Model;
+use windlass_core::model::{Defined, Model, Node, address_of};
 use windlass_core::observed::{NodeObservation, Observed};
 use windlass_core::plan::{self, Inventory};
 use windlass_core::release::ReleaseMeta;
@@ -59,7 +59,12 @@ pub async fn query_old_addresses<N: NodeReader + 'static>(
     let renamed = before.renamed_in(&now.model);
     let mut old = before.clone();
     let missed = missed(before, &now.model, &renamed, observed);
-    old.nodes.retain(|name, _| missed.contains(name));
+    let jumps = missed
+        .iter()
+        .filter_map(|name| before.nodes.get(name)?.ssh.jump.as_deref());
+    let jumps: BTreeSet<&NodeName> = jumps.collect();
+    old.nodes
+        .retain(|name, _| missed.contains(name) || jumps.contains(name));
     let mut left = BTreeSet::new();
     if old.nodes.is_empty() {
         return left;
@@ -116,12 +121,24 @@ fn missed(
                     observed.nodes.get(called),
                     Some(NodeObservation::Unreachable(_))
                 );
-                silent && at(is) != at(was)
+                silent
+                    && at(is) != at(was)
+                    && !only_gets_a_jump(before.nodes.get(*name), now.nodes.get(called))
             }
             None => !places.contains(&at(was)) && !was_renamed(name) && !was_retired(name),
         }
     });
     missed.map(|(name, _)| name.clone()).collect()
+}
+
+/// Such a node is skipped and refuses no roll, because it may be this roll that lets the jump node
+/// forward.
+fn only_gets_a_jump(was: Option<&Defined<Node>>, is: Option<&Defined<Node>>) -> bool {
+    was.zip(is).is_some_and(|(was, is)| {
+        let mut addresses = was.addresses.iter();
+        let stay = addresses.all(|(network, own)| address_of(is, network) == Some(own.value));
+        stay && is.ssh.jump.is_some() && is.ssh.jump.as_deref() != was.ssh.jump.as_deref()
+    })
 }
 
 /// Whether the release has a component beyond those that every node has.

@@ -4,11 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::net::{IpAddr, SocketAddr};
 use std::process::Output;
 use std::time::Duration;
 
+use tokio::io::DuplexStream;
 use windlass_core::ids::{ClusterName, NodeName, NodePath};
-use windlass_core::model::Model;
+use windlass_core::model::{JumpedAddress, Model, jumped_addresses};
 use windlass_core::observed::{Found, NodeState};
 use windlass_core::plan::Turn;
 use windlass_core::release::{Questions, Release};
@@ -33,6 +35,7 @@ pub struct Nodes {
     pool: Pool,
     /// The cluster's former name: nodes that still have it accept the new one.
     renamed_from: Option<ClusterName>,
+    jumped: BTreeMap<IpAddr, JumpedAddress>,
 }
 
 /// One call of the agent.
@@ -50,6 +53,7 @@ impl Nodes {
         Ok(Self {
             pool,
             renamed_from: None,
+            jumped: BTreeMap::new(),
         })
     }
 
@@ -62,6 +66,7 @@ impl Nodes {
         let before = model.cluster.renamed_from.as_ref();
         Ok(Self {
             renamed_from: before.map(|at| at.value.clone()),
+            jumped: jumped_addresses(model),
             ..Self::new(login, targets)?
         })
     }
@@ -246,6 +251,31 @@ impl NodeReader for Nodes {
 }
 
 impl NodeWriter for Nodes {
+    fn jumped(&self, address: IpAddr) -> Option<&JumpedAddress> {
+        self.jumped.get(&address)
+    }
+
+    async fn connect(&self, node: &NodeName, to: SocketAddr) -> Result<DuplexStream, String> {
+        loop {
+            let (connection, new) = self
+                .pool
+                .connection(node)
+                .await
+                .map_err(|error| error.to_string())?;
+            let error = match connection.relay(to).await {
+                Ok(Ok(stream)) => return Ok(stream),
+                Ok(Err(line)) => {
+                    return Err(line.rsplit(": ").next().unwrap_or_default().to_owned());
+                }
+                Err(error) => error,
+            };
+            self.pool.retire(node).await;
+            if new {
+                return Err(format!("{node} cannot be reached: {error}"));
+            }
+        }
+    }
+
     async fn read_secrets(
         &self,
         node: &NodeName,

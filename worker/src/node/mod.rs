@@ -9,6 +9,7 @@
 mod agent;
 mod archive;
 mod finding;
+mod jump;
 mod manifest;
 mod pool;
 mod refusal;
@@ -23,7 +24,7 @@ use std::time::Duration;
 
 pub use agent::Nodes;
 pub use finding::finding;
-pub use ssh_config::{SshLogin, SshTarget};
+pub use ssh_config::{JumpNode, SshLogin, SshTarget};
 
 /// How long the worker waits for a connection. Commands, for which a person waits, use the shorter
 /// time of `SshLogin::default`.

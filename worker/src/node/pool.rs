@@ -9,12 +9,16 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use tempfile::TempDir;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 use windlass_core::ids::NodeName;
 
 use super::session::Connection;
 use super::ssh_config::{SshLogin, SshTarget, write_config};
 use crate::ports::NodeError;
+
+/// sshd's `MaxStartups` drops logins from the eleventh on, and a jump node gets those of all nodes
+/// behind it.
+const JUMPS_AT_ONCE: usize = 8;
 
 pub(super) struct Pool {
     login: SshLogin,
@@ -22,6 +26,7 @@ pub(super) struct Pool {
     /// Unix socket is limited.
     dir: TempDir,
     nodes: BTreeMap<NodeName, Slot>,
+    jumps: Semaphore,
 }
 
 struct Slot {
@@ -46,7 +51,12 @@ impl Pool {
                 (node, Slot { target, held })
             })
             .collect();
-        Ok(Self { login, dir, nodes })
+        Ok(Self {
+            login,
+            dir,
+            nodes,
+            jumps: Semaphore::new(JUMPS_AT_ONCE),
+        })
     }
 
     pub(super) fn target(&self, node: &NodeName) -> Result<&SshTarget, NodeError> {
@@ -93,6 +103,10 @@ impl Pool {
             let mut all = self.nodes.iter();
             let other = all.find(|(_, slot)| slot.target.is_shown_in(text));
             other.map(|(name, _)| name.clone())
+        };
+        let _permit = match target.jump {
+            Some(_) => self.jumps.acquire().await.ok(),
+            None => None,
         };
         Connection::dial(dir, &config, node, target, &self.login, key_owner).await
     }

@@ -19,20 +19,18 @@ pub(super) fn with_sources(error: &dyn std::error::Error) -> String {
     text
 }
 
+/// `text` is what `ssh` logged.
 pub(super) fn refused(
     node: &NodeName,
     target: &SshTarget,
     login: &SshLogin,
-    error: &openssh::Error,
+    text: &str,
     key_owner: impl Fn(&str) -> Option<NodeName>,
 ) -> NodeError {
-    let text = with_sources(error);
     let node = node.clone();
     let host = &target.host;
-    if text.contains("HOST IDENTIFICATION HAS CHANGED")
-        || text.contains("Host key verification failed")
-    {
-        if let Some(other) = key_owner(&text) {
+    if is_other_key(text) {
+        if let Some(other) = key_owner(text) {
             let why = format!(
                 "{host} shows the host key of {other}: a machine is not where its file says; if addresses were \
                  swapped only on the machines or only in the files, swap them in the other place too"
@@ -45,7 +43,7 @@ pub(super) fn refused(
         );
         return NodeError::HostKey { node, why };
     }
-    let why = if let Some(reason) = denied(&text) {
+    let why = if let Some(reason) = denied(text) {
         let (port, user) = (target.port, &target.user);
         let refuses =
             format!("{host} port {port} refuses the worker's SSH key for user {user} ({reason})");
@@ -58,6 +56,16 @@ pub(super) fn refused(
         )
     };
     NodeError::Unreachable { node, why }
+}
+
+fn is_other_key(text: &str) -> bool {
+    text.contains("HOST IDENTIFICATION HAS CHANGED")
+        || text.contains("Host key verification failed")
+}
+
+/// Whether an sshd answered, and the host key or the login failed.
+pub(super) fn has_answered(text: &str) -> bool {
+    is_other_key(text) || denied(text).is_some()
 }
 
 /// Why the node denied the login. Only the log names the key's file, because pull requests show

@@ -2,17 +2,22 @@
 //! a link that dies silently and a command that never ends all become errors in bounded time.
 
 use std::io;
+use std::net::SocketAddr;
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::process::Output;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use openssh::{ControlPersist, KnownHosts, Session, SessionBuilder, Stdio};
 use parking_lot::Mutex;
-use tokio::io::AsyncWriteExt as _;
+use tokio::io::{
+    AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, DuplexStream,
+};
 use tokio::sync::Semaphore;
 use windlass_core::ids::NodeName;
 
+use super::jump::JumpDial;
 use super::refusal::{refused, with_sources};
 use super::ssh_config::{SshLogin, SshTarget};
 use crate::ports::NodeError;
@@ -27,9 +32,17 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 /// An idle master ends by itself, so that a killed worker leaves none behind.
 const IDLE: NonZeroUsize = NonZeroUsize::MIN.saturating_add(89);
 
+/// Connects to `$1`, port `$2`, prints `$3`, and copies both ways until one side ends. Unlike
+/// forwarding by sshd it needs no permission there, and it reports that the connection was accepted.
+const RELAY: &str = r#"LC_ALL=C; exec 2>&1; exec 3<>"/dev/tcp/$1/$2" || exit; exec 2>/dev/null; echo "$3"; cat <&3 & cat <&0 >&3 & wait -n; kill $(jobs -p)"#;
+const OPEN: &str = "windlass: open";
+/// Longer than any probe, so that only a relay whose worker is gone meets it.
+const RELAY_SECONDS: &str = "30";
+const RELAY_BUFFER: usize = 16 * 1024;
+
 pub(super) struct Connection {
-    session: Session,
-    permits: Semaphore,
+    session: Arc<Session>,
+    permits: Arc<Semaphore>,
     used: Mutex<Instant>,
 }
 
@@ -51,29 +64,29 @@ impl Connection {
         login: &SshLogin,
         key_owner: impl Fn(&str) -> Option<NodeName>,
     ) -> Result<Self, NodeError> {
-        let mut builder = SessionBuilder::default();
-        builder
-            .user(target.user.clone())
-            .port(target.port)
-            .known_hosts_check(KnownHosts::Strict)
-            .config_file(config)
-            .control_directory(dir)
-            .clean_history_control_directory(false)
-            .control_persist(ControlPersist::IdleFor(IDLE))
-            .connect_timeout(login.connect_timeout)
-            .server_alive_interval(ALIVE_EVERY);
-        if let Some(key) = &login.key {
-            builder.keyfile(key);
-        }
-        // `ssh` limits only the time for connecting, but the login may hang as well.
-        let limit = login.connect_timeout * 2 + CHECK_TIMEOUT;
-        let session = tokio::time::timeout(limit, builder.connect(&target.host))
-            .await
-            .unwrap_or_else(|_| Err(openssh::Error::Connect(io::ErrorKind::TimedOut.into())))
-            .map_err(|error| refused(node, target, login, &error, key_owner))?;
+        let session = match target.jump.as_deref() {
+            None => connect(dir, config, target, login)
+                .await
+                .map_err(|error| refused(node, target, login, &with_sources(&error), key_owner))?,
+            Some(jump) => {
+                let options = [
+                    "BatchMode=yes".to_owned(),
+                    "StrictHostKeyChecking=yes".to_owned(),
+                    format!("ControlPersist={IDLE}s"),
+                    format!("ServerAliveInterval={}", ALIVE_EVERY.as_secs()),
+                ];
+                let dial = JumpDial {
+                    node,
+                    target,
+                    jump,
+                    login,
+                };
+                dial.connect(dir, config, &options, key_owner).await?
+            }
+        };
         Ok(Self {
-            session,
-            permits: Semaphore::new(COMMANDS_AT_ONCE),
+            session: Arc::new(session),
+            permits: Arc::new(Semaphore::new(COMMANDS_AT_ONCE)),
             used: Mutex::new(Instant::now()),
         })
     }
@@ -106,6 +119,57 @@ impl Connection {
         Ok(output)
     }
 
+    /// A TCP connection that the node makes. The inner error is the node's reason against it.
+    pub(super) async fn relay(
+        &self,
+        to: SocketAddr,
+    ) -> Result<Result<DuplexStream, String>, CommandError> {
+        let broken = |error: &dyn std::error::Error| CommandError::Broken(with_sources(error));
+        let permit = Arc::clone(&self.permits).acquire_owned().await;
+        let mut child = Arc::clone(&self.session)
+            .arc_command("timeout")
+            .args([RELAY_SECONDS, "bash", "-c", RELAY, "windlass"])
+            .args([&to.ip().to_string(), &to.port().to_string(), OPEN])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()
+            .await
+            .map_err(|error| broken(&error))?;
+        let (Some(mut input), Some(output)) = (child.stdin().take(), child.stdout().take()) else {
+            return Err(CommandError::Broken("ssh has no pipes".to_owned()));
+        };
+        let mut output = BufReader::new(output);
+        // The user's shell may print something first.
+        let mut head = (&mut output).take(RELAY_BUFFER as u64).lines();
+        let mut last = None;
+        loop {
+            match head.next_line().await.map_err(|error| broken(&error))? {
+                Some(line) if line.ends_with(OPEN) => break,
+                Some(line) => last = Some(line),
+                None => {
+                    let lost = || {
+                        CommandError::Broken(
+                            "the connection ended, or the node has no bash".to_owned(),
+                        )
+                    };
+                    return last.map(Err).ok_or_else(lost);
+                }
+            }
+        }
+        *self.used.lock() = Instant::now();
+        let (ours, theirs) = tokio::io::duplex(RELAY_BUFFER);
+        tokio::spawn(async move {
+            let _held = (permit, child);
+            let (mut from_worker, mut to_worker) = tokio::io::split(ours);
+            tokio::select! {
+                _ = tokio::io::copy(&mut from_worker, &mut input) => {}
+                _ = tokio::io::copy(&mut output, &mut to_worker) => {}
+            }
+        });
+        Ok(Ok(theirs))
+    }
+
     async fn run_unbounded(&self, argv: &[&str], stdin: &[u8]) -> Result<Output, openssh::Error> {
         let _permit = self.permits.acquire().await;
         let Some((program, arguments)) = argv.split_first() else {
@@ -131,4 +195,31 @@ impl Connection {
         let ((), output) = tokio::join!(feed, child.wait_with_output());
         output
     }
+}
+
+async fn connect(
+    dir: &Path,
+    config: &Path,
+    target: &SshTarget,
+    login: &SshLogin,
+) -> Result<Session, openssh::Error> {
+    let mut builder = SessionBuilder::default();
+    builder
+        .user(target.user.clone())
+        .port(target.port)
+        .known_hosts_check(KnownHosts::Strict)
+        .config_file(config)
+        .control_directory(dir)
+        .clean_history_control_directory(false)
+        .control_persist(ControlPersist::IdleFor(IDLE))
+        .connect_timeout(login.connect_timeout)
+        .server_alive_interval(ALIVE_EVERY);
+    if let Some(key) = &login.key {
+        builder.keyfile(key);
+    }
+    // `ssh` limits only the time for connecting, but the login may hang as well.
+    let limit = login.connect_timeout * 2 + CHECK_TIMEOUT;
+    tokio::time::timeout(limit, builder.connect(&target.host))
+        .await
+        .unwrap_or_else(|_| Err(openssh::Error::Connect(io::ErrorKind::TimedOut.into())))
 }

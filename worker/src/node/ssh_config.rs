@@ -25,16 +25,32 @@ pub struct SshTarget {
     pub host_keys: Vec<String>,
     /// The agent runs through `sudo -n`.
     pub sudo: bool,
+    pub jump: Option<Box<JumpNode>>,
+}
+
+/// The node through which another one is reached.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JumpNode {
+    pub name: NodeName,
+    pub target: SshTarget,
 }
 
 impl SshTarget {
-    /// The nodes' addresses from the definitions. A node without a known address is left out,
-    /// because the model's checks report it already.
+    /// The nodes' addresses from the definitions. A node without a known address or jump node is
+    /// left out, because the model's checks report it already.
     pub fn all(model: &Model) -> BTreeMap<NodeName, Self> {
         let nodes = model.nodes.iter();
-        nodes
-            .filter_map(|(name, node)| Some((name.clone(), Self::from_node(node)?)))
-            .collect()
+        let targets = nodes.filter_map(|(name, node)| {
+            let mut target = Self::from_node(node)?;
+            if let Some(jump) = node.ssh.jump.as_deref() {
+                target.jump = Some(Box::new(JumpNode {
+                    name: jump.clone(),
+                    target: Self::from_node(model.nodes.get(jump)?)?,
+                }));
+            }
+            Some((name.clone(), target))
+        });
+        targets.collect()
     }
 
     /// Whether `ssh` names one of the node's host keys in this text, by its fingerprint.
@@ -63,6 +79,7 @@ impl SshTarget {
             user: ssh.user.to_string(),
             host_keys: ssh.host_keys.iter().map(|key| key.value.clone()).collect(),
             sudo: ssh.sudo,
+            jump: None,
         })
     }
 }
@@ -126,6 +143,7 @@ mod tests {
             user: "root".into(),
             host_keys: vec!["ssh-ed25519 AAAA a comment".into()],
             sudo: false,
+            jump: None,
         };
         assert_eq!(known_hosts_text(&target), "10.0.0.1 ssh-ed25519 AAAA\n");
         target.port = 2222;

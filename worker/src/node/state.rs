@@ -1,7 +1,9 @@
 //! Parses the agent's answers to `status`, `claim` and `inspect`.
 
+use std::net::IpAddr;
+
 use windlass_core::ids::Digest;
-use windlass_core::observed::{Attempt, DriftKind, Found, InPlace, NodeState};
+use windlass_core::observed::{Attempt, DriftKind, Found, HeldAddresses, InPlace, NodeState};
 use windlass_core::release::{Questions, ReleaseMeta};
 
 use super::response::{AgentResponse, bytes_of, exit_of, text_of};
@@ -23,6 +25,10 @@ pub(super) fn parse(answer: &AgentResponse) -> Result<NodeState, String> {
         drift: std::collections::BTreeMap::new(),
         rolled_back: digests(answer, "rolled-back")?,
         failed: digests(answer, "failed")?,
+        addresses: HeldAddresses {
+            all: addresses(answer, "address"),
+            outbound: addresses(answer, "outbound"),
+        },
     };
     for values in answer.all("drift") {
         let [path, kind] = values else {
@@ -75,6 +81,12 @@ pub(super) fn found(answer: &AgentResponse, questions: &Questions) -> Result<Fou
         texts: texts.collect::<Result<_, String>>()?,
         said,
     })
+}
+
+/// They serve a warning only, so a malformed one does not fail the answer.
+fn addresses(answer: &AgentResponse, key: &'static str) -> Vec<IpAddr> {
+    let all = answer.all(key).flatten();
+    all.filter_map(|address| address.parse().ok()).collect()
 }
 
 fn digests(answer: &AgentResponse, key: &'static str) -> Result<Vec<Digest>, String> {

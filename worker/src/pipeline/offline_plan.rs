@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_core::observed::{NodeObservation, NodeState, Observed};
+use windlass_core::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
 use windlass_core::plan::{self, Inventory, Outline, Plan};
 use windlass_core::release::Release;
 
@@ -55,5 +55,6 @@ fn assumed_state(release: &Release, now: Timestamp) -> NodeState {
         drift: BTreeMap::new(),
         rolled_back: Vec::new(),
         failed: Vec::new(),
+        addresses: HeldAddresses::default(),
     }
 }

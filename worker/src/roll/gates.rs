@@ -88,7 +88,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
 
     async fn probe(&self, node: &NodeName, gate: &Gate) -> ProbeResult {
         let Probe::Command { run, timeout } = &gate.probe else {
-            return self.prober.probe(gate).await;
+            return self.probe_network(gate).await;
         };
         match self.nodes.run(node, run, *timeout).await {
             Ok((Some(0), output)) => ProbeResult {

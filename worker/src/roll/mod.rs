@@ -8,6 +8,7 @@ mod error;
 mod executor;
 mod gates;
 pub mod journal;
+mod jumped_gates;
 pub mod live_status;
 pub mod observe;
 mod observer;

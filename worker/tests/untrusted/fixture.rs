@@ -26,7 +26,7 @@ use windlass::preview::slots::Superseded;
 use windlass::secrets::Directories;
 use windlass_core::ids::{NodeName, NodePath};
 use windlass_core::model::Model;
-use windlass_core::observed::NodeState;
+use windlass_core::observed::{HeldAddresses, NodeState};
 use windlass_core::preview::{CommentLimits, ForgeKind, Preview, describe_merge};
 use windlass_core::release::{Bundle, Release};
 
@@ -82,6 +82,7 @@ impl NodeReader for Nodes {
             standing: None,
             rolled_back: Vec::new(),
             failed: Vec::new(),
+            addresses: HeldAddresses::default(),
         })
     }
 

@@ -169,10 +169,11 @@ pub fn desired(model: &Model) -> Vec<DesiredCertificate> {
     .collect()
 }
 
-/// The host and port of each node's SSH logins, by every address of the node.
+/// The host and port of each node's SSH logins, by every address of the node. Behind a jump node
+/// the port is silent in any case, so it does not tell whether the node is down.
 fn sshd(model: &Model) -> BTreeMap<IpAddr, (String, u16)> {
     let mut all = BTreeMap::new();
-    for node in model.nodes.values() {
+    for node in model.nodes.values().filter(|node| node.ssh.jump.is_none()) {
         let ssh = &node.ssh;
         let within = || Some(address_of(node, ssh.network.as_ref()?)?.to_string());
         let host = ssh.address.as_ref().map(|host| host.to_string());

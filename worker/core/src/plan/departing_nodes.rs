@@ -109,7 +109,8 @@ pub(super) fn backends_lost(input: &Input<'_>, base: &Inventory) -> usize {
 pub(super) fn waves(outline: &Outline, in_order: &[NodeName]) -> Vec<Vec<NodeName>> {
     let goes = |node: &NodeName| outline.retired.contains(node);
     let (going, staying): (Vec<NodeName>, Vec<NodeName>) = in_order.iter().cloned().partition(goes);
-    let mut waves = batches::waves(&staying, &outline.policy.serial);
+    let waves = batches::waves(&staying, &outline.policy.serial);
+    let mut waves = batches::apart_from_jumps(waves, &outline.jumps);
     waves.extend(going.into_iter().map(|node| vec![node]));
     waves
 }

@@ -8,7 +8,7 @@ use crate::gate::{Gate, GateScope, Probe};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use crate::model::Policy;
 use crate::model::scalars::Percent;
-use crate::observed::{NodeObservation, NodeState, Observed};
+use crate::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
 use crate::release::{Apply, Bundle, Command, FileMeta, Release, ReleaseComponent, ReleaseMeta};
 
 pub(crate) fn node(name: &str) -> NodeName {
@@ -127,6 +127,7 @@ pub(crate) fn state(current: Option<&Release>) -> NodeState {
         attempt: None,
         drift: BTreeMap::new(),
         standing: None,
+        addresses: HeldAddresses::default(),
         rolled_back: Vec::new(),
         failed: Vec::new(),
     }
@@ -202,6 +203,8 @@ impl PlanFixture {
             roles: order.iter().map(edge).collect(),
             order,
             retired: self.retired.clone(),
+            jumps: BTreeMap::new(),
+            addresses: BTreeMap::new(),
             policy: self.policy.clone(),
             inventory: self.target.clone(),
         };

@@ -4,7 +4,7 @@
 use jiff::Timestamp;
 
 use super::input::Input;
-use super::{departing_nodes, renaming};
+use super::{departing_nodes, held_addresses, renaming};
 use crate::codes::plan as codes;
 use crate::fence::Claim;
 use crate::finding::{Finding, Findings};
@@ -158,6 +158,9 @@ pub(super) fn node(input: &Input<'_>, node: &NodeName, state: &NodeState) -> Fin
     if let Some(attempt) = &state.attempt {
         findings.extend(unfinished(node, state, attempt));
     }
+    let expected = input.outline.addresses.get(node).into_iter().flatten();
+    findings
+        .extend(expected.filter_map(|own| held_addresses::not_held(node, own, &state.addresses)));
     findings.extend(clock(node, state, input.now));
     findings
 }

@@ -8,6 +8,7 @@ mod again_tests;
 mod changes;
 mod departing_nodes;
 mod guards;
+mod held_addresses;
 #[cfg(test)]
 mod held_tests;
 mod input;
@@ -35,6 +36,7 @@ mod turn_tests;
 pub use crate::model::{OnFailure, OnNewerCommit};
 pub use changes::BY_HAND;
 pub(crate) use guards::CANCELLED;
+pub use held_addresses::ExpectedAddress;
 pub use input::{Adopt, Input, RollbackCount, base_commit};
 pub use outline::{Inventory, Outline};
 pub use planner::make;

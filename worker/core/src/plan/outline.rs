@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use super::held_addresses::{ExpectedAddress, expected};
 use crate::ids::{ClusterName, NodeName};
 use crate::model::{Model, Node, Policy};
 
@@ -18,6 +19,9 @@ pub struct Outline {
     pub roles: BTreeMap<NodeName, BTreeSet<String>>,
     /// Retired nodes: their turns come after all others.
     pub retired: BTreeSet<NodeName>,
+    /// Node → the node through which the worker reaches it.
+    pub jumps: BTreeMap<NodeName, NodeName>,
+    pub addresses: BTreeMap<NodeName, Vec<ExpectedAddress>>,
     pub policy: Policy,
     pub inventory: Inventory,
 }
@@ -46,6 +50,10 @@ impl Outline {
             )
         });
         let retired = model.nodes.iter().filter(|(_, node)| node.is_retired());
+        let nodes = || model.nodes.iter();
+        let jumps = nodes()
+            .filter_map(|(name, node)| Some((name.clone(), node.ssh.jump.as_deref()?.clone())));
+        let addresses = nodes().map(|(name, node)| (name.clone(), expected(model, node)));
         Self {
             cluster: model.cluster.name.clone(),
             renamed_from: model
@@ -56,6 +64,8 @@ impl Outline {
             order: model.in_order().map(|(name, _)| name.clone()).collect(),
             roles: roles.collect(),
             retired: retired.map(|(name, _)| name.clone()).collect(),
+            jumps: jumps.collect(),
+            addresses: addresses.collect(),
             policy: model.cluster.policy.clone(),
             inventory: Inventory::from_model(model),
         }

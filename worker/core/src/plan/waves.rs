@@ -1,7 +1,7 @@
 //! Splits a roll's nodes into waves, by the policy's `serial`. Nodes that it does not name get
 //! their turns one at a time, because a mistake costs least then.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ids::NodeName;
 use crate::model::Wave;
@@ -32,6 +32,28 @@ pub(super) fn waves(nodes: &[NodeName], serial: &[At<Wave>]) -> Vec<Vec<NodeName
     }
     waves.extend(queue.into_iter().map(|node| vec![node.clone()]));
     waves
+}
+
+/// Splits each wave that has a node together with its jump node, whose turn could cut the connection
+/// that must confirm the other's. Two parts are enough, because a jump node has no jump node.
+pub(super) fn apart_from_jumps(
+    waves: Vec<Vec<NodeName>>,
+    jumps: &BTreeMap<NodeName, NodeName>,
+) -> Vec<Vec<NodeName>> {
+    let parts = waves.into_iter().flat_map(|wave| {
+        let (mut first, mut second): (Vec<NodeName>, _) = (Vec::new(), Vec::new());
+        for node in wave {
+            let is_tied =
+                |other| jumps.get(&node) == Some(other) || jumps.get(other) == Some(&node);
+            if first.iter().any(is_tied) {
+                second.push(node);
+            } else {
+                first.push(node);
+            }
+        }
+        [first, second]
+    });
+    parts.filter(|part| !part.is_empty()).collect()
 }
 
 fn named_in(wave: &At<Wave>) -> impl Iterator<Item = &NodeName> {
@@ -97,6 +119,21 @@ mod tests {
         );
         assert_eq!(shown("a b", &[Wave::Count(9)]), "a b");
         assert_eq!(shown("", &[Wave::Count(1)]), "");
+    }
+
+    #[test]
+    fn a_node_never_shares_a_wave_with_its_jump_node() {
+        let jumps = names("home nas cam")
+            .into_iter()
+            .zip(names("a a b"))
+            .collect();
+        let split = |wave| apart_from_jumps(vec![names(wave)], &jumps);
+        assert_eq!(
+            split("home a b nas cam"),
+            [names("home b nas"), names("a cam")]
+        );
+        assert_eq!(split("a home c nas"), [names("a c"), names("home nas")]);
+        assert_eq!(split("home nas b"), [names("home nas b")]);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use parking_lot::{Mutex, MutexGuard};
 use windlass_core::gate::{Gate, ProbeResult};
 use windlass_core::ids::{ClusterName, Digest, NodeName, NodePath};
 use windlass_core::model::Model;
-use windlass_core::observed::{Attempt, AttemptPhase, Found, NodeState};
+use windlass_core::observed::{Attempt, AttemptPhase, Found, HeldAddresses, NodeState};
 use windlass_core::plan::Turn;
 use windlass_core::release::{Questions, Release, ReleaseMeta};
 
@@ -190,6 +190,7 @@ impl NodeReader for Memory {
             standing: None,
             rolled_back: node.rolled_back.clone(),
             failed: node.failed.clone(),
+            addresses: HeldAddresses::default(),
         })
     }
 

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use windlass_core::finding::Findings;
 use windlass_core::gate::{Gate, GateScope, HttpProbe, Probe};
 use windlass_core::ids::{ClusterName, ComponentName, Digest, NodeName};
-use windlass_core::observed::{AttemptPhase, NodeState};
+use windlass_core::observed::{AttemptPhase, HeldAddresses, NodeState};
 use windlass_core::outcome::Outcome;
 use windlass_core::plan::{KnownGates, OnFailure, OnNewerCommit, Plan, Timing, Turn};
 use windlass_core::release::{Bundle, Command, Release, ReleaseComponent, ReleaseMeta};
@@ -191,6 +191,7 @@ impl RollFixture {
                 standing: None,
                 rolled_back: Vec::new(),
                 failed: Vec::new(),
+                addresses: HeldAddresses::default(),
             };
             (node(name), state)
         };
