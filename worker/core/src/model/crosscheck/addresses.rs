@@ -132,6 +132,7 @@ pub(super) fn edge_is_published(view: &View<'_>, findings: &mut Findings) {
         }
         _ => format!("`{}`", edge.network),
     };
+    let before = findings.len();
     for (name, node) in model.in_order() {
         let is_published = edge_networks(model).any(|own| node.addresses.contains_key(own));
         if is_published || !node.has_role(edge.role.as_str()) {
@@ -158,7 +159,10 @@ pub(super) fn edge_is_published(view: &View<'_>, findings: &mut Findings) {
                 .hint(hint),
         );
     }
-    families(model, findings);
+    // A missing address would be reported again for each peer.
+    if findings.len() == before {
+        families(model, findings);
+    }
 }
 
 /// Nodes that ask each other have an address family in common. A warning, because a machine may
