@@ -108,12 +108,7 @@ async fn what_only_haproxy_sees_leads_to_the_line_and_its_template() -> Result<(
 #[tokio::test]
 async fn a_map_that_names_no_backend_is_refused_with_its_line() -> Result<()> {
     let path = "components/haproxy/hosts.map.tera";
-    let broken = replaced(
-        starter()?,
-        path,
-        "route.id",
-        "\"sight-\" ~ route.name",
-    )?;
+    let broken = replaced(starter()?, path, "route.id", "\"sight-\" ~ route.name")?;
     let (findings, ..) = checked(&broken, &CheckCache::default()).await?;
     let excerpt = quoted(&findings, "is sent to sight-www")?;
     assert_eq!(excerpt.path, "/etc/haproxy/hosts.map");

@@ -11,6 +11,13 @@ vars:
   # Who may ask it, in BIND's words.
   allow_query: [any]
 
+# What a zone may set below `vars.bind-primary`.
+definition_vars:
+  zones:
+    # Lines of its `zone` statement in named.conf.
+    zone:
+      refuse: [{ pattern: '^(zone|view|options|key|acl|logging)\s.*\{', hint: it begins a statement of its own. These belong into components/bind-primary/named.conf.tera }]
+
 offers:
   ports: [{ port: [53/udp, 53], for: everyone }]
 

@@ -11,6 +11,13 @@ vars:
   # Equal answers a second to one network; 0: no limit.
   rate_limit: 100
 
+# What a zone may set below `vars.bind-secondary`.
+definition_vars:
+  zones:
+    # Lines of its `zone` statement in named.conf.
+    zone:
+      refuse: [{ pattern: '^(zone|view|options|key|acl|logging)\s.*\{', hint: it begins a statement of its own. These belong into components/bind-secondary/named.conf.tera }]
+
 offers:
   ports: [{ port: [53/udp, 53], for: everyone }]
 

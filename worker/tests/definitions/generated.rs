@@ -80,7 +80,7 @@ const FORWARD: Keys = &[
     &[
         "listen: 1N",
         "listen: 1N0-1N5",
-        "listen: ['2N0:2N1/tcp', 3N]",
+        "listen: ['2N0-2N1/tcp', 3N]",
     ],
     &["on: { role: edge }", "on: { nodes: [vps2] }"],
     &[

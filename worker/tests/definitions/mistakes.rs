@@ -104,6 +104,7 @@ fn mistakes_in_forwards_are_named_with_what_to_write() {
         "[]",
         "25:tcp",
         "90-80",
+        "25:2525",
     ];
     let mut texts = listen
         .map(|ports| format!("listen: {ports}\n{rest}"))
@@ -173,6 +174,7 @@ async fn a_line_that_haproxy_refuses_is_shown_where_it_is_written() {
         let repository = Repository::starter().with(&[("sites/x.yaml", &site)]);
         let said = lines(&repository.check(&cache).await);
         assert!(said.contains(&format!(" sites/x.yaml:{line} ")), "{said}");
+        assert_eq!(said.matches("sites/x.yaml").count(), 1, "{said}");
     }
 }
 

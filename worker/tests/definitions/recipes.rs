@@ -16,16 +16,7 @@ pub(crate) fn all(authority: &str) -> Repository {
             blocks.map(|block| block.split_once("```").unwrap().0.split_once('\n').unwrap());
         let files: Vec<(&str, &str)> = files.collect();
         assert!(!files.is_empty(), "no example: {recipe}");
-        for (path, text) in files {
-            repository = match path.strip_prefix('+') {
-                None => repository.with(&[(path, text)]),
-                Some(path) => {
-                    let old = String::from_utf8_lossy(repository.snapshot.file(path).unwrap());
-                    let whole = format!("{old}{text}");
-                    repository.with(&[(path, &whole)])
-                }
-            };
-        }
+        repository = repository.with(&files);
     }
     let entry = "{ path: /etc/haproxy/ca/office.pem, source: office.pem }";
     assert!(page.contains(entry));
@@ -42,6 +33,9 @@ pub(crate) fn all(authority: &str) -> Repository {
 async fn every_example_passes_the_real_programs() {
     let dir = tempfile::tempdir().unwrap();
     let authority = crate::edge::self_signed(dir.path(), "office");
-    let findings = all(&authority).check(&CheckCache::default()).await;
+    let repository = all(&authority);
+    let named = repository.file("homelab", "/etc/bind/named.conf");
+    assert!(named.contains("    notify-delay 5;\n};"), "{named}");
+    let findings = repository.check(&CheckCache::default()).await;
     assert_eq!(lines(&findings), "");
 }

@@ -203,7 +203,7 @@ fn dns(model: &Model, certificate: &Certificate) -> Option<Dns> {
         let alias = model.challenge_alias(name)?;
         let own = zone_of(model, &name.base());
         let zone = own.map(|(zone, _)| zone.clone());
-        let servers = own.map_or_else(Vec::new, |(_, own)| servers(model, &own.secondaries));
+        let servers = own.map_or_else(Vec::new, |(_, own)| servers(model, own.answering()));
         let target = ChallengeTarget {
             owner: alias.owner,
             target: alias.target,
@@ -214,7 +214,7 @@ fn dns(model: &Model, certificate: &Certificate) -> Option<Dns> {
     });
     Some(Dns {
         primary: servers(model, &definition.primary).into_iter().next()?,
-        secondaries: servers(model, &definition.secondaries),
+        secondaries: servers(model, definition.answering()),
         names: names.collect(),
         zone,
     })

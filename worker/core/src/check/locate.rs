@@ -2,11 +2,12 @@
 //! both. Where the template computes the line, or has it twice, the finding names the file alone.
 
 use crate::finding::{Finding, Findings, Location};
+use crate::model::rdata::refused::at_records;
 use crate::snapshot::Snapshot;
 
 /// The findings with the lines that could be found.
 pub fn located(findings: Findings, snapshot: &Snapshot) -> Findings {
-    findings
+    at_records(findings, snapshot)
         .into_iter()
         .map(|finding| locate(finding, snapshot))
         .collect()

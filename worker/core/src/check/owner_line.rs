@@ -86,18 +86,21 @@ impl<'a> OwnerSearch<'a> {
     pub fn new(findings: Findings, base: &Snapshot, result: &'a Snapshot, bundle: &Bundle) -> Self {
         let mut lines: Vec<RefusedLine> = Vec::new();
         let mut told = BTreeSet::new();
-        let findings = findings.into_iter().enumerate().filter_map(|(number, finding)| {
-            if let Some(own) = (number < MOST_OWN)
-                .then(|| own_line(&finding, result))
-                .flatten()
-            {
-                // One option of the owner's may stand in many lines.
-                return told.insert(own.clone()).then(|| led(finding, &own));
-            }
-            let line = RefusedLine::of(&finding, bundle);
-            lines.extend(line.filter(|line| !lines.iter().any(|other| line.is_like(other))));
-            Some(finding)
-        });
+        let findings = findings
+            .into_iter()
+            .enumerate()
+            .filter_map(|(number, finding)| {
+                if let Some(own) = (number < MOST_OWN)
+                    .then(|| own_line(&finding, result))
+                    .flatten()
+                {
+                    // One option of the owner's may stand in many lines.
+                    return told.insert(own.clone()).then(|| led(finding, &own));
+                }
+                let line = RefusedLine::of(&finding, bundle);
+                lines.extend(line.filter(|line| !lines.iter().any(|other| line.is_like(other))));
+                Some(finding)
+            });
         let findings: Findings = findings.collect();
         // Each may need renderings of its own.
         lines.truncate(MOST);

@@ -11,8 +11,8 @@ super::codes! {
         "The definition cannot be used without this key; there is no sensible default.";
     DUPLICATE_KEY = "WL105", "a key stands twice",
         "YAML readers disagree on which of the two counts, so one of them would be lost without a word. Keep one.";
-    NOT_TEXT = "WL106", "a file that does not hold exactly one UTF-8 document",
-        "A definition is one YAML document in UTF-8 without a byte order mark. An empty file defines nothing: delete it instead.";
+    NOT_TEXT = "WL106", "a file that does not hold exactly one document of text",
+        "A definition is one YAML document in UTF-8, or in UTF-16 or UTF-32 with a byte order mark. Other encodings cannot be told apart, so save the file as UTF-8. An empty file defines nothing: delete it instead. A script that `.gitattributes` marks `-text` keeps its Windows line ends, and no node could run it.";
     TOO_MUCH = "WL107", "a limit of size, depth or count is broken",
         "Definitions come from Git and may be hostile, so what is read is bounded: file size, total size, number of files, depth, nodes and aliases. Split the file, or generate less.";
     NOT_A_FILE = "WL108", "a symbolic link, a submodule or a pointer of Git LFS",
@@ -28,41 +28,41 @@ super::codes! {
     SCHEMA_VIOLATION = "WL113", "a definition does not fit its kind's schema",
         "The schema beside the definition refuses it; the message says which value and why.";
     DUPLICATE_HOST = "WL120", "a host, or a path of it, belongs to two sites",
-        "The edge sends the requests of a host to exactly one site, so one of the two would never be seen. Remove the host from one of them.";
-    HOST_WITHOUT_ZONE = "WL121", "a site's host lies in no zone of the repository",
-        "No DNS record is made for it. Add the zone, or write `dns: { manage: false }` in the site where its DNS is looked after elsewhere.";
+        "The edge sends a request to exactly one site, so one of the two would never be seen. Remove the host from one of them, or give it a `path`: the longest path of a host wins.";
+    HOST_WITHOUT_ZONE = "WL121", "a site's host gets no DNS record",
+        "It lies in no zone of the repository, or an A, AAAA or CNAME record of the zone has its name and wins. Add the zone or remove that record, or write `dns: { manage: false }` in the site where its DNS is meant to be so.";
     UNKNOWN_NODE = "WL122", "a node that does not exist",
         "A node exists when it has a file in `nodes/`. Check the spelling, or add the node.";
     UNKNOWN_ROLE = "WL123", "a role that no node has",
         "What is placed by this role would run nowhere, silently. Check the spelling, or give the role to a node.";
     UNKNOWN_NETWORK = "WL124", "a network that does not exist",
-        "Networks are named in `networks` of `cluster.yaml`.";
+        "Networks are named in `networks` of `cluster.yaml`. An entry of a node's `listen` names a network in which the node has an address; `internal` and `allow` name any of `networks`.";
     OUTSIDE_NETWORK = "WL125", "an address outside its network",
-        "The address of a node in a network must lie in one of the network's ranges; anything else is a typing mistake that firewalls and DNS would carry further.";
+        "The address of a node in a network must lie in one of the network's ranges; anything else is a typing mistake that firewalls and DNS would carry further. An entry of `listen` is an address of one of the machine's interfaces, in the family of the address that it stands for.";
     DUPLICATE_ADDRESS = "WL126", "two nodes with the same address",
         "Gates, DNS and SSH would all speak with one of the two machines and take it for both.";
     ORDER = "WL127", "the order does not name every node once",
         "`order` in `cluster.yaml` decides whose turn is next; a node that is missing there would never be rolled.";
     WAVES = "WL128", "waves that cannot be rolled",
-        "A wave needs at least one node, and a node has one turn in a roll.";
+        "A wave needs at least one node, and a node has one turn in a roll. A node and its jump node (`ssh.jump`) never share a wave.";
     QUORUM = "WL129", "a quorum larger than its role",
         "More nodes would have to be healthy than there are, so no roll could ever begin.";
     HOST_KEYS = "WL130", "a node's host key is missing or malformed",
         "The worker gives root's commands only to machines it can identify. The key is the content of `/etc/ssh/ssh_host_ed25519_key.pub` on the node: read it at the console, not over a connection that is not yet trusted.";
     SSH = "WL131", "it is not clear how to reach a node",
-        "`ssh` has exactly one of `network` (the node's address in it is used) and `address`.";
+        "`ssh` has exactly one of `network` (the node's address in it is used) and `address`. `jump` names another node, which the worker reaches directly: there is one jump at most.";
     DEADLINES = "WL132", "deadlines that no node can meet",
         "A node counts as healthy after its gates held for `min_healthy_time`; `healthy_deadline` must leave time for that, and `progress_deadline` for the whole turn.";
     EMPTY_FREEZE = "WL133", "a freeze that ends before it begins",
         "It would never cover any time, and what it should protect would be rolled. Put the later time last; mind the time zones.";
     PORT_COLLISION = "WL134", "two things on the same port of a node",
-        "Only one can listen. Configuration checkers accept it and the service fails when it starts. Port 22 is sshd's, 53 the name server's, 80 and 443 belong to the edge.";
+        "Only one can listen. Configuration checkers accept it and the service fails when it starts. Port 22 is sshd's, 53 the name server's, 80 and 443 belong to the edge. Only sites may share a port: then they are one application.";
     UNKNOWN_CERTIFICATE = "WL135", "a certificate that does not exist",
         "A certificate exists when it has a file in `certificates/`.";
     NOT_COVERED = "WL136", "a certificate that does not cover a site's host",
         "Browsers would refuse the site. A name `*.example.org` covers `www.example.org`, but neither `example.org` nor `a.b.example.org` (RFC 6125).";
     FORWARD_TARGET = "WL137", "a forward that leads nowhere",
-        "A forward leads to a node in a network where the node has an address, or to an address outside the cluster.";
+        "A forward leads to a node in a network where the node has an address, or to an address outside the cluster. `network` may be left out where the node is in the cluster's `internal` network, and `port` where it is the one that the client came to.";
     MAINTENANCE = "WL138", "a maintenance page or text that cannot be shown",
         "Pages are HTML files of the repository below `errors/`; a text is one line.";
     EMPTY_LIST = "WL139", "a list that must have something in it",
@@ -70,9 +70,9 @@ super::codes! {
     OWNER_NAME = "WL140", "a record's name is no name",
         "Names of hosts (A, AAAA, MX) have a-z, 0-9 and `-`; others may have `_` as well. BIND refuses zones that break this.";
     OUT_OF_ZONE = "WL141", "a record outside its zone",
-        "Name servers ignore it with a warning, so the record would not exist. Put it into the zone that holds the name.";
+        "Name servers ignore it with a warning, so the record would not exist. Put it into the zone that holds the name. The same holds below a delegation or a DNAME: resolvers never ask this zone for such a name.";
     RECORD_VALUE = "WL142", "a record's value does not fit its type",
-        "An A record holds an IPv4 address, an MX record a preference and a name, and so on.";
+        "An A record holds an IPv4 address, an MX record a preference and a name, and so on. A value may be pasted from a zone file, with parentheses, quotes and comments; a TXT value without quotes is taken whole. Values of rarer types are checked by the name server's own program.";
     MISSING_DOT = "WL143", "a name without the dot at its end",
         "In a zone, a name without a dot at its end is relative: `www.example.org` in the zone example.org means `www.example.org.example.org`. No checker finds it, because it is valid. Write the dot, or write the name relative to the zone.";
     CNAME_CONFLICT = "WL144", "a CNAME beside other records",
@@ -82,13 +82,13 @@ super::codes! {
     MISSING_ADDRESS = "WL146", "a server's name without an address",
         "Name servers and mail servers inside our own zones need an A or AAAA record there; a delegation to servers below itself needs them as glue. Checkers only mention it in passing, resolvers fail.";
     TTL = "WL147", "a TTL that makes no sense",
-        "A TTL is 1 second to 7 days: what is wrong in DNS stays wrong in caches for that long, whatever is rolled back. All records of one name and type share one TTL.";
+        "What is wrong in DNS stays wrong in caches for as long as its TTL, whatever is rolled back; with 0, every client asks your servers each time. So a TTL outside 1 second to 7 days gets a warning. All records of one name and type share the first one's TTL.";
     SOA = "WL148", "an SOA that makes no sense",
-        "Secondaries ask every `refresh`, after a failure every `retry`, and stop answering after `expire` without contact. A `minimum` above a day keeps new names unseen for that long.";
+        "Secondaries ask every `refresh`, after a failure every `retry`, and stop answering after `expire` without contact. A `minimum` above a day keeps new names unseen for that long. An SOA record in `records` sets the primary's name and the TTL; contact and timers are keys of the zone.";
     ZONE_SERVERS = "WL149", "a zone that is not served properly",
-        "A zone has exactly one (hidden) primary, at least one secondary that answers, and the names of its servers in `nameservers`.";
+        "A zone has exactly one primary, and the names of its servers in `nameservers`. `secondaries` names nodes (`role` or `nodes`), servers of others (`address`, with `key` as the name of a secret), or both; without it the primary answers.";
     EDGE_ADDRESS = "WL150", "an edge node without a published address",
-        "Sites resolve to the edge nodes' addresses in `edge.network`; this node has none there and would never be asked.";
+        "Sites resolve to the edge nodes' addresses in `edge.network` and `edge.network6`; a node needs one of them. As a warning: two nodes must ask each other, and one has only IPv4 addresses, the other only IPv6.";
     HEALTH = "WL151", "a health check that cannot pass",
         "HTTP statuses go from 100 to 599.";
     DANGLING = "WL152", "an alias of a name that does not exist",
@@ -102,7 +102,7 @@ super::codes! {
     AUTHORITY = "WL156", "a certificate authority that cannot be asked",
         "An authority needs a name, the https URL of its ACME directory and, if its own certificate does not come from a root that the worker's machine trusts, a PEM file of this repository with that root.";
     CHALLENGE_ZONE = "WL158", "there is no zone that challenges can be written to",
-        "To prove a name through DNS the worker writes a record, new with every order, to a zone that nothing else changes. It is `acme` below the cluster's domain, or what `zone` below `acme.dns` says; it lies in a zone of the repository, or `zones/` has a file for it. The records of that zone are the worker's alone.";
+        "To prove a name through DNS the worker writes a record, new with every order, to a zone that nothing else changes. It is `acme` below the cluster's domain, or what `zone` below `acme.dns` says; it lies in a zone of the repository, or `zones/` has a file for it. The records of that zone are the worker's alone. The worker writes challenges to the primary directly, also if it reaches that node's sshd through `ssh.jump`.";
     CERTIFICATE_SECRET = "WL159", "a certificate that cannot be given by this secret",
         "`secret` in a file of `certificates/` names the secret that holds chain and key: `secrets/<name>.age`, or a file in the worker's directory of secrets. A certificate is either ordered (`acme`) or given.";
     SHARED_HOST = "WL160", "sites that share a host do not agree",

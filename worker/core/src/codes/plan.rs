@@ -32,7 +32,7 @@ super::codes! {
     CANCELLED = "WL415", "the roll was cancelled",
         "Someone stopped it before any node was touched.";
     UNUSABLE = "WL416", "a node answers, but is not as its file says",
-        "The machine shows another SSH host key than its file pins, the user of its file is not root and cannot become it, or the machine belongs to another cluster that has the name in `renamed_from`. `unreachable: skip` does not cover this: the node is there, so somebody must look. The message says what to mend; nothing is rolled until then.";
+        "The machine shows another SSH host key than its file pins, the user of its file is not root and cannot become it, or the machine belongs to another cluster that has the name in `renamed_from`. `unreachable: skip` does not cover this: the node is there, so somebody must look. The message says what to mend; nothing is rolled until then. As a warning: no interface of the machine has an address of its file. Where a provider or router translates it, `listen` in the node's file says what the machine holds. The roll goes on.";
     TOO_LARGE = "WL417", "the plan is too large for the queue",
         "With a message broker a roll goes from turn to turn in messages, each with the whole plan, and a broker takes messages up to a limit (RabbitMQ: 16 MiB). Roll this commit once by hand with `windlass roll`, which needs no messages, or push it in smaller steps.";
     CERTIFICATE_LOST = "WL418", "the nodes serve a certificate that the worker does not have",
@@ -57,4 +57,6 @@ super::codes! {
         "Its file says `retired: true`, and the commit before still published its addresses. Resolvers remember them for as long as the zone's `ttl`, and send people to a machine that serves nothing any more. Begin with `retired: soon`, wait that long, and go on then. Where the machine is gone already, nobody is helped by waiting.";
     RENAMED = "WL428", "the cluster's old name is not needed any more",
         "Every node has learned the cluster's new name. `renamed_from` in cluster.yaml now only lets this repository take machines of another cluster with the old name, should an address be wrong: take it out.";
+    SHARED_PORT = "WL429", "sites begin to share a port",
+        "Sites on one port of one node are one application, such as a web server with virtual hosts. That needs no key. If the port was only copied with another site's file, visitors of the new site get the old one, and no gate notices. This is said until the commit is rolled.";
 }

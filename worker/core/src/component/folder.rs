@@ -38,6 +38,12 @@ impl Folder {
         self.definition.on.covers(name, node)
     }
 
+    /// Whether any of its files has this text.
+    pub(crate) fn mentions(&self, text: &str) -> bool {
+        let finder = memchr::memmem::Finder::new(text);
+        self.files.values().any(|own| finder.find(own).is_some())
+    }
+
     /// The secrets that its templates may see, each with the place that names it.
     pub fn secrets<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = (&'a str, Location)> {
         let entries = self.definition.secrets.iter();

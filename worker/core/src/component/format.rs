@@ -42,7 +42,7 @@ pub struct Component {
     #[serde(default)]
     pub packages: Vec<At<String>>,
     /// Secrets that its templates may see as `secrets.<name>`; the worker is given them as files, never by Git.
-    /// `sites.auth` stands for all that this key of the definitions names.
+    /// `sites.auth` and `zones.key` stand for all that definitions name there.
     #[serde(default)]
     pub secrets: Vec<At<String>>,
     /// systemd units: their last log lines explain a failure, and going back restores their state.
@@ -101,7 +101,7 @@ pub struct FileEntry {
     /// A template written here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<At<String>>,
-    /// A file of the component's folder, taken as it is.
+    /// A file of the component's folder. A text gets LF line ends, unless `.gitattributes` marks it `-text`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<At<String>>,
     /// Four octal digits; absent: `0644`, or `0600` for a secret file.

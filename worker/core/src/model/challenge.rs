@@ -84,6 +84,7 @@ pub(super) fn derive_zone(model: &mut Model) {
         ttl: short(),
         minimum: short(),
         records: Vec::new(),
+        vars: Default::default(),
         ..Zone::clone(parent)
     };
     // Servers of others do not know this zone, and no order could wait for them.

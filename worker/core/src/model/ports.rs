@@ -91,10 +91,11 @@ impl FromStr for PortRange {
 
 impl Serialize for PortRange {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
+        serializer.serialize_str(&self.to_string().replace(':', "-"))
     }
 }
 
+/// As a forward writes it.
 impl<'de> Deserialize<'de> for PortRange {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Either;
@@ -113,11 +114,22 @@ impl<'de> Deserialize<'de> for PortRange {
             fn visit_str<E: de::Error>(self, value: &str) -> Result<PortRange, E> {
                 let shown: String = value.chars().take(80).collect();
                 let refused = |hint| E::custom(format!("{shown:?} is not a port: {hint}"));
+                // Docker writes a mapping like this, and iptables a range.
+                if let Some((first, last)) = docker_pair(value) {
+                    return Err(refused(format!(
+                        "write `listen: {first}` and `port: {last}` below `to`; a range is written with `-`"
+                    )));
+                }
                 value.parse().map_err(refused)
             }
         }
         deserializer.deserialize_any(Either)
     }
+}
+
+fn docker_pair(text: &str) -> Option<(u16, u16)> {
+    let (first, last) = text.split('/').next()?.split_once(':')?;
+    first.parse().ok().zip(last.parse().ok())
 }
 
 impl JsonSchema for PortRange {
@@ -128,8 +140,7 @@ impl JsonSchema for PortRange {
         "PortRange".into()
     }
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let text =
-            json_schema!({ "type": "string", "pattern": "^[0-9]+([:-][0-9]+)?(/(tcp|udp))?$" });
+        let text = json_schema!({ "type": "string", "pattern": "^[0-9]+(-[0-9]+)?(/(tcp|udp))?$" });
         json_schema!({ "anyOf": [generator.subschema_for::<Port>(), text] })
     }
 }

@@ -9,7 +9,7 @@ mod secondaries;
 pub use record_type::RecordType;
 pub use secondaries::{Secondaries, SecondaryAddress};
 
-use super::definitions::Placement;
+use super::definitions::{OwnVars, Placement};
 use super::names::{DomainName, HostName};
 use super::scalars::Seconds;
 use crate::yaml::At;
@@ -42,6 +42,9 @@ pub struct Zone {
     pub minimum: At<Seconds>,
     #[serde(default)]
     pub records: Vec<Record>,
+    /// Lines of your own, below the name of the component that writes them.
+    #[serde(default, skip_serializing_if = "OwnVars::is_empty")]
+    pub vars: OwnVars,
 }
 
 impl Zone {

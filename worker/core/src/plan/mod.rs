@@ -20,6 +20,7 @@ mod renaming;
 mod retry;
 mod review;
 mod rollback;
+mod shared_ports;
 mod takeover;
 mod value;
 mod waves;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::held_addresses::{ExpectedAddress, expected};
+use crate::finding::Location;
 use crate::ids::{ClusterName, NodeName};
 use crate::model::{Model, Node, Policy};
 
@@ -38,6 +39,8 @@ pub struct Inventory {
     pub left: BTreeSet<NodeName>,
     /// Nodes whose addresses are in the DNS records of sites.
     pub published: BTreeSet<NodeName>,
+    /// The sites on each port of a node, with the lines that name it.
+    pub applications: BTreeMap<(NodeName, u16), BTreeMap<String, Location>>,
 }
 
 impl Outline {
@@ -117,6 +120,14 @@ impl Inventory {
                 inventory.dns_records.extend(hosts);
             }
             let nodes = model.instances(site);
+            if let Some(port) = &site.port {
+                for node in &nodes {
+                    let sites = inventory.applications.entry(((*node).clone(), port.get()));
+                    sites
+                        .or_default()
+                        .insert(name.to_string(), site.place(port));
+                }
+            }
             let backends = nodes.into_iter().map(|node| format!("{name} on {node}"));
             inventory.backends.extend(backends);
         }

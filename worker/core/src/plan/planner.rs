@@ -29,6 +29,7 @@ pub fn make(input: &Input<'_>) -> Plan {
     let outline = input.outline;
     let mut findings = guards::cluster(input);
     findings.extend(limits::limits(input));
+    findings.extend(shared_ports(input.base, &input.outline.inventory));
     findings.extend(takeover::findings(input));
     let mut turns = BTreeMap::new();
     let mut unchanged = BTreeMap::new();

@@ -105,16 +105,12 @@ pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {
 
 /// Warns of components that read `node.addresses` and not `node.listen`, where the two differ. It
 /// is no error, because a component may need just the address that others dial.
-#[cfg_attr(not(test), expect(dead_code, reason = "`unread` is to call it"))]
 pub(super) fn unread_listen(
     inputs: &Inputs<'_>,
     how_to_update: impl Fn(&str) -> String,
 ) -> Vec<Finding> {
-    let names = |folder: &Folder, word: &str| {
-        let mut texts = folder.files.values();
-        texts.any(|text| text.windows(word.len()).any(|part| part == word.as_bytes()))
-    };
-    let is_old = |folder: &Folder| names(folder, "node.addresses") && !names(folder, "node.listen");
+    let is_old =
+        |folder: &Folder| folder.mentions("node.addresses") && !folder.mentions("node.listen");
     let mut findings = Vec::new();
     for (name, node) in inputs.model.in_order() {
         let translated = node.listen.iter().find_map(|(network, held)| {

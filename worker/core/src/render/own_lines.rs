@@ -32,6 +32,9 @@ pub(super) fn own_lines(inputs: &Inputs<'_>) -> Vec<Finding> {
     for forward in model.forwards.values() {
         judge.file(&forward.file, &forward.vars, |all| &all.forwards);
     }
+    for zone in model.zones.values() {
+        judge.file(&zone.file, &zone.vars, |all| &all.zones);
+    }
     judge.findings
 }
 

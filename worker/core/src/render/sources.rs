@@ -68,10 +68,10 @@ fn of_definition(inputs: &Inputs<'_>, hosts: &SitesByHost<'_>, gate: &Gate) -> V
     {
         found.push(source(SourceKind::Port, site.place(port)));
         let text = inputs.snapshot.file(&site.file);
-        found.extend(text.and_then(health).map(|line| {
-            let at = Location::new(&*site.file, line, 1);
-            source(SourceKind::Health, at)
-        }));
+        let written = text.and_then(health);
+        let at = written.map(|line| Location::new(&*site.file, line, 1));
+        let at = at.or_else(|| (!site.takes_any_answer()).then(|| site.whole()));
+        found.extend(at.map(|at| source(SourceKind::Health, at)));
     }
     let certificate = site.certificate().filter(|own| own.is_written());
     found.extend(certificate.map(|own| source(SourceKind::Tls, site.place(own))));

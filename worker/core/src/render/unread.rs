@@ -3,7 +3,6 @@
 
 use super::inputs::Inputs;
 use crate::codes::components as codes;
-use crate::component::Folder;
 use crate::finding::Finding;
 
 const OLD: &str = "ssh.port";
@@ -20,27 +19,21 @@ pub(super) fn unread(inputs: &Inputs<'_>) -> Vec<Finding> {
             continue;
         }
         let on_node = inputs.components.iter();
-        let old = on_node.filter(|folder| folder.is_on(name, node) && is_old(folder));
+        let old = on_node.filter(|folder| {
+            folder.is_on(name, node) && folder.mentions(OLD) && !folder.mentions(NEW)
+        });
         findings.extend(old.map(|folder| {
             let component = folder.name();
             let message = format!("the component `{component}` ignores `ssh.listen`");
             Finding::warning(codes::UNREAD, message)
                 .at(node.place(listen))
                 .hint(format!(
-                    "copy components/{component} from a new starter repository (`windlass init DIR`), or put \
-                     `node.ssh.listen` where it has `node.ssh.port`"
+                    "put `node.ssh.listen` where it has `node.ssh.port`. For one of the starter's: {}",
+                    how_to_update(component.as_str())
                 ))
         }));
     }
     findings
-}
-
-fn is_old(folder: &Folder) -> bool {
-    let names = |word: &str| {
-        let mut texts = folder.files.values();
-        texts.any(|text| text.windows(word.len()).any(|part| part == word.as_bytes()))
-    };
-    names(OLD) && !names(NEW)
 }
 
 /// How to get today's copies of the starter's components, given with blanks between them.

@@ -6,7 +6,7 @@ use tera::Value;
 
 pub(super) mod unread;
 
-use super::values::{Files, Named, object, text, texts};
+use super::values::{Files, Named, object, own_vars, text, texts};
 use crate::ids::NodeName;
 use crate::model::names::DomainName;
 use crate::model::rdata::soa;
@@ -99,7 +99,7 @@ fn zone_value(model: &Model, name: &DomainName, zone: &Zone, records: &[RecordSe
             ("values", texts(&set.values)),
         ]))
     });
-    object([
+    let mut value = object([
         ("name", text(name)),
         ("file_name", text(file_name(name))),
         ("ttl", seconds(zone.ttl.get())),
@@ -119,7 +119,11 @@ fn zone_value(model: &Model, name: &DomainName, zone: &Zone, records: &[RecordSe
             "dynamic",
             Value::from(model.dynamic_zone().as_ref() == Some(name)),
         ),
-    ])
+    ]);
+    if !zone.vars.is_empty() {
+        value.insert("vars".into(), own_vars(&zone.vars));
+    }
+    value
 }
 
 fn other_secondaries(secondaries: &Secondaries) -> Value {

@@ -171,14 +171,19 @@ fn likely(sources: &[Source], seen: &str) -> Vec<Cause> {
 fn cause(source: &Source, word: &str) -> Cause {
     Cause {
         at: source.at.clone(),
-        why: why(source.kind, word),
+        why: why(source, word),
     }
 }
 
-fn why(kind: SourceKind, word: &str) -> String {
-    match kind {
+fn why(source: &Source, word: &str) -> String {
+    match source.kind {
         SourceKind::Port => format!("{word} this port: does the application listen there?"),
-        SourceKind::Health => format!("{word} this: does the application answer so?"),
+        SourceKind::Health if source.at.line == 0 => format!(
+            "{word} `/` does not answer 200: an application with a login needs `health: {{ status: [200, 302] }}`"
+        ),
+        SourceKind::Health => format!(
+            "{word} this: does the application answer so? One with a login needs `status: [200, 302]`"
+        ),
         SourceKind::Host => format!("{word} this name"),
         SourceKind::Tls => format!("{word} this certificate"),
         SourceKind::Zone => "the zone that was asked for".to_owned(),

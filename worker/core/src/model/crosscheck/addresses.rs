@@ -199,7 +199,7 @@ fn families<'a>(model: &'a Model, findings: &mut Findings) {
     let edge: Vec<&NodeName> = edge.map(|(name, _)| name).collect();
     let mut seen = BTreeSet::new();
     for (name, site) in &model.sites {
-        let instances = model.nodes_of(&site.on);
+        let instances = model.instances(site);
         if seen.insert(instances.clone()) {
             tell(
                 &edge,

@@ -56,7 +56,7 @@ const ALWAYS: [Check; 21] = [
 ];
 
 /// Checks for something missing. If a file could not be read, they would blame the wrong ones.
-const ONLY_COMPLETE: [Check; 19] = [
+const ONLY_COMPLETE: [Check; 20] = [
     access::passwords,
     acme::ordered,
     acme::provable,
@@ -73,6 +73,7 @@ const ONLY_COMPLETE: [Check; 19] = [
     retired::addresses,
     retired::edge_stays,
     sites::zones_exist,
+    ssh::jumps,
     targets::resolve,
     targets::dots,
     zones::servers,

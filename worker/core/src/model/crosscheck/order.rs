@@ -6,9 +6,8 @@ use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
 
-/// The cluster's order names every node, once; and so does each `ssh.jump` name one.
+/// The cluster's order names every node, once.
 pub(super) fn names_every_node(view: &View<'_>, findings: &mut Findings) {
-    super::ssh::jumps(view, findings);
     let cluster = &view.model.cluster;
     let mut seen = BTreeMap::new();
     for node in &cluster.order {

@@ -48,8 +48,8 @@ pub(super) fn addresses(view: &View<'_>, findings: &mut Findings) {
         findings.extend(name_servers(view, zone));
         for parsed in &zone.records {
             let is_address = matches!(parsed.record.kind.value, RecordType::A | RecordType::Aaaa);
-            for (value, _) in parsed.values.iter().filter(|_| is_address) {
-                let node = value.trim().parse().ok().and_then(|ip| leaving(view, ip));
+            for (value, rdata) in parsed.values.iter().filter(|_| is_address) {
+                let node = rdata.text.parse().ok().and_then(|ip| leaving(view, ip));
                 findings.extend(node.map(|node| leads_to(node, zone.zone.place(value))));
             }
         }
