@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::actions::{Actions, BadGlob, actions};
 use super::changes::changes;
 use super::input::Input;
+use super::shared_ports::shared_ports;
 use super::{
     FileChange, KnownGates, Plan, Skipped, Timing, Turn, departing_nodes, guards, limits,
     quarantine, retry, takeover,

@@ -112,6 +112,7 @@ impl Web {
         body: Option<&str>,
     ) -> ProbeResult {
         let wanted = HttpProbe {
+            leeway: windlass_core::gate::HttpLeeway::default(),
             url: url.to_owned(),
             connect,
             status: vec![status],
