@@ -47,6 +47,7 @@ fn a_node_behind_a_jump_node_is_rolled_probed_and_taken_back() -> Result<()> {
     )?;
     let primary = "components/bind-primary/component.yaml";
     let page = "\ngates:\n  - http: { url: \"http://home.example.org:7002/\", body: at home }\n";
+    cluster.append(HOME, "vars: { firewall: { open: [7002] } }\n")?;
     change(&cluster, "Probe a page", &[(primary, "\ngates:\n", page)])?;
 
     // The gates of both nodes ask the primary, which does not answer the worker.
