@@ -69,15 +69,7 @@ fn record() -> impl Strategy<Value = String> {
 #[test]
 fn a_zone_that_loads_passes_named_checkzone() -> Result<()> {
     let mut runner = TestRunner::deterministic();
-    let mut snapshot = starter_with(&[])?;
-    let is_needed = |path: &str| !path.starts_with("components/") || path.contains("bind-primary");
-    snapshot.entries.retain(|path, _| is_needed(path));
-    replace(
-        &mut snapshot,
-        "components/bind-primary/component.yaml",
-        "after: [base, firewall]",
-        "",
-    )?;
+    let snapshot = starter_with(&[(ZONE, &HEAD.replace("records:", ""))])?;
     let mut taken = 0;
     for name in ["example.org", "2.0.192.in-addr.arpa"]
         .iter()

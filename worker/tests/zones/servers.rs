@@ -98,7 +98,7 @@ fn nodes_listen_on_what_they_hold_and_transfer_in_the_internal_network() -> Resu
         "\nnetworks:\n",
         "\ninternal: mesh\nnetworks:\n  mesh: 10.8.0.0/24\n",
     )?;
-    let vps1 = "listen: { public: 10.0.0.5 }\nvars: { bind-secondary: { networks: [public] } }\naddresses:\n  mesh: 10.8.0.11\n";
+    let vps1 = "listen: { public: 10.0.0.5 }\naddresses:\n  mesh: 10.8.0.11\n";
     replace(&mut snapshot, "nodes/vps1.yaml", "addresses:\n", vps1)?;
     replace(
         &mut snapshot,
@@ -113,7 +113,7 @@ fn nodes_listen_on_what_they_hold_and_transfer_in_the_internal_network() -> Resu
         "listen-on { 127.0.0.1; 10.8.0.11; 10.0.0.5; };"
     )?);
     assert!(has("vps1", "10.8.0.20 key")? && !has("vps2", "10.8.0.20")?);
-    assert!(has("homelab", "10.8.0.11 key")? && has("homelab", "192.0.2.12 key")?);
+    assert!(has("homelab", "10.8.0.11 key")? && has("homelab", "198.51.100.12 key")?);
     Ok(())
 }
 
