@@ -11,7 +11,7 @@ use super::*;
 
 fn https(connect: SocketAddr) -> Probe {
     Probe::Http(HttpProbe {
-        leeway: HttpLeeway::default(),
+        leeway: windlass_core::gate::HttpLeeway::default(),
         url: "https://blog.example.org/".to_owned(),
         connect,
         status: vec![200],

@@ -4,6 +4,8 @@ use rcgen::{
 };
 use windlass_core::gate::HttpProbe;
 
+use windlass_core::gate::HttpLeeway;
+
 use super::*;
 
 /// Certificates of a test authority: a root, an intermediate, and leaves below it.
@@ -112,7 +114,7 @@ impl Web {
         body: Option<&str>,
     ) -> ProbeResult {
         let wanted = HttpProbe {
-            leeway: windlass_core::gate::HttpLeeway::default(),
+            leeway: HttpLeeway::default(),
             url: url.to_owned(),
             connect,
             status: vec![status],
@@ -219,6 +221,7 @@ async fn https_sends_the_name_to_the_address_and_verifies_what_is_served() {
     assert_seen(&web.get(url, web.http, 200, None).await, false, "");
 
     let unverified = HttpProbe {
+        leeway: HttpLeeway::default(),
         url: url.to_owned(),
         connect: web.expired,
         status: vec![200],
@@ -227,6 +230,7 @@ async fn https_sends_the_name_to_the_address_and_verifies_what_is_served() {
     };
     assert_seen(&probe(None, Probe::Http(unverified)).await, true, "200 OK");
     let unknown = HttpProbe {
+        leeway: HttpLeeway::default(),
         url: url.to_owned(),
         connect: web.good,
         status: vec![200],
