@@ -51,11 +51,13 @@ definition_vars:
           hint: rename one, because HAProxy joins all acl lines of one name in a frontend
     # Options of each of its servers.
     server: &options
-      refuse: [{ pattern: '^server\s', hint: write only the options that follow the address }]
+      refuse:
+        - { pattern: '^server\s', hint: write only the options that follow the address }
+        - &comment { pattern: '#', hint: 'the options are joined into one line, so a comment would swallow those after it. Put it above the key' }
     # Options for its hosts in the crt-list: verify optional ca-file /etc/haproxy/ca/office.pem
     crt_list:
-      refuse: [{ pattern: '[\[\]]', hint: write the options without brackets }]
-    # For `redirect: URL` and `redirect_from`.
+      refuse: [{ pattern: '[\[\]]', hint: write the options without brackets }, *comment]
+    # For its redirects: to https, of `redirect_from`, and to a URL.
     redirect_code:
       refuse: [{ pattern: '^([^3]|3[^0]|30[^12378]|....|..?$)', hint: 'write 301, 302, 303, 307 or 308' }]
   forwards:
@@ -100,13 +102,9 @@ files:
     when: route.maintenance is defined
     path: /etc/haproxy/errors/site-{{ route.name }}.html
     template: site-maintenance.html.tera
-  - each: route in routes
-    when: route.auth is defined
-    path: /etc/haproxy/users/{{ route.name }}
-    content: |
-      {% for line in secrets[route.auth.users] | own_lines -%}
-      {{ line }}
-      {% endfor -%}
+  - path: /etc/haproxy/users.lst
+    when: "[r for r in routes if r.auth] | length > 0"
+    template: users.lst.tera
     secret: true
   - each: certificate in certificates
     when: certificate.sites | length > 0

@@ -133,6 +133,7 @@ impl Probe {
                     ("body", format!("{:?}", http.body)),
                     ("verify", http.verify.to_string()),
                 ];
+                // Without `to_https`, which lasts only until the certificate is there.
                 let leeway = &http.leeway;
                 lines.extend(leeway.below.map(|own| ("status below", own.to_string())));
                 lines.extend(
@@ -197,7 +198,7 @@ pub struct HttpProbe {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct HttpLeeway {
-    /// Every status below this one.
+    /// Every status below this one, except 421.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub below: Option<u16>,
     /// A redirect only if its `Location` begins like this.
@@ -211,9 +212,13 @@ pub struct HttpLeeway {
     pub may_be_down: bool,
 }
 
+/// An edge's word that it has no such site.
+const MISDIRECTED: u16 = 421;
+
 impl HttpProbe {
     pub(crate) fn accepts(&self, status: u16) -> bool {
-        self.status.contains(&status) || self.leeway.below.is_some_and(|limit| status < limit)
+        let is_below = self.leeway.below.is_some_and(|limit| status < limit);
+        self.status.contains(&status) || is_below && status != MISDIRECTED
     }
 
     /// Whether it is the answer that is wanted. Its body is still to be looked at.

@@ -29,6 +29,7 @@ pub use nearest::{did_you_mean, nearest};
 pub use tree::locate;
 pub(crate) use tree::{locate_key, single_values};
 pub(crate) use typed::ascii_name;
+pub(crate) use typed::may_have_password;
 pub(crate) use within::within;
 
 use crate::finding::Findings;

@@ -4,6 +4,8 @@
 #[cfg(test)]
 mod edge;
 #[cfg(test)]
+mod effects;
+#[cfg(test)]
 mod fixture;
 #[cfg(test)]
 mod gates;

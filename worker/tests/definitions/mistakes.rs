@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use windlass::check::CheckCache;
+use windlass_core::report::findings::{self, Style};
 
 use crate::fixture::{Repository, WILDCARD, lines, root};
 
@@ -46,6 +47,8 @@ fn mistakes_in_sites_are_named_with_what_to_write() {
         "auth: { users: staff }",
         "auth: { users: \"ann:hunter2\" }\ntls: { certificate: wildcard }",
         "tls:",
+        "allow: all",
+        "vars: { haproxy: { server: \"maxconn 5 # few\" } }",
         "timeout: 0",
         "timeout: 30 days",
         "vars: { haprox: { backend: x } }",
@@ -65,6 +68,8 @@ fn mistakes_in_sites_are_named_with_what_to_write() {
         "on: { address: localhost }\nport: 1",
         "on: { address: 10.8.0.256 }\nport: 1",
         "on: { address: nas.local }\nport: 1",
+        "on: { address: x.example.org }\nport: 80",
+        "on: { address: 10.8.0.20 }\nport: 443",
         "redirect: https://x.example.org",
         "redirect: https://example.net$request_uri",
         "redirect: https://example.net/$1",
@@ -113,8 +118,75 @@ fn mistakes_in_forwards_are_named_with_what_to_write() {
     texts.push(
         "listen: [25, 26]\non: { nodes: [homelab] }\nto: { address: 10.8.0.20 }\n".to_owned(),
     );
-    texts.push("listen: 25\non: { role: edge }\nto: { node: homelab }\n".to_owned());
+    for to in [
+        "node: homelab",
+        "node: vps1, network: public",
+        "address: 127.0.0.1",
+    ] {
+        texts.push(format!(
+            "listen: 25\non: {{ role: edge }}\nto: {{ {to} }}\n"
+        ));
+    }
     insta::assert_snapshot!(table(&Repository::starter(), "forwards/x.yaml", &texts));
+}
+
+#[test]
+fn ways_round_a_guard_are_named() {
+    let guarded = format!("hosts: \"*.app.example.org\"\npath: /admin\nallow: public\n{APP}");
+    let repository = Repository::starter().with(&[("sites/admin.yaml", &guarded)]);
+    for (keys, open) in [
+        ("hosts: shop.app.example.org", "shop.app.example.org/admin"),
+        (
+            "hosts: \"*.app.example.org\"\npath: /v1\nstrip_path: true",
+            "*.app.example.org/v1/admin",
+        ),
+        (
+            "hosts: \"*.app.example.org\"\npath: /admin/api",
+            "*.app.example.org/admin/api",
+        ),
+    ] {
+        let said = told(&repository, &[("sites/x.yaml", &format!("{keys}\n{APP}"))]);
+        assert!(
+            said.starts_with("warning WL160 ") && said.contains(&format!(" {open} ")),
+            "{said}"
+        );
+    }
+    assert_eq!(
+        told(&repository, &[("sites/x.yaml", &format!("{X}{APP}"))]),
+        ""
+    );
+}
+
+#[test]
+fn no_password_is_shown_again() {
+    for line in [
+        "password: hunter2",
+        "basic_auth: { ann: hunter2 }",
+        "auth: { users: \"ann:hunter2\" }",
+        "redirect: https://ann:hunter2@example.net",
+        "proxy_pass: http://ann:hunter2@10.8.0.20:80",
+    ] {
+        let site = format!("{X}{APP}{line}\n");
+        let repository = Repository::starter().with(&[("sites/x.yaml", &site)]);
+        let shown = findings::text(&repository.render().1, &repository.snapshot, Style::Plain);
+        assert!(
+            shown.contains("sites/x.yaml:4") && !shown.contains("hunter2"),
+            "{shown}"
+        );
+    }
+}
+
+#[test]
+fn a_comma_within_a_value_is_noticed() {
+    let zone = |values: &str| {
+        let record = format!("records:\n  - {{ name: _dmarc, type: TXT, values: [{values}] }}\n");
+        told(
+            &Repository::starter().edited("zones/example.org.yaml", "records:\n", &record),
+            &[],
+        )
+    };
+    assert!(zone("rua=mailto:a@b.org,mailto:c@b.org").contains("this comma ends the value"));
+    assert_eq!(zone("a=1, b=2"), "");
 }
 
 #[test]

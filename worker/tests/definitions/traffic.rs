@@ -10,7 +10,7 @@ const SHOP: &str = "https://shop.example.org";
 fn started(more: &[(&str, &str)]) -> Edge {
     let dir = tempfile::tempdir().unwrap();
     let repository = recipes::all(&self_signed(dir.path(), "office")).with(more);
-    let users = "# The team\r\nann:secret\r\nbob:a:b c#d\n\nzoe:grün";
+    let users = "\u{feff}ann:secret\r\n# The team:x\r\nbob:a:b c#d\n\nzoe:grün";
     let bundle = repository.with_secret("staging_users", users).bundle();
     Edge::start(dir, &bundle, &NODES)
 }
@@ -54,9 +54,14 @@ fn the_longest_path_wins_and_no_spelling_goes_round_a_guard() {
         "/x\\..\\admin",
         "/admin%zz",
         "/admin%00",
+        "/;a%2fb/admin",
+        "/%74ools/x",
     ] {
         at(STRANGER, path, &[" 400"]);
     }
+    at(STRANGER, "/tools;j=1/x", &[":8093 /x "]);
+    let two = "Host: shop.example.org:80,wiki.example.org";
+    edge.answers(STRANGER, &["--header", two, "http://edge/admin"], &[" 400"]);
     at(OFFICE, "/admin/1", &[":8090 /admin/1 ", " 200"]);
     let plain = "http://shop.example.org/api/x";
     edge.answers(STRANGER, &[plain], &[" 302 https://shop.example.org/api/x"]);
@@ -72,7 +77,13 @@ fn the_longest_path_wins_and_no_spelling_goes_round_a_guard() {
 #[ignore = "lab: needs root"]
 fn names_lead_to_their_sites_and_redirects() {
     let site = |keys: &str| format!("{keys}\non: {{ role: web }}\nport: 8093\n");
+    let moved = "hosts: is.example.org\nredirect_from: was.example.org\ntls: { certificate: wildcard }\nvars: { haproxy: { redirect_code: 308 } }";
     let edge = started(&[
+        ("sites/is.yaml", &site(moved)),
+        (
+            "sites/was.yaml",
+            &site("hosts: was.example.org\npath: /api"),
+        ),
         ("sites/own.yaml", &site("hosts: [own.app.example.org]")),
         (
             "sites/only.yaml",
@@ -136,6 +147,11 @@ fn names_lead_to_their_sites_and_redirects() {
             "being ordered 404",
         ),
         ("https://blog.example.org/", ":8091 / "),
+        (
+            "http://was.example.org/api",
+            " 302 https://was.example.org/api",
+        ),
+        ("http://is.example.org/x", " 308 https://is.example.org/x"),
         ("http://wiki.example.org/", ":8091 / "),
     ] {
         edge.answers(STRANGER, &[url], &[wanted]);
@@ -152,7 +168,7 @@ fn passwords_and_client_certificates_keep_strangers_out() {
         edge.answers(STRANGER, &["--user", login, url], &[":8094 / ", "login=;"]);
     }
     edge.answers(STRANGER, &[url], &[" 401"]);
-    for login in ["ann:wrong", "ann:", "ann:secret2", ":", "# The team:"] {
+    for login in ["ann:wrong", "ann:", "ann:secret2", ":", "# The team:x"] {
         edge.answers(STRANGER, &["--user", login, url], &[" 401"]);
     }
     edge.answers(

@@ -62,7 +62,7 @@ async fn what_repairs_a_broken_branch_gets_its_preview() {
     let breaks: [(Break, &str); 3] = [
         (
             |world| {
-                let site = "hosts: [blog.example.org]\non: { role: web }\nport: 8081\n";
+                let site = "hosts: [www.example.org]\non: { role: web }\nport: 8081\n";
                 world.write("sites/blog.yaml", site);
             },
             "sites/",

@@ -106,13 +106,13 @@ super::codes! {
     CERTIFICATE_SECRET = "WL159", "a certificate that cannot be given by this secret",
         "`secret` in a file of `certificates/` names the secret that holds chain and key: `secrets/<name>.age`, or a file in the worker's directory of secrets. A certificate is either ordered (`acme`) or given.";
     SHARED_HOST = "WL160", "sites that share a host do not agree",
-        "Several sites may share a host, each with a `path`. DNS, certificate and the redirect to https are the same for all its paths, so one file says them: the site without a path. And a path that `allow` or `auth` guards must be guarded for every host of the same application, or visitors come in by another name.";
+        "Several sites may share a host, each with a `path`. DNS, certificate and the redirect to https are the same for all its paths, so one file says them: the site without a path. And a path that `allow` or `auth` guards must be guarded for every host of the same application, or visitors come in by another name. A path within a guarded site inherits no guard.";
     REDIRECT = "WL161", "a redirect that leads nowhere",
         "`redirect: URL` makes a site that only leads elsewhere; `redirect_from` lists names that lead to a site's first host. Followed through the sites of this repository, each must end at an application or outside.";
     NO_EFFECT = "WL162", "a key that would have no effect",
         "A site whose `redirect` is a URL has no application, so `on`, `port`, `scheme`, `health`, `timeout`, `backend` and `maintenance` mean nothing there. `strip_path` needs a `path`.";
     UPSTREAM = "WL163", "an address that the edge cannot use",
-        "`on: { address: … }` of a site and `to.address` of a forward are for machines that are no nodes. A name is asked of the edge's name servers as it is written: /etc/hosts, search domains and multicast DNS do not count. A node is named by `nodes`, so that its firewall lets the edge in.";
+        "`on: { address: … }` of a site and `to.address` of a forward are for machines that are no nodes. A name is asked of the edge's name servers as it is written: /etc/hosts, search domains and multicast DNS do not count. A node is named by `nodes`, so that its firewall lets the edge in. As a warning: the target is the very port at which requests come in, or port 443 without `scheme`.";
     AUTH = "WL164", "a password that cannot protect its site",
         "`auth: { users: NAME }` names a secret with a line `name:password` for each user: `windlass secret set NAME`. Passwords stand there as they are typed, not as hashes. Browsers send them with every request, so the host needs `tls`.";
     RETIRED = "WL165", "something still leads to a node that is retired",

@@ -47,7 +47,7 @@ fn unknown(folders: &[Arc<Folder>], known: &BTreeSet<String>) -> Vec<Finding> {
                     .in_component(folder.name());
                 let near = nearest(name.as_str(), known.iter().map(String::as_str));
                 findings.push(finding.hint(near.map_or_else(
-                    || "remove it from `after`, or add the component".to_owned(),
+                    || "add the component (`windlass init DIR` writes the starter's), or remove it from `after`".to_owned(),
                     |near| format!("did you mean `{near}`?"),
                 )));
             }

@@ -65,6 +65,11 @@ pub enum PublicThing {
         name: String,
         hosts: Vec<String>,
     },
+    /// `allow` or `auth` of a site or forward that is there before and after.
+    Guard {
+        /// "blog.example.org/admin", "port 25/tcp".
+        of: String,
+    },
 }
 
 /// Where a site's application must listen.

@@ -13,6 +13,8 @@ use crate::release::OfferedPort;
 pub struct Surface {
     /// Address of a site's host → the owner's line.
     sites: BTreeMap<String, Location>,
+    /// Host with path, or port → the owner's line, if it has `allow` or `auth`.
+    guards: BTreeMap<String, Option<Location>>,
     /// Names that a certificate is for → what the owner calls it, and where.
     certificates: BTreeMap<Vec<String>, (String, Location)>,
     records: PublicRecords,
@@ -22,22 +24,34 @@ pub struct Surface {
 impl Surface {
     /// `ports` are the bundle's.
     pub fn new(model: &Model, ports: &[OfferedPort]) -> Self {
-        let sites = model.sites.values().flat_map(|site| {
-            site.names().flat_map(move |host| {
-                let is_secure = model.holder(site, host).tls.is_some();
+        let (mut sites, mut guards) = (BTreeMap::new(), BTreeMap::new());
+        for site in model.sites.values() {
+            for name in site.names() {
+                let is_secure = model.holder(site, name).tls.is_some();
                 let scheme = if is_secure { "https" } else { "http" };
-                let paths = site.paths().filter(|_| site.hosts.contains(host));
+                let is_host = site.hosts.contains(name);
+                let paths = site.paths().filter(|_| is_host);
                 let mut parts: Vec<_> = paths
                     .map(|path| (path.as_str(), site.place(path)))
                     .collect();
                 if parts.is_empty() {
-                    parts.push(("", site.place(host)));
+                    parts.push(("", site.place(name)));
                 }
-                parts
-                    .into_iter()
-                    .map(move |(path, at)| (format!("{scheme}://{host}{path}/"), at))
-            })
-        });
+                for (path, at) in parts {
+                    guards.insert(
+                        format!("{name}{path}"),
+                        (is_host && site.is_guarded()).then(|| at.clone()),
+                    );
+                    sites.insert(format!("{scheme}://{name}{path}/"), at);
+                }
+            }
+        }
+        for forward in model.forwards.values() {
+            for ports in forward.listen.iter() {
+                let at = forward.allow.as_ref().map(|_| forward.place(ports));
+                guards.insert(format!("port {ports}"), at);
+            }
+        }
         let certificates = model.certificates.iter().map(|(name, certificate)| {
             let hosts = certificate.names.iter().map(|host| host.to_string());
             let mut hosts: Vec<String> = hosts.collect();
@@ -45,11 +59,19 @@ impl Surface {
             (hosts, (name.to_string(), certificate.whole()))
         });
         Self {
-            sites: sites.collect(),
+            sites,
+            guards,
             certificates: certificates.collect(),
             records: PublicRecords::new(model),
             ports: PublicPorts::new(model, ports),
         }
+    }
+
+    /// Whether everyone is served there, if only by the site of a shorter path.
+    fn is_open(&self, of: &str) -> bool {
+        let shorter = std::iter::successors(Some(of), |own| Some(own.rsplit_once('/')?.0));
+        let mut guards = shorter.filter_map(|own| self.guards.get(own));
+        guards.next().is_some_and(Option::is_none)
     }
 
     fn only_here(&self, other: &Self, added: bool) -> Vec<PublicChange> {
@@ -63,8 +85,20 @@ impl Surface {
         let mut changes = self.records.only_here(&other.records, added);
         changes.extend(self.ports.only_here(&other.ports, added));
         for (url, at) in &self.sites {
-            if !other.sites.contains_key(url) {
+            // A path that gets or loses its guard is online before and after.
+            let of = url
+                .split_once("://")
+                .map_or("", |(_, rest)| rest.trim_end_matches('/'));
+            let is_guard = self.guards.get(of).is_some_and(Option::is_some)
+                && !other.guards.contains_key(of)
+                && other.is_open(of);
+            if !other.sites.contains_key(url) && !is_guard {
                 changes.push(change(PublicThing::Site { url: url.clone() }, at));
+            }
+        }
+        for (of, at) in &self.guards {
+            if let Some(at) = at.as_ref().filter(|_| other.is_open(of)) {
+                changes.push(change(PublicThing::Guard { of: of.clone() }, at));
             }
         }
         for (hosts, (name, at)) in &self.certificates {

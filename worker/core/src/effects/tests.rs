@@ -32,6 +32,7 @@ fn text(changes: &[PublicChange]) -> String {
                 ttl,
             } => writeln!(text, "{sign} {name} {ttl} {rtype} {value} {at}"),
             PublicThing::Port { port } => writeln!(text, "{sign} {port} {nodes} {at}"),
+            PublicThing::Guard { of } => writeln!(text, "{sign} guard {of} {at}"),
             PublicThing::Certificate { name, hosts } => {
                 writeln!(text, "{sign} {name} {hosts:?} {at}")
             }

@@ -254,6 +254,11 @@ impl HostPattern {
         self.0.0.starts_with("*.")
     }
 
+    /// Whether some name belongs to both.
+    pub fn meets(&self, other: &Self) -> bool {
+        CertName::from(&self.0).covers(other) || CertName::from(&other.0).covers(self)
+    }
+
     /// A name that it stands for.
     pub fn example(&self) -> Cow<'_, str> {
         match self.0.0.strip_prefix('*') {

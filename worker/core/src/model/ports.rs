@@ -115,10 +115,8 @@ impl<'de> Deserialize<'de> for PortRange {
                 let shown: String = value.chars().take(80).collect();
                 let refused = |hint| E::custom(format!("{shown:?} is not a port: {hint}"));
                 // Docker writes a mapping like this, and iptables a range.
-                if let Some((first, last)) = docker_pair(value) {
-                    return Err(refused(format!(
-                        "write `listen: {first}` and `port: {last}` below `to`; a range is written with `-`"
-                    )));
+                if is_docker_pair(value) {
+                    return Err(refused("`:` would be a mapping or a range".to_owned()));
                 }
                 value.parse().map_err(refused)
             }
@@ -127,9 +125,9 @@ impl<'de> Deserialize<'de> for PortRange {
     }
 }
 
-fn docker_pair(text: &str) -> Option<(u16, u16)> {
-    let (first, last) = text.split('/').next()?.split_once(':')?;
-    first.parse().ok().zip(last.parse().ok())
+fn is_docker_pair(text: &str) -> bool {
+    text.split_once(':')
+        .is_some_and(|(_, last)| last.starts_with(|c: char| c.is_ascii_digit()))
 }
 
 impl JsonSchema for PortRange {

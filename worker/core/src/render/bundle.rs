@@ -22,10 +22,10 @@ use super::secret_exposure::exposed;
 use super::sources::{Places, sources};
 use super::unread::{how_to_update, unread};
 use super::users::unusable_users;
-use super::vars::overrides;
+use super::vars::{at_override, overrides};
 use super::zone_values;
 use crate::component::{Components, Folder};
-use crate::finding::Findings;
+use crate::finding::{Finding, Findings};
 use crate::ids::Digest;
 use crate::release::{Bundle, Release};
 
@@ -54,7 +54,7 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     let shared = SharedContext::new(inputs, &engines);
     let nodes = shared.scopes();
     let (offered, found) = Offered::new(&inputs, &engines, &nodes);
-    findings.extend(found);
+    findings.extend(found.into_iter().map(|own| at_variable(&inputs, own)));
     if findings.has_errors() {
         return refused(findings);
     }
@@ -68,7 +68,7 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     let mut places = Places::new();
     for (release, outputs, found, written) in results {
         places.extend(written);
-        findings.extend(found);
+        findings.extend(found.into_iter().map(|own| at_variable(&inputs, own)));
         for output in outputs {
             rendered += usize::from(output.fresh);
             used.entry(output.key).or_insert(output.made);
@@ -95,6 +95,21 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
         findings: findings.collect(),
         bundle: Some(bundle),
     }
+}
+
+/// Moves the failure of a command, gate or offer to the line that sets its variable.
+fn at_variable(inputs: &Inputs<'_>, finding: Finding) -> Finding {
+    let model = inputs.model;
+    let folder = finding
+        .component
+        .as_ref()
+        .and_then(|name| inputs.components.get(name.as_str()));
+    let node = finding.node.as_ref().and_then(|name| model.nodes.get(name));
+    let (Some(folder), Some(node)) = (folder, node) else {
+        return finding;
+    };
+    let files = [&model.cluster.file, &node.file].map(Arc::clone);
+    at_override(inputs.snapshot, folder, &files, finding)
 }
 
 fn refused(findings: Findings) -> RenderResult {

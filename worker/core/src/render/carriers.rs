@@ -114,7 +114,7 @@ impl<'a> Carriers<'a> {
         let Some(node) = bare else {
             let warning = |name: &str| {
                 let message = format!(
-                    "the component `{name}` does not see this file: it reads `{list}`, which leaves out those with `{key}`"
+                    "the component `{name}` does nothing for this file: it reads `{list}`, which leaves out those with `{key}`"
                 );
                 let hint = format!(
                     "let its templates read `routes`. For one of the starter's: {}",

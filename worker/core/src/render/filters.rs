@@ -31,7 +31,9 @@ pub(super) fn register(tera: &mut Tera) {
 /// The lines of a variable that a definition sets: a text, a number or a list of them.
 fn own_lines(value: Value, _: Kwargs, _: &State) -> Value {
     let lines = lines_of(&json!(value)).unwrap_or_default();
-    let lines = lines.iter().map(|line| line.trim());
+    let lines = lines
+        .iter()
+        .map(|line| line.trim_start_matches('\u{feff}').trim());
     texts(lines.filter(|line| !line.is_empty()))
 }
 

@@ -111,28 +111,24 @@ impl<'a> OfferMaker<'a> {
         name: &str,
         each: Option<&'s At<String>>,
     ) -> Result<Vec<View<'s>>, Finding> {
-        let views = match each {
-            None => vec![View {
-                context: self.context.clone(),
+        let (engine, when) = (self.offering.engine, format!("{name}.when"));
+        let mut context = self.context.clone();
+        let Some(each) = each else {
+            let holds = engine.holds(&when, &context)?;
+            return Ok(Vec::from_iter(holds.then_some(View {
+                context,
                 item: None,
-            }],
-            Some(each) => {
-                let items = items(&self.scope, self.offering.folder, each)?;
-                let items = items.into_iter().enumerate();
-                let view = |(number, item): (usize, Item<'s>)| {
-                    let mut context = self.context.clone();
-                    context.insert_value(item.name.to_owned(), item.value.clone());
-                    let item = Some((number, item));
-                    View { context, item }
-                };
-                items.map(view).collect()
-            }
+            })));
         };
-        let when = format!("{name}.when");
-        let mut held = Vec::with_capacity(views.len());
-        for view in views {
-            if self.offering.engine.holds(&when, &view.context)? {
-                held.push(view);
+        let mut held = Vec::new();
+        for (number, item) in items(&self.scope, self.offering.folder, each)?
+            .into_iter()
+            .enumerate()
+        {
+            context.insert_value(item.name.to_owned(), item.value.clone());
+            if engine.holds(&when, &context)? {
+                let (context, item) = (context.clone(), Some((number, item)));
+                held.push(View { context, item });
             }
         }
         Ok(held)

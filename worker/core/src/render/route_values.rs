@@ -2,15 +2,17 @@
 //! `forwards` have only what their few fields can say, so that no template that reads them meets a
 //! site without a port, or serves one openly that has `allow`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use rayon::prelude::*;
 use tera::{Map, Value};
 
 use super::inputs::Inputs;
-use super::values::{Files, Named, object, own_vars, text, texts};
-use crate::ids::NodeName;
-use crate::model::definitions::Client;
+use super::values::{Files, Named, digest, object, own_vars, text, texts};
+use crate::ids::{Digest, NodeName};
+use crate::model::definitions::{Client, Redirect};
 use crate::model::names::{Host, HostPattern, Label};
 use crate::model::ports::PortRange;
 use crate::model::scalars::Several;
@@ -21,7 +23,12 @@ use crate::yaml::At;
 pub(super) struct RouteValues<'a> {
     model: &'a Model,
     entries: Vec<Entry<'a>>,
+    /// Of the entries' values.
+    digests: Vec<Digest>,
 }
+
+/// Every node's name, and the address at which one node asks it.
+type Peers<'a> = BTreeMap<&'a NodeName, (Value, Option<Value>)>;
 
 struct Entry<'a> {
     /// Without what depends on the node.
@@ -45,15 +52,35 @@ impl<'a> RouteValues<'a> {
     pub(super) fn routes(inputs: &Inputs<'a>) -> Self {
         let model = inputs.model;
         let mut entries = Vec::with_capacity(model.sites.len());
+        let parts = model.sites.values().filter(|site| !site.is_whole());
+        let split: BTreeSet<&str> = parts
+            .flat_map(|site| &site.hosts)
+            .map(|host| host.as_str())
+            .collect();
         for (name, site) in &model.sites {
-            entries.push(site_route(inputs, name, site));
-            entries.extend(redirect_route(inputs, name, site));
+            // A name that only leads elsewhere does so in one step, unless it has paths that need https.
+            let is_split =
+                |hosts: &[At<HostPattern>]| hosts.iter().any(|host| split.contains(host.as_str()));
+            let to_https =
+                |hosts| site.redirect.value != Redirect::ToHttps(false) && is_split(hosts);
+            entries.push(site_route(
+                inputs,
+                name,
+                site,
+                site.redirect.to_https() || to_https(&site.hosts),
+            ));
+            entries.extend(redirect_route(
+                inputs,
+                name,
+                site,
+                to_https(site.redirected()),
+            ));
         }
         for (name, forward) in &model.forwards {
             let ports = forward.listen.iter();
             entries.extend(ports.map(|ports| forward_route(model, name, forward, ports.value)));
         }
-        Self { model, entries }
+        Self::new(model, entries)
     }
 
     pub(super) fn sites(inputs: &Inputs<'a>) -> Self {
@@ -62,7 +89,7 @@ impl<'a> RouteValues<'a> {
         let plain = sites.filter(|(_, site)| beyond_sites(site).is_none());
         let entries = plain.map(|(name, site)| {
             let on = model.instances(site);
-            let value = site_value(inputs, name, site, &on);
+            let value = site_value(inputs, name, site, &on, site.redirect.to_https());
             let files = Arc::from([Arc::clone(&site.file)]);
             Entry {
                 value,
@@ -71,10 +98,7 @@ impl<'a> RouteValues<'a> {
                 servers: Servers::OfSite(site),
             }
         });
-        Self {
-            model,
-            entries: entries.collect(),
-        }
+        Self::new(model, entries.collect())
     }
 
     pub(super) fn forwards(inputs: &Inputs<'a>) -> Self {
@@ -97,61 +121,60 @@ impl<'a> RouteValues<'a> {
                 servers: Servers::Target(forward),
             })
         });
+        Self::new(model, entries.collect())
+    }
+
+    fn new(model: &'a Model, entries: Vec<Entry<'a>>) -> Self {
+        let digests = entries
+            .par_iter()
+            .map(|entry| digest(&entry.value))
+            .collect();
         Self {
             model,
-            entries: entries.collect(),
+            entries,
+            digests,
         }
     }
 
     pub(super) fn on(&self, node: &NodeName) -> Arc<Named> {
-        let values = self.entries.iter().map(|entry| {
-            let mut value = entry.value.clone();
-            value.insert("here".into(), Value::from(entry.on.contains(&node)));
-            let servers = match entry.servers {
-                Servers::None => Vec::new(),
-                Servers::OfSite(site) => self.instances(site, &entry.on, node),
-                Servers::OfForward(forward) => self
-                    .target(forward, node)
-                    .into_iter()
-                    .map(Value::from)
-                    .collect(),
-                Servers::Target(forward) => {
-                    let address = self.target_address(forward, node);
-                    value.extend(address.map(|own| ("target_address".into(), text(own))));
-                    return Value::from(value);
-                }
-            };
-            value.insert("servers".into(), Value::from(servers));
-            Value::from(value)
-        });
-        let files = self.entries.iter().map(|entry| Arc::clone(&entry.files));
-        Named::list(values.collect(), files.collect())
-    }
-
-    /// This node's first, then in the cluster's order; machines that are no nodes as they are written.
-    fn instances(&self, site: &Site, on: &[&NodeName], node: &NodeName) -> Vec<Value> {
-        let Some(port) = site.port.map(|port| Value::from(port.get())) else {
-            return Vec::new();
+        let model = self.model;
+        let peer = |name| {
+            (
+                name,
+                (text(name), peer_address(model, node, name).map(text)),
+            )
         };
-        let local = on.iter().filter(|name| **name == node);
-        let others = on.iter().filter(|name| **name != node);
-        let nodes = local.chain(others).map(|name| {
-            let mut server = object([
-                ("node", text(name)),
-                ("port", port.clone()),
-                ("local", Value::from(*name == node)),
-            ]);
-            if let Some(address) = peer_address(self.model, node, name) {
-                server.insert("address".into(), text(address));
-            }
-            server
-        });
-        let machines = site.addresses().iter().map(|address| {
-            let mut server = machine(address);
-            server.insert("port".into(), port.clone());
-            server
-        });
-        nodes.chain(machines).map(Value::from).collect()
+        let peers: Peers<'_> = model.nodes.keys().map(peer).collect();
+        let items = self
+            .entries
+            .iter()
+            .zip(&self.digests)
+            .map(|(entry, shared)| {
+                let (key, own) = match entry.servers {
+                    Servers::None => ("servers", Some(Value::from(Vec::<Value>::new()))),
+                    Servers::OfSite(site) => {
+                        ("servers", Some(instances(site, &entry.on, node, &peers)))
+                    }
+                    Servers::OfForward(forward) => {
+                        let target = self.target(forward, node).map(Value::from);
+                        ("servers", Some(Value::from(Vec::from_iter(target))))
+                    }
+                    Servers::Target(forward) => (
+                        "target_address",
+                        self.target_address(forward, node).map(text),
+                    ),
+                };
+                let here = entry.on.contains(&node);
+                let whole = digest(&(here, &own));
+                let whole = Digest::of_parts([shared, &whole].map(|own| own.as_bytes().as_slice()));
+                let mut value = entry.value.clone();
+                value.insert("here".into(), Value::from(here));
+                value.extend(own.map(|own| (key.into(), own)));
+                (Value::from(value), whole)
+            });
+        let (values, digests) = items.unzip();
+        let files = self.entries.iter().map(|entry| Arc::clone(&entry.files));
+        Named::digested(values, files.collect(), digests)
     }
 
     fn target(&self, forward: &Forward, node: &NodeName) -> Option<Map> {
@@ -179,6 +202,36 @@ impl<'a> RouteValues<'a> {
             (None, None, _) => None,
         }
     }
+}
+
+/// This node's first, then in the cluster's order; machines that are no nodes as they are written.
+fn instances(site: &Site, on: &[&NodeName], node: &NodeName, peers: &Peers<'_>) -> Value {
+    let port = site
+        .port
+        .map_or_else(Value::none, |port| Value::from(port.get()));
+    let local = on.iter().filter(|name| **name == node);
+    let others = on.iter().filter(|name| **name != node);
+    let nodes = local.chain(others).filter_map(|name| {
+        let (own, address) = peers.get(name)?;
+        let mut server = object([
+            ("node", own.clone()),
+            ("port", port.clone()),
+            ("local", Value::from(*name == node)),
+        ]);
+        server.extend(address.clone().map(|own| ("address".into(), own)));
+        Some(server)
+    });
+    let machines = site.addresses().iter().map(|address| {
+        let mut server = machine(address);
+        server.insert("port".into(), port.clone());
+        server
+    });
+    Value::from(
+        nodes
+            .chain(machines)
+            .map(Value::from)
+            .collect::<Vec<Value>>(),
+    )
 }
 
 /// A server that is no node.
@@ -240,7 +293,13 @@ pub(super) fn beyond_forwards(forward: &Forward) -> Option<At<&'static str>> {
 }
 
 /// The fields of `sites`.
-fn site_value(inputs: &Inputs<'_>, name: &Label, site: &Site, on: &[&NodeName]) -> Map {
+fn site_value(
+    inputs: &Inputs<'_>,
+    name: &Label,
+    site: &Site,
+    on: &[&NodeName],
+    to_https: bool,
+) -> Map {
     let status = match site.takes_any_answer() {
         true => vec![text("100-499")],
         false => site
@@ -265,13 +324,7 @@ fn site_value(inputs: &Inputs<'_>, name: &Label, site: &Site, on: &[&NodeName]) 
             .map(|port| ("port".into(), Value::from(port.get()))),
     );
     value.insert("health".into(), Value::from(health));
-    let certificate = add_tls(
-        &mut value,
-        inputs,
-        site,
-        &site.hosts,
-        site.redirect.to_https(),
-    );
+    let certificate = add_tls(&mut value, inputs, site, &site.hosts, to_https);
     value.insert("backend".into(), text(site.backend.as_str()));
     value.extend(certificate.map(|own| ("certificate".into(), text(own))));
     let maintenance = site.maintenance.as_ref().and_then(|own| match own {
@@ -316,10 +369,15 @@ fn add_tls<'a>(
     secure.first().map(|(_, certificate)| *certificate)
 }
 
-fn site_route<'a>(inputs: &Inputs<'a>, name: &Label, site: &'a Defined<Site>) -> Entry<'a> {
+fn site_route<'a>(
+    inputs: &Inputs<'a>,
+    name: &Label,
+    site: &'a Defined<Site>,
+    to_https: bool,
+) -> Entry<'a> {
     let model = inputs.model;
     let on = model.instances(site);
-    let mut value = site_value(inputs, name, site, &on);
+    let mut value = site_value(inputs, name, site, &on, to_https);
     let mut set = |key: &'static str, own: Value| drop(value.insert(key.into(), own));
     set("id", Value::from(format!("site-{name}")));
     set("protocol", Value::from("http"));
@@ -379,6 +437,7 @@ fn redirect_route<'a>(
     inputs: &Inputs<'a>,
     name: &Label,
     site: &'a Defined<Site>,
+    to_https: bool,
 ) -> Option<Entry<'a>> {
     let hosts = Some(site.redirected()).filter(|hosts| !hosts.is_empty())?;
     let mut value = object([
@@ -388,7 +447,7 @@ fn redirect_route<'a>(
         ("hosts", texts(hosts)),
         ("held", texts(hosts)),
     ]);
-    add_tls(&mut value, inputs, site, hosts, false);
+    add_tls(&mut value, inputs, site, hosts, to_https);
     if hosts.iter().any(|host| host.is_wildcard()) {
         value.insert("wildcard".into(), Value::from(true));
     }

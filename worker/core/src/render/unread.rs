@@ -43,7 +43,7 @@ pub(super) fn how_to_update(component: &str) -> String {
         .map(|name| format!("components/{name}"))
         .collect();
     format!(
-        "take {} from a new starter repository (`windlass init DIR`); `windlass explain WL225` says how Git keeps your own changes",
+        "take {} from a new starter repository (`windlass init DIR`), with any new folder named in `after`; `windlass explain WL225` says how Git keeps your own changes",
         folders.join(" and ")
     )
 }

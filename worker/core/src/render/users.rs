@@ -25,7 +25,7 @@ pub(super) fn unusable_users(inputs: &Inputs<'_>) -> Vec<Finding> {
 }
 
 fn problem(secret: &str) -> Option<String> {
-    let lines = (1..).zip(secret.lines().map(str::trim));
+    let lines = (1..).zip(secret.trim_start_matches('\u{feff}').lines().map(str::trim));
     let mut lines = lines
         .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
         .peekable();

@@ -4,6 +4,7 @@
 use std::sync::{Arc, OnceLock};
 
 use rayon::prelude::*;
+use serde::Serialize;
 use serde_json::Value as Json;
 use tera::{Map, Value};
 
@@ -45,6 +46,17 @@ impl Named {
         })
     }
 
+    /// A list whose maker knows a digest for each item more cheaply than from its whole value.
+    pub(super) fn digested(
+        values: Vec<Value>,
+        items: Vec<Files>,
+        digests: Vec<Digest>,
+    ) -> Arc<Self> {
+        let list = Self::list(values, items);
+        list.digests.get_or_init(|| (of_all(&digests), digests));
+        list
+    }
+
     pub(super) fn digest(&self) -> Digest {
         self.digests().0
     }
@@ -58,15 +70,18 @@ impl Named {
         self.digests.get_or_init(|| match self.value.as_array() {
             Some(values) => {
                 let digests: Vec<Digest> = values.par_iter().map(digest).collect();
-                let whole = Digest::of_parts(digests.iter().map(|own| own.as_bytes().as_slice()));
-                (whole, digests)
+                (of_all(&digests), digests)
             }
             None => (digest(&self.value), Vec::new()),
         })
     }
 }
 
-pub(super) fn digest(value: &Value) -> Digest {
+fn of_all(digests: &[Digest]) -> Digest {
+    Digest::of_parts(digests.iter().map(|own| own.as_bytes().as_slice()))
+}
+
+pub(super) fn digest(value: &impl Serialize) -> Digest {
     // Values come from JSON-like data, so this cannot fail. The text stands for the value.
     Digest::of(&serde_json::to_vec(value).unwrap_or_default())
 }

@@ -4,6 +4,7 @@
 mod advice;
 mod certificates;
 mod fact;
+mod guards;
 mod lasting;
 mod lines;
 mod place;
@@ -19,6 +20,7 @@ pub use lines::lines;
 
 use self::certificates::certificates;
 use self::fact::{FactWeight, PublicFact};
+use self::guards::guards;
 use self::ports::ports;
 use self::records::records;
 use self::sets::changed_sets;
@@ -49,7 +51,7 @@ pub fn takes_away(changes: &[PublicChange]) -> bool {
         .is_some_and(|fact| fact.weight == FactWeight::TakenAway)
 }
 
-/// Whether a port opens to everyone, and nobody loses anything.
+/// Whether a port or site opens to everyone, and nobody loses anything.
 pub fn opens(changes: &[PublicChange]) -> bool {
     let facts = facts(changes);
     facts
@@ -67,6 +69,7 @@ fn facts(changes: &[PublicChange]) -> Vec<PublicFact> {
     facts.extend(sites.facts(&mut sets, changes));
     facts.extend(zones(&mut sets, true));
     facts.extend(ports(changes, &sites));
+    facts.extend(guards(changes));
     facts.extend(records(sets));
     facts.extend(certificates(changes, sites.hosts()));
     facts.sort_by_key(|fact| fact.weight);

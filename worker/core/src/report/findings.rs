@@ -14,6 +14,7 @@ use crate::finding::{Excerpt, Finding, Findings, Location, Severity};
 use crate::ids::NodeName;
 use crate::release::Bundle;
 use crate::snapshot::Snapshot;
+use crate::yaml::may_have_password;
 
 /// Further findings are counted, not shown.
 const MOST_SHOWN: usize = 200;
@@ -197,6 +198,9 @@ fn quoted_line(at: &Location, snapshot: &Snapshot) -> Option<(String, Range<usiz
     }
     let text = std::str::from_utf8(snapshot.file(&at.file)?).ok()?;
     let line = text.lines().nth(usize::try_from(at.line).ok()? - 1)?;
+    if !at.file.starts_with("components/") && may_have_password(line) {
+        return None;
+    }
     let column = usize::try_from(at.column).ok()?.saturating_sub(1);
     let skipped = column.saturating_sub(BEFORE);
     let visible: Vec<char> = line

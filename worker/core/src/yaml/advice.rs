@@ -11,7 +11,7 @@ use super::shape::Shape;
 use super::traps;
 use super::tree::{Placed, Steps, Tree};
 use super::typed::{
-    LONGEST_VALUE, MOST_VALUES, Typed, as_boolean, ascii_name, is_confidential, quoted,
+    LONGEST_VALUE, MOST_VALUES, Typed, as_boolean, ascii_name, has_login, is_confidential, quoted,
 };
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Location};
@@ -155,6 +155,7 @@ impl<'a> Adviser<'a> {
             (spot.entry, spot.is_item, spot.shape) = (Some(entry), false, map.below(key));
             spot.is_confidential |= is_confidential(key);
         }
+        spot.is_confidential |= spot.value.scalar().is_some_and(has_login);
         Some(spot)
     }
 
@@ -239,6 +240,12 @@ impl<'a> Adviser<'a> {
             {
                 return Some(format!("move `{key}` below `{only}:`, indented"));
             }
+            let is_cut = spot
+                .entry
+                .is_some_and(|(key, _)| traps::follows_comma(self.text, key));
+            if is_cut && let Some(hint) = traps::after_comma(self.text, spot.entry?) {
+                return Some(hint);
+            }
             if let Some(hint) = traps::in_key(key) {
                 return Some(hint);
             }
@@ -275,7 +282,7 @@ impl<'a> Adviser<'a> {
         };
         let finding = Finding::error(codes::WRONG_VALUE, message).at(at);
         // The type's own message may say what to write.
-        let is_told = finding.message.contains("write `");
+        let is_told = finding.message.contains("write `") || finding.message.contains("Write ");
         let is_word = matches!(error, Error::SerdeUnknownVariant { .. }) && !is_other_form;
         let hint = match spot.entry {
             None if is_other_form => Some(traps::not_a_map(self.text, spot.value, &single.keys())),

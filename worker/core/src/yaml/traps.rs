@@ -199,6 +199,17 @@ pub(super) fn in_key(key: &str) -> Option<String> {
     }
 }
 
+/// Whether a comma comes directly before the key, as it does within a text.
+pub(super) fn follows_comma(text: &str, key: &At<String>) -> bool {
+    let line = (key.line as usize)
+        .checked_sub(1)
+        .and_then(|index| text.lines().nth(index));
+    let before = (key.column as usize).checked_sub(2);
+    line.zip(before)
+        .and_then(|(line, index)| line.chars().nth(index))
+        == Some(',')
+}
+
 /// In `{ value: a, b }` the comma ends the value, and `b` is a key without one.
 pub(super) fn after_comma(text: &str, (key, value): &(At<String>, Placed)) -> Option<String> {
     let line = text.lines().nth((key.line as usize).checked_sub(1)?)?;

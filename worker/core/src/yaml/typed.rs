@@ -20,6 +20,27 @@ pub(super) fn is_confidential(key: &str) -> bool {
         || ["pass", "pw", "login"].contains(&key.as_str())
 }
 
+/// Whether the text has `name:password@` before a host.
+pub(super) fn has_login(text: &str) -> bool {
+    text.split_whitespace().any(|word| {
+        let rest = word.split_once("://").map_or(word, |(_, rest)| rest);
+        let login = rest.split_once('@').map(|(login, _)| login);
+        login.is_some_and(|login| {
+            login.contains(':') && !login.contains('/') && !login.contains("mailto:")
+        })
+    })
+}
+
+/// Whether a line of a definition may have a password, and is better not shown.
+pub(crate) fn may_have_password(line: &str) -> bool {
+    let line = line.split(" #").next().unwrap_or(line);
+    let words = line.split(|c: char| c.is_whitespace() || "{},".contains(c));
+    let mut keys = words
+        .filter_map(|word| word.split_once(':'))
+        .map(|(key, _)| key);
+    keys.any(|key| !key.contains('.') && is_confidential(key)) || has_login(line)
+}
+
 /// A name as DNS has it: `xn--bcher-kva.example.org` for `Bücher.example.org`.
 pub(crate) fn ascii_name(name: &str) -> Option<String> {
     let ascii = (name.len() <= LONGEST_VALUE).then(|| idna::domain_to_ascii(name).ok())??;
@@ -80,7 +101,7 @@ impl<'a> Endpoint<'a> {
             Ok(address) => Some(address.to_string()),
             Err(_) => ascii_name(host.trim_matches('.')),
         };
-        let path = path.trim_end_matches(['*', '/']);
+        let path = path.trim_end_matches(['*', '/', '.', '$']);
         let is_protocol = port.is_some() && ["/tcp", "/udp"].contains(&path);
         Self {
             scheme,

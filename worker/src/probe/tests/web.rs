@@ -2,9 +2,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair, KeyUsagePurpose,
     date_time_ymd,
 };
-use windlass_core::gate::HttpProbe;
-
-use windlass_core::gate::HttpLeeway;
+use windlass_core::gate::{HttpLeeway, HttpProbe};
 
 use super::*;
 

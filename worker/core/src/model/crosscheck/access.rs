@@ -34,6 +34,12 @@ pub(super) fn clients(view: &View<'_>, findings: &mut Findings) {
                     .filter(|own| *own != name)
                     .map(|own| own.as_str());
                 let finding = unknown(codes::UNKNOWN_NETWORK, "network", name.as_str(), known);
+                let finding = match name.as_str() {
+                    "all" | "any" | "everyone" => {
+                        finding.hint("take `allow` out to let everyone in")
+                    }
+                    _ => finding,
+                };
                 findings.push(finding.at(client.location(file)));
             }
         }

@@ -114,42 +114,6 @@ fn contradiction(
     (!has_own && differs).then(|| ("dns", site.place(&site.dns)))
 }
 
-/// A guarded path of an application is not open under another name of the same application.
-pub(super) fn guards_cover(view: &View<'_>, findings: &mut Findings) {
-    let model = view.model;
-    let sites = model.sites.values();
-    let mut guarded = sites
-        .filter(|site| site.is_guarded() && !site.is_whole())
-        .peekable();
-    if guarded.peek().is_none() {
-        return;
-    }
-    let by_host = SitesByHost::new(model);
-    for site in guarded {
-        let holders = site
-            .holders
-            .values()
-            .filter_map(|name| model.sites.get(name));
-        let same = holders.filter(|holder| (&holder.on, holder.port) == (&site.on, site.port));
-        let mut open = same.flat_map(|holder| {
-            let pairs = site
-                .paths()
-                .flat_map(|path| holder.hosts.iter().map(move |host| (host, path)));
-            pairs.filter(|(host, path)| {
-                let found = by_host.site_at(host.as_str(), path.as_str());
-                found.is_some_and(|(_, other)| other.file == holder.file && !other.is_guarded())
-            })
-        });
-        findings.extend(open.next().map(|(host, path)| {
-            let message =
-                format!("{host}{path} reaches the same application, and is open to everyone");
-            Finding::warning(codes::SHARED_HOST, message)
-                .at(site.place(path))
-                .hint(format!("add {host} to `hosts` here"))
-        }));
-    }
-}
-
 /// `redirect_from` has a host to lead to, and no redirect leads in a circle.
 pub(super) fn redirects_end(view: &View<'_>, findings: &mut Findings) {
     let model = view.model;

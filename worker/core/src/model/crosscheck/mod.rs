@@ -11,7 +11,9 @@ mod addresses;
 mod certificates;
 mod challenge;
 mod forwards;
+mod guards;
 mod hosts;
+mod loops;
 mod names;
 mod order;
 mod policy;
@@ -56,7 +58,7 @@ const ALWAYS: [Check; 21] = [
 ];
 
 /// Checks for something missing. If a file could not be read, they would blame the wrong ones.
-const ONLY_COMPLETE: [Check; 20] = [
+const ONLY_COMPLETE: [Check; 22] = [
     access::passwords,
     acme::ordered,
     acme::provable,
@@ -65,7 +67,9 @@ const ONLY_COMPLETE: [Check; 20] = [
     challenge::names,
     certificates::exist,
     hosts::holders_decide,
-    hosts::guards_cover,
+    guards::cover,
+    guards::inherited,
+    loops::targets_lead_away,
     names::nodes_exist,
     names::roles_exist,
     order::names_every_node,

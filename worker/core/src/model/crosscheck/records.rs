@@ -5,12 +5,23 @@ mod unheard;
 use super::view::{View, ZoneView};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
-use crate::model::RecordType;
 use crate::model::scalars::Seconds;
+use crate::model::{Record, RecordType};
+use crate::yaml::At;
 
 const WEEK: u32 = 7 * 86400;
 /// Resolvers take a longer TTL for 0 (RFC 2181 §8).
 const LONGEST: u32 = u32::MAX / 2;
+
+/// The value that follows a comma within `[rua=a,b]`. Lists of addresses and names have no `=`.
+fn cut_at_comma(record: &Record) -> Option<&At<String>> {
+    let pairs = record.values().zip(record.values().skip(1));
+    let mut pairs = pairs.filter(|(first, next)| first.line == next.line && first.contains('='));
+    let (_, next) = pairs.find(|(first, next)| {
+        next.column.checked_sub(first.column) == u32::try_from(first.chars().count() + 1).ok()
+    })?;
+    Some(next)
+}
 
 /// Names and values have the form that their type requires.
 pub(super) fn values(view: &View<'_>, findings: &mut Findings) {
@@ -32,6 +43,14 @@ pub(super) fn values(view: &View<'_>, findings: &mut Findings) {
         findings.extend(keys_of_unsigned(zone));
         unheard::records(zone, findings);
         for record in &zone.zone.records {
+            findings.extend(cut_at_comma(record).map(|value| {
+                let message = "this comma ends the value before it, and begins another record";
+                let finding =
+                    Finding::warning(codes::RECORD_VALUE, message).at(zone.zone.place(value));
+                finding.hint(
+                    "put the whole value in quotes; for two records, write a space after the comma",
+                )
+            }));
             let both = record.value.is_some() && record.values.is_some();
             if both || record.values().next().is_none() {
                 findings.push(

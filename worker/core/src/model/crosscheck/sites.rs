@@ -38,6 +38,18 @@ pub(super) fn applications(view: &View<'_>, findings: &mut Findings) {
             findings
                 .push(finding.hint("write the longest silence that is normal, e.g. `timeout: 1h`"));
         }
+        if let Some(port) = site
+            .port
+            .filter(|own| own.get() == 443 && !site.addresses().is_empty())
+            && !site.scheme.is_written()
+        {
+            let finding = Finding::warning(codes::UPSTREAM, "port 443 would be asked without TLS");
+            findings.push(
+                finding
+                    .at(site.place(&port))
+                    .hint("write `scheme: https`, or `scheme: http` if that is meant"),
+            );
+        }
         addresses(view.model, site, findings);
     }
 }
@@ -137,6 +149,8 @@ pub(super) fn unresolvable(address: &Host) -> Option<Finding> {
         }
         "local" => warning("looks like multicast DNS, which the edge does not ask")
             .hint("write its address"),
+        _ if name.ends_with(".docker.internal") => warning("is known only within Docker")
+            .hint("publish the container's port, and name its node: `on: { nodes: [NAME] }`"),
         _ if last == name => warning("has no domain, and the edge adds none")
             .hint("write its full name, or its address"),
         _ => return None,

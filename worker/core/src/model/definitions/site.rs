@@ -115,10 +115,15 @@ impl Site {
 
     /// Empty for the whole host.
     pub fn paths(&self) -> impl Iterator<Item = &At<PathPrefix>> {
-        self.written_paths().iter().filter(|_| !self.is_whole())
+        let paths = if self.is_whole() {
+            &[]
+        } else {
+            self.written_paths()
+        };
+        paths.iter()
     }
 
-    pub fn written_paths(&self) -> &[At<PathPrefix>] {
+    fn written_paths(&self) -> &[At<PathPrefix>] {
         self.path.as_deref().unwrap_or_default()
     }
 
@@ -155,7 +160,9 @@ impl Site {
     pub fn health_path(&self) -> &str {
         let is_default = !self.health.path.is_written() && !self.strip_path.value;
         let own = self.paths().next().filter(|_| is_default);
-        own.map_or_else(|| self.health.path.as_str(), |path| path.as_str())
+        let path = own.map_or_else(|| self.health.path.as_str(), |path| path.as_str());
+        // No client sends a fragment, and in a configuration file it would begin a comment.
+        path.split('#').next().unwrap_or(path)
     }
 
     /// Whether every answer below 500 is healthy. Few applications answer 200 to a request that

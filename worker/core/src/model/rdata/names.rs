@@ -45,6 +45,9 @@ pub(crate) fn owner(name: &str, kind: RecordType, zone: &DomainName) -> Result<S
         let message = format!("`{}` is not a valid owner name of {kind} records", shown());
         Err(Problem::new(codes::OWNER_NAME, message, hint))
     };
+    if name.is_empty() {
+        return invalid("write `\"@\"` for the zone itself");
+    }
     if absolute.len() > 253 || (name != "@" && !is_name(below, of_host)) {
         return invalid(if of_host {
             "use a-z, 0-9 and, within, `-`; `@` is the zone itself; `*` may only come first"

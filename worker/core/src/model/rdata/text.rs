@@ -2,7 +2,7 @@
 //! taken whole, because providers' pages show `v=DMARC1; p=none` so.
 
 use super::problem::Problem;
-use super::words::{Word, number, words};
+use super::words::{RdataWord, number, words};
 
 const MOST: usize = 4096;
 
@@ -45,6 +45,8 @@ pub(super) fn doubt(value: &str, written: &str) -> Option<Problem> {
         )
     } else if is_whole && value.starts_with(['“', '„', '”']) {
         ("curly quotes", "remove them")
+    } else if is_whole && value.starts_with('\'') && value.ends_with('\'') {
+        ("single quotes", "remove them")
     } else if is_whole && (value.contains("\" \"") || value.matches('"').count() % 2 == 1) {
         (
             "quotes",
@@ -69,7 +71,7 @@ fn begins_quoted(value: &str) -> bool {
 
 /// Outside of parentheses a word without quotes is refused: in `"v=spf1" mx -all` the spaces would
 /// be lost.
-fn strings(word: Word<'_>) -> Option<Vec<Vec<u8>>> {
+fn strings(word: RdataWord<'_>) -> Option<Vec<Vec<u8>>> {
     if word.grouped && !word.text.contains('"') {
         return unquoted(&format!("\"{}\"", word.text));
     }
@@ -83,7 +85,7 @@ pub(super) fn caa(value: &str) -> Option<String> {
         (Ok([flags, tag, word]), _) if word.grouped || word.text.starts_with('"') => {
             let parts: Vec<&str> = word.text.split_ascii_whitespace().collect();
             let (text, grouped) = (&parts.join(" "), word.grouped);
-            let [text] = <[_; 1]>::try_from(strings(Word { text, grouped })?).ok()?;
+            let [text] = <[_; 1]>::try_from(strings(RdataWord { text, grouped })?).ok()?;
             (flags.text, tag.text, text)
         }
         (_, [flags, tag, rest @ ..]) if !rest.is_empty() => {

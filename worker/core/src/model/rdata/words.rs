@@ -5,14 +5,14 @@
 use super::problem::{Problem, shown};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Word<'a> {
+pub(super) struct RdataWord<'a> {
     /// With its quotes and backslashes.
     pub(super) text: &'a str,
     /// Within parentheses.
     pub(super) grouped: bool,
 }
 
-pub(super) fn words(value: &str) -> Result<Vec<Word<'_>>, Problem> {
+pub(super) fn words(value: &str) -> Result<Vec<RdataWord<'_>>, Problem> {
     let broken =
         |what: &str, hint: &str| Problem::of_value(format!("`{}` has {what}", shown(value)), hint);
     let whole = "copy the whole value; over several lines it stands below `value: |`";
@@ -42,7 +42,7 @@ pub(super) fn words(value: &str) -> Result<Vec<Word<'_>>, Problem> {
                     return Err(broken("a `;` that would hide the rest", hint));
                 }
                 let grouped = depth > 0;
-                words.push(Word { text, grouped });
+                words.push(RdataWord { text, grouped });
                 length
             }
         };

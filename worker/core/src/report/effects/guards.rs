@@ -1,0 +1,37 @@
+//! Sites and forwards that lose `allow` and `auth`, or get them.
+
+use super::fact::{FactPhrase, FactWeight, PublicFact};
+use crate::effects::{PublicChange, PublicThing};
+use crate::report::message::Text;
+
+const OPENED: FactPhrase = FactPhrase([
+    "opens {0} to everyone",
+    "{0} [opens|open] to everyone",
+    "{0} [is|are] open to everyone",
+]);
+const GUARDED: FactPhrase = FactPhrase([
+    "closes {0} to strangers",
+    "{0} [closes|close] to strangers",
+    "{0} [is|are] closed to strangers",
+]);
+
+pub(super) fn guards(changes: &[PublicChange]) -> impl Iterator<Item = PublicFact> {
+    let kinds = [
+        (false, FactWeight::Opened, OPENED),
+        (true, FactWeight::Closed, GUARDED),
+    ];
+    kinds.into_iter().filter_map(|(added, weight, phrase)| {
+        let names = changes.iter().filter_map(|change| match &change.what {
+            PublicThing::Guard { of } if change.added == added => Some(of.as_str()),
+            _ => None,
+        });
+        let names: Vec<&str> = names.collect();
+        (!names.is_empty()).then(|| PublicFact {
+            weight,
+            count: names.len(),
+            phrase,
+            parts: vec![Text::list(&names, 3)],
+            several: names.len() > 1,
+        })
+    })
+}
