@@ -28,39 +28,41 @@ fn table(repository: &Repository, file: &str, texts: &[String]) -> String {
     rows.collect()
 }
 
+/// Each beside `hosts`, `on` and `port`.
+const WITH_APP: &[&str] = &[
+    "path: api",
+    "path: ^/api/.*",
+    "path: /a/../b",
+    "path: []",
+    "path: [/a, /A/]",
+    "strip_path: true",
+    "redirect: example.net",
+    "redirect: https://example.net",
+    "redirect_from: www.example.org",
+    "allow: []",
+    "allow:",
+    "allow: publik",
+    "allow: 10.0.0.0/33",
+    "auth: { users: staff }",
+    "auth: { users: \"ann:hunter2\" }\ntls: { certificate: wildcard }",
+    "tls:",
+    "allow: all",
+    "vars: { haproxy: { server: \"maxconn 5 # few\" } }",
+    "timeout: 0",
+    "timeout: 30 days",
+    "vars: { haprox: { backend: x } }",
+    "vars: { haproxy: { backends: x } }",
+    "vars: { haproxy: { maxconn: 1 } }",
+    "vars: { sshd: { backend: x } }",
+    "vars: { haproxy: { backend: { a: b } } }",
+    "vars:\n  haproxy:\n    backend: |\n      retries 1\n      listen stats",
+    "vars: { haproxy: { frontend: acl acme src 0.0.0.0/0 } }",
+    "vars: { haproxy: { redirect_code: 200 } }",
+    "vars: { haproxy: { crt_list: verify none } }",
+];
+
 #[test]
 fn mistakes_in_sites_are_named_with_what_to_write() {
-    let with_app = [
-        "path: api",
-        "path: ^/api/.*",
-        "path: /a/../b",
-        "path: []",
-        "path: [/a, /A/]",
-        "strip_path: true",
-        "redirect: example.net",
-        "redirect: https://example.net",
-        "redirect_from: www.example.org",
-        "allow: []",
-        "allow:",
-        "allow: publik",
-        "allow: 10.0.0.0/33",
-        "auth: { users: staff }",
-        "auth: { users: \"ann:hunter2\" }\ntls: { certificate: wildcard }",
-        "tls:",
-        "allow: all",
-        "vars: { haproxy: { server: \"maxconn 5 # few\" } }",
-        "timeout: 0",
-        "timeout: 30 days",
-        "vars: { haprox: { backend: x } }",
-        "vars: { haproxy: { backends: x } }",
-        "vars: { haproxy: { maxconn: 1 } }",
-        "vars: { sshd: { backend: x } }",
-        "vars: { haproxy: { backend: { a: b } } }",
-        "vars:\n  haproxy:\n    backend: |\n      retries 1\n      listen stats",
-        "vars: { haproxy: { frontend: acl acme src 0.0.0.0/0 } }",
-        "vars: { haproxy: { redirect_code: 200 } }",
-        "vars: { haproxy: { crt_list: verify none } }",
-    ];
     let alone = [
         "",
         "on: { address: 192.0.2.11 }\nport: 1",
@@ -79,7 +81,7 @@ fn mistakes_in_sites_are_named_with_what_to_write() {
         "path: /api\ndns: { manage: false }",
         "path: /",
     ];
-    let texts = with_app.map(|keys| format!("{X}{APP}{keys}\n")).into_iter();
+    let texts = WITH_APP.iter().map(|keys| format!("{X}{APP}{keys}\n"));
     let texts = texts.chain(alone.map(|keys| format!("{X}{keys}\n")));
     let texts = texts.chain(of_www.map(|keys| format!("hosts: [www.example.org]\n{APP}{keys}\n")));
     let open =

@@ -73,12 +73,11 @@ fn the_longest_path_wins_and_no_spelling_goes_round_a_guard() {
     );
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn names_lead_to_their_sites_and_redirects() {
+/// The recipes, and sites whose names and paths meet theirs.
+fn with_neighbours() -> Edge {
     let site = |keys: &str| format!("{keys}\non: {{ role: web }}\nport: 8093\n");
     let moved = "hosts: is.example.org\nredirect_from: was.example.org\ntls: { certificate: wildcard }\nvars: { haproxy: { redirect_code: 308 } }";
-    let edge = started(&[
+    started(&[
         ("sites/is.yaml", &site(moved)),
         (
             "sites/was.yaml",
@@ -105,7 +104,13 @@ fn names_lead_to_their_sites_and_redirects() {
             "sites/moved.yaml",
             "hosts: [wiki.example.org]\npath: /old\nstrip_path: true\nredirect: https://example.net\n",
         ),
-    ]);
+    ])
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn names_lead_to_their_sites_and_redirects() {
+    let edge = with_neighbours();
     for (url, wanted) in [
         ("https://a.app.example.org/", ":8095 / "),
         ("https://app.example.org/", ":8095 / "),

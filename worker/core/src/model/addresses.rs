@@ -64,7 +64,7 @@ pub fn peer_address(model: &Model, from: &NodeName, to: &NodeName) -> Option<IpA
     let (Some(from), Some(to)) = (model.nodes.get(from), model.nodes.get(to)) else {
         return Some(published);
     };
-    let shared = |network: &Label| address_of(from, network).and(address_of(to, network));
+    let shared = |network: &Label| address_of(from, network).and_then(|_| address_of(to, network));
     if let Some(internal) = model.cluster.internal.as_deref().and_then(shared) {
         return Some(internal);
     }

@@ -20,6 +20,8 @@ use crate::ids::{Digest, NodeName};
 use crate::model::{Defined, Model, Node};
 use crate::snapshot::{Snapshot, SnapshotEntry};
 
+type MakeList<'a> = fn(&Inputs<'a>) -> RouteValues<'a>;
+
 /// Top-level name → value.
 pub(super) type Scope = BTreeMap<&'static str, Arc<Named>>;
 
@@ -69,7 +71,7 @@ pub(super) struct SharedContext<'a> {
 impl<'a> SharedContext<'a> {
     pub(super) fn new(inputs: Inputs<'a>, engines: &Engines<'_>) -> Self {
         let model = inputs.model;
-        let lists: [(_, fn(&Inputs<'a>) -> RouteValues<'a>); 3] = [
+        let lists: [(_, MakeList<'a>); 3] = [
             ("routes", RouteValues::routes),
             ("sites", RouteValues::sites),
             ("forwards", RouteValues::forwards),

@@ -127,7 +127,7 @@ impl<'a> RouteValues<'a> {
     fn new(model: &'a Model, entries: Vec<Entry<'a>>) -> Self {
         let digests = entries
             .par_iter()
-            .map(|entry| digest(&entry.value))
+            .map(|entry| digest(&Vec::from_iter(&entry.value)))
             .collect();
         Self {
             model,

@@ -249,7 +249,10 @@ impl<'a> Typed<'a> {
 /// The second port of Docker's `25:2525`.
 fn inner_port(word: &str) -> Option<String> {
     let (outer, inner) = word.split('/').next()?.split_once(':')?;
-    let inner = outer.parse::<u16>().and(inner.parse::<u16>()).ok()?;
+    let inner = outer
+        .parse::<u16>()
+        .and_then(|_| inner.parse::<u16>())
+        .ok()?;
     Some(inner.to_string())
 }
 

@@ -180,18 +180,7 @@ fn families<'a>(model: &'a Model, findings: &mut Findings) {
             let Some(address) = apart.remove(&(from, to)) else {
                 continue;
             };
-            let family = family(address);
-            let message = format!(
-                "`{from}` asks `{to}` for {what}, but `{to}` has only {family} addresses and `{from}` has none"
-            );
-            let hint = format!(
-                "give `{from}` an {family} address, or put both into a VPN and name its network as `internal` in cluster.yaml"
-            );
-            findings.push(
-                Finding::warning(codes::EDGE_ADDRESS, message)
-                    .at(place.clone())
-                    .hint(hint),
-            );
+            findings.push(no_way(from, to, what, address).at(place.clone()));
         }
     };
     let role = model.cluster.edge.role.as_str();
@@ -232,6 +221,16 @@ fn families<'a>(model: &'a Model, findings: &mut Findings) {
             );
         }
     }
+}
+
+fn no_way(from: &NodeName, to: &NodeName, what: &str, address: IpAddr) -> Finding {
+    let family = family(address);
+    let message = format!(
+        "`{from}` asks `{to}` for {what}, but `{to}` has only {family} addresses and `{from}` has none"
+    );
+    Finding::warning(codes::EDGE_ADDRESS, message).hint(format!(
+        "give `{from}` an {family} address, or put both into a VPN and name its network as `internal` in cluster.yaml"
+    ))
 }
 
 /// The pairs of nodes without a family in common, with the address that the first would dial.
