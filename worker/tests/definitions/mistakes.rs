@@ -286,7 +286,7 @@ fn components_that_are_older_than_a_key_are_named_and_never_see_its_site() {
     assert_eq!(repository.file("vps1", "/etc/own"), "www");
     let said = told(&repository, &[]);
     assert!(
-        said.starts_with("warning WL225 sites/x.yaml:4 the component `own` does not see"),
+        said.starts_with("warning WL225 sites/x.yaml:4 the component `own` does nothing"),
         "{said}"
     );
 }
