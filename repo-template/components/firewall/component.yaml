@@ -79,6 +79,10 @@ takeover:
       {% for port in [vars.ssh_port] if vars.ssh_port else node.ssh.listen -%}
       port {{ port }}/tcp
       {% endfor -%}
+      {#- Behind a router the component sshd says better what to write, if the worker arrives at another port. -#}
+      {% if node.listen != node.addresses -%}
+      port 22/tcp
+      {% endif -%}
       {% if cluster.edge.role in node.roles -%}
       port 80/tcp
       port 443/tcp

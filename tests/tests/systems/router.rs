@@ -57,19 +57,19 @@ fn a_name_server_at_home_listens_on_the_address_that_it_has() -> Result<()> {
 
     // The roll does not begin, and the message says what to write.
     let said = cluster.says(&["roll", "--yes"])?;
-    let listen = format!("listen: [{home}]");
+    let listen = format!("listen: {{ public: {home} }}");
     said.ended(1).names(&["homelab", "bind-primary", &listen]);
     assert_eq!(
         homelab.sh("ls /etc/bind/windlass.key 2>&1 | grep -c cannot")?,
         "1"
     );
 
-    // People also write the address that it has there.
+    // The component's own variable does as well. People also write the address that it has there.
     let both = format!("lan: {home}, public: {router}");
     cluster.replace("nodes/homelab.yaml", &format!("public: {router}"), &both)?;
     let lan = format!("networks: {{ lan: {home}/32,");
     cluster.replace("cluster.yaml", "networks: {", &lan)?;
-    let vars = format!("{{ bind-primary: {{ {listen} }}, firewall: {{ open: [6000] }} }}");
+    let vars = format!("{{ bind-primary: {{ listen: [{home}] }}, firewall: {{ open: [6000] }} }}");
     set(&cluster, "homelab", &vars)?;
     roll(&cluster)?;
     let listens = homelab.sh("ss -Hltn 'sport = :53'")?;
