@@ -54,7 +54,7 @@ impl WorkersFixture {
         let cluster = format!(
             "name: example\ndomain: example.org\nnetworks: {{ public: {network}.0/24 }}\norder: [{order}]\n\
              edge: {{ role: web, network: public }}\n\
-             policy: {{ min_healthy_time: 0s, healthy_deadline: 3m, progress_deadline: 10m, reconnect_deadline: 30s{policy} }}\n"
+             policy: {{ min_healthy_time: 0s, healthy_deadline: 3m, progress_deadline: 10m{policy} }}\n"
         );
         place.write("cluster.yaml", &cluster)?;
         Ok(place)

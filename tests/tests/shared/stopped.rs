@@ -12,7 +12,8 @@ use super::worker::Worker;
 #[ignore = "lab: needs root"]
 fn a_worker_that_wakes_in_mid_turn_is_refused_by_the_node() -> Result<()> {
     let broker = Broker::start()?;
-    let place = WorkersFixture::make(&["vps1", "vps2"], "")?;
+    // It may be stopped before it has reconnected. The node must then outwait the broker.
+    let place = WorkersFixture::make(&["vps1", "vps2"], ", reconnect_deadline: 3m")?;
     let first = place.push("one")?;
     let address = broker.node(0).address();
     let workers = [
