@@ -322,10 +322,27 @@ fn rejects_replacement(error: &Error) -> bool {
         Error::Api(problem) => {
             let kind = problem.r#type.as_deref().unwrap_or_default();
             // `unauthorized`: the earlier certificate came from an account that was lost since.
-            [":alreadyReplaced", ":malformed", ":unauthorized"]
-                .iter()
-                .any(|own| kind.ends_with(own))
+            // `serverInternal`: pebble does not find it, and would not at any later try.
+            let (_, kind) = kind.rsplit_once(':').unwrap_or_default();
+            matches!(
+                kind,
+                "alreadyReplaced" | "malformed" | "unauthorized" | "serverInternal"
+            )
         }
         _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_earlier_certificate_that_is_not_found_prevents_no_order_but_a_limit_does() {
+        for (kind, goes_on) in [("serverInternal", true), ("rateLimited", false)] {
+            let problem = serde_json::json!({"type": format!("urn:ietf:params:acme:error:{kind}")});
+            let error = Error::Api(serde_json::from_value(problem).unwrap());
+            assert_eq!(rejects_replacement(&error), goes_on, "{kind}");
+        }
     }
 }

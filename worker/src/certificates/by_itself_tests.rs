@@ -109,12 +109,13 @@ async fn what_its_authority_wants_replaced_is_replaced() {
         "start": (now - SignedDuration::from_hours(2)).to_string(),
         "end": (now - SignedDuration::from_hours(1)).to_string(),
     }});
-    cluster.world.pebble.suggest(pem.reveal(), &window).await;
+    let pebble = &cluster.world.pebble;
+    pebble.suggest(pem.reveal(), &window).await;
+    let leaf = renewer.order_runner.files.leaf(&blog).unwrap().unwrap();
     let running = Running::start(&cluster);
     running.sees(2).await;
     running.end().await;
-    let log = cluster.world.pebble.log();
-    assert!(log.contains("is a replacement of"), "{log}");
+    pebble.assert_replaced_once(&leaf.serial);
 }
 
 #[tokio::test]

@@ -134,6 +134,14 @@ impl Pebble {
         std::fs::read_to_string(self.dir.path().join("pebble.log")).unwrap()
     }
 
+    /// Requires that it took one order as the replacement of this certificate. It does not find the
+    /// one serial in 256 that begins with a sign byte (letsencrypt/pebble#550), and then takes none.
+    pub(crate) fn assert_replaced_once(&self, serial: &str) {
+        let log = self.log();
+        let taken = log.matches("is a replacement of").count();
+        assert_eq!(taken, usize::from(!serial.starts_with("00")), "{log}");
+    }
+
     /// Sets its suggestion for a certificate's renewal.
     pub(crate) async fn suggest(&self, pem: &str, info: &Value) {
         let url = format!("https://127.0.0.1:{}/set-renewal-info/", self.management);

@@ -55,18 +55,17 @@ async fn an_authority_suggests_when_and_is_told_what_is_replaced() {
     let next = due(&wanted, &known, Timestamp::now()).unwrap();
     assert_eq!(next.why, DueReason::Suggested);
     assert!(next.at <= Timestamp::now() && !next.put_off, "{next:?}");
-    let replaced = || world.pebble.log().matches("is a replacement of").count();
-    assert_eq!(replaced(), 0);
+    assert!(!world.pebble.log().contains("is a replacement of"));
     let second = AcmeFixture::issued(world.run(&wanted).await);
     assert_ne!(second.serial, first.serial);
-    assert_eq!(replaced(), 1, "{}", world.pebble.log());
+    world.pebble.assert_replaced_once(&first.serial);
 
     // A worker with an older disk replaces the first certificate again. The authority knows that
     // one as replaced, which does not prevent the order.
     files.put_whole(&wanted.name, &pem).unwrap();
     suggested(&world, &wanted, &first).await;
     AcmeFixture::issued(world.run(&wanted).await);
-    assert_eq!(replaced(), 1, "{}", world.pebble.log());
+    world.pebble.assert_replaced_once(&first.serial);
 }
 
 #[tokio::test]
