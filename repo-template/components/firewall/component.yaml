@@ -49,7 +49,7 @@ checks:
     finding: '(?<file>/etc/windlass/firewall\.v[46]):(?<line>\d+): (?<message>.+)'
   # ufw, firewalld and rules made by hand are asked as well. Without a word of them a gate would fail, and nobody knew why.
   - label: no other firewall closes what the definitions open
-    run: sh beside.sh check{% if [r for r in routes if r.tls] | length == 0 %} 443{% endif %}
+    run: sh beside.sh check{% if [c for c in certificates if c.sites] | length == 0 %} 443{% endif %}
     on: node
     finding: '(?<message>.+ lets nobody in on port .+)'
   # With a name that is not there everything would be open.
@@ -94,8 +94,8 @@ takeover:
       {% for route in [r for r in routes if r.listen and r.here] -%}
       port {{ route.listen }}/{{ route.protocol }}
       {% endfor -%}
-      {% for route in [r for r in routes if r.port and r.here] -%}
-      port {{ route.port }}/tcp
+      {% for port in [r.port for r in routes if r.port and r.here] -%}
+      port {{ port }}/tcp
       {% endfor -%}
       {% for offer in offers.ports -%}
       {% if offer.node == node.name and offer.on | default(value="") != "local" -%}

@@ -139,7 +139,7 @@ takeover:
     given: |
       {% for address in vars.listen -%}
       listen {{ address }} 80
-      {% if [r for r in routes if r.tls] | length > 0 -%}
+      {% if [c for c in certificates if c.sites] | length > 0 -%}
       listen {{ address }} 443
       {% endif -%}
       {% for route in [r for r in routes if r.protocol == "tcp" and r.here] -%}
@@ -150,9 +150,9 @@ takeover:
       {% endfor -%}
       {% endfor -%}
       listen 127.0.0.1 8404
-      {% for route in [r for r in routes if r.held] -%}
-      {% for host in route.held -%}
-      host {{ host }}{% if [own for own in route.secure if own.host == host] | length > 0 %} tls{% endif %}
+      {% for route in routes -%}
+      {% for host in route.held or [] -%}
+      host {{ host }}{% if route.tls and (route.secure[0].host == host or host in [own.host for own in route.secure]) %} tls{% endif %}
       {% endfor -%}
       {% endfor -%}
 

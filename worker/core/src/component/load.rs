@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use rayon::prelude::*;
+
 use super::folder::Folder;
 use super::format::Component;
 use super::{order, validate};
@@ -38,18 +40,18 @@ impl Components {
 pub fn load(snapshot: &Snapshot) -> (Components, Findings) {
     let mut findings = Findings::default();
     let mut folders = Vec::new();
-    for (name, files) in by_folder(snapshot) {
-        match read(name, files) {
-            Ok(folder) => {
-                let mut found = validate::folder(&folder);
-                found.extend(unreadable(&folder));
-                if !found.has_errors() {
-                    folders.push(Arc::new(folder));
-                }
-                findings.extend(found);
-            }
-            Err(errors) => findings.extend(errors),
+    let judged = Vec::from_iter(by_folder(snapshot)).into_par_iter();
+    let judged = judged.map(|(name, files)| match read(name, files) {
+        Ok(folder) => {
+            let mut found = validate::folder(&folder);
+            found.extend(unreadable(&folder));
+            ((!found.has_errors()).then_some(folder), found)
         }
+        Err(errors) => (None, errors),
+    });
+    for (folder, found) in judged.collect::<Vec<_>>() {
+        folders.extend(folder.map(Arc::new));
+        findings.extend(found);
     }
     let ordered = order::ordered(folders, findings.has_errors(), &mut findings);
     let names = ordered.iter().map(|folder| folder.name().clone()).collect();

@@ -59,11 +59,11 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
         return refused(findings);
     }
     let results: Vec<(Release, Vec<RenderedFile>, Findings, Places)> = nodes
-        .par_iter()
-        .map(|node| NodeRelease::new(&shared, &engines, cache, &offered, node).make())
+        .into_par_iter()
+        .map(|node| NodeRelease::new(&shared, &engines, cache, &offered, &node).make())
         .collect();
     let mut releases = BTreeMap::new();
-    let mut used = BTreeMap::new();
+    let mut used = Vec::new();
     let mut rendered = 0;
     let mut places = Places::new();
     for (release, outputs, found, written) in results {
@@ -71,13 +71,13 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
         findings.extend(found.into_iter().map(|own| at_variable(&inputs, own)));
         for output in outputs {
             rendered += usize::from(output.fresh);
-            used.entry(output.key).or_insert(output.made);
+            used.push((output.key, output.made));
         }
         releases.insert(release.meta.node.clone(), release);
     }
     *cache = RenderCache {
         engines: by_digest(inputs.components, engines),
-        files: used,
+        files: used.into_iter().collect(),
         rendered,
     };
     if findings.has_errors() {
@@ -88,7 +88,8 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     bundle.incomplete = missing(&inputs, &bundle);
     bundle.pending = pending_hosts(&inputs);
     bundle.ports = offered.ports;
-    bundle.sources = sources(&inputs, &bundle, &places);
+    // Freeing the values of many sites takes as long as this does.
+    (bundle.sources, ()) = rayon::join(|| sources(&inputs, &bundle, &places), || drop(shared));
     let findings = findings.into_iter().chain(bundle.incomplete.clone());
     let findings = findings.chain(pending(&inputs));
     RenderResult {

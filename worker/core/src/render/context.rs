@@ -78,6 +78,10 @@ impl<'a> SharedContext<'a> {
         ];
         let is_read = |name| engines.values().any(|own| own.engine.reads(name));
         let routes = lists.into_iter().filter(|(name, _)| is_read(*name));
+        let (routes, zones) = rayon::join(
+            || routes.map(|(name, make)| (name, make(&inputs))).collect(),
+            || ZoneValues::new(model),
+        );
         Self {
             inputs,
             cluster: cluster(model),
@@ -85,8 +89,8 @@ impl<'a> SharedContext<'a> {
             definitions: definitions(model),
             certificates: certificates(&inputs, true),
             public_certificates: certificates(&inputs, false),
-            routes: routes.map(|(name, make)| (name, make(&inputs))).collect(),
-            zones: ZoneValues::new(model),
+            routes,
+            zones,
             digests: digests(inputs.snapshot),
         }
     }

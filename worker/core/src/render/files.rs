@@ -176,7 +176,8 @@ impl<'a> Entry<'a> {
         let sources = self.sources.iter().copied();
         let mut rest: Vec<&str> = item.chain(sources).map(AsRef::as_ref).collect();
         rest.push(&folder.file);
-        rest.sort_unstable();
+        // A few sorted lists, which the stable sort only merges.
+        rest.sort();
         rest.dedup();
         let rest: Vec<String> = rest
             .into_iter()

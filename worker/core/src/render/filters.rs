@@ -1,6 +1,7 @@
 //! The few functions, filters and tests that configuration files need and Tera does not have. None
 //! of them can see anything but its arguments.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use serde_json::json;
@@ -19,6 +20,7 @@ pub(super) fn register(tera: &mut Tera) {
         shell_quote(text)
     });
     tera.register_filter("own_lines", own_lines);
+    tera.register_filter("unique", |all: &[Value], _: Kwargs, _: &State| unique(all));
     tera.register_test("ipv4", |text: &str, _: Kwargs, _: &State| {
         matches!(text.parse(), Ok(IpAddr::V4(_)))
     });
@@ -35,6 +37,24 @@ fn own_lines(value: Value, _: Kwargs, _: &State) -> Value {
         .iter()
         .map(|line| line.trim_start_matches('\u{feff}').trim());
     texts(lines.filter(|line| !line.is_empty()))
+}
+
+/// The first of equal values. Tera's own compares each with all others: seconds for the ports of
+/// some thousand sites.
+fn unique(all: &[Value]) -> Vec<Value> {
+    let (mut texts, mut numbers, mut others) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+    // 1.0 equals 1.
+    let has_fractions = all.iter().any(Value::is_f64);
+    let is_new = |value: &&Value| match (value.as_str(), value.as_i128()) {
+        (Some(text), _) => texts.insert(text.to_owned()),
+        (None, Some(number)) if !has_fractions => numbers.insert(number),
+        _ if others.contains(*value) => false,
+        _ => {
+            others.push((*value).clone());
+            true
+        }
+    };
+    all.iter().filter(is_new).cloned().collect()
 }
 
 /// Whether `offers` takes the number or text as a port.
@@ -93,6 +113,25 @@ mod tests {
         assert_eq!(txt_quote("ü"), r#""\195\188""#);
         let long = txt_quote(&"x".repeat(256));
         assert_eq!(long, format!("\"{}\" \"x\"", "x".repeat(255)));
+    }
+
+    #[test]
+    fn unique_keeps_what_that_of_tera_keeps() {
+        let rendered = |tera: &Tera, list: &str| {
+            let text = format!("{{{{ {list} | unique }}}}");
+            tera.render_str(&text, &tera::Context::new(), false)
+                .unwrap()
+        };
+        let (theirs, mut ours) = (Tera::default(), Tera::default());
+        register(&mut ours);
+        for list in [
+            "[]",
+            "[3, 1, 3, '3', 'a', 'a', true, 1, true]",
+            "[1, 1.0, 2.5, 2.5, 2]",
+            "[[1], [1], [2], {'a': 1}, {'a': 1}]",
+        ] {
+            assert_eq!(rendered(&ours, list), rendered(&theirs, list), "{list}");
+        }
     }
 
     #[test]

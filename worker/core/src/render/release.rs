@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use rayon::prelude::*;
+
 use super::cache::{Engines, RenderCache};
 use super::commands::Commands;
 use super::context::{NodeScope, Scope, SharedContext, context_of};
@@ -15,7 +17,9 @@ use super::shared_context;
 use super::sources::Places;
 use crate::codes::components as codes;
 use crate::component::Folder;
+use crate::component::format::FileEntry;
 use crate::finding::{Finding, Findings, Location};
+use crate::gate::Gate;
 use crate::ids::NodePath;
 use crate::release::{FileMeta, Release, ReleaseComponent, ReleaseMeta};
 
@@ -29,6 +33,14 @@ pub(super) struct NodeRelease<'a> {
     findings: Findings,
     outputs: Vec<RenderedFile>,
     files: BTreeMap<NodePath, (FileMeta, Arc<[u8]>, Location)>,
+}
+
+/// What one component adds to a release.
+struct ComponentOutput<'a> {
+    folder: &'a Folder,
+    files: Vec<(&'a FileEntry, Vec<Result<RenderedFile, Finding>>)>,
+    commands: Result<ReleaseComponent, Findings>,
+    gates: Result<Vec<(Gate, Location)>, Findings>,
 }
 
 impl<'a> NodeRelease<'a> {
@@ -54,21 +66,21 @@ impl<'a> NodeRelease<'a> {
     pub(super) fn make(mut self) -> (Release, Vec<RenderedFile>, Findings, Places) {
         let mut components = Vec::new();
         let (mut gates, mut places) = (Vec::new(), Places::new());
-        for folder in self.shared.inputs.components.iter() {
-            let Some(compiled) = self.engines.get(folder.name().as_str()) else {
-                continue;
-            };
-            if !folder.is_on(self.node.name, self.node.node) {
-                continue;
+        let folders = self.shared.inputs.components.iter();
+        let folders = folders.filter(|folder| folder.is_on(self.node.name, self.node.node));
+        let outputs: Vec<ComponentOutput<'a>> = Vec::from_iter(folders)
+            .into_par_iter()
+            .filter_map(|folder| {
+                let compiled = self.engines.get(folder.name().as_str())?;
+                Some(self.render(folder, &compiled.engine))
+            })
+            .collect();
+        for output in outputs {
+            for (entry, results) in output.files {
+                self.add_files(output.folder, entry, results);
             }
-            let engine = &compiled.engine;
-            let scope = self.scope_of(folder);
-            self.add_files(folder, engine, &scope);
-            let public = context_of(&self.shared.public(&scope));
-            let commands = Commands::new(folder, engine, &public, &self.shared.inputs);
-            components.push(self.keep(commands.component()));
-            let resolver = Gates::new(folder, engine, &public, self.shared.inputs);
-            let found = self.keep(resolver.of_node(self.node.name));
+            components.push(self.keep(output.commands));
+            let found = self.keep(output.gates);
             for (gate, place) in found.into_iter().flatten() {
                 places.insert(gate.subject(self.node.name).to_owned(), place);
                 gates.push(gate);
@@ -119,24 +131,42 @@ impl<'a> NodeRelease<'a> {
         scope
     }
 
-    fn add_files(&mut self, folder: &Folder, engine: &Engine, scope: &Scope) {
-        let maker = files::Maker::new(folder, engine, scope, self.cache, self.shared.inputs);
-        for (index, entry) in folder.definition.files.iter().enumerate() {
-            for result in maker.entry(index, entry) {
-                let mut output = match result {
-                    Ok(output) => output,
-                    Err(finding) => {
-                        self.findings.push(finding);
-                        continue;
-                    }
-                };
-                if let Some(made) = output.made.as_ref() {
-                    let meta = files::meta(folder, entry, made, std::mem::take(&mut output.inputs));
-                    let place = folder.place(&entry.path);
-                    self.add(made.path.clone(), meta, Arc::clone(&made.content), place);
+    fn render(&self, folder: &'a Folder, engine: &Engine) -> ComponentOutput<'a> {
+        let inputs = self.shared.inputs;
+        let scope = self.scope_of(folder);
+        let maker = files::Maker::new(folder, engine, &scope, self.cache, inputs);
+        let entries = folder.definition.files.par_iter().enumerate();
+        let public = context_of(&self.shared.public(&scope));
+        ComponentOutput {
+            folder,
+            files: entries
+                .map(|(index, entry)| (entry, maker.entry(index, entry)))
+                .collect(),
+            commands: Commands::new(folder, engine, &public, &inputs).component(),
+            gates: Gates::new(folder, engine, &public, inputs).of_node(self.node.name),
+        }
+    }
+
+    fn add_files(
+        &mut self,
+        folder: &Folder,
+        entry: &FileEntry,
+        results: Vec<Result<RenderedFile, Finding>>,
+    ) {
+        for result in results {
+            let mut output = match result {
+                Ok(output) => output,
+                Err(finding) => {
+                    self.findings.push(finding);
+                    continue;
                 }
-                self.outputs.push(output);
+            };
+            if let Some(made) = output.made.as_ref() {
+                let meta = files::meta(folder, entry, made, std::mem::take(&mut output.inputs));
+                let place = folder.place(&entry.path);
+                self.add(made.path.clone(), meta, Arc::clone(&made.content), place);
             }
+            self.outputs.push(output);
         }
     }
 

@@ -23,7 +23,7 @@ use crate::yaml::At;
 pub(super) struct RouteValues<'a> {
     model: &'a Model,
     entries: Vec<Entry<'a>>,
-    /// Of the entries' values.
+    /// Of the entries' values, and of the machines on which sites run beside `on_nodes`.
     digests: Vec<Digest>,
 }
 
@@ -127,7 +127,13 @@ impl<'a> RouteValues<'a> {
     fn new(model: &'a Model, entries: Vec<Entry<'a>>) -> Self {
         let digests = entries
             .par_iter()
-            .map(|entry| digest(&Vec::from_iter(&entry.value)))
+            .map(|entry| {
+                let machines = match entry.servers {
+                    Servers::OfSite(site) => Some(texts(site.addresses())),
+                    _ => None,
+                };
+                digest(&(Vec::from_iter(&entry.value), machines))
+            })
             .collect();
         Self {
             model,
@@ -145,9 +151,10 @@ impl<'a> RouteValues<'a> {
             )
         };
         let peers: Peers<'_> = model.nodes.keys().map(peer).collect();
+        let view = digest(&(node, &peers));
         let items = self
             .entries
-            .iter()
+            .par_iter()
             .zip(&self.digests)
             .map(|(entry, shared)| {
                 let (key, own) = match entry.servers {
@@ -165,7 +172,11 @@ impl<'a> RouteValues<'a> {
                     ),
                 };
                 let here = entry.on.contains(&node);
-                let whole = digest(&(here, &own));
+                // A site's servers follow from what `shared` and `view` stand for.
+                let whole = match entry.servers {
+                    Servers::OfSite(_) => view,
+                    _ => digest(&(here, &own)),
+                };
                 let whole = Digest::of_parts([shared, &whole].map(|own| own.as_bytes().as_slice()));
                 let mut value = entry.value.clone();
                 value.insert("here".into(), Value::from(here));

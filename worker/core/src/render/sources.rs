@@ -1,6 +1,8 @@
 //! Finds the repository lines that a gate follows from, so that a failed gate can name them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
+
+use rayon::prelude::*;
 
 use super::inputs::Inputs;
 use crate::finding::Location;
@@ -15,25 +17,22 @@ pub(super) type Places = BTreeMap<String, Location>;
 pub(super) fn sources(inputs: &Inputs<'_>, bundle: &Bundle, places: &Places) -> Sources {
     let model = inputs.model;
     let hosts = SitesByHost::new(model);
-    let mut all = Sources::new();
-    for (node, release) in &bundle.releases {
-        for gate in &release.meta.gates {
-            let subject = gate.subject(node);
-            if all.contains_key(subject) {
-                continue;
-            }
-            let mut found = of_definition(inputs, &hosts, gate);
-            if found.is_empty() {
-                found.extend(
-                    places
-                        .get(subject)
-                        .map(|at| source(SourceKind::Gate, at.clone())),
-                );
-            }
-            all.insert(subject.to_owned(), found);
+    let releases = bundle.releases.iter();
+    let gates = releases.flat_map(|(node, release)| {
+        let gates = release.meta.gates.iter();
+        gates.map(move |gate| (gate.subject(node), gate))
+    });
+    let mut seen = HashSet::new();
+    let first: Vec<(&str, &Gate)> = gates.filter(|(subject, _)| seen.insert(*subject)).collect();
+    let all = first.into_par_iter().map(|(subject, gate)| {
+        let mut found = of_definition(inputs, &hosts, gate);
+        if found.is_empty() {
+            let at = places.get(subject);
+            found.extend(at.map(|at| source(SourceKind::Gate, at.clone())));
         }
-    }
-    all
+        (subject.to_owned(), found)
+    });
+    all.collect::<Vec<_>>().into_iter().collect()
 }
 
 fn source(kind: SourceKind, at: Location) -> Source {

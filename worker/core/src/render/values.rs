@@ -3,7 +3,6 @@
 
 use std::sync::{Arc, OnceLock};
 
-use rayon::prelude::*;
 use serde::Serialize;
 use serde_json::Value as Json;
 use tera::{Map, Value};
@@ -67,9 +66,11 @@ impl Named {
     }
 
     fn digests(&self) -> &(Digest, Vec<Digest>) {
+        // Not in parallel: a thread that waits for others takes up new work, which may need this
+        // very cell.
         self.digests.get_or_init(|| match self.value.as_array() {
             Some(values) => {
-                let digests: Vec<Digest> = values.par_iter().map(digest).collect();
+                let digests: Vec<Digest> = values.iter().map(digest).collect();
                 (of_all(&digests), digests)
             }
             None => (digest(&self.value), Vec::new()),

@@ -6,8 +6,8 @@ use tera::Value;
 
 pub(super) mod unread;
 
-use super::values::{Files, Named, object, own_vars, text, texts};
-use crate::ids::NodeName;
+use super::values::{Files, Named, digest, object, own_vars, text, texts};
+use crate::ids::{Digest, NodeName};
 use crate::model::names::DomainName;
 use crate::model::rdata::soa;
 use crate::model::record_set::RecordSet;
@@ -25,6 +25,8 @@ struct SharedZone<'a> {
     secondaries: Vec<&'a NodeName>,
     /// Without the values that depend on the node.
     value: tera::Map,
+    /// Of `value`.
+    digest: Digest,
     files: Files,
 }
 
@@ -44,6 +46,7 @@ impl<'a> ZoneValues<'a> {
     pub(super) fn on(&self, node: &NodeName) -> Arc<Named> {
         let mut values = Vec::with_capacity(self.zones.len());
         let mut files = Vec::with_capacity(self.zones.len());
+        let mut digests = Vec::with_capacity(self.zones.len());
         for shared in &self.zones {
             let mut value = shared.value.clone();
             let is_primary = shared.primary.contains(&node);
@@ -58,10 +61,12 @@ impl<'a> ZoneValues<'a> {
                 let addresses = servers.filter_map(|to| peer_address(self.model, node, to));
                 value.insert(key.into(), texts(addresses));
             }
+            let own = Vec::from_iter(value.values().skip(shared.value.len()));
+            digests.push(digest(&(shared.digest, own)));
             values.push(Value::from(value));
             files.push(Arc::clone(&shared.files));
         }
-        Named::list(values, files)
+        Named::digested(values, files, digests)
     }
 }
 
@@ -75,10 +80,12 @@ fn shared_zone<'a>(
     files.push(&zone.file);
     files.sort_unstable();
     files.dedup();
+    let value = zone_value(model, name, zone, records);
     SharedZone {
+        digest: digest(&Vec::from_iter(&value)),
         primary: model.nodes_of(&zone.primary),
         secondaries: model.nodes_of(&zone.secondaries),
-        value: zone_value(model, name, zone, records),
+        value,
         files: files.into_iter().map(Arc::from).collect(),
     }
 }

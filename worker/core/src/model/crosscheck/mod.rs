@@ -1,6 +1,8 @@
 //! Cross-checks: rules that no single file can check. Each is a small function in the lists below.
 //! It finds every violation of its own rule and leaves the others to their checks.
 
+use rayon::prelude::*;
+
 use super::Model;
 use crate::finding::Findings;
 use crate::snapshot::Snapshot;
@@ -86,14 +88,13 @@ const ONLY_COMPLETE: [Check; 22] = [
 /// Runs every check whose result can be trusted; `complete` says that all files could be read.
 pub(super) fn run(model: &Model, snapshot: &Snapshot, complete: bool) -> Findings {
     let view = View::new(model, snapshot);
-    let mut findings = Findings::default();
-    ALWAYS.iter().for_each(|check| check(&view, &mut findings));
-    if complete {
-        ONLY_COMPLETE
-            .iter()
-            .for_each(|check| check(&view, &mut findings));
-    }
-    findings
+    let further: &[Check] = if complete { &ONLY_COMPLETE } else { &[] };
+    let found = ALWAYS.par_iter().chain(further).map(|check| {
+        let mut findings = Findings::default();
+        check(&view, &mut findings);
+        findings
+    });
+    found.collect::<Vec<_>>().into_iter().flatten().collect()
 }
 
 #[cfg(test)]
