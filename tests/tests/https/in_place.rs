@@ -103,7 +103,7 @@ fn many_certificates_are_renewed_in_few_rolls() -> Result<()> {
     let last = sites.last().map_or("", String::as_str).to_owned();
     // vps3 is the last in each roll. Any certificate may be the last.
     place.until("every VPS serves all of them over HTTPS", || {
-        sites.iter().all(|site| place.is_secure("vps3", site))
+        sites.iter().rev().all(|site| place.is_secure("vps3", site))
     })?;
     place.at_rest()?;
     ensure!(
@@ -112,12 +112,12 @@ fn many_certificates_are_renewed_in_few_rolls() -> Result<()> {
         place.authority.log()
     );
     let workers = place.haproxies()?;
-    let of = |place: &HttpsFixture| -> Result<Vec<String>> {
-        let serial =
-            |site: &String| Ok(place.serials(&format!("{site}.example.org"))?["vps3"].clone());
-        sites.iter().map(serial).collect()
+    let serial = |place: &HttpsFixture, site: &str| -> Result<String> {
+        Ok(place.serials(&format!("{site}.example.org"))?["vps3"].clone())
     };
-    let (first, before) = (of(&place)?, place.worker.log_tail(usize::MAX).len());
+    let first = sites.iter().map(|site| serial(&place, site));
+    let first: Vec<String> = first.collect::<Result<_>>()?;
+    let before = place.worker.log_tail(usize::MAX).len();
     let host = format!("{last}.example.org");
     let mut clients = Client::start(&place.lab, &host, &VPSS, &place.root())?;
     place.worker.kill()?;
@@ -126,7 +126,9 @@ fn many_certificates_are_renewed_in_few_rolls() -> Result<()> {
     }
     place.worker.restart()?;
     place.until("every VPS serves another one for each", || {
-        of(&place).is_ok_and(|now| now.iter().zip(&first).all(|(now, first)| now != first))
+        // The likeliest laggard first: asking all, again and again, takes the worker's processor.
+        let mut all = sites.iter().zip(&first).rev();
+        all.all(|(site, first)| serial(&place, site).is_ok_and(|now| now != *first))
     })?;
     place.at_rest()?;
     ensure!(place.haproxies()? == workers, "HAProxy was reloaded");
