@@ -39,8 +39,8 @@ fn own_lines(value: Value, _: Kwargs, _: &State) -> Value {
     texts(lines.filter(|line| !line.is_empty()))
 }
 
-/// The first of equal values. Tera's own compares each with all others: seconds for the ports of
-/// some thousand sites.
+/// The first of equal values. Tera's own compares each with all others; this does so only where
+/// they are neither texts nor whole numbers.
 fn unique(all: &[Value]) -> Vec<Value> {
     let (mut texts, mut numbers, mut others) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
     // 1.0 equals 1.

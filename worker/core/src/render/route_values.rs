@@ -23,7 +23,7 @@ use crate::yaml::At;
 pub(super) struct RouteValues<'a> {
     model: &'a Model,
     entries: Vec<Entry<'a>>,
-    /// Of the entries' values, and of the machines on which sites run beside `on_nodes`.
+    /// Of the entries' values and sites' `on.address`: with the peers, all that `instances` reads.
     digests: Vec<Digest>,
 }
 
