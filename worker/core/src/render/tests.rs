@@ -95,6 +95,28 @@ fn a_changed_zone_renders_nothing_but_itself() {
 }
 
 #[test]
+fn the_cache_notices_whatever_changes_the_servers_of_a_site() {
+    let shop = |on| edited("sites/shop.yaml", "{ nodes: [vps1] }", on);
+    let versions = [
+        shop("{ address: 10.8.0.21 }"),
+        shop("{ address: 10.8.0.22 }"),
+        shop("{ nodes: [homelab] }"),
+        snapshot(),
+        edited("nodes/vps2.yaml", "10.80.0.12", "10.80.0.13"),
+    ];
+    let (mut cache, mut before) = (RenderCache::default(), String::new());
+    for mut version in versions {
+        let servers = "{% for route in routes %}{{ route.servers }}{% endfor %}";
+        put(&mut version, TEMPLATE_FILE, servers);
+        let warm = rendered(&version, &mut cache).bundle.unwrap();
+        assert_eq!(warm, bundle(&version));
+        let now = file(&warm, "vps1", "/etc/edge/edge.cfg");
+        assert_ne!(now, before);
+        before = now.to_owned();
+    }
+}
+
+#[test]
 fn the_cache_keeps_only_what_the_last_render_used() {
     let mut cache = RenderCache::default();
     rendered(&snapshot(), &mut cache);
