@@ -66,4 +66,15 @@ if [ "$compiled" != 0 ]; then exit "$compiled"; fi
 status=0
 scripts/cargo.sh --as-root "${run[@]}" || status=$?
 slowest
+if [ "$profile" = all ] && [ -z "${WINDLASS_LAB_DEBIAN:-}" ]; then
+    echo "The story and the systems again, on Debian 13:"
+    export WINDLASS_LAB_DEBIAN=13
+    tests/lab/base/build.sh core
+    if [ -n "$nextest" ]; then
+        again=("${run[@]}" --no-tests pass --filterset 'binary(systems) or (binary(story) and not test(rabbitmq))')
+    else
+        again=(test --test story --test systems "${run[@]:1}")
+    fi
+    scripts/cargo.sh --as-root "${again[@]}" || status=$?
+fi
 exit "$status"

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Builds a base image of the lab and prints its directory; does nothing if it is there already.
-#   build.sh [--path] core|stack      --path only prints where it is, or would be
+#   build.sh [--path] core|stack|bare      --path only prints where it is, or would be
+#   WINDLASS_LAB_DEBIAN=13                 of Debian 13 instead of 12
 # The directory's name is the digest of this recipe, so that a changed recipe is a new image. A build
 # that is killed leaves no image: everything happens in a private mount namespace and beside the
 # final name, which only a complete image gets.
@@ -8,21 +9,27 @@ set -euo pipefail
 
 here=$(dirname "$(readlink -f "$0")")
 cache=${WINDLASS_LAB_CACHE:-/var/cache/windlass-lab}
-suite=bookworm
+release=${WINDLASS_LAB_DEBIAN:-12}
+case $release in
+12) suite=bookworm ;;
+13) suite=trixie ;;
+*) echo "the lab has Debian 12 and 13, not $release" >&2; exit 2 ;;
+esac
 # shellcheck source=tests/lab/base/apt.sh
 . "$here/apt.sh"
 
 path_only=
 if [ "${1:-}" = --path ]; then path_only=1; shift; fi
-variant=${1:-core}
+variant=${1:-core} hooks=()
 case $variant in
 core) package_lists=("$here/core.packages") needed_memory_mib=2500 ;;
 stack) package_lists=("$here/core.packages" "$here/stack.packages") needed_memory_mib=5000 ;;
-*) echo "usage: build.sh [--path] core|stack" >&2; exit 2 ;;
+bare) package_lists=("$here/bare.packages") needed_memory_mib=2500 hooks=("$here/pool.sh") ;;
+*) echo "usage: build.sh [--path] core|stack|bare" >&2; exit 2 ;;
 esac
 
-digest=$(cat "$here/build.sh" "$here/apt.sh" "$here/prepare.sh" "${package_lists[@]}" | sha256sum | cut -c1-12)
-image=$cache/$variant-$digest
+digest=$(cat "$here/build.sh" "$here/apt.sh" "$here/prepare.sh" "${hooks[@]}" "${package_lists[@]}" | sha256sum | cut -c1-12)
+image=$cache/$variant-$release-$digest
 if [ -n "$path_only" ] || [ -d "$image" ]; then echo "$image"; exit 0; fi
 
 if [ "$(id -u)" != 0 ]; then echo "building the lab's base image needs root" >&2; exit 1; fi
@@ -33,7 +40,7 @@ if [ -z "${WINDLASS_LAB_PRIVATE:-}" ]; then
     exec env WINDLASS_LAB_PRIVATE=1 unshare --mount --propagation private "$0" "$variant"
 fi
 
-say() { echo "lab base $variant: $*" >&2; }
+say() { echo "lab base $variant, Debian $release: $*" >&2; }
 
 sources() {
     debian_sources "$suite"
@@ -77,6 +84,7 @@ mmdebstrap --variant=minbase --mode=root \
     "${options[@]}" \
     --setup-hook="sync-in $cache/debs /var/cache/apt/archives/" \
     --customize-hook="sync-out /var/cache/apt/archives $cache/debs" \
+    "${hooks[@]/#/--customize-hook=}" \
     --customize-hook="$here/prepare.sh \"\$1\"" \
     --dpkgopt='force-unsafe-io' \
     --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/locale/*' \

@@ -76,6 +76,7 @@ enum Verb {
 enum BaseName {
     Core,
     Stack,
+    Bare,
 }
 
 impl From<BaseName> for Base {
@@ -83,6 +84,7 @@ impl From<BaseName> for Base {
         match name {
             BaseName::Core => Self::Core,
             BaseName::Stack => Self::Stack,
+            BaseName::Bare => Self::Bare,
         }
     }
 }
@@ -143,6 +145,8 @@ fn spec(base: Base) -> LabSpec {
         Base::Core => LabSpec::default().disk,
         // Docker's overlay2 does not work on an overlay, and its images should not be in memory.
         Base::Stack => Disk::Host,
+        // Packages are installed there.
+        Base::Bare => Disk::Memory { mib: 2048 },
     };
     LabSpec {
         base,

@@ -9,6 +9,8 @@ pub enum Base {
     Core,
     /// Every system of the stack.
     Stack,
+    /// systemd and sshd alone: for the package.
+    Bare,
 }
 
 impl Base {
@@ -16,6 +18,7 @@ impl Base {
         match self {
             Self::Core => "core",
             Self::Stack => "stack",
+            Self::Bare => "bare",
         }
     }
 }
