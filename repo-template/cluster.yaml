@@ -1,4 +1,4 @@
-# The cluster as a whole. Every key is explained in docs/definitions.md of Windlass.
+# The cluster as a whole. `windlass help definitions` explains every key.
 name: example
 domain: example.org
 

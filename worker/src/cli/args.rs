@@ -9,7 +9,13 @@ use super::forge::ForgeCommand;
 use super::options::{ConfigArg, Global};
 use super::secret::SecretCommand;
 
-const EXIT_CODES: &str = "Exit codes:
+/// What `help` becomes where a topic follows it.
+pub(super) const TOPIC_COMMAND: &str = "help-topic";
+
+const AFTER_HELP: &str =
+    "The manual: `windlass help guide` is the first day, `windlass help topics` lists all pages.
+
+Exit codes:
   0  done, or nothing to do
   1  findings, drift, or rolled back
   2  used wrongly
@@ -18,7 +24,7 @@ const EXIT_CODES: &str = "Exit codes:
 /// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
 /// checked before, proven after, or nothing has changed.
 #[derive(Debug, Parser)]
-#[command(name = "windlass", version, after_help = EXIT_CODES, max_term_width = 100)]
+#[command(name = "windlass", version, after_help = AFTER_HELP, max_term_width = 100)]
 pub struct Cli {
     #[command(flatten)]
     pub global: Global,
@@ -132,6 +138,18 @@ pub enum CliCommand {
         /// As it stands in brackets behind `error` or `warning`.
         code: Option<String>,
     },
+    /// Prints a page of the manual.
+    #[command(name = TOPIC_COMMAND, hide = true)]
+    HelpTopic {
+        /// As `windlass help topics` lists it.
+        topic: String,
+    },
+    /// Writes a man page for each command.
+    Man {
+        /// For yourself: ~/.local/share/man/man1.
+        #[arg(long, value_name = "DIR")]
+        out: PathBuf,
+    },
     /// Prints completions for a shell.
     Completions {
         /// For bash: `windlass completions bash > /etc/bash_completion.d/windlass`.
@@ -153,16 +171,16 @@ pub enum CliCommand {
     /// Renders the snapshot that comes in as an archive, within the limits of this process, and keeps nothing.
     #[command(name = crate::pipeline::render_guard::COMMAND, hide = true)]
     RenderTrial,
-    /// Sets up what the worker needs at a Git server, and checks its token; see docs/forges.
+    /// Sets up what the worker needs at a Git server, and checks its token; see `windlass help forges`.
     #[command(subcommand)]
     Forge(ForgeCommand),
-    /// Looks after the certificates that the worker of this machine keeps; see docs/certificates.md.
+    /// Looks after the certificates that the worker of this machine keeps; see `windlass help certificates`.
     #[command(subcommand)]
     Cert(CertCommand),
     /// Renders a stranger's snapshot inside of the sandbox, and writes what it came to.
     #[command(name = crate::preview::sandbox_child::COMMAND, hide = true)]
     RenderRequest,
-    /// Looks into the worker's queue: what waits, what is worked on, what was given up; see docs/queue.md.
+    /// Looks into the worker's queue: what waits, what is worked on, what was given up; see `windlass help queue`.
     #[command(subcommand)]
     Event(EventCommand),
     /// Lets the worker try a bundle of this cluster again that was rolled back.

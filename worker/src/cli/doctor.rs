@@ -119,7 +119,9 @@ fn text(session: &Checkout<'_>, shown: &[Examined], ask_nodes: bool) -> String {
         message = message.option(ask);
     }
     let well = doctor::well(shown).map(|well| layout.paragraph(&well));
-    layout.with_details(&message, &well.unwrap_or_default())
+    let supported = Text::told("Windlass supports Debian 12 and 13, here and on the nodes.");
+    let details = well.unwrap_or_default() + &layout.paragraph(&supported);
+    layout.with_details(&message, &details)
 }
 
 /// Checks the keys. False if the SSH key rules out a login to the nodes.

@@ -61,6 +61,8 @@ fn prints(command: &CliCommand) -> Prints {
         CliCommand::Init { .. }
         | CliCommand::Secret(_)
         | CliCommand::Completions { .. }
+        | CliCommand::HelpTopic { .. }
+        | CliCommand::Man { .. }
         | CliCommand::Worker { .. }
         | CliCommand::Health { .. }
         | CliCommand::RenderTrial

@@ -14,7 +14,8 @@ use super::output::Output;
 use super::typed::quoted;
 use crate::git::checkout;
 
-static TEMPLATE: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../repo-template");
+/// Through a link, which `cargo package` follows.
+static TEMPLATE: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/repo-template");
 /// Git ignores a hook that is not executable, and the files in the program have no modes.
 const HOOK: &str = "hooks/post-receive";
 

@@ -20,6 +20,7 @@ mod held;
 mod history;
 mod init;
 mod latest;
+mod manual;
 mod options;
 mod outlook;
 mod output;
@@ -55,7 +56,8 @@ use session::Checkout;
 pub fn main() -> ExitCode {
     // One TLS provider for the whole program. An error only means that it is installed already.
     drop(rustls::crypto::ring::default_provider().install_default());
-    let cli = match Cli::try_parse().and_then(formats::accept) {
+    let words = manual::with_topic(std::env::args_os().collect());
+    let cli = match Cli::try_parse_from(words).and_then(formats::accept) {
         Ok(cli) => cli,
         Err(error) => {
             let usage = error.use_stderr();
@@ -83,6 +85,8 @@ fn run(cli: &Cli, output: &Output) -> anyhow::Result<Exit> {
         CliCommand::Init { dir } => init::run(output, dir),
         CliCommand::Schema { out, name } => schema::run(output, out.as_deref(), name.as_deref()),
         CliCommand::Explain { code } => explain::run(output, code.as_deref()),
+        CliCommand::HelpTopic { topic } => Ok(manual::topic(output, topic)),
+        CliCommand::Man { out } => manual::man(output, out),
         CliCommand::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut Cli::command(), "windlass", &mut script);

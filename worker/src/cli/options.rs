@@ -95,7 +95,7 @@ pub struct ConfigArg {
     #[arg(
         long,
         value_name = "FILE",
-        default_value = "/etc/windlass/worker.yaml",
+        default_value = crate::config::SERVICE_CONFIG,
         env = "WINDLASS_CONFIG"
     )]
     pub config: PathBuf,

@@ -1,7 +1,7 @@
 //! `windlass worker`, and the commands that query it or leave it a request: `health`, `retry` and
 //! `accept-rewind`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
@@ -13,9 +13,12 @@ use crate::{daemon, telemetry};
 /// The worker mostly waits for the network, so that few threads are enough and keep it small.
 const THREADS: usize = 2;
 
+/// In a shell, the service's configuration is read with the service's credentials.
 pub(super) fn read(path: &Path) -> anyhow::Result<Config> {
-    let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
-    Ok(config::read(path, credentials.as_deref().map(Path::new))?)
+    let given = std::env::var_os("CREDENTIALS_DIRECTORY").map(PathBuf::from);
+    let of_service = Some(Path::new(config::SERVICE_CREDENTIALS))
+        .filter(|folder| path == Path::new(config::SERVICE_CONFIG) && folder.is_dir());
+    Ok(config::read(path, given.as_deref().or(of_service))?)
 }
 
 /// For commands that only use the worker's database. They need no key, and an operator's shell has

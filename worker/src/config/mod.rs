@@ -9,7 +9,7 @@ mod read;
 mod types;
 
 pub use forge::{ForgeConfig, PreviewsConfig, PreviewsFrom};
-pub use paths::CREDENTIALS;
+pub use paths::{CREDENTIALS, SERVICE_CONFIG, SERVICE_CREDENTIALS};
 pub use read::{ConfigError, read};
 pub use types::{
     AcmeConfig, ApiConfig, BrokerConfig, ClusterConfig, Config, HookConfig, LogConfig, LogFormat,

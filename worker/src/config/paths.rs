@@ -7,6 +7,12 @@ use super::Config;
 /// systemd's `LoadCredential` puts files into a folder that only systemd knows in advance.
 pub const CREDENTIALS: &str = "$CREDENTIALS_DIRECTORY";
 
+/// That folder of the shipped unit, while it runs. Root and the worker's user may read it.
+pub const SERVICE_CREDENTIALS: &str = "/run/credentials/windlass.service";
+
+/// The configuration that the shipped unit reads.
+pub const SERVICE_CONFIG: &str = "/etc/windlass/worker.yaml";
+
 /// The folders that the paths of the configuration begin in.
 pub(super) struct Bases<'a> {
     /// The folder of the configuration file.
@@ -68,7 +74,7 @@ impl Bases<'_> {
             (Ok(rest), Some(credentials)) => credentials.join(rest),
             (Ok(_), None) => {
                 return Err(format!(
-                    "{} needs systemd's LoadCredential=, and CREDENTIALS_DIRECTORY is not set",
+                    "{} needs systemd's LoadCredential=, and CREDENTIALS_DIRECTORY is not set: start the service, or set it to a folder that has the file",
                     path.display()
                 ));
             }

@@ -96,8 +96,9 @@ fn unusable(headline: Text, forge: &ForgeConfig, error: &ForgeError) -> Message 
 fn stored(forge: &ForgeConfig) -> Step {
     let file = &forge.token_file;
     let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
-    let is_copy =
-        file.starts_with(CREDENTIALS) || credentials.is_some_and(|folder| file.starts_with(folder));
+    let is_copy = file.starts_with(CREDENTIALS)
+        || file.starts_with(crate::config::SERVICE_CREDENTIALS)
+        || credentials.is_some_and(|folder| file.starts_with(folder));
     let name = file.file_name().unwrap_or(file.as_os_str());
     if is_copy {
         let words = "Put it into the file that systemd gives the worker as {}, and restart it:";

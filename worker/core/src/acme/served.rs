@@ -274,7 +274,7 @@ pub fn unordered(certificate: &Label, failed: &FailedAttempt) -> Finding {
     let message = format!("{certificate} cannot be ordered: {}", failed.why);
     let hint = match failed.failure {
         OrderFailure::PathBroken => {
-            "set in cluster.yaml where the nodes reach the worker, for HTTP challenges: components: { haproxy: { vars: { acme_server: \"ADDRESS:PORT\" } } }; for DNS challenges see docs/dns-challenges.md".to_owned()
+            "set in cluster.yaml where the nodes reach the worker, for HTTP challenges: components: { haproxy: { vars: { acme_server: \"ADDRESS:PORT\" } } }; for DNS challenges see `windlass help dns-challenges`".to_owned()
         }
         _ => format!("run `windlass cert show {certificate}` to see when it is retried"),
     };

@@ -4,9 +4,9 @@ super::codes! {
     TEMPLATE_FAILED = "WL201", "a template could not be rendered",
         "The template named a value that does not exist, or failed otherwise. The message names the template, line and column.";
     TEMPLATE_SYNTAX = "WL202", "a template is not valid",
-        "The template is not valid Tera 2: a tag that is not closed, an unknown filter, an include of a template that its component's folder does not have. `docs/templates.md` has the language on one page; many examples on the web are of Tera 1.";
+        "The template is not valid Tera 2: a tag that is not closed, an unknown filter, an include of a template that its component's folder does not have. `windlass help templates` has the language on one page; many examples on the web are of Tera 1.";
     UNKNOWN_NAME = "WL203", "a template uses a name that does not exist",
-        "Templates see exactly the names that `docs/templates.md` lists. A misspelt name in an `if` would silently be false, so every name is looked up before anything is rendered.";
+        "Templates see exactly the names that `windlass help templates` lists. A misspelt name in an `if` would silently be false, so every name is looked up before anything is rendered.";
     FILE_MISSING = "WL204", "a component names a file that its folder does not have",
         "`template`, `source` and scripts of checks are files of the component's own folder, by their path below it.";
     BAD_COMPONENT_VALUE = "WL205", "a value in component.yaml cannot be used",

@@ -116,7 +116,7 @@ super::codes! {
     AUTH = "WL164", "a password that cannot protect its site",
         "`auth: { users: NAME }` names a secret with a line `name:password` for each user: `windlass secret set NAME`. Passwords stand there as they are typed, not as hashes. Browsers send them with every request, so the host needs `tls`.";
     RETIRED = "WL165", "something still leads to a node that is retired",
-        "A node with `retired` in its file goes: nothing may be placed on it or lead to it, because whoever is sent there finds nobody. Place it elsewhere first. docs/machines.md shows the steps.";
+        "A node with `retired` in its file goes: nothing may be placed on it or lead to it, because whoever is sent there finds nobody. Place it elsewhere first. `windlass help machines` shows the steps.";
     SECRET_IN_CLEAR = "WL170", "a secret that is not encrypted",
         "Files of `secrets/` are encrypted with age and named `<name>.age`; `README.md` and hidden files may lie beside them. Whatever was pushed in the clear can be read by everyone who has the repository, also after it was deleted: replace the secret itself.";
     SECRET_FORM = "WL171", "an encrypted secret that cannot be used",

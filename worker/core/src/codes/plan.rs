@@ -50,7 +50,7 @@ super::codes! {
     BESIDE = "WL424", "something on the machine goes on beside Windlass",
         "What a component found when it looked at the machine before it comes there: another firewall, a timer that renews certificates. It is not touched. Look whether you still want it.";
     LEFT = "WL425", "a machine serves on, and no file names it",
-        "Its file was taken out of `nodes/` while it served. Windlass asks and changes it no more, so it goes on with the configuration that it has. Put the file back with `retired: true`, roll that, and take it out then; or wipe the machine. docs/machines.md shows the steps.";
+        "Its file was taken out of `nodes/` while it served. Windlass asks and changes it no more, so it goes on with the configuration that it has. Put the file back with `retired: true`, roll that, and take it out then; or wipe the machine. `windlass help machines` shows the steps.";
     NOT_ASKED = "WL426", "a machine did not say what it has and does already",
         "Before something new comes to a node it is asked which files are in the way and what would end. It answered `windlass status` and then not this, so nothing is rolled. Try again.";
     SUDDEN = "WL427", "a machine stops while names still lead to it",

@@ -279,7 +279,7 @@ impl View<'_> {
 
     fn bad_choice(&mut self, place: Location, message: &str) {
         let finding = Finding::error(codes::ONE_OF, message).at(place);
-        let finding = finding.hint("choose one; docs/component-yaml.md lists every key");
+        let finding = finding.hint("choose one; `windlass help component-yaml` lists every key");
         self.findings.push(finding.in_component(self.folder.name()));
     }
 

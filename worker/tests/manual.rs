@@ -1,0 +1,80 @@
+//! Whoever has only the program can read what it points to.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use anyhow::Result;
+
+fn windlass(dir: &Path, words: &[&str]) -> Result<Output> {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_windlass"));
+    Ok(command.args(words).current_dir(dir).output()?)
+}
+
+fn printed(dir: &Path, words: &[&str]) -> Result<String> {
+    let output = windlass(dir, words)?;
+    assert!(output.status.success(), "{words:?}: {output:?}");
+    Ok(String::from_utf8(output.stdout)?)
+}
+
+#[test]
+fn every_topic_that_is_listed_is_printed_whole() -> Result<()> {
+    let empty = tempfile::tempdir()?;
+    let list = printed(empty.path(), &["help", "topics"])?;
+    let lines = list.lines().filter_map(|line| line.strip_prefix("  "));
+    let topics: Vec<_> = lines.filter_map(|line| line.split_once(' ')).collect();
+    assert!(topics.len() > 30, "{list}");
+    for (topic, title) in topics {
+        let page = printed(empty.path(), &["help", topic])?;
+        assert!(
+            page.starts_with(&format!("# {}\n", title.trim())),
+            "{topic}"
+        );
+    }
+    let guide = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/guide.md");
+    let shown = printed(empty.path(), &["help", "guide"])?;
+    assert_eq!(shown, fs::read_to_string(guide)?);
+    assert!(
+        printed(empty.path(), &["help", "cert", "list"])?.contains("Usage: windlass cert list")
+    );
+
+    let unknown = windlass(empty.path(), &["help", "guid"])?;
+    assert_eq!(unknown.status.code(), Some(2));
+    assert!(String::from_utf8(unknown.stderr)?.contains("windlass help topics"));
+    Ok(())
+}
+
+#[test]
+fn explanations_help_and_starter_point_only_to_what_the_program_has() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let dir = dir.path();
+    printed(dir, &["init", "starter"])?;
+    printed(dir, &["man", "--out", "man"])?;
+    let mut text = printed(dir, &["--format", "json", "explain"])?;
+    for page in fs::read_dir(dir.join("man"))? {
+        text += &fs::read_to_string(page?.path())?.replace("\\-", "-");
+    }
+    text += &fs::read_to_string(dir.join("starter/cluster.yaml"))?;
+    assert!(!text.contains("docs/"), "{:?}", text.split("docs/").nth(1));
+    text += &fs::read_to_string(dir.join("starter/README.md"))?;
+
+    let pointed = text.split("`windlass help ").skip(1);
+    let topics: BTreeSet<&str> = pointed.filter_map(|rest| rest.split('`').next()).collect();
+    assert!(topics.len() > 5, "{topics:?}");
+    for topic in topics {
+        printed(dir, &["help", topic])?;
+    }
+    Ok(())
+}
+
+#[test]
+fn every_command_for_people_has_a_man_page() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    printed(dir.path(), &["man", "--out", "."])?;
+    let page = |name: &str| fs::read_to_string(dir.path().join(name));
+    assert!(page("windlass.1")?.contains("stuck: a person must act"));
+    assert!(page("windlass-event-dead-replay.1")?.contains("\\-\\-all"));
+    assert!(page("windlass-help-topic.1").is_err());
+    Ok(())
+}
