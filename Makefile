@@ -1,8 +1,10 @@
 # Every command that the README names. `make` alone lists them.
 .DEFAULT_GOAL := help
-.PHONY: help setup demo check test test-all lint bench image lab-base lab-up lab-ssh lab-down
+.PHONY: help setup demo check test test-all lint bench package image lab-base lab-up lab-ssh lab-down
 BASE ?= core
 NODE ?= vps1
+# DEBIAN=13: the lab's machines have that release.
+export WINDLASS_LAB_DEBIAN = $(DEBIAN)
 LAB = scripts/cargo.sh build --quiet -p windlass-tests --bin lab && $${CARGO_TARGET_DIR:-target}/debug/lab
 
 help: ## List the commands
@@ -33,16 +35,22 @@ lint: ## Check format, lints, dependencies and shell scripts
 bench: ## Measure Windlass beside a shell script, pyinfra and Ansible
 	@tests/bench/run.sh
 
+package: ## Build the Debian package and try it on Debian 12 and 13 (target/package)
+	@tests/lab/preflight.sh "make package"
+	@scripts/setup.sh package
+	@scripts/setup.sh packers
+	@packaging/build.sh
+
 image: setup ## Build the worker's image without Docker and try it (target/windlass-image.tar)
 	@scripts/setup.sh image
 	@docker/build.sh
 
-lab-base: ## Build the lab's base image (BASE=core or stack)
+lab-base: ## Build the lab's base image (BASE=core or stack, DEBIAN=12 or 13)
 	@tests/lab/preflight.sh "make lab-base"
 	@scripts/setup.sh lab
 	@tests/lab/base/build.sh $(BASE)
 
-lab-up: ## Boot vps1 to vps3 and homelab, to stay (BASE=core or stack)
+lab-up: ## Boot vps1 to vps3 and homelab, to stay (BASE=core or stack, DEBIAN=12 or 13)
 	@tests/lab/preflight.sh "make lab-up"
 	@scripts/setup.sh lab
 	@tests/lab/base/build.sh $(BASE)

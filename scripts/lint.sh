@@ -8,7 +8,7 @@ scripts/setup.sh lint
 echo "lint: format"
 cargo fmt --all --check
 echo "lint: shell scripts"
-git ls-files -z '*.sh' .ci/run | xargs -0 shellcheck
+git ls-files -z '*.sh' .ci/run packaging/debian | xargs -0 shellcheck
 if command -v docker-compose >/dev/null; then
     echo "lint: compose file"
     (cd docker && docker-compose config --quiet)

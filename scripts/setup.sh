@@ -5,8 +5,18 @@
 #   setup.sh lab     what the lab's machines need
 #   setup.sh bench   what `make bench` needs: also Python environments for the tools that it compares
 #   setup.sh image   what `make image` needs on top: podman, which builds and runs images without a daemon
+#   setup.sh package what `make package` needs of Debian; `setup.sh packers`: cargo-deb and cargo-cyclonedx, which are compiled
 #   setup.sh lint    what `make lint` needs on top: cargo-deny, which is compiled
 set -euo pipefail
+
+# They run for seconds: not worth the minutes that optimizing them takes.
+cargo_tool() {
+    local cargo
+    cargo=$(dirname "$0")/cargo.sh
+    if "$cargo" "$1" --version >/dev/null 2>&1; then return; fi
+    echo "setup: compiling cargo-$1 (once; a minute or two)"
+    "$cargo" install --locked --debug "cargo-$1"
+}
 
 everything="build check lab outside authority broker secrets clock page scripts"
 wanted=${1:-all}
@@ -16,13 +26,10 @@ demo) groups="build check lab outside authority" ;;
 lab) groups="build lab" ;;
 bench) groups="build check lab outside broker python" ;;
 image) groups="$everything image" ;;
-lint)
-    if command -v cargo-deny >/dev/null; then exit 0; fi
-    echo "setup: compiling cargo-deny, which \`make lint\` runs (once; a minute or two)"
-    # It runs for three seconds: not worth the minutes that optimizing it takes.
-    exec cargo install --locked --debug cargo-deny
-    ;;
-*) echo "usage: setup.sh [demo|lab|bench|image|lint]" >&2; exit 2 ;;
+package) groups="build lab package" ;;
+packers) cargo_tool deb; cargo_tool cyclonedx; exit ;;
+lint) cargo_tool deny; exit ;;
+*) echo "usage: setup.sh [demo|lab|bench|image|package|packers|lint]" >&2; exit 2 ;;
 esac
 if [ "$wanted" = demo ] && [ "${QUEUE:-}" = amqp ]; then groups+=" broker"; fi
 
@@ -53,6 +60,7 @@ group clock "to let clocks jump" faketime
 group page "to look at the page of a preview" chromium-headless-shell
 group scripts "to check the scripts" shellcheck
 group python "to run pyinfra and Ansible" python3-venv
+group package "to build the package and a repository for its trial" dpkg-dev
 group image "to build the image and to read the compose file" podman runc docker-compose
 
 newer_pebble=

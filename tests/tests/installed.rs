@@ -13,11 +13,12 @@ use windlass_tests::lab::{Lab, LabSpec, Node, wait_until};
 /// Long enough for a machine that builds at the same time.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The steps of docs/worker.md and of the unit's header, once the program, the unit and the files
-/// are in place.
+/// The steps of docs/install.md and docs/worker.md, once the program, the unit and the files are in
+/// place.
 const INSTALL: &str = "\
 set -e
-useradd --system --home-dir /nonexistent --shell /usr/sbin/nologin windlass
+systemd-sysusers windlass.conf
+systemd-tmpfiles --create windlass.conf
 chown -R root:windlass /etc/windlass/secrets
 chmod 0750 /etc/windlass/secrets
 chmod 0600 /etc/windlass/ssh-key /etc/windlass/hook.secret
@@ -87,10 +88,14 @@ fn install(cluster: &Cluster, worker: &Node) -> anyhow::Result<()> {
         assert!(done.success(), "{}", program.display());
     }
     let packaging = Path::new(env!("CARGO_MANIFEST_DIR")).join("../packaging");
-    fs::copy(
-        packaging.join("windlass.service"),
-        root.join("etc/systemd/system/windlass.service"),
-    )?;
+    worker.sh("mkdir -p /etc/sysusers.d /etc/tmpfiles.d")?;
+    for (file, to) in [
+        ("windlass.service", "etc/systemd/system/windlass.service"),
+        ("windlass.sysusers", "etc/sysusers.d/windlass.conf"),
+        ("windlass.tmpfile", "etc/tmpfiles.d/windlass.conf"),
+    ] {
+        fs::copy(packaging.join(file), root.join(to))?;
+    }
     fs::copy(cluster.ssh_key(), root.join("etc/windlass/ssh-key"))?;
     for (path, text) in [
         ("etc/systemd/system/windlass.service.d/local.conf", DROP_IN),
@@ -160,6 +165,12 @@ fn the_unit_runs_the_worker_as_the_documents_say() -> anyhow::Result<()> {
         held(&lab) == ["first aloud", "first aloud"]
     });
     the_unit_leaves_room_for_the_sandbox(worker)?;
+    // A person's command finds the unit's credentials, and so gets as far as the missing forge.
+    let said = worker.sh("runuser -u windlass -- windlass forge check demo 2>&1 || true")?;
+    assert!(
+        said.contains("forge") && !said.contains("CREDENTIALS"),
+        "{said}"
+    );
     a_hanging_worker_is_started_again(worker);
 
     push(&cluster, worker, "second", 0)?;

@@ -1,0 +1,74 @@
+#!/bin/bash
+# make package: builds the Debian package, tries it, and leaves it in target/package with a bill of
+# materials and checksums.
+#   PROGRAM=FILE   packs this program instead of building it for release
+set -euo pipefail
+cd "$(dirname "$0")/.."
+target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+out=$target/package work=$target/package.partial
+# The first release: the package must take over from its program.
+earlier=4309652
+
+say() { echo "package: $*" >&2; }
+# As the user who owns the checkout, also under sudo.
+cargo() { scripts/cargo.sh "$@"; }
+
+# A commit after a release sorts after it, and before the next one.
+version() {
+    local released
+    released=$("$1" --version | cut -d ' ' -f 2)
+    if [ "$(git describe --tags --exact-match 2>/dev/null)" = "v$released" ]; then
+        echo "$released-1"
+    else
+        echo "$released+git$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd.%h)-1"
+    fi
+}
+
+# pack PROGRAM VERSION FILE
+pack() {
+    install -m 0755 "$1" "$work/stage/release/windlass"
+    CARGO_TARGET_DIR=$work/stage cargo deb --quiet --locked --package windlass --no-build \
+        --deb-version "$2" --output "$3" >/dev/null
+}
+
+earlier_program() {
+    local source=$target/windlass-$earlier
+    if [ ! -x "$source/windlass" ]; then
+        say "building the program of commit $earlier, to upgrade from (once)"
+        mkdir -p "$source"
+        git archive "$earlier" | tar --extract --directory "$source"
+        CARGO_TARGET_DIR=$target/package-trials cargo build --locked --manifest-path "$source/Cargo.toml" --package windlass
+        install --strip "$target/package-trials/debug/windlass" "$source/windlass"
+    fi
+    echo "$source/windlass"
+}
+
+program=${PROGRAM:-$target/release/windlass}
+if [ -z "${PROGRAM:-}" ]; then cargo build --release --locked --package windlass; fi
+SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
+export SOURCE_DATE_EPOCH
+
+rm -rf "$work"
+mkdir -p "$work/out" "$work/source" "$work/stage/release/completions"
+"$program" --quiet man --out "$work/stage/release/man"
+for shell in bash zsh fish; do "$program" completions "$shell" >"$work/stage/release/completions/$shell"; done
+name=windlass_$(version "$program")_$(dpkg --print-architecture)
+say "packing $name.deb"
+pack "$program" "$(version "$program")" "$work/out/$name.deb"
+
+# cargo-cyclonedx writes beside every manifest.
+git ls-files -z | tar --null --files-from=- --create | tar --extract --directory "$work/source"
+CARGO_TARGET_DIR=$work/source cargo cyclonedx --quiet --manifest-path "$work/source/worker/Cargo.toml" --format json --spec-version 1.5
+sed "s|file://$work/source|file:///windlass|g" "$work/source/worker/windlass.cdx.json" >"$work/out/$name.cdx.json"
+(cd "$work/out" && sha256sum "$name".* >SHA256SUMS)
+
+old=$(earlier_program)
+pack "$old" 0.1.0-1 "$work/earlier.deb"
+tests/package/run.sh "$work/out/$name.deb" "$work/earlier.deb"
+tests/package/source.sh "$program"
+
+rm -rf "$out"
+mv "$work/out" "$out"
+rm -rf "$work"
+say "ready in $out:"
+cat "$out/SHA256SUMS"

@@ -1,0 +1,41 @@
+#!/bin/bash
+# Builds the newest commit as those do who take no package, by `cargo install --git` and from the
+# archives of `cargo package`, and requires that these programs hold what the given one holds.
+#   source.sh PROGRAM
+set -euo pipefail
+program=$(realpath "$1")
+cd "$(dirname "$0")/../.."
+CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-target}")/package-trials
+export CARGO_TARGET_DIR
+# Outside of the checkout, so that nothing of it is within reach.
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+chown "${SUDO_USER:-$(id -un)}" "$work"
+
+# contents PROGRAM NAME
+contents() {
+    "$1" init "$work/$2/starter" >/dev/null
+    "$1" --quiet schema --out "$work/$2/schemas"
+    "$1" --quiet man --out "$work/$2/man"
+    "$1" help guide >"$work/$2/guide"
+    "$1" --quiet --repo "$work/$2/starter" render --out "$work/$2/rendered" >/dev/null 2>&1
+}
+contents "$program" packed
+
+echo "package: trying cargo install --git"
+scripts/cargo.sh install --quiet --locked --debug --git "file://$PWD" --rev "$(git rev-parse HEAD)" --root "$work" windlass
+contents "$work/bin/windlass" installed
+diff --recursive "$work/packed" "$work/installed"
+
+echo "package: trying the archives of cargo package"
+scripts/cargo.sh package --quiet --locked --no-verify --package windlass-core --package windlass
+version=$("$program" --version | cut -d ' ' -f 2)
+for crate in windlass-core windlass; do
+    tar --extract --touch --file "$CARGO_TARGET_DIR/package/$crate-$version.crate" --directory "$work"
+done
+chown --recursive --reference "$work" "$work"
+# No registry has the core.
+scripts/cargo.sh build --quiet --manifest-path "$work/windlass-$version/Cargo.toml" \
+    --config "patch.crates-io.windlass-core.path='$work/windlass-core-$version'"
+contents "$CARGO_TARGET_DIR/debug/windlass" unpacked
+diff --recursive "$work/packed" "$work/unpacked"
