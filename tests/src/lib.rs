@@ -18,6 +18,7 @@
 //! `make test` asks for them when it runs as root, so that as root none is ignored and without
 //! root each is reported by name.
 
+#[cfg(feature = "bench")]
 pub mod bench;
 pub mod broker;
 pub mod cluster;

@@ -1,5 +1,11 @@
 //! The Windlass worker: all I/O of the program. See ARCHITECTURE.md for a walk through one push.
 
+// What only the broker needs of the other modules stays in them.
+#![cfg_attr(
+    not(feature = "rabbitmq"),
+    allow(dead_code, irrefutable_let_patterns, unused_variables)
+)]
+
 pub mod acme;
 pub mod certificates;
 pub mod check;

@@ -6,6 +6,7 @@ use windlass_core::codes::git as codes;
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::yaml::At;
 
+#[cfg(feature = "rabbitmq")]
 use crate::queue::amqp::Settings;
 
 use super::forge::is_near;
@@ -126,7 +127,7 @@ fn queue(config: &Config) -> Result<(), (String, &'static str)> {
             Ok(())
         };
     }
-    let Some(("amqp" | "amqps", rest)) = url.split_once("://") else {
+    let Some((scheme @ ("amqp" | "amqps"), rest)) = url.split_once("://") else {
         let hint = "write `queue: embedded`, `queue: amqp://user@host/vhost` or `queue: amqps://…`";
         return wrong(
             "`queue` is neither `embedded` nor the URL of a broker",
@@ -142,20 +143,8 @@ fn queue(config: &Config) -> Result<(), (String, &'static str)> {
             hint,
         );
     }
-    let mut settings = match Settings::new(url) {
-        Ok(settings) => settings,
-        Err(error) => {
-            let hint = "write `amqp://user@host:port/vhost`; the vhost `/` is written `%2f`";
-            return Err((format!("`queue` is not a broker's URL: {error}"), hint));
-        }
-    };
-    for host in &broker.hosts {
-        if let Err(error) = settings.also_at(host) {
-            let hint = "write `hosts: [broker2.example.org, broker3.example.org:5671]`";
-            return Err((format!("`broker.hosts`: {error}"), hint));
-        }
-    }
-    if tls && !settings.is_encrypted() {
+    broker_addresses(url, &broker.hosts)?;
+    if tls && scheme == "amqp" {
         let hint = "write `amqps://`, or remove them";
         return wrong(
             "`broker.ca_file` and `broker.certificate_file` are for amqps only",
@@ -167,6 +156,30 @@ fn queue(config: &Config) -> Result<(), (String, &'static str)> {
         return wrong("the URL names a user without a password", hint);
     }
     Ok(())
+}
+
+#[cfg(feature = "rabbitmq")]
+fn broker_addresses(url: &str, hosts: &[String]) -> Result<(), (String, &'static str)> {
+    let mut settings = match Settings::new(url) {
+        Ok(settings) => settings,
+        Err(error) => {
+            let hint = "write `amqp://user@host:port/vhost`; the vhost `/` is written `%2f`";
+            return Err((format!("`queue` is not a broker's URL: {error}"), hint));
+        }
+    };
+    for host in hosts {
+        if let Err(error) = settings.also_at(host) {
+            let hint = "write `hosts: [broker2.example.org, broker3.example.org:5671]`";
+            return Err((format!("`broker.hosts`: {error}"), hint));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(not(feature = "rabbitmq"))]
+fn broker_addresses(_: &str, _: &[String]) -> Result<(), (String, &'static str)> {
+    let hint = "write `queue: embedded`, or build it with its default features";
+    Err(("this program was built without RabbitMQ".to_owned(), hint))
 }
 
 fn certificates(config: &Config, acme: &At<AcmeConfig>, file: &str, findings: &mut Findings) {

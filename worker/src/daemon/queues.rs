@@ -3,11 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+#[cfg(feature = "rabbitmq")]
 use anyhow::Context as _;
 use windlass_core::ids::ClusterName;
 
 use crate::config::Config;
 use crate::ports::SharedStore;
+#[cfg(feature = "rabbitmq")]
 use crate::queue::amqp::{self, AmqpQueue, Settings};
 use crate::queue::embedded::EmbeddedQueue;
 use crate::queue::{Event, EventQueue as _, QueueBackend};
@@ -20,6 +22,7 @@ const LEASE: Duration = Duration::from_secs(60);
 /// An unreachable broker is no error: the queue keeps trying to connect.
 pub(super) fn open(config: &Config, store: &Store) -> anyhow::Result<QueueBackend> {
     Ok(match broker(config)? {
+        #[cfg(feature = "rabbitmq")]
         Some(settings) => QueueBackend::Amqp(AmqpQueue::start(settings, store.clone(), LEASE)),
         None => QueueBackend::embedded(store.clone(), LEASE),
     })
@@ -32,6 +35,7 @@ pub(super) async fn publish_for_worker(
     event: &Event,
 ) -> anyhow::Result<()> {
     match broker(config)? {
+        #[cfg(feature = "rabbitmq")]
         Some(_) => AmqpQueue::store_in_outbox(store, event).await?,
         None => EmbeddedQueue::new(store, LEASE).publish(event).await?,
     };
@@ -43,12 +47,26 @@ pub(super) fn strongbox(
     config: &Config,
     cluster: &ClusterName,
 ) -> anyhow::Result<Option<Arc<dyn SharedStore>>> {
-    let settings = broker(config)?;
-    let shared_store =
-        settings.map(|settings| amqp::BrokerSharedStore::new(settings, cluster.clone()));
-    Ok(shared_store.map(|shared_store| Arc::new(shared_store) as Arc<dyn SharedStore>))
+    Ok(match broker(config)? {
+        #[cfg(feature = "rabbitmq")]
+        Some(settings) => Some(Arc::new(amqp::BrokerSharedStore::new(
+            settings,
+            cluster.clone(),
+        ))),
+        None => None,
+    })
 }
 
+#[cfg(not(feature = "rabbitmq"))]
+fn broker(config: &Config) -> anyhow::Result<Option<std::convert::Infallible>> {
+    anyhow::ensure!(
+        config.queue.value == "embedded",
+        "this program was built without RabbitMQ"
+    );
+    Ok(None)
+}
+
+#[cfg(feature = "rabbitmq")]
 fn broker(config: &Config) -> anyhow::Result<Option<Settings>> {
     if config.queue.value == "embedded" {
         return Ok(None);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use windlass_core::ids::ClusterName;
 
+#[cfg(feature = "rabbitmq")]
 use super::amqp::AmqpQueue;
 use super::embedded::EmbeddedQueue;
 use super::{
@@ -16,6 +17,7 @@ use crate::store::Store;
 #[derive(Debug, Clone)]
 pub enum QueueBackend {
     Embedded(EmbeddedQueue),
+    #[cfg(feature = "rabbitmq")]
     Amqp(AmqpQueue),
 }
 
@@ -27,128 +29,91 @@ impl QueueBackend {
 
     /// Whether several workers share the queue: another one may lease the next event.
     pub fn is_shared(&self) -> bool {
-        matches!(self, Self::Amqp(_))
+        !matches!(self, Self::Embedded(_))
     }
 
     /// Closes the connections; call it before the program ends.
     pub async fn close(&self) {
         match self {
             Self::Embedded(_) => {}
+            #[cfg(feature = "rabbitmq")]
             Self::Amqp(queue) => queue.close().await,
         }
     }
 }
 
+macro_rules! either {
+    ($backend:expr, $queue:ident => $call:expr) => {
+        match $backend {
+            Self::Embedded($queue) => $call,
+            #[cfg(feature = "rabbitmq")]
+            Self::Amqp($queue) => $call,
+        }
+    };
+}
+
 impl EventQueue for QueueBackend {
     async fn publish(&self, event: &Event) -> Result<Published, QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.publish(event).await,
-            Self::Amqp(queue) => queue.publish(event).await,
-        }
+        either!(self, queue => queue.publish(event).await)
     }
 
     async fn next(&self, cluster: &ClusterName) -> Result<Lease, QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.next(cluster).await,
-            Self::Amqp(queue) => queue.next(cluster).await,
-        }
+        either!(self, queue => queue.next(cluster).await)
     }
 
     async fn next_shared(&self, clusters: &[ClusterName]) -> Result<Lease, QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.next_shared(clusters).await,
-            Self::Amqp(queue) => queue.next_shared(clusters).await,
-        }
+        either!(self, queue => queue.next_shared(clusters).await)
     }
 
     async fn wait_for_event(&self, cluster: &ClusterName) {
-        match self {
-            Self::Embedded(queue) => queue.wait_for_event(cluster).await,
-            Self::Amqp(queue) => queue.wait_for_event(cluster).await,
-        }
+        either!(self, queue => queue.wait_for_event(cluster).await)
     }
 
     fn lease_duration(&self) -> Duration {
-        match self {
-            Self::Embedded(queue) => queue.lease_duration(),
-            Self::Amqp(queue) => queue.lease_duration(),
-        }
+        either!(self, queue => queue.lease_duration())
     }
 
     async fn extend(&self, lease: &Lease) -> Result<(), QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.extend(lease).await,
-            Self::Amqp(queue) => queue.extend(lease).await,
-        }
+        either!(self, queue => queue.extend(lease).await)
     }
 
     async fn ack(&self, lease: Lease, then: &[Event]) -> Result<(), QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.ack(lease, then).await,
-            Self::Amqp(queue) => queue.ack(lease, then).await,
-        }
+        either!(self, queue => queue.ack(lease, then).await)
     }
 
     async fn retry(&self, lease: Lease, delay: Duration, why: &str) -> Result<(), QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.retry(lease, delay, why).await,
-            Self::Amqp(queue) => queue.retry(lease, delay, why).await,
-        }
+        either!(self, queue => queue.retry(lease, delay, why).await)
     }
 
     async fn dead_letter(&self, lease: Lease, why: &str) -> Result<(), QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.dead_letter(lease, why).await,
-            Self::Amqp(queue) => queue.dead_letter(lease, why).await,
-        }
+        either!(self, queue => queue.dead_letter(lease, why).await)
     }
 
     async fn ready(&self) -> Result<(), QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.ready().await,
-            Self::Amqp(queue) => queue.ready().await,
-        }
+        either!(self, queue => queue.ready().await)
     }
 
     async fn figures(&self) -> QueueFigures {
-        match self {
-            Self::Embedded(queue) => queue.figures().await,
-            Self::Amqp(queue) => queue.figures().await,
-        }
+        either!(self, queue => queue.figures().await)
     }
 
     async fn list(&self, limit: u32) -> Result<Vec<QueueEntry>, QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.list(limit).await,
-            Self::Amqp(queue) => queue.list(limit).await,
-        }
+        either!(self, queue => queue.list(limit).await)
     }
 
     async fn show(&self, id: &str) -> Result<Option<QueueEntry>, QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.show(id).await,
-            Self::Amqp(queue) => queue.show(id).await,
-        }
+        either!(self, queue => queue.show(id).await)
     }
 
     async fn dead_letters(&self, limit: u32) -> Result<Vec<QueueEntry>, QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.dead_letters(limit).await,
-            Self::Amqp(queue) => queue.dead_letters(limit).await,
-        }
+        either!(self, queue => queue.dead_letters(limit).await)
     }
 
     async fn replay(&self, which: &Selection) -> Result<BulkResult, QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.replay(which).await,
-            Self::Amqp(queue) => queue.replay(which).await,
-        }
+        either!(self, queue => queue.replay(which).await)
     }
 
     async fn discard(&self, which: &Selection) -> Result<BulkResult, QueueError> {
-        match self {
-            Self::Embedded(queue) => queue.discard(which).await,
-            Self::Amqp(queue) => queue.discard(which).await,
-        }
+        either!(self, queue => queue.discard(which).await)
     }
 }

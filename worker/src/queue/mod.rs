@@ -3,6 +3,7 @@
 //! before it counts as published, and stays until its handler is done.
 
 mod admin;
+#[cfg(feature = "rabbitmq")]
 pub mod amqp;
 mod backend;
 pub mod consumer;
