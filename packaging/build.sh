@@ -24,11 +24,11 @@ version() {
     fi
 }
 
-# pack PROGRAM VERSION FILE
+# pack PROGRAM VERSION FILE [OPTION...]
 pack() {
     install -m 0755 "$1" "$work/stage/release/windlass"
-    CARGO_TARGET_DIR=$work/stage cargo deb --quiet --locked --package windlass --no-build \
-        --deb-version "$2" --output "$3" >/dev/null
+    CARGO_TARGET_DIR=$work/stage cargo deb --quiet --locked --package windlass --no-build --compress-system \
+        --deb-version "$2" --output "$3" "${@:4}" >/dev/null
 }
 
 earlier_program() {
@@ -51,6 +51,7 @@ export SOURCE_DATE_EPOCH
 rm -rf "$work"
 mkdir -p "$work/out" "$work/source" "$work/stage/release/completions"
 "$program" --quiet man --out "$work/stage/release/man"
+gzip --best --no-name "$work/stage/release/man"/*
 for shell in bash zsh fish; do "$program" completions "$shell" >"$work/stage/release/completions/$shell"; done
 name=windlass_$(version "$program")_$(dpkg --print-architecture)
 say "packing $name.deb"
@@ -62,8 +63,10 @@ CARGO_TARGET_DIR=$work/source cargo cyclonedx --quiet --manifest-path "$work/sou
 sed "s|file://$work/source|file:///windlass|g" "$work/source/worker/windlass.cdx.json" >"$work/out/$name.cdx.json"
 (cd "$work/out" && sha256sum "$name".* >SHA256SUMS)
 
+# The trials' programs are built once and run for seconds.
+export CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0
 old=$(earlier_program)
-pack "$old" 0.1.0-1 "$work/earlier.deb"
+pack "$old" 0.1.0-1 "$work/earlier.deb" --fast
 tests/package/run.sh "$work/out/$name.deb" "$work/earlier.deb"
 tests/package/source.sh "$program"
 
