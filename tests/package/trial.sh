@@ -104,13 +104,17 @@ bash -c '. /usr/share/bash-completion/completions/windlass && complete -p windla
 ends 1 windlass health
 
 step "init and check"
-apt install git curl haproxy bind9-utils
+apt install git curl
 git config --global user.name Owner
 git config --global user.email owner@example.org
 cd
 eval "$(block guide 'windlass init')"
+# Programs that are missing, or there without their servers, refuse nothing.
 ends 0 windlass check
-not grep WL306 /srv/said
+grep -q 'WL305.*haproxy' /srv/said
+apt install haproxy bind9-utils
+ends 0 windlass check
+not grep 'WL306\|WL305.*\(haproxy\|named\)' /srv/said
 echo 'vars: { haproxy: { backend: no-such-keyword } }' >>sites/www.yaml
 ends 1 windlass check
 grep -q "unknown keyword" /srv/said
@@ -166,7 +170,7 @@ apt purge windlass
 step "an upgrade in the middle of a roll"
 apt install /srv/earlier.deb
 cp /srv/worker.yaml /etc/windlass/worker.yaml
-bash -e /srv/service.sh
+systemctl enable --now windlass
 push third
 third=$(git rev-parse HEAD)
 soon 90 rolled_out third

@@ -86,6 +86,7 @@ checks:
               cp "$seed" "$live"
           fi
       done
+      mkdir -p /var/cache/bind
       named-checkconf -z /etc/bind/named.conf
     finding: '(?<file>/etc/bind/[^:\s]+):(?<line>\d+): (?<message>.+)'
     # What it says and lets pass.

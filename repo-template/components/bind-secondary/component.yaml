@@ -41,7 +41,9 @@ files:
     secret: true
 
 checks:
-  - run: named-checkconf -z /etc/bind/named.conf
+  # A machine with bind9-utils alone lacks the directory.
+  - label: named-checkconf -z /etc/bind/named.conf
+    run: mkdir -p /var/cache/bind && named-checkconf -z /etc/bind/named.conf
     finding: '(?<file>/etc/bind/[^:\s]+):(?<line>\d+): (?<message>.+)'
   # A key that is used and nowhere defined is found by nobody until transfers are refused.
   - label: every key that is used is defined

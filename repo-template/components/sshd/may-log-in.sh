@@ -4,6 +4,10 @@
 # names files to include.
 set -u
 config=$1 user=$2 trial=${3-}
+if [ "$trial" = trial ] && ! command -v sshd >/dev/null; then
+    echo "sshd is not installed here, so only the nodes check its files: run \`apt-get install openssh-server\`"
+    exit 0
+fi
 # In a sandbox sshd's own directory is missing.
 mkdir -p /run/sshd
 keys=$(mktemp -d) || exit 1

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
-use windlass_core::check::{ProgramExit, judge, merged};
+use windlass_core::check::{ProgramExit, judge, merged, missing_program};
 use windlass_core::codes::checks;
 use windlass_core::finding::{Finding, Findings, Location, Severity};
 use windlass_core::ids::{ComponentName, Digest, NodePath};
@@ -157,6 +157,7 @@ impl Tally<'_> {
     fn remember(&self, index: usize, ended: &ProgramExit, output: &str, cache: &CheckCache) {
         if let (Some(job), ProgramExit::Exit(status)) = (self.jobs.get(index), ended)
             && *status != 127
+            && missing_program(*status, output).is_none()
         {
             cache.put(job.candidate.digest, *status, output);
         }

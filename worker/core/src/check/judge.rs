@@ -39,11 +39,10 @@ pub fn judge(check: &Check, ended: &ProgramExit, output: &str, release: &Release
         release,
     };
     match ended {
-        ProgramExit::Exit(127) if missing_program(&output).is_some() => {
-            let program = missing_program(&output).unwrap_or_default();
-            alone(judgement.missing(program))
-        }
-        ProgramExit::Exit(status) => judgement.findings_of(*status),
+        ProgramExit::Exit(status) => match missing_program(*status, &output) {
+            Some(program) => alone(judgement.missing(program)),
+            None => judgement.findings_of(*status),
+        },
         ProgramExit::TimedOut => {
             let what = format!("did not end within {} s", check.command.timeout);
             alone(judgement.ended_badly(checks::CHECK_TIMED_OUT, &what))
@@ -255,13 +254,20 @@ fn status_words(status: i32) -> String {
     }
 }
 
-/// The program that a shell could not find. With status 127 it prints `sh: 1: haproxy: not found`.
-fn missing_program(output: &str) -> Option<&str> {
+/// The program that a failed check's shell could not find: `sh: 1: haproxy: not found`. A script
+/// may turn the shell's status 127 into another; then only a whole line of this form counts.
+pub fn missing_program(status: i32, output: &str) -> Option<&str> {
     output.lines().rev().find_map(|line| {
         let before = line
             .strip_suffix(": command not found")
             .or_else(|| line.strip_suffix(": not found"))?;
-        before.rsplit(": ").next()
+        let parts: Vec<&str> = before.split(": ").collect();
+        let is_the_shells = matches!(parts[..], [script, number, program]
+            if number.trim_start_matches("line ").parse::<u32>().is_ok()
+                && !script.contains(' ')
+                && !program.contains(' '));
+        let counts = status == 127 || (status != 0 && is_the_shells);
+        parts.last().copied().filter(|_| counts)
     })
 }
 

@@ -272,6 +272,23 @@ fn a_missing_program_names_the_packages() {
 }
 
 #[test]
+fn a_script_that_hides_the_shells_status_does_not_blame_the_files() {
+    let (missing, refused) = (checks::CHECK_PROGRAM_MISSING, checks::CHECK_REFUSED);
+    for (output, code) in [
+        ("trial.sh: 5: named-checkzone: not found", missing),
+        ("trial.sh: line 5: nft: command not found", missing),
+        ("zone example.org: key: not found", refused),
+        ("[ALERT] in a.cfg: 5: backend: not found", refused),
+    ] {
+        let ended = ProgramExit::Exit(1);
+        let findings = judge(&check(None, None), &ended, output, &release("vps1"));
+        assert_eq!(only(&findings).code, code, "{output}");
+    }
+    let optional = "trial.sh: 5: nft: not found";
+    assert_eq!(super::missing_program(0, optional), None);
+}
+
+#[test]
 fn limits_have_codes_of_their_own() {
     let vps1 = release("vps1");
     let late = judge(&check(None, None), &ProgramExit::TimedOut, "", &vps1);

@@ -10,6 +10,7 @@ use annotate_snippets::{Annotation, AnnotationKind, Group, Level, Origin, Render
 use super::check::nodes_of;
 use super::escape::{clean, is_hidden};
 use super::message::Text;
+use crate::codes::checks::{CHECK_KILLED, CHECK_REFUSED, CHECK_TIMED_OUT};
 use crate::finding::{Excerpt, Finding, Findings, Location, Severity};
 use crate::ids::NodeName;
 use crate::release::Bundle;
@@ -121,13 +122,16 @@ fn groups(finding: &Finding, nodes: &[&NodeName], snapshot: &Snapshot) -> Vec<Gr
         Severity::Error => Level::ERROR,
         Severity::Warning => Level::WARNING,
     };
-    let mut main = Group::with_title(
-        level
-            .primary_title(clean(&finding.message))
-            .id(finding.code.as_str()),
-    );
+    // Only the message of a failed check has lines of its own: the last that its program printed.
+    let is_check = [CHECK_REFUSED, CHECK_TIMED_OUT, CHECK_KILLED].contains(&finding.code);
+    let parts = finding.message.split_once("\n  ").filter(|_| is_check);
+    let (title, printed) = parts.unwrap_or((&finding.message, ""));
+    let mut main = Group::with_title(level.primary_title(clean(title)).id(finding.code.as_str()));
     if let Some(at) = &finding.at {
         main = place(main, at, snapshot, AnnotationKind::Primary);
+    }
+    for line in printed.lines() {
+        main = main.element(Level::NOTE.message(clean(line.trim_start())));
     }
     if let Some(place) = where_it_runs(finding, nodes) {
         main = main.element(Level::NOTE.message(place));
@@ -270,6 +274,18 @@ mod tests {
     use super::*;
     use crate::codes::definitions::{DUPLICATE_HOST, WRONG_VALUE};
     use crate::model::{example, load};
+
+    #[test]
+    fn only_what_a_check_printed_has_lines_of_its_own() {
+        let shown = |code| {
+            let finding = Finding::error(code, "it failed\n  first\n  second");
+            one(&finding, &example::snapshot(), Style::Plain)
+        };
+        let of_check = shown(CHECK_REFUSED);
+        assert!(of_check.contains("it failed\n"), "{of_check}");
+        assert!(of_check.contains("= note: first\n"), "{of_check}");
+        assert!(shown(WRONG_VALUE).contains("it failed\\u{a}  first"));
+    }
 
     fn broken_repository() -> Snapshot {
         let mut snapshot = example::with(
