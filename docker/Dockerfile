@@ -10,7 +10,7 @@ COPY . .
 # cargo's files stay in the builder's cache; only the program is copied. The sources are touched
 # because cargo compares times: a file that was edited during an earlier build would count as built.
 RUN --mount=type=cache,target=/src/target \
-    find Cargo.* docs repo-template schemas tests worker -type f -exec touch {} + \
+    find Cargo.* ./*.md docs repo-template schemas tests worker -type f -exec touch {} + \
     && cargo build --release --locked --package windlass \
     && install -D --mode=0755 target/release/windlass /out/windlass
 

@@ -3,6 +3,7 @@
 # materials and checksums.
 #   PROGRAM=FILE   packs this program instead of building it for release
 set -euo pipefail
+shopt -s inherit_errexit
 cd "$(dirname "$0")/.."
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 out=$target/package work=$target/package.partial
@@ -43,6 +44,10 @@ earlier_program() {
     echo "$source/windlass"
 }
 
+if ! git diff --quiet HEAD; then
+    say "commit your changes first: the package is named after the commit, and compared with it"
+    exit 1
+fi
 program=${PROGRAM:-$target/release/windlass}
 if [ -z "${PROGRAM:-}" ]; then cargo build --release --locked --package windlass; fi
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
@@ -50,6 +55,7 @@ export SOURCE_DATE_EPOCH
 
 rm -rf "$work"
 mkdir -p "$work/out" "$work/source" "$work/stage/release/completions"
+chown --recursive --reference . "$work"
 "$program" --quiet man --out "$work/stage/release/man"
 gzip --best --no-name "$work/stage/release/man"/*
 for shell in bash zsh fish; do "$program" completions "$shell" >"$work/stage/release/completions/$shell"; done
@@ -72,6 +78,7 @@ tests/package/source.sh "$program"
 
 rm -rf "$out"
 mv "$work/out" "$out"
+chown --recursive --reference . "$out"
 rm -rf "$work"
 say "ready in $out:"
 cat "$out/SHA256SUMS"

@@ -10,12 +10,13 @@
 set -euo pipefail
 
 # They run for seconds: not worth the minutes that optimizing them takes.
+# cargo_tool NAME [VERSION]
 cargo_tool() {
     local cargo
     cargo=$(dirname "$0")/cargo.sh
-    if "$cargo" "$1" --version >/dev/null 2>&1; then return; fi
+    if "$cargo" "$1" --version 2>/dev/null | grep -F " ${2:-}" >/dev/null; then return; fi
     echo "setup: compiling cargo-$1 (once; a minute or two)"
-    "$cargo" install --locked --debug "cargo-$1"
+    "$cargo" install --locked --debug "cargo-$1${2:+@$2}"
 }
 
 everything="build check lab outside authority broker secrets clock page scripts"
@@ -27,7 +28,7 @@ lab) groups="build lab" ;;
 bench) groups="build check lab outside broker python" ;;
 image) groups="$everything image" ;;
 package) groups="build lab package" ;;
-packers) cargo_tool deb; cargo_tool cyclonedx; exit ;;
+packers) cargo_tool deb 3.8.0; cargo_tool cyclonedx 0.5.10; exit ;;
 lint) cargo_tool deny; exit ;;
 *) echo "usage: setup.sh [demo|lab|bench|image|package|packers|lint]" >&2; exit 2 ;;
 esac

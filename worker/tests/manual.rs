@@ -56,7 +56,9 @@ fn explanations_help_and_starter_point_only_to_what_the_program_has() -> Result<
         text += &fs::read_to_string(page?.path())?.replace("\\-", "-");
     }
     text += &fs::read_to_string(dir.join("starter/cluster.yaml"))?;
-    assert!(!text.contains("docs/"), "{:?}", text.split("docs/").nth(1));
+    for folder in ["docs/", "`schemas/", "packaging/"] {
+        assert_eq!(text.split(folder).nth(1), None, "{folder}");
+    }
     text += &fs::read_to_string(dir.join("starter/README.md"))?;
 
     let pointed = text.split("`windlass help ").skip(1);

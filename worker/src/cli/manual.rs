@@ -14,6 +14,10 @@ use super::args::{Cli, TOPIC_COMMAND};
 use super::output::Output;
 
 static PAGES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/docs");
+static BESIDE: [File<'_>; 2] = [
+    File::new("changelog.md", include_bytes!("../../CHANGELOG.md")),
+    File::new("security.md", include_bytes!("../../SECURITY.md")),
+];
 
 /// The command line, with `help TOPIC` turned into a command: clap's `help` knows only commands.
 pub(super) fn with_topic(mut words: Vec<OsString>) -> Vec<OsString> {
@@ -59,7 +63,8 @@ pub(super) fn man(output: &Output, out: &Path) -> anyhow::Result<Exit> {
 }
 
 fn pages() -> impl Iterator<Item = &'static File<'static>> {
-    PAGES.files().chain(PAGES.dirs().flat_map(Dir::files))
+    let below = PAGES.dirs().flat_map(Dir::files);
+    PAGES.files().chain(below).chain(&BESIDE)
 }
 
 /// A folder's README has the folder's name.

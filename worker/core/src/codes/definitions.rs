@@ -4,7 +4,7 @@ super::codes! {
     BROKEN_YAML = "WL101", "a file is not valid YAML",
         "The file could not be read as YAML 1.2 at all. The place is where the reader gave up, which may be after the mistake: look at the indentation and the quotes above it.";
     UNKNOWN_KEY = "WL102", "a key that does not exist",
-        "Windlass refuses keys it does not know, because a misspelt key that is silently ignored means that a setting you rely on is not there. `schemas/` has the allowed keys of every kind, and editors complete them.";
+        "Windlass refuses keys it does not know, because a misspelt key that is silently ignored means that a setting you rely on is not there. `windlass schema site` prints the allowed keys of a site, and so for every kind; editors complete them.";
     WRONG_VALUE = "WL103", "a value of the wrong type or form",
         "The value does not fit what the key means: a word where a number belongs, a host name with a space, a port above 65535. The message says what was expected.";
     MISSING_KEY = "WL104", "a required key is missing",
