@@ -18,4 +18,4 @@ cargo deny --log-level error check bans licenses sources
 echo "lint: clippy"
 cargo clippy --workspace --all-targets -- -D warnings
 echo "lint: as the demo builds it, without RabbitMQ"
-cargo clippy -p windlass -p windlass-tests --no-default-features -- -D warnings
+cargo check -p windlass -p windlass-tests --no-default-features

@@ -285,7 +285,7 @@ fn a_script_that_hides_the_shells_status_does_not_blame_the_files() {
         assert_eq!(only(&findings).code, code, "{output}");
     }
     let optional = "trial.sh: 5: nft: not found";
-    assert_eq!(super::missing_program(0, optional), None);
+    assert_eq!(missing_program(0, optional), None);
 }
 
 #[test]

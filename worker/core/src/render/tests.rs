@@ -107,10 +107,13 @@ fn the_cache_notices_whatever_changes_the_servers_of_a_site() {
     let (mut cache, mut before) = (RenderCache::default(), String::new());
     for mut version in versions {
         let servers = "{% for route in routes %}{{ route.servers }}{% endfor %}";
-        put(&mut version, TEMPLATE_FILE, servers);
+        let component = format!(
+            "name: edge\non: all\ncarries: [http]\nfiles: [{{ path: /etc/edge.cfg, content: '{servers}' }}]\n"
+        );
+        put(&mut version, FILE, &component);
         let warm = rendered(&version, &mut cache).bundle.unwrap();
         assert_eq!(warm, bundle(&version));
-        let now = file(&warm, "vps1", "/etc/edge/edge.cfg");
+        let now = file(&warm, "vps1", "/etc/edge.cfg");
         assert_ne!(now, before);
         before = now.to_owned();
     }
