@@ -54,7 +54,7 @@ impl<'s> Pass<'s> {
 
     pub(super) fn reader<D>(&self, deserializer: D) -> Reread<'_, D> {
         let place = Place {
-            pass: self,
+            pass: Some(self),
             steps: Steps::new(),
             written: Some(self.tree),
             spanned: false,
@@ -68,9 +68,15 @@ impl<'s> Pass<'s> {
     }
 }
 
-#[derive(Clone)]
+/// A wrapper that changes and records nothing. The first reading goes through it, because the
+/// parser's code is compiled anew for each pair of a type and a deserializer.
+pub(super) fn as_written<D>(deserializer: D) -> Reread<'static, D> {
+    Place::default().around(deserializer)
+}
+
+#[derive(Clone, Default)]
 struct Place<'p> {
-    pass: &'p Pass<'p>,
+    pass: Option<&'p Pass<'p>>,
     steps: Steps,
     written: Option<&'p Placed>,
     /// Within the parser's own map around a value, whose entries are not levels of the document.
@@ -87,7 +93,7 @@ impl<'p> Place<'p> {
     fn below(&self, index: usize) -> Self {
         let mut below = self.clone();
         below.spanned = false;
-        if !self.spanned {
+        if !self.spanned && self.pass.is_some() {
             below.steps.push(index);
             below.written = self.written.and_then(|written| written.entry(index));
             below.in_variant = false;
@@ -110,14 +116,20 @@ impl<'p> Place<'p> {
         self.written.map(|written| &**written)
     }
 
+    fn changes(&self) -> Option<&'p Changes> {
+        self.pass.filter(|_| !self.spanned).map(|pass| pass.changes)
+    }
+
     fn is_left_out(&self, index: usize) -> bool {
-        let left_out = &self.pass.changes.left_out;
-        !self.spanned && !left_out.is_empty() && left_out.contains(&self.below(index).steps)
+        self.changes().is_some_and(|Changes { left_out, .. }| {
+            !left_out.is_empty() && left_out.contains(&self.below(index).steps)
+        })
     }
 
     /// The innermost place fails first, and only that one is kept.
     fn failed(&self) {
-        self.pass.failure.borrow_mut().get_or_insert_with(|| {
+        let Some(pass) = self.pass else { return };
+        pass.failure.borrow_mut().get_or_insert_with(|| {
             let mut whole = self.steps.clone();
             if self.in_variant {
                 whole.pop();
@@ -176,8 +188,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Reread<'_, D> {
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-        let changes = self.place.pass.changes;
-        if !self.place.spanned {
+        if let Some(changes) = self.place.changes() {
             if changes.texts.contains(&self.place.steps) {
                 return self.inner.deserialize_string(visitor);
             }
