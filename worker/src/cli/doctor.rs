@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use windlass_core::finding::Finding;
+use windlass_core::check::needed_program;
+use windlass_core::finding::{Finding, Findings};
 use windlass_core::model::Model;
 use windlass_core::observed::NodeObservation;
 use windlass_core::release::{Bundle, CheckOn};
@@ -55,11 +56,12 @@ pub(super) async fn run(session: &Checkout<'_>, ask_nodes: bool) -> anyhow::Resu
     let ssh = program("ssh", "apt install openssh-client", "openssh-client");
     all.add(("ssh", "ssh"), Purpose::Roll, ssh);
     let usable = keys(session, &mut all);
-    let prepared = session.render(None)?;
+    let mut prepared = session.render(None)?;
     let what = "definitions";
     all.add((what, what), Purpose::Roll, definitions(&prepared));
+    session.examine(&mut prepared, None).await?;
     if let Some(rendered) = &prepared.rendered {
-        for (name, packages) in checking_programs(&rendered.bundle) {
+        for (name, packages) in checking_programs(&rendered.bundle, &prepared.findings) {
             let mend = "install its Debian package on this machine";
             let found = program(&name, mend, &packages);
             let what = format!("program {name}");
@@ -193,20 +195,26 @@ async fn sandbox() -> Tried {
     })
 }
 
-/// The programs that the checks on the worker start, guessed from the first word of each, with the
-/// packages of the component that has the check.
-fn checking_programs(bundle: &Bundle) -> BTreeMap<String, String> {
+/// The programs that the checks on the worker begin with or have missed, with the packages of the
+/// component that has the check.
+fn checking_programs(bundle: &Bundle, findings: &Findings) -> BTreeMap<String, String> {
     let releases = bundle.releases.values();
     let components = releases.flat_map(|release| &release.meta.components);
     let mut programs = BTreeMap::new();
     for component in components {
+        let packages = || component.packages.join(" ");
+        let own = findings
+            .iter()
+            .filter(|finding| finding.component.as_ref() == Some(&component.name));
+        for missed in own.filter_map(needed_program) {
+            programs.entry(missed.to_owned()).or_insert_with(packages);
+        }
         let checks = component.checks.iter();
         for check in checks.filter(|check| check.on != CheckOn::Node) {
             let mut lines = check.command.run.lines();
             let first = lines.find(|line| !line.trim().is_empty());
             let word = first.and_then(|line| line.split_whitespace().next());
             if let Some(word) = word.filter(|word| is_program(word)) {
-                let packages = || component.packages.join(" ");
                 programs.entry(word.to_owned()).or_insert_with(packages);
             }
         }

@@ -16,6 +16,9 @@ const MAX_PATTERN_BYTES: usize = 256 * 1024;
 const MAX_FINDINGS: usize = 20;
 const MAX_MESSAGE_CHARS: usize = 400;
 const LAST_LINES: usize = 5;
+/// The shell's exit status for a program that does not exist.
+const NOT_FOUND: i32 = 127;
+const NOT_INSTALLED: &str = ", which is not installed";
 /// `by_hand` removes it for people who ran the check in a checkout.
 const HOW_TO_FIX: &str = "correct it there and push again; `windlass check` in a checkout runs the same program before that, and touches no node";
 
@@ -39,10 +42,13 @@ pub fn judge(check: &Check, ended: &ProgramExit, output: &str, release: &Release
         release,
     };
     match ended {
-        ProgramExit::Exit(status) => match missing_program(*status, &output) {
-            Some(program) => alone(judgement.missing(program)),
-            None => judgement.findings_of(*status),
-        },
+        ProgramExit::Exit(status) => {
+            let mut programs = not_found(*status, &output).take(MAX_FINDINGS);
+            match programs.find(|program| *status == NOT_FOUND || names(check, program)) {
+                Some(program) => alone(judgement.missing(program)),
+                None => judgement.findings_of(*status),
+            }
+        }
         ProgramExit::TimedOut => {
             let what = format!("did not end within {} s", check.command.timeout);
             alone(judgement.ended_badly(checks::CHECK_TIMED_OUT, &what))
@@ -218,7 +224,7 @@ impl Judgement<'_> {
         } else {
             format!("run `apt-get install {packages}` on the machine that runs the check")
         };
-        let message = format!("{} needs {program}, which is not installed", self.label());
+        let message = format!("{} needs {program}{NOT_INSTALLED}", self.label());
         self.by_component(Finding::error(checks::CHECK_PROGRAM_MISSING, message))
             .hint(hint)
     }
@@ -257,7 +263,26 @@ fn status_words(status: i32) -> String {
 /// The program that a failed check's shell could not find: `sh: 1: haproxy: not found`. A script
 /// may turn the shell's status 127 into another; then only a whole line of this form counts.
 pub fn missing_program(status: i32, output: &str) -> Option<&str> {
-    output.lines().rev().find_map(|line| {
+    not_found(status, output).next()
+}
+
+/// The program that this finding misses.
+pub fn needed_program(finding: &Finding) -> Option<&str> {
+    let before = finding.message.strip_suffix(NOT_INSTALLED)?;
+    let (_, program) = before.rsplit_once(" needs ")?;
+    (finding.code == checks::CHECK_PROGRAM_MISSING).then_some(program)
+}
+
+/// Whether the command or a script of the check has this word. A checker that quotes the files may
+/// print any other as if the shell had.
+fn names(check: &Check, program: &str) -> bool {
+    let separates = |c: char| !c.is_alphanumeric() && !"-_./+".contains(c);
+    let mut texts = check.scripts.values().chain([&check.command.run]);
+    texts.any(|text| text.split(separates).any(|word| word == program))
+}
+
+fn not_found(status: i32, output: &str) -> impl Iterator<Item = &str> {
+    output.lines().rev().filter_map(move |line| {
         let before = line
             .strip_suffix(": command not found")
             .or_else(|| line.strip_suffix(": not found"))?;
@@ -266,7 +291,7 @@ pub fn missing_program(status: i32, output: &str) -> Option<&str> {
             if number.trim_start_matches("line ").parse::<u32>().is_ok()
                 && !script.contains(' ')
                 && !program.contains(' '));
-        let counts = status == 127 || (status != 0 && is_the_shells);
+        let counts = status == NOT_FOUND || (status != 0 && is_the_shells);
         parts.last().copied().filter(|_| counts)
     })
 }

@@ -260,7 +260,7 @@ fn a_missing_program_names_the_packages() {
         let findings = judge(&check(None, None), &ended, output, &release("vps1"));
         let finding = only(&findings);
         assert_eq!(finding.code, checks::CHECK_PROGRAM_MISSING);
-        assert!(finding.message.contains("needs haproxy"));
+        assert_eq!(needed_program(finding), Some("haproxy"));
         assert!(
             finding
                 .hint
@@ -274,14 +274,19 @@ fn a_missing_program_names_the_packages() {
 #[test]
 fn a_script_that_hides_the_shells_status_does_not_blame_the_files() {
     let (missing, refused) = (checks::CHECK_PROGRAM_MISSING, checks::CHECK_REFUSED);
+    let mut check = check(None, None);
+    let script = "named-checkzone \"$1\" || bad=1\nrules=$(nft list ruleset)\n";
+    check.scripts = [("trial.sh".to_owned(), script.to_owned())].into();
     for (output, code) in [
+        ("command: 1: haproxy: not found", missing),
+        ("a.cfg: 5: upstream: not found", refused),
+        ("trial.sh: 1: nft: not found\na: 1: b: not found", missing),
         ("trial.sh: 5: named-checkzone: not found", missing),
         ("trial.sh: line 5: nft: command not found", missing),
         ("zone example.org: key: not found", refused),
         ("[ALERT] in a.cfg: 5: backend: not found", refused),
     ] {
-        let ended = ProgramExit::Exit(1);
-        let findings = judge(&check(None, None), &ended, output, &release("vps1"));
+        let findings = judge(&check, &ProgramExit::Exit(1), output, &release("vps1"));
         assert_eq!(only(&findings).code, code, "{output}");
     }
     let optional = "trial.sh: 5: nft: not found";

@@ -10,7 +10,7 @@ mod owner_line;
 mod redact;
 mod summary;
 
-pub use judge::{ProgramExit, by_hand, judge, missing_program};
+pub use judge::{ProgramExit, by_hand, judge, missing_program, needed_program};
 pub use locate::located;
 pub use merge::merged;
 pub(crate) use origin::{begins_section, section_head};
