@@ -17,5 +17,5 @@ echo "lint: dependencies"
 cargo deny --log-level error check bans licenses sources
 echo "lint: clippy"
 cargo clippy --workspace --all-targets -- -D warnings
-echo "lint: as the demo builds it, without RabbitMQ"
+echo "lint: without the default features, as the demo builds it"
 cargo check -p windlass -p windlass-tests --no-default-features

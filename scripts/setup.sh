@@ -23,7 +23,7 @@ everything="build check lab outside authority broker secrets clock page scripts"
 wanted=${1:-all}
 case $wanted in
 all) groups=$everything ;;
-demo) groups="build check lab outside authority" ;;
+demo) groups="build libraries check lab outside authority" ;;
 lab) groups="build lab" ;;
 bench) groups="build check lab outside broker python" ;;
 image) groups="$everything image" ;;
@@ -50,6 +50,7 @@ group() {
     fi
 }
 group build "to build" gcc make pkg-config libssl-dev git
+group libraries "so that the demo need not compile them" libsqlite3-dev libssh2-1-dev
 group check "to check configurations as the worker does" \
     bubblewrap haproxy bind9 bind9-utils iptables openssh-server procps
 group secrets "to decrypt the secrets of a repository" age

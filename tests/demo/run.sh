@@ -8,10 +8,7 @@ tests/lab/base/build.sh core &
 base=$!
 # Wait for both, so that neither continues behind an error message of the other.
 built=0
-features=()
-if [ "${QUEUE:-}" = amqp ]; then features=(--features windlass/rabbitmq); fi
-scripts/cargo.sh build --profile demo -p windlass -p windlass-tests --bin windlass --bin demo \
-    --no-default-features "${features[@]}" || built=$?
+tests/demo/build.sh || built=$?
 wait "$base"
 [ "$built" = 0 ] || exit "$built"
 exec "${CARGO_TARGET_DIR:-target}/demo/demo"

@@ -22,6 +22,8 @@ mod files;
 pub mod freeze;
 mod holders;
 pub mod http_routing;
+#[cfg_attr(not(feature = "json-schema"), path = "no_kind_schema.rs")]
+mod kind_schema;
 mod load;
 mod named_secrets;
 pub mod names;

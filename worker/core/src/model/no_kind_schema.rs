@@ -1,0 +1,23 @@
+//! In the place of `kind_schema`, in a build without the feature `json-schema`.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use crate::codes::definitions as codes;
+use crate::finding::{Finding, Location};
+use crate::snapshot::Snapshot;
+
+pub(super) enum KindSchema {}
+
+impl KindSchema {
+    pub(super) fn read(_: &Snapshot, kind: &str, path: &str) -> Result<Self, Box<Finding>> {
+        let message = format!("this program was built without JSON Schema, which `{kind}` needs");
+        let finding = Finding::error(codes::BROKEN_SCHEMA, message).at(Location::file(path));
+        Err(Box::new(finding.hint("build it with its default features")))
+    }
+
+    pub(super) fn fit(&self, _: &mut Arc<Value>, _: &str, _: &[u8]) -> Vec<Finding> {
+        match *self {}
+    }
+}
