@@ -34,13 +34,13 @@ pub(crate) use within::within;
 
 use crate::finding::Findings;
 use crate::snapshot::as_text;
-use read::{read, text};
+use read::text;
 
 /// Parses a file with one document, and reports all its mistakes at once.
 pub fn parse<T: DeserializeOwned + JsonSchema>(file: &str, bytes: &[u8]) -> Result<T, Findings> {
     let bytes = as_text(bytes);
     let text = text(file, &bytes).map_err(|finding| Findings::from_iter([*finding]))?;
-    let mut result = match read(text) {
+    let mut result = match reread::as_written(text) {
         Ok(value) if !empty_switches::may_have(&T::schema_name(), text) => return Ok(value),
         _ => kindly::read(file, text),
     };

@@ -10,7 +10,7 @@ use serde_yaml::{DuplicateKeyPolicy, Error, Options};
 
 use super::advice::Adviser;
 use super::read::options;
-use super::reread::{Changes, Pass, ReadFailure};
+use super::reread::{Changes, Pass, ReadFailure, as_written};
 use super::shape::Shape;
 use super::tree::{Placed, Steps, Tree};
 use super::{empty_switches, explain, traps};
@@ -27,7 +27,7 @@ pub(super) fn read<T: DeserializeOwned + JsonSchema>(
         Ok(tree) => tree,
         // Not YAML at all, or over a limit: further mistakes cannot be found.
         Err(error) => {
-            return super::read::read(text)
+            return as_written(text)
                 .map_err(|_| Findings::from_iter([traps::finding(file, text, &error)]));
         }
     };

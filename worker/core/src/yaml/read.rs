@@ -3,15 +3,12 @@
 use serde::de::DeserializeOwned;
 use serde_yaml::{DuplicateKeyPolicy, Options};
 
-use super::reread::as_written;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Location};
 use crate::snapshot::not_text;
 
 pub(super) fn read<T: DeserializeOwned>(text: &str) -> Result<T, serde_yaml::Error> {
-    serde_yaml::with_deserializer_from_str_with_options(text, options(), |parser| {
-        T::deserialize(as_written(parser))
-    })
+    serde_yaml::from_str_with_options(text, options())
 }
 
 pub(super) fn text<'a>(file: &str, bytes: &'a [u8]) -> Result<&'a str, Box<Finding>> {

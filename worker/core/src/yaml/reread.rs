@@ -8,10 +8,11 @@ use std::fmt;
 
 use serde::Deserialize;
 use serde::de::{
-    DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess, SeqAccess,
-    VariantAccess, Visitor,
+    DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess,
+    SeqAccess, VariantAccess, Visitor,
 };
 
+use super::read::options;
 use super::tree::{Placed, Steps, Tree};
 
 /// How the parser asks for a value with its place: a map of its own around the value.
@@ -68,10 +69,12 @@ impl<'s> Pass<'s> {
     }
 }
 
-/// A wrapper that changes and records nothing. The first reading goes through it, because the
-/// parser's code is compiled anew for each pair of a type and a deserializer.
-pub(super) fn as_written<D>(deserializer: D) -> Reread<'static, D> {
-    Place::default().around(deserializer)
+/// The first reading, through a wrapper that changes and records nothing: the parser's code is
+/// compiled anew for each pair of a type and a deserializer.
+pub(super) fn as_written<T: DeserializeOwned>(text: &str) -> Result<T, serde_yaml::Error> {
+    serde_yaml::with_deserializer_from_str_with_options(text, options(), |parser| {
+        T::deserialize(Place::default().around(parser))
+    })
 }
 
 #[derive(Clone, Default)]
