@@ -48,9 +48,9 @@ checks:
   # A key that is used and nowhere defined is found by nobody until transfers are refused.
   - label: every key that is used is defined
     run: |
+      named-checkconf -v >/dev/null || exit # the pipe would hide that it is missing
       mkdir -p /var/cache/bind
-      config=$(named-checkconf -px /etc/bind/named.conf) || [ $? != 127 ] || exit 127
-      printf '%s\n' "$config" | awk '
+      named-checkconf -px /etc/bind/named.conf | awk '
           $1 == "key" && $3 == "{" { defined[$2] = 1; next }
           { for (i = 1; i < NF; i++) if ($i == "key") { name = $(i + 1); sub(/;$/, "", name); used[name] = 1 } }
           END { for (name in used) if (!(name in defined)) { print "key " name " is used in named.conf and nowhere defined"; bad = 1 } exit bad }'
