@@ -401,3 +401,109 @@ fn a_certificate_can_be_a_secret() -> anyhow::Result<()> {
     check()?.ended(1).names(&["WL159"]);
     Ok(())
 }
+
+const KEYS: &str = "name: keyed
+on: { role: edge }
+secrets:
+  - { name: word, make: random }
+  - { name: transfer, make: tsig }
+  - { name: link, make: wireguard, each: node }
+  - { name: login, make: ssh }
+  - { name: old, make: rsa }
+  - { name: member, make: x509, each: node }
+files:
+  - { each: own in secrets, path: '/etc/keyed/{{ own.key }}', content: \"{{ own.value }}\\n\", secret: true }
+  - { path: /etc/keyed/login.pub, content: '{{ keys.login }}' }
+  - { path: /etc/keyed/old.pub, content: '{{ keys.old }}' }
+  - { path: /etc/keyed/member.pub, content: '{{ keys.member[node.name] }}' }
+";
+
+/// What the programs say that such keys are for.
+const USABLE: &str = r#"
+cd vps2/etc/keyed
+[ "$(base64 -d word | wc -c)" = 32 ]
+[ "$(base64 -d transfer | wc -c)" = 32 ]
+if cmp -s word transfer || cmp -s link ../../../vps1/etc/keyed/link; then exit 1; fi
+cmp word ../../../vps1/etc/keyed/word
+ssh-keygen -q -Y sign -f login -n test word
+echo "me $(cat login.pub)" >signers
+ssh-keygen -Y verify -f signers -I me -n test -s word.sig <word
+openssl dgst -sign old word >signature
+openssl dgst -verify old.pub -signature signature word
+openssl verify -CAfile member.pub -verify_hostname vps2 member
+[ "$(openssl pkey -in member -pubout)" = "$(openssl x509 -in member.pub -noout -pubkey)" ]
+"#;
+
+impl SecretsFixture {
+    fn with_keys() -> anyhow::Result<Self> {
+        let place = Self::make()?;
+        std::fs::remove_dir_all(place.repo().join("components/vault"))?;
+        std::fs::create_dir(place.repo().join("components/keyed"))?;
+        std::fs::write(place.repo().join("components/keyed/component.yaml"), KEYS)?;
+        Ok(place)
+    }
+}
+
+#[test]
+fn missing_keys_are_made_once_and_their_programs_take_them() -> anyhow::Result<()> {
+    let place = SecretsFixture::with_keys()?;
+    for (words, code) in [
+        (&["check"][..], 0),
+        (&["secret", "check"], 1),
+        (&["doctor"], 1),
+    ] {
+        let said = place.windlass(words, Some("worker"))?.ended(code);
+        said.names(&["windlass secret make"]);
+    }
+    let said = place.windlass(&["secret", "make"], None)?.ended(0);
+    said.names(&["Made 10 secrets", "link.vps3", "Commit secrets/ and keys/."])
+        .hides("homelab");
+    let first = place.encrypted("link.vps1")?;
+    let said = place.windlass(&["secret", "make"], None)?.ended(0);
+    said.names(&["No key is missing"]);
+    assert_eq!(place.encrypted("link.vps1")?, first);
+    place
+        .windlass(&["secret", "check"], Some("worker"))?
+        .ended(0);
+    let said = place.windlass(&["check"], Some("worker"))?.ended(0);
+    said.hides("secret make").hides("keys/");
+
+    let out = place.dir.path().join("out");
+    let words = ["render", "--with-secrets", "--out", &out.to_string_lossy()];
+    place.windlass(&words, Some("worker"))?.ended(0);
+    Said::of(Command::new("sh").args(["-euxc", USABLE]).current_dir(&out))?.ended(0);
+    Ok(())
+}
+
+#[test]
+fn a_public_half_follows_its_secret() -> anyhow::Result<()> {
+    // RFC 7748, section 6.1.
+    const PRIVATE: &str = "dwdtCnMYpX08FsFyUbJmRd9ML4frwJkqsXf7pR25LCo=";
+    const PUBLIC: &str = "hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo=\n";
+    let place = SecretsFixture::with_keys()?;
+    place.windlass(&["secret", "make"], None)?.ended(0);
+    let half = place.repo().join("keys/link.vps1.pub");
+    let earlier = std::fs::read_to_string(&half)?;
+    let said = place.set("link.vps1", VALUE)?.ended(2);
+    said.names(&["wg genkey"]).hides(VALUE);
+    let said = place.set("link.vps1", PRIVATE)?.ended(0);
+    said.names(&["keys/link.vps1.pub"]);
+    assert_eq!(std::fs::read_to_string(&half)?, PUBLIC);
+
+    std::fs::write(&half, earlier)?;
+    let said = place.windlass(&["secret", "check"], Some("worker"))?;
+    said.ended(1).names(&["not the public half of `link.vps1`"]);
+    std::fs::remove_file(&half)?;
+    let said = place.windlass(&["secret", "make"], None)?.ended(2);
+    said.names(&["--age-identity"]);
+    place
+        .windlass(&["secret", "make"], Some("worker"))?
+        .ended(0);
+    assert_eq!(std::fs::read_to_string(&half)?, PUBLIC);
+
+    std::fs::remove_file(place.repo().join("secrets/link.vps1.age"))?;
+    let said = place.windlass(&["secret", "make"], None)?.ended(2);
+    said.names(&["keys/link.vps1.pub is there without secrets/link.vps1.age"]);
+    assert_eq!(std::fs::read_to_string(&half)?, PUBLIC);
+    Ok(())
+}

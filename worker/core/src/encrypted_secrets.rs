@@ -5,9 +5,12 @@
 
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
+use crate::ids::NodeName;
 use crate::snapshot::{Snapshot, SnapshotEntry};
 
 pub const FOLDER: &str = "secrets/";
+/// The public halves of keys.
+pub const PUBLIC_FOLDER: &str = "keys/";
 const BEGIN: &str = "-----BEGIN AGE ENCRYPTED FILE-----";
 const END: &str = "-----END AGE ENCRYPTED FILE-----";
 
@@ -22,6 +25,19 @@ pub struct EncryptedSecret<'a> {
 /// The path of the secret with this name.
 pub fn path_of(name: &str) -> String {
     format!("{FOLDER}{name}.age")
+}
+
+/// The path of its public half, if it is a key that has one.
+pub fn public_path_of(name: &str) -> String {
+    format!("{PUBLIC_FOLDER}{name}.pub")
+}
+
+/// What a secret is stored as: its name, or `<name>.<node>` where each node has its own.
+pub fn is_stored_name(stored: &str) -> bool {
+    match stored.split_once('.') {
+        Some((name, node)) => is_name(name) && node.parse::<NodeName>().is_ok(),
+        None => is_name(stored),
+    }
 }
 
 /// What templates may call a secret: `secrets.<name>`.
@@ -60,7 +76,7 @@ fn files(snapshot: &Snapshot) -> impl Iterator<Item = (&str, &[u8])> {
 
 fn name_of(path: &str) -> Option<&str> {
     let name = path.strip_prefix(FOLDER)?.strip_suffix(".age")?;
-    is_name(name).then_some(name)
+    is_stored_name(name).then_some(name)
 }
 
 fn is_armored(bytes: &[u8]) -> bool {

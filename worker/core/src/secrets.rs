@@ -160,7 +160,7 @@ pub fn refusal(missing: &[Finding]) -> Finding {
     let finding = Finding::error(INCOMPLETE, message);
     match hints.as_slice() {
         [] => finding,
-        [hint] => Finding {
+        [hint, others @ ..] if others.iter().all(|other| other == hint) => Finding {
             hint: hint.cloned(),
             ..finding
         },

@@ -20,6 +20,8 @@ use crate::check::{Sandbox, SandboxLimits};
 use crate::pipeline::prepare::PreparedCommit;
 use crate::secrets::keys::{age_identity, has_terminal};
 
+const MAKE: &str = "windlass secret make";
+
 /// What was seen; where it is not fine, also what a person does about it.
 type Tried = Result<String, (String, Vec<Lack>)>;
 
@@ -158,7 +160,13 @@ fn materials(incomplete: &[Finding]) -> Tried {
     }
     let why = refusal(incomplete).message;
     let mut lacks: Vec<Lack> = Vec::new();
-    for missing in incomplete {
+    let is_made = |own: &&Finding| own.hint.as_ref().is_some_and(|hint| hint.contains(MAKE));
+    let (made, others): (Vec<&Finding>, Vec<&Finding>) = incomplete.iter().partition(is_made);
+    if !made.is_empty() {
+        let step = Step::new("Make them:").command(MAKE);
+        lacks.push(Lack::new("keys of components are missing", step));
+    }
+    for missing in others {
         // Several components may name the same secret.
         if lacks.iter().all(|known| known.state != missing.message) {
             let hint = missing.hint.as_deref().unwrap_or_default();
@@ -224,7 +232,7 @@ fn checking_programs(bundle: &Bundle, findings: &Findings) -> BTreeMap<String, S
 
 fn is_program(word: &str) -> bool {
     let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-    let of_shell = ["set", "for", "if", "while", "sh", "cd", "test"];
+    let of_shell = ["set", "for", "if", "while", "sh", "cd", "test", "mkdir"];
     is_plain && !of_shell.contains(&word)
 }
 

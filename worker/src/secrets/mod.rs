@@ -5,6 +5,7 @@
 pub mod age;
 mod at_rest;
 mod certificate;
+pub mod generate;
 pub mod keys;
 mod load;
 pub mod repository;

@@ -14,7 +14,7 @@ super::codes! {
     ONE_OF = "WL206", "an entry of component.yaml says too much or too little",
         "Files, actions and gates choose one of several keys: a file has one of `template`, `content` and `source`; an action does one thing; a gate probes one thing.";
     ORDER = "WL207", "components cannot be put in order",
-        "`after` names a component that does not exist, or components wait for each other in a circle.";
+        "`after` names a component that does not exist, or components wait for each other in a circle, by `after` or `precedes`.";
     SAME_PATH = "WL208", "two files claim the same path",
         "On one node every path belongs to exactly one file of one component, else the one written last would win. A file cannot be where another one needs a folder either.";
     PATH_REFUSED = "WL209", "a path is not Windlass' to write",
@@ -22,7 +22,7 @@ super::codes! {
     SECRET_SHOWN = "WL210", "a secret would be visible",
         "A file made from `secrets` or from a certificate's key must be marked `secret: true`, so that it is never diffed, logged or readable for everyone. Commands and gates cannot use secrets, because a process list shows them.";
     MATERIAL_MISSING = "WL211", "a certificate or secret is missing",
-        "A stand-in was rendered in its place, so that checks and diffs can go on. Such a release is never rolled. Put `<name>.pem` into the worker's directory of certificates, or `<name>` into that of secrets.";
+        "A stand-in was rendered in its place, so that checks and diffs can go on. Such a release is never rolled. Put `<name>.pem` into the worker's directory of certificates, or `<name>` into that of secrets. `windlass secret make` makes the keys that a component declares with `make`.";
     UNKNOWN_VAR = "WL212", "an override names a variable that the component does not have",
         "cluster.yaml or a node overrides a variable of a component that component.yaml does not declare in `vars`; it would have no effect.";
     TOO_LARGE = "WL213", "a rendered file is too large",

@@ -120,7 +120,7 @@ super::codes! {
     SECRET_IN_CLEAR = "WL170", "a secret that is not encrypted",
         "Files of `secrets/` are encrypted with age and named `<name>.age`; `README.md` and hidden files may lie beside them. Whatever was pushed in the clear can be read by everyone who has the repository, also after it was deleted: replace the secret itself.";
     SECRET_FORM = "WL171", "an encrypted secret that cannot be used",
-        "A secret stands in `secrets/<name>.age`, armored (text, as `age --armor` and `windlass secret set` write it). Templates name it as `secrets.<name>`, so the name has letters, digits and `_`.";
+        "A secret stands in `secrets/<name>.age`, armored (text, as `age --armor` and `windlass secret set` write it). Templates name it as `secrets.<name>`, so the name has letters, digits and `_`. One of a single node is `secrets/<name>.<node>.age`.\n\nThe public half of a key stands in `keys/<name>.pub`, as `windlass secret make` derives it.";
     RECIPIENT = "WL172", "a secret that is not encrypted for the recipients",
         "`secrets.recipients` in `cluster.yaml` says who can read the secrets: the worker, and the people who change them. After a change there, `windlass secret rotate` encrypts all of them anew. Whoever was a recipient before can still read the old files in Git's history: replace the secrets themselves where that matters.";
 }

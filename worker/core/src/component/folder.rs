@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::format::Component;
+use super::secret_entry::SecretEntry;
 use crate::finding::Location;
 use crate::ids::{ComponentName, Digest, NodeName};
-use crate::model::{Model, Node};
+use crate::model::{Defined, Model, Node};
 use crate::yaml::At;
 
 #[derive(Debug)]
@@ -44,9 +45,28 @@ impl Folder {
         self.files.values().any(|own| finder.find(own).is_some())
     }
 
-    /// The secrets that its templates may see, each with the place that names it.
-    pub fn secrets<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = (&'a str, Location)> {
+    /// The nodes that have it, by name.
+    pub(crate) fn members<'a>(
+        &'a self,
+        model: &'a Model,
+    ) -> impl Iterator<Item = (&'a NodeName, &'a Defined<Node>)> {
+        let nodes = model.nodes.iter();
+        nodes.filter(|(name, node)| self.is_on(name, node))
+    }
+
+    /// The secrets with `make` or `each` that its nodes need, by their stored names.
+    pub fn declared_secrets(&self, model: &Model) -> BTreeMap<String, &SecretEntry> {
         let entries = self.definition.secrets.iter();
+        let all = entries.filter(|entry| !entry.is_plain()).flat_map(|entry| {
+            let members = self.members(model);
+            members.map(move |(node, _)| (entry.stored_name(node), entry))
+        });
+        all.collect()
+    }
+
+    /// The secrets that it only names, each with the place that names it.
+    pub fn secrets<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = (&'a str, Location)> {
+        let entries = self.definition.secrets.iter().filter(|own| own.is_plain());
         entries.flat_map(|entry| model.named_secrets(entry, &self.file))
     }
 }

@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 use super::actions::{Action, CheckEntry, QuestionEntry};
 use super::definition_vars::DefinitionVars;
 use super::offers::Offers;
+use super::secret_entry::SecretEntry;
 use crate::gates::GateEntry;
 use crate::ids::ComponentName;
 use crate::yaml::At;
@@ -28,6 +29,9 @@ pub struct Component {
     /// Components that come before it on a node. Those that the node does not have do not matter.
     #[serde(default)]
     pub after: Vec<At<ComponentName>>,
+    /// Components that come after it on a node, without naming it. Those that do not exist do not matter.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub precedes: Vec<At<ComponentName>>,
     /// Values for its templates (`vars`). `components.<name>.vars` of cluster.yaml and `vars.<name>` of a node
     /// override them, key by key.
     #[serde(default)]
@@ -44,7 +48,7 @@ pub struct Component {
     /// Secrets that its templates may see as `secrets.<name>`; the worker is given them as files, never by Git.
     /// `sites.auth` and `zones.key` stand for all that definitions name there.
     #[serde(default)]
-    pub secrets: Vec<At<String>>,
+    pub secrets: Vec<SecretEntry>,
     /// systemd units: their last log lines explain a failure, and going back restores their state.
     #[serde(default)]
     pub units: Vec<At<String>>,

@@ -54,6 +54,7 @@ pub fn load(snapshot: &Snapshot) -> (Components, Findings) {
         findings.extend(found);
     }
     let ordered = order::ordered(folders, findings.has_errors(), &mut findings);
+    findings.extend(validate::secrets_agree(&ordered));
     let names = ordered.iter().map(|folder| folder.name().clone()).collect();
     let lists = ordered
         .iter()

@@ -10,6 +10,7 @@ mod load;
 pub mod offers;
 mod order;
 pub mod placed_value;
+pub mod secret_entry;
 mod selector;
 pub mod test_case;
 #[cfg(test)]

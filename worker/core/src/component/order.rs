@@ -25,7 +25,9 @@ pub(super) fn ordered(
     loop {
         let ready = waiting.iter().position(|folder| {
             let mut after = folder.definition.after.iter();
+            let mut earlier = waiting.iter().flat_map(|other| &other.definition.precedes);
             after.all(|at| names.contains(at.as_str()) || !known.contains(at.as_str()))
+                && earlier.all(|at| at.value != *folder.name())
         });
         let Some(index) = ready else { break };
         let folder = waiting.remove(index);
@@ -60,10 +62,9 @@ fn unknown(folders: &[Arc<Folder>], known: &BTreeSet<String>) -> Vec<Finding> {
 fn circle(waiting: &[Arc<Folder>]) -> Option<Finding> {
     let first = waiting.first()?;
     let names: Vec<String> = waiting.iter().map(|f| f.name().to_string()).collect();
-    let place = first.definition.after.first().map_or_else(
-        || first.place(&first.definition.name),
-        |after| first.place(after),
-    );
+    let own = &first.definition;
+    let named = own.after.iter().chain(&own.precedes).next();
+    let place = first.place(named.unwrap_or(&own.name));
     let message = format!("{} wait for each other", names.join(", "));
     Some(
         Finding::error(codes::ORDER, message)

@@ -2,7 +2,8 @@
 //! it names exists, and every choice is made exactly once. Such mistakes would otherwise fail on a
 //! node.
 
-use std::sync::LazyLock;
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
 
 use globset::GlobBuilder;
 use regex::Regex;
@@ -12,6 +13,7 @@ use super::folder::Folder;
 use super::format::FileEntry;
 use super::offers::{OfferEntry, Offers, PORTS, port_range};
 use super::placed_value::PlacedValue;
+use super::secret_entry::SecretEntry;
 use crate::codes::components as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::gates::GateEntry;
@@ -58,7 +60,7 @@ pub(super) fn folder(folder: &Folder) -> Findings {
         }
     }
     let named = own.secrets.iter();
-    for secret in named.filter(|own| !SECRET_KEYS.contains(&own.as_str())) {
+    for secret in named.filter(|own| !own.is_plain() || !SECRET_KEYS.contains(&own.as_str())) {
         view.matches(
             secret,
             &SECRET,
@@ -93,6 +95,31 @@ pub(super) fn folder(folder: &Folder) -> Findings {
         .for_each(|gate| view.gate(gate));
     view.offers(&own.offers);
     view.findings
+}
+
+/// A name stands for one secret, so all entries that say more than the name must agree. An entry
+/// with the name alone may share one that another component makes for all nodes.
+pub(super) fn secrets_agree(folders: &[Arc<Folder>]) -> Findings {
+    let mut findings = Findings::default();
+    let mut first: BTreeMap<&str, (&Folder, &SecretEntry)> = BTreeMap::new();
+    for folder in folders {
+        for entry in &folder.definition.secrets {
+            let known = first.entry(entry.as_str()).or_insert((folder, entry));
+            let (other_folder, other) = *known;
+            let makes = entry.make.zip(other.make);
+            if entry.each != other.each || makes.is_some_and(|(one, two)| one != two) {
+                let message = format!("the secret `{}` is declared in two ways", entry.name);
+                let finding = Finding::error(codes::BAD_COMPONENT_VALUE, message)
+                    .at(folder.place(entry))
+                    .related(other_folder.place(other), "the other")
+                    .in_component(folder.name());
+                findings.push(finding.hint("give both the same `make` and `each`, or rename one"));
+            } else if other.make.is_none() {
+                *known = (folder, entry);
+            }
+        }
+    }
+    findings
 }
 
 struct View<'a> {
@@ -259,6 +286,7 @@ impl View<'_> {
     }
 
     fn gate(&mut self, gate: &GateEntry) {
+        self.each(gate.each.as_ref());
         for (place, rule) in gate.broken_rules(&self.folder.file) {
             let place = place.unwrap_or_else(|| self.folder.place(&self.folder.definition.name));
             self.bad_choice(place, rule);

@@ -52,6 +52,12 @@ pub struct GateEntry {
     /// A template condition; where it is false there is no such gate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<At<String>>,
+    /// `other in members`: one gate an item. One about another node counts once that node had its turn.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub each: Option<At<String>>,
+    /// Its name in reports; may hold template expressions. Absent: what it asks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub label: Option<At<String>>,
 }
 
 impl GateEntry {
@@ -82,7 +88,8 @@ impl GateEntry {
 
     /// Its texts that may hold template expressions, with their keys; without `when`.
     pub(crate) fn templates(&self) -> impl Iterator<Item = (&'static str, &At<String>)> {
-        self.kinds().flat_map(GateKind::templates)
+        let label = self.label.iter().map(|label| ("label", label));
+        self.kinds().flat_map(GateKind::templates).chain(label)
     }
 
     /// Its place in the component's file.

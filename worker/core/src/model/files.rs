@@ -14,7 +14,7 @@ use crate::yaml::{did_you_mean, nearest};
 pub(super) const DEFINITION_FOLDERS: [&str; 5] =
     ["nodes", "sites", "zones", "forwards", "certificates"];
 /// Folders that other parts read.
-const OTHER_FOLDERS: [&str; 4] = ["components", "definitions", "errors", "secrets"];
+const OTHER_FOLDERS: [&str; 5] = ["components", "definitions", "errors", "keys", "secrets"];
 /// Folders for people and their tools, which Windlass ignores.
 const IGNORED_FOLDERS: [&str; 5] = ["docs", "scripts", "hooks", "schemas", "tests"];
 

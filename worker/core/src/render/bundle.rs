@@ -14,6 +14,7 @@ use super::context::SharedContext;
 use super::engine::Engine;
 use super::files::RenderedFile;
 use super::inputs::Inputs;
+use super::keys::malformed;
 use super::node_values::unread_listen;
 use super::offered::Offered;
 use super::own_lines::own_lines;
@@ -48,6 +49,7 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     findings.extend(uncarried(&inputs, &engines));
     findings.extend(own_lines(&inputs));
     findings.extend(unusable_users(&inputs));
+    findings.extend(malformed(&inputs));
     if findings.has_errors() {
         return refused(findings);
     }

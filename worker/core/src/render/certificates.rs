@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 
 use super::inputs::Inputs;
+use super::keys::missing_half;
 use crate::codes::components as codes;
+use crate::component::secret_entry::SecretEntry;
 use crate::encrypted_secrets;
 use crate::finding::Finding;
 use crate::model::names::HostName;
@@ -123,8 +125,25 @@ pub(super) fn missing(inputs: &Inputs<'_>, bundle: &Bundle) -> Vec<Finding> {
                 missing.push(finding.hint(hint));
             }
         }
+        for (stored, entry) in folder.declared_secrets(inputs.model) {
+            let found = declared(inputs, &stored, entry).into_iter();
+            missing.extend(found.map(|it| it.at(folder.place(entry)).in_component(folder.name())));
+        }
     }
     missing
+}
+
+/// What is missing of a secret with `make` or `each`.
+fn declared(inputs: &Inputs<'_>, stored: &str, entry: &SecretEntry) -> Option<Finding> {
+    let materials = inputs.materials;
+    if materials.secrets.contains_key(stored) {
+        return entry.pair().and_then(|_| missing_half(inputs, stored));
+    }
+    let (message, mut hint) = unknown(stored, materials);
+    if entry.make.is_some() && !materials.sealed.contains(stored) {
+        hint = "run `windlass secret make`, and commit what it writes".to_owned();
+    }
+    Some(Finding::warning(codes::MATERIAL_MISSING, message).hint(hint))
 }
 
 fn unknown(secret: &str, materials: &RenderSecrets) -> (String, String) {

@@ -18,12 +18,14 @@ use crate::yaml::{At, nearest, within};
 pub(super) const MAX_OUTPUT: usize = 16 * 1024 * 1024;
 
 /// The names that every template sees.
-const NAMES: [&str; 13] = [
+const NAMES: [&str; 15] = [
     "certificates",
     "cluster",
     "component",
     "definitions",
     "forwards",
+    "keys",
+    "members",
     "node",
     "nodes",
     "offers",
@@ -35,7 +37,7 @@ const NAMES: [&str; 13] = [
 ];
 
 /// Those that do not exist yet when `offers` is worked out, or are none of its business.
-const NOT_IN_OFFERS: [&str; 3] = ["certificates", "offers", "secrets"];
+const NOT_IN_OFFERS: [&str; 5] = ["certificates", "keys", "members", "offers", "secrets"];
 
 #[derive(Debug)]
 pub(super) struct Engine {

@@ -1,11 +1,15 @@
 //! Resolves the gates of a node's components to probes. A probe decides nothing, so a release can be
 //! judged long after the repository has changed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use tera::Context;
+use tera::value::Key;
+use tera::{Context, Value};
 
+use super::context::Scope;
+use super::each::items;
 use super::engine::Engine;
+use super::inline_templates::split_each;
 use super::inputs::Inputs;
 use crate::component::Folder;
 use crate::finding::{Finding, Findings, Location};
@@ -16,9 +20,12 @@ use crate::model::Site;
 use crate::model::names::HostName;
 use crate::secrets::CertificateFacts;
 
+const LONGEST_LABEL: usize = 120;
+
 pub(super) struct Gates<'a> {
     folder: &'a Folder,
     engine: &'a Engine,
+    scope: &'a Scope,
     context: &'a Context,
     inputs: Inputs<'a>,
 }
@@ -27,12 +34,13 @@ impl<'a> Gates<'a> {
     pub(super) fn new(
         folder: &'a Folder,
         engine: &'a Engine,
-        context: &'a Context,
+        (scope, context): (&'a Scope, &'a Context),
         inputs: Inputs<'a>,
     ) -> Self {
         Self {
             folder,
             engine,
+            scope,
             context,
             inputs,
         }
@@ -45,67 +53,148 @@ impl<'a> Gates<'a> {
         let mut findings = Findings::default();
         for (list, before, entries) in [("before", true, &own.before), ("gates", false, &own.gates)]
         {
+            let mut labels = Labels::default();
             for (index, entry) in entries.iter().enumerate() {
-                match self.resolve(node, format!("{list}[{index}]"), entry) {
-                    Ok(found) => {
-                        let place = entry.place(&self.folder.file);
-                        let gate = |found: ResolvedProbe| Gate {
-                            label: format!("{}: {} on {node}", own.name, found.label),
-                            component: own.name.value.clone(),
-                            probe: found.probe,
-                            hold: entry.hold.map_or(0, |hold| hold.get()).max(found.hold),
-                            deadline: entry.deadline.map(|deadline| deadline.get()),
-                            scope: entry.scope,
-                            needs: found.needs,
-                            before,
-                        };
-                        let found = found.into_iter().map(gate);
-                        gates.extend(found.map(|gate| (gate, place.clone())));
-                    }
-                    Err(finding) => findings.push(finding.in_component(&own.name)),
+                let found = self.of_entry(node, &format!("{list}[{index}]"), entry);
+                let found = found.map_err(|wrong| findings.push(wrong.in_component(&own.name)));
+                let place = entry.place(&self.folder.file);
+                for found in found.into_iter().flatten() {
+                    let Some(label) = labels.of(entry, &found) else {
+                        continue;
+                    };
+                    let gate = Gate {
+                        label: format!("{}: {label} on {node}", own.name),
+                        component: own.name.value.clone(),
+                        probe: found.probe,
+                        hold: entry.hold.map_or(0, |hold| hold.get()).max(found.hold),
+                        deadline: entry.deadline.map(|deadline| deadline.get()),
+                        scope: entry.scope,
+                        needs: found.needs,
+                        before,
+                    };
+                    gates.push((gate, place.clone()));
                 }
             }
         }
-        if findings.is_empty() {
-            let mut seen = BTreeSet::new();
-            gates.retain(|(gate, _)| seen.insert((gate.before, gate.label.clone())));
-            return Ok(gates);
+        match findings.is_empty() {
+            true => Ok(gates),
+            false => Err(findings),
         }
-        Err(findings)
+    }
+
+    fn of_entry(
+        &self,
+        node: &NodeName,
+        prefix: &str,
+        entry: &GateEntry,
+    ) -> Result<Vec<ResolvedProbe>, Finding> {
+        let Some(each) = &entry.each else {
+            return self.resolve(node, prefix, entry, self.context);
+        };
+        let of_nodes = matches!(split_each(each), Some((_, "members" | "nodes")));
+        let mut all = Vec::new();
+        for item in items(self.scope, self.folder, each)? {
+            let other = node_name(&item.value).filter(|other| of_nodes && other != node);
+            let mut context = self.context.clone();
+            context.insert_value(item.name.to_owned(), item.value);
+            for mut found in self.resolve(node, prefix, entry, &context)? {
+                found.needs.extend(other.clone());
+                all.push(found);
+            }
+        }
+        Ok(all)
     }
 
     fn resolve(
         &self,
         node: &NodeName,
-        prefix: String,
+        prefix: &str,
         entry: &GateEntry,
+        context: &Context,
     ) -> Result<Vec<ResolvedProbe>, Finding> {
-        let when = format!("{prefix}.when");
-        if !self.engine.holds(&when, self.context)? {
+        if !self.engine.holds(&format!("{prefix}.when"), context)? {
             return Ok(Vec::new());
         }
-        entry.resolve(&GateNode {
+        let rendering = GateRendering {
+            gates: self,
+            prefix,
+            context,
+        };
+        let mut found = entry.resolve(&GateNode {
             name: node,
             model: self.inputs.model,
             file: &self.folder.file,
-            rendering: &GateRendering {
-                gates: self,
-                prefix,
-            },
-        })
+            rendering: &rendering,
+        })?;
+        if entry.label.is_some() {
+            let label = one_line(&rendering.text("label")?);
+            match found.as_mut_slice() {
+                _ if label.is_empty() => {}
+                [only] => only.label = label,
+                several => {
+                    for own in several {
+                        own.label = format!("{label}: {}", own.label);
+                    }
+                }
+            }
+        }
+        Ok(found)
+    }
+}
+
+fn node_name(node: &Value) -> Option<NodeName> {
+    node.as_map()?
+        .get(&Key::Str("name"))?
+        .as_str()?
+        .parse()
+        .ok()
+}
+
+fn one_line(label: &str) -> String {
+    let words = label.split(|c: char| c.is_whitespace() || c.is_control());
+    let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+    words.join(" ").chars().take(LONGEST_LABEL).collect()
+}
+
+/// Keeps the labels of one list unique, because a roll knows a gate by its label.
+#[derive(Default)]
+struct Labels {
+    taken: BTreeSet<String>,
+    /// Labels that do not say all that is asked, with what is.
+    asked: BTreeSet<(String, String)>,
+    numbers: BTreeMap<String, usize>,
+}
+
+impl Labels {
+    /// `None` where an earlier gate asks the same.
+    fn of(&mut self, entry: &GateEntry, found: &ResolvedProbe) -> Option<String> {
+        let mut label = found.label.clone();
+        if entry.command.is_none() && entry.label.is_none() && entry.each.is_none() {
+            return self.taken.insert(label.clone()).then_some(label);
+        }
+        if !self.asked.insert((label.clone(), found.probe.text())) {
+            return None;
+        }
+        let number = self.numbers.entry(label.clone()).or_insert(1);
+        while !self.taken.insert(label.clone()) {
+            *number += 1;
+            label = format!("{} ({number})", found.label);
+        }
+        Some(label)
     }
 }
 
 struct GateRendering<'a> {
     gates: &'a Gates<'a>,
     /// Of the names of the gate's templates.
-    prefix: String,
+    prefix: &'a str,
+    context: &'a Context,
 }
 
 impl Rendering for GateRendering<'_> {
     fn text(&self, key: &str) -> Result<String, Finding> {
         let name = format!("{}.{key}", self.prefix);
-        self.gates.engine.render(&name, self.gates.context)
+        self.gates.engine.render(&name, self.context)
     }
 
     fn certificate<'a>(&'a self, site: &'a Site, host: &HostName) -> Option<&'a str> {

@@ -138,6 +138,17 @@ pub(super) fn items(component: &Component) -> BTreeMap<String, BTreeSet<String>>
             items.entry(name).or_default().insert(item.to_owned());
         }
     }
+    for (list, entries) in [("before", &component.before), ("gates", &component.gates)] {
+        for (index, gate) in entries.iter().enumerate() {
+            let Some((item, _)) = gate.each.as_ref().and_then(|each| split_each(each)) else {
+                continue;
+            };
+            for key in gate.templates().map(|(key, _)| key).chain(["when"]) {
+                let own = items.entry(format!("{list}[{index}].{key}")).or_default();
+                own.insert(item.to_owned());
+            }
+        }
+    }
     for entry in offers(&component.offers) {
         if let Some((item, _)) = entry.each.and_then(|each| split_each(each)) {
             for (name, ..) in entry.texts {
@@ -171,6 +182,8 @@ pub(super) fn lists(component: &Component) -> impl Iterator<Item = &str> {
     let files = component.files.iter().map(|entry| &entry.each);
     let ports = offers.ports.iter().map(|entry| &entry.each);
     let others = offers.lists.values().flatten().map(|entry| &entry.each);
-    let all = files.chain(ports).chain(others).flatten();
+    let gates = component.before.iter().chain(&component.gates);
+    let gates = gates.map(|entry| &entry.each);
+    let all = files.chain(ports).chain(others).chain(gates).flatten();
     all.filter_map(|each| split_each(each)?.1.split('.').next())
 }

@@ -29,6 +29,9 @@ mod gate_tests;
 mod gates;
 mod inline_templates;
 mod inputs;
+mod keys;
+#[cfg(test)]
+mod members_tests;
 mod node_values;
 mod offered;
 mod offered_lists;

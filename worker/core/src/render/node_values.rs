@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tera::Value;
 
 use super::inputs::Inputs;
-use super::values::{Named, from_json, named, object, text, texts};
+use super::values::{Files, Named, from_json, named, object, text, texts};
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::finding::Finding;
@@ -39,15 +39,19 @@ pub(super) fn cluster(model: &Model) -> Arc<Named> {
 }
 
 pub(super) fn nodes(model: &Model) -> Arc<Named> {
-    let in_order = || model.in_order();
-    Named::list(
-        in_order()
-            .map(|(name, node)| node_value(name, node))
-            .collect(),
-        in_order()
-            .map(|(_, node)| Arc::from([Arc::clone(&node.file)]))
-            .collect(),
-    )
+    list(model.in_order())
+}
+
+/// By name, so that another `order` changes no file.
+pub(super) fn members(model: &Model, folder: &Folder) -> Arc<Named> {
+    list(folder.members(model))
+}
+
+fn list<'a>(nodes: impl Iterator<Item = (&'a NodeName, &'a Defined<Node>)>) -> Arc<Named> {
+    let files = |node: &Defined<Node>| Files::from([Arc::clone(&node.file)]);
+    let all = nodes.map(|(name, node)| (node_value(name, node), files(node)));
+    let (values, files) = all.unzip();
+    Named::list(values, files)
 }
 
 pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {

@@ -12,6 +12,8 @@ use super::context::{NodeScope, Scope, SharedContext, context_of};
 use super::engine::Engine;
 use super::files::{self, RenderedFile};
 use super::gates::Gates;
+use super::keys::keys;
+use super::node_values::members;
 use super::offered::Offered;
 use super::shared_context;
 use super::sources::Places;
@@ -122,28 +124,35 @@ impl<'a> NodeRelease<'a> {
     }
 
     /// The node's values, with the component's own.
-    fn scope_of(&self, folder: &Folder) -> Scope {
+    fn scope_of(&self, folder: &Folder, engine: &Engine) -> Scope {
         let inputs = &self.shared.inputs;
         let mut scope = self.node.with(inputs.model, folder);
         scope.insert("offers", self.offered.to(folder));
-        let declared = folder.secrets(inputs.model).map(|(name, _)| name);
-        scope.insert("secrets", shared_context::secrets(inputs, declared));
+        let secrets = shared_context::secrets(inputs, folder, self.node.name);
+        scope.insert("secrets", secrets);
+        if engine.reads("members") {
+            scope.insert("members", members(inputs.model, folder));
+        }
+        if engine.reads("keys") {
+            scope.insert("keys", keys(inputs, folder));
+        }
         scope
     }
 
     fn render(&self, folder: &'a Folder, engine: &Engine) -> ComponentOutput<'a> {
         let inputs = self.shared.inputs;
-        let scope = self.scope_of(folder);
+        let scope = self.scope_of(folder, engine);
         let maker = files::Maker::new(folder, engine, &scope, self.cache, inputs);
         let entries = folder.definition.files.par_iter().enumerate();
-        let public = context_of(&self.shared.public(&scope));
+        let public = self.shared.public(&scope);
+        let context = context_of(&public);
         ComponentOutput {
             folder,
             files: entries
                 .map(|(index, entry)| (entry, maker.entry(index, entry)))
                 .collect(),
-            commands: Commands::new(folder, engine, &public, &inputs).component(),
-            gates: Gates::new(folder, engine, &public, inputs).of_node(self.node.name),
+            commands: Commands::new(folder, engine, &context, &inputs).component(),
+            gates: Gates::new(folder, engine, (&public, &context), inputs).of_node(self.node.name),
         }
     }
 

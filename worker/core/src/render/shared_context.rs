@@ -7,6 +7,8 @@ use tera::Value;
 
 use super::inputs::Inputs;
 use super::values::{Files, Named, from_json, named, object, text, texts};
+use crate::component::Folder;
+use crate::ids::NodeName;
 use crate::model::names::Label;
 use crate::model::{Defined, Model, Site};
 use crate::secrets::STAND_IN_SECRET;
@@ -76,14 +78,16 @@ pub(super) fn certificates(inputs: &Inputs<'_>, with_pem: bool) -> Arc<Named> {
     Named::list(values, files)
 }
 
-/// The secrets that a component declares.
-pub(super) fn secrets<'a>(inputs: &Inputs<'_>, names: impl Iterator<Item = &'a str>) -> Arc<Named> {
-    let given = &inputs.materials.secrets;
-    let values = names.map(|name| {
-        let value = given
-            .get(name)
-            .map_or(STAND_IN_SECRET, |secret| secret.reveal());
-        (name, text(value))
-    });
-    Named::new(named(values), Vec::new())
+/// The secrets that a component declares; of those that each node has, only this node's.
+pub(super) fn secrets(inputs: &Inputs<'_>, folder: &Folder, node: &NodeName) -> Arc<Named> {
+    let value = |stored: &str| {
+        let given = inputs.materials.secrets.get(stored);
+        text(given.map_or(STAND_IN_SECRET, |secret| secret.reveal()))
+    };
+    let plain = folder.secrets(inputs.model);
+    let plain = plain.map(|(name, _)| (name, value(name)));
+    let others = folder.definition.secrets.iter();
+    let others = others.filter(|entry| !entry.is_plain());
+    let others = others.map(|entry| (entry.as_str(), value(&entry.stored_name(node))));
+    Named::new(named(plain.chain(others)), Vec::new())
 }

@@ -9,7 +9,7 @@ pub enum SecretCommand {
     /// What is typed is not shown. It is written to secrets/NAME.age for the recipients in cluster.yaml; commit it as
     /// any other file. A line's end behind the last line is left out.
     Set {
-        /// As templates name it (`secrets.NAME`): letters, digits and `_`.
+        /// As templates name it (`secrets.NAME`): letters, digits and `_`. NAME.NODE for one of a single node.
         name: String,
     },
     /// Opens the secret NAME in $VISUAL or $EDITOR and encrypts what was saved.
@@ -19,6 +19,10 @@ pub enum SecretCommand {
         /// As templates name it; one that does not exist yet begins empty.
         name: String,
     },
+    /// Makes the keys that components declare with `make` and the repository lacks; it replaces none.
+    ///
+    /// They are encrypted into secrets/, and their public halves are written to keys/. Commit both.
+    Make,
     /// Encrypts secrets anew for the recipients that cluster.yaml names now; all of them or none.
     ///
     /// Whoever was a recipient before can still read the old files in Git's history.

@@ -7,7 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use jiff::Timestamp;
 use windlass_core::codes::{checks, components, definitions};
-use windlass_core::component;
+use windlass_core::component::{self, Folder, secret_entry::KeyKind};
 use windlass_core::encrypted_secrets::{self, EncryptedSecret};
 use windlass_core::finding::{Finding, Findings, Location};
 use windlass_core::model::{self, Model};
@@ -19,7 +19,7 @@ use super::shelf::{CheckoutSecrets, counted};
 use crate::cli::Exit;
 use crate::cli::session::Checkout;
 use crate::secrets::age::{self, AgeError};
-use crate::secrets::{self};
+use crate::secrets::{self, generate};
 
 pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     let checkout = CheckoutSecrets::all(session)?;
@@ -43,6 +43,9 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     findings.extend(broken);
     let model = model::load(&checkout.snapshot).model;
     if let Some(model) = &model {
+        for folder in components.iter() {
+            findings.extend(declared(&checkout, (folder, model), &existing, &decrypted));
+        }
         findings.extend(certificates(model, &existing, decrypted));
     }
     let is_idle = |secret: &str| model.as_ref().is_some_and(|model| model.is_idle(secret));
@@ -51,6 +54,7 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
             Some(model) => folder.secrets(model).collect(),
             None => {
                 let own = folder.definition.secrets.iter();
+                let own = own.filter(|own| own.is_plain());
                 let own = own.filter(|own| !model::SECRET_KEYS.contains(&own.as_str()));
                 own.map(|own| (own.as_str(), folder.place(own))).collect()
             }
@@ -95,6 +99,53 @@ fn summary(checkout: &CheckoutSecrets<'_>, count: usize, findings: &Findings) ->
     }
     let headline = format!("{secrets} for {recipients}, and can be decrypted here.");
     Message::new(Level::Fine, headline)
+}
+
+/// Checks a component's secrets with `make` or `each`: whether they exist and, if they could be
+/// decrypted, whether `keys/` has their public halves.
+fn declared(
+    checkout: &CheckoutSecrets<'_>,
+    (folder, model): (&Folder, &Model),
+    existing: &BTreeSet<&str>,
+    decrypted: &RenderSecrets,
+) -> Findings {
+    let mut findings = Findings::default();
+    for (name, entry) in folder.declared_secrets(model) {
+        let path = encrypted_secrets::public_path_of(&name);
+        let half = checkout.snapshot.file(&path).map(String::from_utf8_lossy);
+        let lacking = match &half {
+            _ if !existing.contains(name.as_str()) => format!("there is no secret `{name}`"),
+            None if entry.pair().is_some() => format!("{path} is missing"),
+            None => continue,
+            Some(half) => {
+                let pair = entry.pair().zip(decrypted.secrets.get(&name));
+                let why = pair.and_then(|(kind, secret)| other_key(kind, secret, half));
+                findings.extend(why.map(|why| {
+                    let message = format!("this is not the public half of `{name}`{why}");
+                    Finding::error(definitions::SECRET_FORM, message)
+                        .at(Location::file(&path))
+                        .hint("delete the file and run `windlass secret make`")
+                }));
+                continue;
+            }
+        };
+        let how = match entry.make {
+            Some(_) => "`windlass secret make`".to_owned(),
+            None => format!("`windlass secret set {name} <FILE`"),
+        };
+        let missing = Finding::error(components::MATERIAL_MISSING, lacking).hint(how);
+        findings.push(missing.at(folder.place(entry)).in_component(folder.name()));
+    }
+    findings
+}
+
+/// `None` if the half is the secret's; otherwise what more is known.
+fn other_key(kind: KeyKind, secret: &SecretText, half: &str) -> Option<String> {
+    let words = half.trim_start_matches('\u{feff}').split_whitespace();
+    match generate::public_half(kind, secret) {
+        Ok(own) => own?.split_whitespace().ne(words).then(String::new),
+        Err(error) => Some(format!(": {error:#}")),
+    }
 }
 
 /// Checks the certificates that are stored as secrets: whether they exist and, if they could be

@@ -3,8 +3,8 @@
 
 use std::fs::OpenOptions;
 use std::io::Write as _;
-use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::Path;
 
 use anyhow::{Context as _, bail};
 use tokio::process::Command;
@@ -15,6 +15,7 @@ use super::shelf::CheckoutSecrets;
 use crate::cli::Exit;
 use crate::cli::session::Checkout;
 use crate::secrets::age;
+use crate::secrets::generate::private_folder;
 
 pub(super) async fn run(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> {
     let secrets = CheckoutSecrets::open(session, name)?;
@@ -35,8 +36,7 @@ pub(super) async fn run(session: &Checkout<'_>, name: &str) -> anyhow::Result<Ex
             .text(&format!("{name} is as it was; nothing was written.\n"));
         return Ok(Exit::Done);
     }
-    secrets.write(&[(name, after)])?;
-    secrets.report_written(name);
+    secrets.set(name, after)?;
     Ok(Exit::Done)
 }
 
@@ -48,12 +48,7 @@ async fn edited(name: &str, text: &str) -> anyhow::Result<String> {
         signal(SignalKind::terminate())?,
         signal(SignalKind::hangup())?,
     ];
-    let private = std::fs::Permissions::from_mode(0o700);
-    let folder = tempfile::Builder::new()
-        .prefix("windlass-")
-        .permissions(private)
-        .tempdir_in(in_memory())
-        .context("cannot make a folder for the editor")?;
+    let folder = private_folder().context("cannot make a folder for the editor")?;
     let file = folder.path().join(name);
     OpenOptions::new()
         .write(true)
@@ -84,13 +79,4 @@ fn editor(file: &Path) -> Command {
     command.arg("-c").arg(format!("{words} \"$1\""));
     command.arg(words).arg(file).kill_on_drop(true);
     command
-}
-
-fn in_memory() -> PathBuf {
-    let memory = Path::new("/dev/shm");
-    if memory.is_dir() {
-        memory.to_owned()
-    } else {
-        std::env::temp_dir()
-    }
 }

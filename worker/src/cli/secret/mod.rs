@@ -4,6 +4,7 @@
 mod args;
 mod check;
 mod edit;
+mod make;
 mod shelf;
 
 use std::io::{IsTerminal as _, Read as _};
@@ -23,6 +24,7 @@ pub(super) async fn run(session: &Checkout<'_>, command: &SecretCommand) -> anyh
     match command {
         SecretCommand::Set { name } => set(session, name),
         SecretCommand::Edit { name } => edit::run(session, name).await,
+        SecretCommand::Make => make::run(session),
         SecretCommand::Rotate { names } => rotate(session, names),
         SecretCommand::Check => check::run(session),
     }
@@ -34,8 +36,7 @@ fn set(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> {
         true => typed(session, name)?,
         false => piped(name)?,
     };
-    secrets.write(&[(name, age::usable(&text)?)])?;
-    secrets.report_written(name);
+    secrets.set(name, age::usable(&text)?)?;
     Ok(Exit::Done)
 }
 

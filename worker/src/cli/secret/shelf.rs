@@ -5,7 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
-use windlass_core::encrypted_secrets::{self, EncryptedSecret};
+use windlass_core::component::{self, secret_entry::SecretEntry};
+use windlass_core::encrypted_secrets::{self, EncryptedSecret, public_path_of};
 use windlass_core::model::Recipient;
 use windlass_core::model::cluster::Cluster;
 use windlass_core::report::findings;
@@ -15,7 +16,7 @@ use windlass_core::snapshot::Snapshot;
 use windlass_core::yaml;
 
 use crate::cli::session::Checkout;
-use crate::secrets::age;
+use crate::secrets::{age, generate};
 
 /// The secrets of a checkout, and their recipients.
 pub(super) struct CheckoutSecrets<'a> {
@@ -27,7 +28,7 @@ pub(super) struct CheckoutSecrets<'a> {
 impl<'a> CheckoutSecrets<'a> {
     /// For one secret. A name that no secret can have is an error.
     pub(super) fn open(session: &'a Checkout<'_>, name: &str) -> anyhow::Result<Self> {
-        if !encrypted_secrets::is_name(name) {
+        if !encrypted_secrets::is_stored_name(name) {
             bail!("{name:?} is no name for a secret: letters, digits and `_`, no digit first");
         }
         Self::all(session)
@@ -65,14 +66,36 @@ impl<'a> CheckoutSecrets<'a> {
         })
     }
 
-    /// Says who can read the secret that was written, and what is left to do.
-    pub(super) fn report_written(&self, name: &str) {
+    /// Writes one secret, with its public half if it has one, and says what is left to do.
+    pub(super) fn set(&self, name: &str, secret: SecretText) -> anyhow::Result<()> {
+        let half = self.public_half(name, &secret)?;
+        self.write(&[(name, secret)])?;
+        let path = encrypted_secrets::path_of(name);
+        let commit = match half {
+            Some(half) => {
+                self.write_halves(&[(name, half)])?;
+                Text::fill("Commit {} and {}.", [path, public_path_of(name)])
+            }
+            None => Text::fill("Commit {}.", [path]),
+        };
         let recipients = counted(self.recipients.len(), "recipient");
         let headline = format!("{name} is encrypted for {recipients}.");
-        let commit = Text::fill("Commit {}.", [encrypted_secrets::path_of(name)]);
         let message = Message::new(Level::Fine, headline).about(commit);
         let output = self.session.output;
         output.text(&output.layout().message(&message));
+        Ok(())
+    }
+
+    /// If a component declares the secret as a key that has one.
+    fn public_half(&self, name: &str, secret: &SecretText) -> anyhow::Result<Option<String>> {
+        let (components, _) = component::load(&self.snapshot);
+        let entries = components.iter().flat_map(|own| &own.definition.secrets);
+        let entries = entries.filter(|entry| entry.is_stored_as(name));
+        let Some(kind) = entries.filter_map(SecretEntry::pair).next() else {
+            return Ok(None);
+        };
+        generate::public_half(kind, secret)
+            .with_context(|| format!("this is not the kind of key that {name} is declared as"))
     }
 
     pub(super) fn find(&self, name: &str) -> Option<EncryptedSecret<'_>> {
@@ -101,13 +124,22 @@ impl<'a> CheckoutSecrets<'a> {
                 age::seal(secret, &recipients)?,
             ));
         }
+        self.put(encrypted_secrets::FOLDER, &written)
+    }
+
+    pub(super) fn write_halves(&self, halves: &[(&str, String)]) -> anyhow::Result<()> {
+        let halves = halves.iter();
+        let files = halves.map(|(name, half)| (public_path_of(name), format!("{half}\n").into()));
+        self.put(encrypted_secrets::PUBLIC_FOLDER, &Vec::from_iter(files))
+    }
+
+    fn put(&self, folder: &str, files: &[(String, Vec<u8>)]) -> anyhow::Result<()> {
         let root = self.session.repo();
-        let folder = root.join(encrypted_secrets::FOLDER);
-        std::fs::create_dir_all(&folder)
-            .with_context(|| format!("cannot make {}", folder.display()))?;
-        for (path, armored) in written {
+        let folder = root.join(folder);
+        for (path, bytes) in files {
             let path = root.join(path);
-            replace(&path, &folder, &armored)
+            std::fs::create_dir_all(&folder)
+                .and_then(|()| replace(&path, &folder, bytes))
                 .with_context(|| format!("cannot write {}", path.display()))?;
         }
         Ok(())
@@ -128,7 +160,7 @@ fn first_recipient() -> [Step; 3] {
 fn replace(path: &Path, folder: &Path, bytes: &[u8]) -> std::io::Result<()> {
     let mut file = tempfile::NamedTempFile::new_in(folder)?;
     file.write_all(bytes)?;
-    // The content is encrypted, so the file is as readable as every other one of a checkout.
+    // The content is encrypted or public, so the file is as readable as every other one of a checkout.
     let mode = std::os::unix::fs::PermissionsExt::from_mode(0o644);
     file.as_file().set_permissions(mode)?;
     file.as_file().sync_all()?;

@@ -1,0 +1,158 @@
+//! The secrets that a component declares, and the names under which the repository has them.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::ops::Deref;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{self, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::ids::NodeName;
+use crate::yaml::At;
+
+/// An entry of `secrets`: a name, or a map with `name`, `make` and `each`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SecretEntry {
+    pub name: At<String>,
+    pub make: Option<KeyKind>,
+    pub each: Option<SecretHolder>,
+}
+
+/// What `windlass secret make` makes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum KeyKind {
+    /// 32 random bytes in base64.
+    Random,
+    /// A key for hmac-sha256, in base64.
+    Tsig,
+    /// A Curve25519 key in base64, with a public half.
+    Wireguard,
+    /// An Ed25519 key as OpenSSH stores it, with a public half.
+    Ssh,
+    /// An RSA key of 3072 bits as PEM, with a public half.
+    Rsa,
+    /// A self-signed certificate and its key as PEM; the public half is the certificate.
+    X509,
+}
+
+impl KeyKind {
+    pub const fn has_public_half(self) -> bool {
+        !matches!(self, Self::Random | Self::Tsig)
+    }
+}
+
+/// Who has a secret of their own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum SecretHolder {
+    /// Each node of the component; no other node gets it.
+    Node,
+}
+
+/// A secret that Windlass makes, or that each node has one of.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct SecretMap {
+    /// As templates name it: `secrets.<name>`, and `keys.<name>` for public halves.
+    name: At<String>,
+    /// What `windlass secret make` makes where it is missing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    make: Option<KeyKind>,
+    /// Absent: one for all nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    each: Option<SecretHolder>,
+}
+
+impl SecretEntry {
+    /// Its name in `secrets/` and `keys/`, as this node has it: `mesh.vps1` or `gossip`.
+    pub fn stored_name(&self, node: &NodeName) -> String {
+        match self.each {
+            Some(SecretHolder::Node) => format!("{}.{node}", self.name),
+            None => self.name.value.clone(),
+        }
+    }
+
+    /// Whether a secret that is stored under this name is one of the entry.
+    pub fn is_stored_as(&self, stored: &str) -> bool {
+        let (name, node) = stored.split_once('.').unzip();
+        name.unwrap_or(stored) == self.name.as_str() && node.is_some() == self.each.is_some()
+    }
+
+    /// Whether it is only a name.
+    pub const fn is_plain(&self) -> bool {
+        self.make.is_none() && self.each.is_none()
+    }
+
+    /// Its kind, if that has a public half.
+    pub fn pair(&self) -> Option<KeyKind> {
+        self.make.filter(|kind| kind.has_public_half())
+    }
+}
+
+impl Deref for SecretEntry {
+    type Target = At<String>;
+    fn deref(&self) -> &At<String> {
+        &self.name
+    }
+}
+
+enum Written {
+    Name(String),
+    Map(SecretMap),
+}
+
+impl<'de> Deserialize<'de> for Written {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Either;
+        impl<'de> Visitor<'de> for Either {
+            type Value = Written;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a name, or a map with `name`, `make` and `each`")
+            }
+            fn visit_str<E: de::Error>(self, name: &str) -> Result<Written, E> {
+                Ok(Written::Name(name.to_owned()))
+            }
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Written, A::Error> {
+                SecretMap::deserialize(MapAccessDeserializer::new(map)).map(Written::Map)
+            }
+        }
+        deserializer.deserialize_any(Either)
+    }
+}
+
+impl<'de> Deserialize<'de> for SecretEntry {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let written = At::<Written>::deserialize(deserializer)?;
+        let place = written.with(());
+        let (name, make, each) = match written.value {
+            Written::Name(name) => (place.with(name), None, None),
+            Written::Map(map) => (map.name, map.make, map.each),
+        };
+        Ok(Self { name, make, each })
+    }
+}
+
+impl Serialize for SecretEntry {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { name, make, each } = self.clone();
+        match self.is_plain() {
+            true => name.serialize(serializer),
+            false => SecretMap { name, make, each }.serialize(serializer),
+        }
+    }
+}
+
+impl JsonSchema for SecretEntry {
+    fn inline_schema() -> bool {
+        true
+    }
+    fn schema_name() -> Cow<'static, str> {
+        "SecretEntry".into()
+    }
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({ "anyOf": [{ "type": "string" }, generator.subschema_for::<SecretMap>()] })
+    }
+}

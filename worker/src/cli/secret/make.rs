@@ -1,0 +1,88 @@
+//! `windlass secret make`: makes the keys that components declare and the repository lacks. It never
+//! replaces one.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, bail};
+use windlass_core::component::{self, secret_entry::KeyKind};
+use windlass_core::encrypted_secrets::{path_of, public_path_of};
+use windlass_core::model;
+use windlass_core::report::message::{Level, Message, Text};
+
+use super::shelf::{CheckoutSecrets, counted};
+use crate::cli::Exit;
+use crate::cli::session::Checkout;
+use crate::secrets::{self, generate};
+
+pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
+    let checkout = CheckoutSecrets::all(session)?;
+    let (given, _) = secrets::load(&session.directories())?;
+    let (mut made, mut halves) = (Vec::new(), Vec::new());
+    let wanted = wanted(&checkout)?;
+    for (name, kind) in &wanted {
+        let public = public_path_of(name);
+        let has_half = kind.has_public_half() && checkout.snapshot.file(&public).is_some();
+        let lacks_half = kind.has_public_half() && !has_half;
+        let secret = match (given.secrets.get(name), checkout.find(name)) {
+            // Nodes may know that half, and the worker may have the secret as a file.
+            (None, None) if has_half => bail!(
+                "{public} is there without {}: restore the secret, or delete this file too to get a new pair",
+                path_of(name)
+            ),
+            (None, None) => {
+                let secret = generate::secret(*kind, name)?;
+                made.push((name.as_str(), secret.clone()));
+                secret
+            }
+            (Some(secret), _) if lacks_half => secret.clone(),
+            (None, Some(encrypted)) if lacks_half => checkout.read(&encrypted)?,
+            _ => continue,
+        };
+        let half = generate::public_half(*kind, &secret)
+            .with_context(|| format!("cannot derive {public} from the secret {name}"))?;
+        halves.extend(half.map(|half| (name.as_str(), half)));
+    }
+    checkout.write(&made)?;
+    checkout.write_halves(&halves)?;
+    let names: Vec<&str> = made.iter().map(|(name, _)| *name).collect();
+    let message = message(&names, halves.len(), checkout.recipients.len());
+    let output = session.output;
+    output.text(&output.layout().message(&message));
+    Ok(Exit::Done)
+}
+
+/// The secrets with `make` of the components that some node has, by their stored names.
+fn wanted(checkout: &CheckoutSecrets<'_>) -> anyhow::Result<BTreeMap<String, KeyKind>> {
+    let (components, broken) = component::load(&checkout.snapshot);
+    let model = model::load(&checkout.snapshot).model;
+    let model = model.filter(|_| !broken.has_errors()).context(
+        "the definitions have errors, so it is not known which keys they need: `windlass check` shows them",
+    )?;
+    let declared = components
+        .iter()
+        .flat_map(|folder| folder.declared_secrets(&model));
+    Ok(declared
+        .filter_map(|(name, entry)| Some((name, entry.make?)))
+        .collect())
+}
+
+fn message(made: &[&str], halves: usize, recipients: usize) -> Message {
+    let headline = match (made.len(), halves) {
+        (0, 0) => {
+            let headline = "No key is missing that Windlass can make.";
+            return Message::new(Level::Fine, headline);
+        }
+        (0, _) => Text::from(format!("Derived {}.", counted(halves, "public key"))),
+        (count, _) => Text::from(format!(
+            "Made {} for {}: {}.",
+            counted(count, "secret"),
+            counted(recipients, "recipient"),
+            made.join(", ")
+        )),
+    };
+    Message::new(Level::Fine, headline).about(match (made.len(), halves) {
+        (0, _) => "Commit keys/.",
+        (_, 0) => "Commit secrets/.",
+        _ => "Commit secrets/ and keys/.",
+    })
+}
