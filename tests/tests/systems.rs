@@ -6,6 +6,7 @@ mod systems {
     mod firewall;
     mod firewall_before;
     mod fixture;
+    mod mesh;
     mod people;
     mod reload;
     mod router;

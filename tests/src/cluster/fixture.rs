@@ -43,6 +43,8 @@ pub struct Cluster {
     resolver: Option<SocketAddr>,
     /// Decrypts the repository's secrets, if it has any.
     age_identity: Option<PathBuf>,
+    /// The same for commands in the checkout.
+    owner_identity: Option<PathBuf>,
     /// The repository, as worker.yaml names it.
     pub(super) watched: String,
 }
@@ -64,6 +66,7 @@ impl Cluster {
             answers: Vec::new(),
             resolver: None,
             age_identity: None,
+            owner_identity: None,
             dir,
         };
         run(Command::new(&cluster.windlass)
@@ -212,6 +215,17 @@ impl Cluster {
         self.commit("Ask two workers").map(drop)
     }
 
+    /// Gives the repository a recipient for its secrets, whose key commands and workers have.
+    pub fn encrypt_secrets(&mut self) -> anyhow::Result<()> {
+        let identity = self.dir().join("owner.agekey");
+        run(Command::new("age-keygen").arg("-o").arg(&identity))?;
+        let recipient = run(Command::new("age-keygen").arg("-y").arg(&identity))?;
+        self.owner_identity = Some(identity.clone());
+        self.opened_by(identity);
+        let recipients = format!("secrets: {{ recipients: [{}] }}\n", recipient.trim());
+        self.append("cluster.yaml", &recipients)
+    }
+
     pub(super) fn watched(&self) -> &str {
         &self.watched
     }
@@ -325,6 +339,9 @@ impl Cluster {
             .env("WINDLASS_CA_FILE", &self.keys.ca)
             .env("WINDLASS_STATE", self.dir.path().join("cli-state"))
             .args(arguments);
+        if let Some(identity) = &self.owner_identity {
+            command.env("WINDLASS_AGE_IDENTITY", identity);
+        }
         command
     }
 

@@ -1,0 +1,81 @@
+name: tinc
+description: A private network between its nodes that relays where two cannot reach each other. `windlass help mesh` says how to begin.
+on: { role: tinc }
+after: [base]
+# Services come after the firewall, and may listen on the mesh's addresses.
+precedes: [firewall]
+
+vars:
+  # The network of cluster.yaml in which each node has its address.
+  network: mesh
+  # Networks in which nodes dial each other. Empty: those where sites are published.
+  via: []
+  port: 655
+  mtu: 1400
+
+secrets: [{ name: tinc, make: rsa, each: node }]
+
+offers:
+  # A node at home comes from an address that nobody knows.
+  ports: [{ port: ["{{ vars.port }}", "{{ vars.port }}/udp"], for: everyone }]
+  meshes: [{ network: "{{ vars.network }}" }]
+
+packages: [tinc, iproute2, iputils-ping]
+units: [windlass-tinc]
+
+files:
+  - path: /etc/windlass/tinc/rsa_key.priv
+    content: "{{ secrets.tinc }}\n"
+    secret: true
+  - path: /etc/windlass/tinc/link
+    template: link.tera
+  - path: /etc/windlass/tinc/tinc.conf
+    template: tinc.conf.tera
+  - path: /etc/windlass/tinc/conf.d/peers.conf
+    template: peers.conf.tera
+  - each: other in members
+    when: vars.network in other.addresses
+    path: /etc/windlass/tinc/hosts/{{ other.name | replace(from="-", to="_") }}
+    template: host.tera
+  - path: /usr/local/sbin/windlass-tinc
+    source: windlass-tinc
+    mode: "0755"
+  - path: /etc/systemd/system/windlass-tinc.service
+    source: windlass-tinc.service
+
+checks:
+  - label: set the interface up in a network of its own
+    run: windlass-tinc && ip link delete tinc-mesh
+    on: node
+
+takeover:
+  - label: address and port
+    run: |
+      read -r address port
+      ip -o address show to "$address" | awk -v a="$address" '$2 !~ /-mesh$/ { print "blocks: " $2 " has the address " a " already" }'
+      if ! [ -e /sys/class/net/tinc-mesh ] && ss -Hltun "sport = :$port" | grep -q .; then
+          echo "blocks: something else has port $port; end it, or set the variable port of tinc"
+      fi
+    given: "{{ node.addresses[vars.network] | default(value='') }} {{ vars.port }}\n"
+
+apply:
+  # Connections to nodes whose files have not changed stay.
+  - when: [/etc/windlass/tinc/hosts/*, /etc/windlass/tinc/conf.d/*]
+    alone: true
+    reload: windlass-tinc
+  - restart: windlass-tinc
+
+gates:
+  - each: other in members
+    when: other.name != node.name
+    label: "{{ other.name }} answers in the mesh"
+    command: ping -q -c 1 -W 2 {{ other.addresses[vars.network] | default(value="") }}
+  # A node alone has nobody to ask.
+  - label: tincd runs
+    command: systemctl is-active --quiet windlass-tinc
+    hold: 2s
+
+remove:
+  - stop: windlass-tinc
+  - run: ip link delete tinc-mesh 2>/dev/null || true
+    label: remove the interface tinc-mesh

@@ -1,0 +1,34 @@
+name: a node is dialled at its own port, and one without a public address is not dialled
+given:
+  node: vps1
+  definitions:
+    cluster.yaml:
+      name: test
+      domain: example.org
+      networks: { public: 10.0.0.0/24, mesh: 10.8.0.0/24 }
+      order: [vps1, vps-2, homelab]
+      edge: { role: edge, network: public }
+    nodes/vps1.yaml:
+      roles: [edge, tinc]
+      addresses: { public: 10.0.0.1, mesh: 10.8.0.1 }
+      ssh:
+        address: node.example.org
+        host_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f]
+    nodes/vps2.yaml: null
+    nodes/vps-2.yaml:
+      roles: [tinc]
+      addresses: { public: 10.0.0.2, mesh: 10.8.0.2 }
+      vars: { tinc: { port: 4500 } }
+      ssh: { address: other.example.org, host_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f] }
+    nodes/homelab.yaml:
+      roles: [tinc]
+      addresses: { mesh: 10.8.0.3 }
+      ssh: { address: home.example.org, host_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f] }
+expect:
+  - file: /etc/windlass/tinc/conf.d/peers.conf
+    contains: [ConnectTo = vps_2]
+    not_contains: [vps1, homelab]
+  - file: /etc/windlass/tinc/hosts/vps_2
+    contains: [Subnet = 10.8.0.2, Address = 10.0.0.2 4500]
+  - file: /etc/windlass/tinc/hosts/homelab
+    not_contains: [Address]

@@ -1,0 +1,69 @@
+name: wireguard
+description: A private network between its nodes, each connected to each. `windlass help mesh` says how to begin.
+on: { role: wireguard }
+after: [base]
+# Services come after the firewall, and may listen on the mesh's addresses.
+precedes: [firewall]
+
+vars:
+  # The network of cluster.yaml in which each node has its address.
+  network: mesh
+  # Networks in which nodes dial each other, the first that both have. Empty: those where sites are published.
+  via: []
+  port: 51820
+  mtu: 1420
+
+secrets: [{ name: wireguard, make: wireguard, each: node }]
+
+offers:
+  # A node at home comes from an address that nobody knows.
+  ports: [{ port: "{{ vars.port }}/udp", for: everyone }]
+  meshes: [{ network: "{{ vars.network }}" }]
+
+# wireguard-go runs only where the kernel has no WireGuard, as in many containers.
+packages: [wireguard-tools, wireguard-go, iproute2, iputils-ping]
+units: [windlass-wireguard]
+
+files:
+  - path: /etc/windlass/wireguard/key
+    content: "{{ secrets.wireguard }}\n"
+    secret: true
+  - path: /etc/windlass/wireguard/link
+    template: link.tera
+  - path: /etc/windlass/wireguard/peers
+    template: peers.tera
+  - path: /usr/local/sbin/windlass-wireguard
+    source: windlass-wireguard
+    mode: "0755"
+  - path: /etc/systemd/system/windlass-wireguard.service
+    source: windlass-wireguard.service
+
+checks:
+  - label: set the interface up in a network of its own
+    run: windlass-wireguard && ip link delete wg-mesh
+    on: node
+
+takeover:
+  - label: address and port
+    run: |
+      read -r address port
+      ip -o address show to "$address" | awk -v a="$address" '$2 !~ /-mesh$/ { print "blocks: " $2 " has the address " a " already" }'
+      if ! [ -e /sys/class/net/wg-mesh ] && ss -Hlun "sport = :$port" | grep -q .; then
+          echo "blocks: something else has port $port/udp; end it, or set the variable port of wireguard"
+      fi
+    given: "{{ node.addresses[vars.network] | default(value='') }} {{ vars.port }}\n"
+
+apply:
+  - reload: windlass-wireguard
+
+gates:
+  - each: other in members
+    when: other.name != node.name
+    label: "{{ other.name }} answers in the mesh"
+    command: ping -q -c 1 -W 2 {{ other.addresses[vars.network] | default(value="") }}
+
+remove:
+  - stop: windlass-wireguard
+  # systemd may have forgotten the unit's file by now, and with it how to stop.
+  - run: ip link delete wg-mesh 2>/dev/null || true
+    label: remove the interface wg-mesh
