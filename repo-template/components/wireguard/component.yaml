@@ -44,14 +44,18 @@ checks:
     on: node
 
 takeover:
-  - label: address and port
+  - label: addresses and port
     run: |
-      read -r address port
-      ip -o address show to "$address" | awk -v a="$address" '$2 !~ /-mesh$/ { print "blocks: " $2 " has the address " a " already" }'
+      read -r port networks
+      for network in $networks; do
+          case $network in *:*) family=-6 ;; *) family=-4 ;; esac
+          ip -o "$family" route show table all root "$network" | sed -n 's/.* dev \([^ ]*\).*/\1/p' | grep -v -- '-mesh$' | sort -u |
+              sed "s|.*|blocks: & uses addresses of $network already; give the mesh others|"
+      done
       if ! [ -e /sys/class/net/wg-mesh ] && ss -Hlun "sport = :$port" | grep -q .; then
           echo "blocks: something else has port $port/udp; end it, or set the variable port of wireguard"
       fi
-    given: "{{ node.addresses[vars.network] | default(value='') }} {{ vars.port }}\n"
+    given: "{{ vars.port }} {{ cluster.networks[vars.network] | default(value=[]) | join(sep=' ') }}\n"
 
 apply:
   - reload: windlass-wireguard

@@ -61,7 +61,7 @@ fn address(node: &Node) -> String {
 }
 
 impl<'a> Mesh<'a> {
-    /// As docs/mesh.md begins, on a cluster that serves already; vps3 stays outside.
+    /// As docs/mesh.md begins, on empty machines; vps3 stays outside.
     fn begun(lab: &'a Lab, role: &'static str) -> Result<Self> {
         let mut cluster = Cluster::make(lab)?;
         cluster.encrypt_secrets()?;
@@ -72,7 +72,14 @@ impl<'a> Mesh<'a> {
         FIRST.iter().try_for_each(|name| mesh.add(name))?;
         let refused = mesh.cluster.says(&["roll", "--yes"])?.ended(1);
         refused.names(&["windlass secret make"]);
-        mesh.make_keys_and_roll()?;
+        mesh.cluster.says(&["secret", "make"])?.ended(0);
+        mesh.cluster.commit("Add the keys")?;
+        let vps1 = lab.node("vps1");
+        vps1.sh("ip address add 10.8.0.1/24 dev host0")?;
+        let refused = mesh.cluster.says(&["roll", "--yes"])?.ended(1);
+        refused.names(&["host0 uses addresses of 10.8.0.0/24"]);
+        vps1.sh("ip address delete 10.8.0.1/24 dev host0")?;
+        roll(&mesh.cluster)?;
         Ok(mesh)
     }
 

@@ -25,17 +25,34 @@ pub(super) fn ordered(
     loop {
         let ready = waiting.iter().position(|folder| {
             let mut after = folder.definition.after.iter();
-            let mut earlier = waiting.iter().flat_map(|other| &other.definition.precedes);
             after.all(|at| names.contains(at.as_str()) || !known.contains(at.as_str()))
-                && earlier.all(|at| at.value != *folder.name())
         });
-        let Some(index) = ready else { break };
+        let Some(index) = ready.and_then(|index| earliest(&waiting, index)) else {
+            break;
+        };
         let folder = waiting.remove(index);
         names.insert(folder.name().to_string());
         done.push(folder);
     }
     findings.extend(circle(&waiting));
     done
+}
+
+/// This component, or what must come before it; `None` in a circle. What precedes it moves up, so
+/// that the order of all others stays as it is without `precedes`.
+fn earliest(waiting: &[Arc<Folder>], mut index: usize) -> Option<usize> {
+    for _ in waiting {
+        let own = &waiting.get(index)?.definition;
+        let earlier = waiting.iter().position(|other| {
+            let other = &other.definition;
+            other.precedes.contains(&own.name) || own.after.contains(&other.name)
+        });
+        match earlier {
+            Some(earlier) => index = earlier,
+            None => return Some(index),
+        }
+    }
+    None
 }
 
 fn unknown(folders: &[Arc<Folder>], known: &BTreeSet<String>) -> Vec<Finding> {

@@ -192,6 +192,15 @@ fn misplaced<'a>(path: &'a str, reported: &mut Option<&'a str>) -> Option<Findin
                 .hint(format!("rename it to `{name}`")),
         );
     }
+    if folder == "keys"
+        && !rest.starts_with('.')
+        && !rest.ends_with(".pub")
+        && !rest.ends_with(".md")
+    {
+        let finding = Finding::warning(codes::UNKNOWN_FILE, "nothing reads this file");
+        let hint = "`keys/` is for public keys, `<name>.pub`; a private one belongs into `windlass secret set`";
+        return Some(finding.at(Location::file(path)).hint(hint));
+    }
     let known = OTHER_FOLDERS
         .iter()
         .chain(&IGNORED_FOLDERS)

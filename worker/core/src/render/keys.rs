@@ -58,7 +58,9 @@ pub(super) fn malformed(inputs: &Inputs<'_>) -> Vec<Finding> {
     let wrong = secrets.filter_map(|(stored, entry)| {
         let path = public_path_of(&stored);
         let half = read(inputs, &path)?;
-        let is_private = half.contains("PRIVATE KEY-----");
+        let secret = inputs.materials.secrets.get(&stored);
+        let is_private =
+            half.contains("PRIVATE KEY-----") || secret.is_some_and(|own| own.reveal() == half);
         let (code, message, hint) = match entry.pair()? {
             _ if is_private => (
                 definitions::SECRET_IN_CLEAR,

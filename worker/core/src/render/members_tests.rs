@@ -93,7 +93,12 @@ fn a_node_gets_its_own_secret_and_the_public_halves_of_all() {
 fn what_is_no_public_half_reaches_no_file() {
     let private = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
     let with_more = format!("{HALF}\nendpoint 192.0.2.1:1");
-    for (half, code) in [("", "WL171"), (&with_more, "WL171"), (private, "WL170")] {
+    for (half, code) in [
+        ("", "WL171"),
+        (&with_more, "WL171"),
+        (private, "WL170"),
+        ("of link.vps2", "WL170"),
+    ] {
         let mut snapshot = snapshot("");
         put(&mut snapshot, "keys/link.vps2.pub", half);
         let result = rendered(&snapshot, &mut RenderCache::default());
@@ -101,6 +106,14 @@ fn what_is_no_public_half_reaches_no_file() {
         assert!(result.bundle.is_none(), "{half}");
         assert!(found.contains(code) && found.contains("keys/link.vps2.pub"));
     }
+}
+
+#[test]
+fn another_file_among_the_public_halves_is_reported() {
+    let mut snapshot = snapshot("");
+    assert_eq!(model::load(&snapshot).findings.len(), 0);
+    put(&mut snapshot, "keys/id_ed25519", "private");
+    assert_eq!(model::load(&snapshot).findings.len(), 1);
 }
 
 #[test]
@@ -162,14 +175,16 @@ fn a_wrong_declaration_is_reported_at_its_line() {
 fn a_component_precedes_others_that_do_not_know_it() {
     let order = |precedes: &str| {
         let mut snapshot = snapshot(precedes);
-        let first = "name: first\non: all\n";
-        put(&mut snapshot, "components/first/component.yaml", first);
+        for name in ["first", "following"] {
+            let file = format!("components/{name}/component.yaml");
+            put(&mut snapshot, &file, &format!("name: {name}\non: all\n"));
+        }
         let (components, found) = component::load(&snapshot);
         let names: Vec<String> = components.iter().map(|it| it.name().to_string()).collect();
         (names.join(" "), found.len())
     };
-    assert_eq!(order(""), ("first link".to_owned(), 0));
-    let earlier = ("link first".to_owned(), 0);
+    assert_eq!(order(""), ("first following link".to_owned(), 0));
+    let earlier = ("link first following".to_owned(), 0);
     assert_eq!(order("precedes: [first, absent]\n"), earlier);
     assert_eq!(order("precedes: [first]\nafter: [first]\n").1, 1);
 }

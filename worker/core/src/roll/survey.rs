@@ -33,10 +33,7 @@ impl Survey {
             both.filter_map(|((node, gate), seen)| Some((node, gate, seen.as_ref()?)))
         };
         let is_silent = |seen: &ProbeResult| !seen.ok && seen.is_silent();
-        // A gate for a closed port also holds if the node cannot be reached, so it proves no
-        // connection.
-        let answers =
-            || probed().filter(|(_, gate, _)| !matches!(gate.probe, Probe::Closed { .. }));
+        let answers = || probed().filter(|(_, gate, _)| shows_sight(gate));
         let silent = answers().filter(|(.., seen)| is_silent(seen)).count();
         let is_blind = self.is_first && silent * 2 > answers().count();
         let failing = probed().filter(|(.., seen)| !(seen.ok || is_blind && is_silent(seen)));
@@ -51,6 +48,17 @@ impl Survey {
             failing: failing.collect(),
             refused: refused.map(|(_, gate, seen)| blind(gate, seen)),
         }
+    }
+}
+
+/// Whether the gate says anything about what the worker can see. One for a closed port also holds
+/// if the node cannot be reached. What nodes ask each other does not concern the worker, and with a
+/// gate for each pair it would outnumber all else.
+fn shows_sight(gate: &Gate) -> bool {
+    match gate.probe {
+        Probe::Closed { .. } => false,
+        Probe::Command { .. } => gate.needs.is_empty(),
+        _ => true,
     }
 }
 

@@ -116,3 +116,26 @@ fn a_worker_that_gets_no_answer_begins_nothing_unless_a_person_insists() {
     roll.turn_until("a", TurnAction::Gates);
     assert_eq!(watched(&roll), ["a"], "it counts then");
 }
+
+#[test]
+fn what_nodes_ask_each_other_does_not_hide_that_the_worker_is_blind() {
+    let mut roll = Roll::new(known()).staged();
+    let mut survey = survey(&roll);
+    let (asking, mut ping) = survey.gates[0].clone();
+    let (run, timeout) = ("ping b".to_owned(), 30);
+    ping.probe = crate::gate::Probe::Command { run, timeout };
+    ping.needs = vec![node("b")];
+    survey.gates.extend(vec![(asking, ping); 2]);
+    let seen = ["refused", "refused", "ok", "ok"].map(|seen| {
+        Some(ProbeResult {
+            ok: seen == "ok",
+            seen: seen.to_owned(),
+        })
+    });
+    roll.note(survey.judge(&roll.plan, &seen)).unwrap();
+    let next = roll.next();
+    assert!(matches!(
+        next[..],
+        [RollStep::Finish(Outcome::Refused { .. })]
+    ));
+}
