@@ -15,7 +15,7 @@ use super::version::Programs;
 use crate::lab::wait_until;
 
 /// Long enough for a machine that builds at the same time.
-const START: Duration = Duration::from_secs(120);
+const START: Duration = Duration::from_secs(300);
 const STOP: Duration = Duration::from_secs(60);
 
 /// In the environment of every process of a broker: the broker's directory.
