@@ -12,6 +12,9 @@ vars:
   via: []
   port: 655
   mtu: 1400
+  # Faster where packets get lost. But tinc 1.0 may keep the older of two keys that came by different ways, and then two
+  # nodes that are connected do not hear each other until the keys expire.
+  udp: false
 
 secrets: [{ name: tinc, make: rsa, each: node }]
 
