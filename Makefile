@@ -19,7 +19,7 @@ demo: ## Watch a push reach four machines of a lab, and go wrong safely (QUEUE=a
 	@tests/demo/run.sh
 
 # Searches, and what is fed with much, take minutes; `make test` has them.
-LONG = roll::tests::exhaustive:: roll::tests::random:: fuzz_tests hostile loading_ five_megabytes without_end
+LONG = members::search:: roll::tests::exhaustive:: roll::tests::random:: fuzz_tests hostile loading_ five_megabytes without_end
 check: ## Compile the core and run its quick unit tests: within half a minute of each change
 	@scripts/cargo.sh test --quiet -p windlass-core --lib -- $(addprefix --skip ,$(LONG))
 

@@ -53,7 +53,7 @@ if [ -z "$as_root" ]; then
 fi
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-tests/lab/base/build.sh core >"$log" 2>&1 &
+{ tests/lab/base/build.sh core && tests/lab/base/build.sh members; } >"$log" 2>&1 &
 base=$!
 compiled=0
 scripts/cargo.sh "${compile[@]}" || compiled=$?

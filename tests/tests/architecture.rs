@@ -9,7 +9,7 @@ use sources::Sources;
 mod sources;
 
 /// In the core a module uses only modules of earlier rows (or of its own).
-const CORE_ORDER: [&[&str]; 20] = [
+const CORE_ORDER: [&[&str]; 21] = [
     &["ids"],
     &["fence"],
     &["codes"],
@@ -24,6 +24,7 @@ const CORE_ORDER: [&[&str]; 20] = [
     &["gates"],
     &["component"],
     &["render", "check", "observed"],
+    &["members"],
     &["plan"],
     &["outcome", "effects"],
     &["roll"],
@@ -34,7 +35,7 @@ const CORE_ORDER: [&[&str]; 20] = [
 
 /// Folders of the worker that are adapters to one outside system each, or are close to one, and
 /// what each may use of the worker. Adapters know neither each other nor their callers.
-const MAY_USE: [(&str, &[&str]); 10] = [
+const MAY_USE: [(&str, &[&str]); 11] = [
     ("ports", &[]),
     ("git", &["ports", "telemetry"]),
     ("check", &["ports"]),
@@ -47,6 +48,7 @@ const MAY_USE: [(&str, &[&str]); 10] = [
         &["ports", "store", "secrets", "dns_client", "http01_tokens"],
     ),
     ("roll", &["ports", "store"]),
+    ("members", &["ports", "roll"]),
     (
         "inbound",
         &[

@@ -9,12 +9,13 @@
 # them in place, runs the commands that make services notice, and puts everything back as it was unless the
 # worker comes back over a new connection and confirms. It opens no port and leaves no process behind.
 #
-#   status                  says what is here; changes nothing
+#   status / glance         says what is here, with or without reading every file; changes nothing
 #   inspect                 says which files of others lie where those of a list would go, and runs questions that came
 #                           with it; changes nothing
 #   claim                   notes the fence, so that everyone with a smaller one is refused from now on; says who
 #                           held it before, and what is here
-#   stage TOKEN             takes a tar.gz from stdin, verifies every file, installs missing packages
+#   stage TOKEN             takes a tar.gz from stdin, verifies every file, installs missing packages, fetches
+#                           the files that name a URL and verifies them too
 #   check TOKEN             runs the checks in private mount, network and process namespaces in which the
 #                           new files are at their final paths; the machine itself does not notice
 #   drain / undrain TOKEN   runs the commands that take this machine out of service and back in
@@ -24,6 +25,9 @@
 #   confirm TOKEN           keeps the new release and disarms the dead-man
 #   rollback TOKEN REASON   puts back what was there before; may be repeated
 #   run SECONDS             runs the shell text on stdin (a probe) and says how it ended
+#   state NAME UNIT…        runs the shell text on stdin, and says what this machine is in the system NAME
+#   note NAME DIGEST        stores what the machines remember of that system, if the stored note has this digest
+#   job                     takes a tar.gz from stdin: one step of a member between rolls, such as joining
 #   logs UNIT LINES         the last lines of a unit's journal since the turn began, without those about requests
 #   listening               the TCP ports on which something listens, without who listens; changes nothing
 #   read                    the stored files whose paths come on stdin, without secret ones
@@ -48,6 +52,8 @@
 #   attempt                 the latest token                    confirmed  the token of the last one confirmed
 #   fence                   highest number seen, and its holder: smaller numbers are refused
 #   serials/PATH            the SOA serial of a zone file, digest of its text without and with it
+#   fetched/DIGEST          downloads that a release here has
+#   components/NAME/        note; due-apply, due-once: what a turn left for later; log: of the last job
 #   adopted/PATH            files that were not ours and were replaced on request
 #   dirs                    directories that this agent made, to be removed when they are empty
 #   held                    links by which installed packages enable their units: not before a release is activated
@@ -59,7 +65,8 @@
 #   staged: nothing has changed · activating, activated: goes back unless confirmed · confirmed
 #   rolling-back: goes on going back · rolled-back · stuck: going back failed; see `log`, mend, `rollback`
 #
-# Needs: sh, coreutils, findutils, grep, sed, awk, tar, gzip, util-linux, systemd; apt and dpkg for packages.
+# Needs: sh, coreutils, findutils, grep, sed, awk, tar, gzip, util-linux, systemd; apt and dpkg for packages;
+# curl and unzip for files with a URL.
 
 # shellcheck disable=SC2015,SC2016,SC2094 # every `a && b || c` here means just that
 set -u
@@ -802,6 +809,182 @@ apt_install() {
 		<"$scratch/missing" 9>&- >"$scratch/apt" 2>&1
 }
 
+# ---- Files with a URL: the release says where, and the manifest gets the digest of what came --------------
+
+fetch_files() {
+	awk -F "$tab" '$4 ~ /fetch/ { print $1, $6 }' "$in/manifest" >"$scratch/fetch"
+	while read -r digest path; do
+		[ -f "$root/fetched/$digest" ] || fetch "$in/files$path" "$root/fetched/$digest"
+		try "cannot keep $path" ln -f "$root/fetched/$digest" "$in/files$path"
+		sum=$(sha256sum <"$in/files$path") && sed -i "s/^$digest\(\($tab[^$tab]*\)\{2\}$tab[^$tab]*fetch\)/${sum%% *}\1/" "$in/manifest" || unwritable
+	done <"$scratch/fetch"
+}
+
+fetch() { # fetch WHERE-FROM FILE
+	url=$(sed -n 's/^url //p' "$1") want=$(sed -n 's/^sha256 //p' "$1") inside=$(sed -n 's/^inside //p' "$1")
+	download=$root/fetched/download
+	mkdir -p "$root/fetched" || unwritable
+	try "cannot fetch $url" curl -q -fsSgL --proto =http,https --connect-timeout 20 --max-time 1200 --max-filesize 2G \
+		-o "$download" -- "$url" </dev/null 9>&-
+	sum=$(sha256sum <"$download")
+	[ "${sum%% *}" = "$want" ] || {
+		rm -f "$download"
+		end failed "$url has the sha256 ${sum%% *}, and the component expects $want"
+	}
+	if [ -n "$inside" ]; then
+		unpacked >"$download.inside" 2>"$scratch/err" && [ -s "$download.inside" ] ||
+			end failed "cannot take $inside out of $url: $(last_words)"
+		mv -f "$download.inside" "$download"
+	fi
+	sync "$download" && mv -f "$download" "$2" || unwritable
+}
+
+unpacked() {
+	case $(head -c 2 "$download" | tr -cd 'PK!<') in
+	PK) unzip -p "$download" "$inside" ;;
+	'!<') dpkg-deb --fsys-tarfile "$download" | tar -xOf - "./${inside#./}" ;;
+	*) tar -xOf "$download" "$inside" || tar -xOf "$download" "./$inside" ;;
+	esac </dev/null
+}
+
+# ---- Members of a system: between rolls -------------------------------------------------------------------
+
+component() { # component NAME: sets at
+	case $1 in '' | *[!a-z0-9-]*) end refused "not a component: $1" ;; esac
+	name=$1 at=$root/components/$1
+}
+
+tell_components() {
+	for path in "$root"/components/*/note "$root"/components/*/due-*; do
+		[ -f "$path" ] || continue
+		name=${path%/*}
+		case $path in
+		*/note) printf 'note\t%s\t%s\n' "${name##*/}" "$(base64 -w 0 "$path")" ;;
+		*) printf 'due\t%s\t%s\n' "${name##*/}" "${path##*/due-}" ;;
+		esac
+	done
+}
+
+alone() { # `state` may open the data, so it runs neither twice at once nor beside a job
+	exec 8>>"/run/windlass-$name.lock"
+	flock -w 10 8 || end busy "a step of $name is under way"
+}
+
+ask() { # ask SCRIPT: sets said, or fails
+	timeout -k 2 30 sh -eu "$1" </dev/null >"$scratch/said" 2>"$scratch/err" 8>&- 9>&-
+	code=$?
+	said=$(tail -c 4096 "$scratch/said" | grep -a . | tail -n 1)
+	[ "$code" != 124 ] || echo "no answer within 30 seconds" >"$scratch/err"
+	[ "$code" = 0 ] || [ -s "$scratch/err" ] || echo "exit status $code" >"$scratch/err"
+	[ "$code" = 0 ]
+}
+
+stopped() { # stopped UNIT…: when each one stopped that ran in this boot and has not failed
+	for unit; do
+		[ "$(systemctl show -p ActiveState --value -- "$unit")" != inactive ] ||
+			systemctl show -p InactiveEnterTimestampMonotonic --value -- "$unit"
+	done | grep -vx 0
+}
+
+verb_state() { # verb_state NAME UNIT…
+	component "${1-}"
+	shift
+	cat >"$scratch/state"
+	alone
+	if ask "$scratch/state"; then
+		printf 'said\t%s\n' "$(printf %s "$said" | base64 -w 0)"
+	else
+		printf 'silent\t%s\n' "$(last_words | cut -c 1-300 | base64 -w 0)"
+	fi
+	systemctl is-active -- "$@" | grep -qvE '^(active|activating|reloading)$' || printf 'runs\tyes\n'
+	touch "/run/windlass-$name.stopped"
+	! stopped "$@" | grep -qvxFf "/run/windlass-$name.stopped" || printf 'by-hand\tyes\n'
+	end ok
+}
+
+refuse_other_note() { # refuse_other_note DIGEST
+	sum=-
+	[ ! -f "$at/note" ] || sum=$(sha256sum <"$at/note")
+	[ "${sum%% *}" = "$1" ] || end refused "the note of $name has changed since it was read"
+}
+
+keep_note() { # from stdin
+	mkdir -p "$at" && save "$at/note" && sync "$at" "$root/components" "$root" || unwritable
+}
+
+verb_note() { # verb_note NAME DIGEST
+	component "$1"
+	# A note that broke off must not take the place of a whole one.
+	cat >"$scratch/note" && [ "$(tail -n 1 "$scratch/note")" = '}' ] || end failed "the stream broke off"
+	lock 5
+	refuse_other_note "$2"
+	keep_note <"$scratch/note"
+	end ok
+}
+
+of_job() { # of_job KEY
+	sed -n "s/^$1$tab//p" "$in/job"
+}
+
+verb_job() { # stdin: job, variables, input, script/; state and said, if it must still say that; note, for afterwards
+	in=$scratch/in
+	mkdir "$in"
+	try "cannot unpack the job" tar -C "$in" -xzf - --no-same-owner --no-same-permissions
+	component "$(of_job component)"
+	lock 5
+	alone
+	get "$root/attempt"
+	get "$root/attempts/$got/phase"
+	case $got in activating | activated | rolling-back) end refused "a turn is under way" ;; esac
+	pointed current
+	[ "$got" = "$(of_job release)" ] || end refused "this node holds another release by now"
+	refuse_other_note "$(of_job note)"
+	[ ! -f "$in/state" ] || { ask "$in/state" && [ "$said" = "$(cat "$in/said")" ]; } ||
+		end refused "this machine says something else by now"
+	mkdir -p "$at" && true >"$at/log" || unwritable
+	if job_steps; then
+		[ ! -f "$in/note" ] || keep_note <"$in/note"
+		of_job clears | sed "s,^,$at/due-," | xargs -r rm -f
+	elif [ -n "$(of_job stops)" ]; then
+		surely_stop >>"$at/log" 2>&1
+	fi
+	# shellcheck disable=SC2046 # names of units have no spaces
+	stopped $(of_job unit) >"/run/windlass-$name.stopped"
+	[ -z "$failed" ] || {
+		tell_log
+		end failed "$failed"
+	}
+	[ ! -f "$scratch/printed" ] || printf 'printed\t%s\n' "$(head -c 65536 "$scratch/printed" | base64 -w 0)"
+	end ok
+}
+
+job_steps() {
+	printed=$at/log
+	# An invitation may be a secret, and stays off the disk.
+	[ -z "$(of_job prints)" ] || printed=$scratch/printed
+	grep "^step$tab" "$in/job" >"$scratch/steps"
+	true >"$scratch/changed"
+	while IFS=$tab read -r _ number limit label; do
+		say "$name: $label"
+		WINDLASS_CHANGED=$scratch/changed timeout -k 5 "$limit" \
+			sh -c 'exec 8>&- 9>&-; while IFS= read -r own; do export "$own"; done <"$1/variables"; exec sh -eu "$1/script/$2"' \
+			step "$in" "$number" <"$in/input" >>"$printed" 2>>"$at/log"
+		code=$?
+		[ "$code" != 0 ] || continue
+		failed="$label: exit status $code"
+		[ "$code" != 124 ] || failed="$label: not done within $limit seconds"
+		[ "$code" != 75 ] || failed="$label: not yet"
+		say "failed: $failed"
+		return 1
+	done <"$scratch/steps"
+}
+
+surely_stop() { # a service that waits for others may not heed SIGTERM
+	of_job unit | xargs -r timeout 60 systemctl stop -- && return 0
+	of_job unit | xargs -r systemctl kill --signal=KILL --
+	of_job unit | xargs -r timeout 60 systemctl stop --
+}
+
 # ---- Verbs ------------------------------------------------------------------------------------------------
 
 tell_addresses() { # those of the interfaces, and those that lead out; `route get` sends nothing
@@ -809,7 +992,7 @@ tell_addresses() { # those of the interfaces, and those that lead out; `route ge
 		sed -n -e "s/.* inet6\{0,1\} \([0-9a-f.:]*\).*/address$tab\1/p" -e "s/.* src \([0-9a-f.:]*\).*/outbound$tab\1/p"
 }
 
-verb_status() {
+verb_status() { # verb_status [glance]
 	read -r boot </proc/sys/kernel/random/boot_id
 	printf 'boot\t%s\nclock\t%s\n' "$boot" "$(date +%s)"
 	tell_addresses
@@ -833,8 +1016,9 @@ verb_status() {
 	pointed current
 	if [ "$got" != - ]; then
 		printf 'current\t%s\n' "$(base64 -w 0 "$root/current/release.json")"
-		case $phase in activating | activated | rolling-back) ;; *) drift "$got" ;; esac
+		case ${1:-$phase} in glance | activating | activated | rolling-back) ;; *) drift "$got" ;; esac
 	fi
+	tell_components
 	end ok
 }
 
@@ -913,6 +1097,7 @@ verb_stage() { # verb_stage TOKEN
 	verify
 	read_turn "$in/turn"
 	install_packages "$in/turn"
+	fetch_files
 	dress
 	install_recover
 	printf '%s\n' "$fence" >"$in/fence" && printf 'staged\n' >"$in/phase" || unwritable
@@ -992,6 +1177,7 @@ tidy() { # releases and attempts that nothing refers to
 	for path in "$root"/attempts/* "$root"/releases/*; do
 		case "$kept$releases" in *" ${path##*/} "*) ;; *) rm -rf "$path" ;; esac
 	done
+	[ ! -d "$root/fetched" ] || find "$root/fetched" -type f -links 1 -delete
 	for path in "$root"/agent-*; do [ "$path" = "$self" ] || rm -f "$path"; done
 	[ "$(wc -l <"$root/journal")" -lt 20000 ] || { tail -n 10000 "$root/journal" >"$root/journal.new" && mv -f "$root/journal.new" "$root/journal"; }
 }
@@ -1353,7 +1539,7 @@ verb_listening() {
 verb_read() { # verb_read '!p'|p: secret files are left out (!p), or nothing else is taken (p)
 	sort -u >"$scratch/paths"
 	expected "$root/current/manifest" >"$scratch/want" || end failed "cannot read what the current release consists of"
-	sed -n "/${tab}[^$tab]*secret[^$tab]*\$/$1" "$scratch/want" |
+	sed -n "/${tab}[^$tab]*secret[^$tab]*\$/$1" "$scratch/want" | grep -v "fetch\$" |
 		join -t "$tab" -o 0 "$scratch/paths" - | sed 's,^,.,' >"$scratch/list"
 	[ ! -s "$scratch/list" ] ||
 		printf 'tar\t%s\n' "$(tar -C "$root/current/files" -czf - --no-recursion -T "$scratch/list" | base64 -w 0)"
@@ -1385,12 +1571,14 @@ main() {
 	scratch=$(mktemp -d /run/windlass.XXXXXX) || end failed "cannot write to /run"
 	trap 'rm -rf "$scratch"' EXIT
 	case $verb in
-	status | inspect | listening | claim | forget | recover) "verb_$verb" ;;
+	status | inspect | listening | claim | forget | recover | job) "verb_$verb" ;;
+	glance) verb_status glance ;;
+	state) verb_state "$@" ;;
 	read) verb_read '!p' ;;
 	read-secret) verb_read p ;;
 	stage | check | confirm | inside | asked | run) "verb_$verb" "${1-}" ;;
 	drain | undrain) verb_drain "$verb" "${1-}" ;;
-	activate | extend | rollback | deadman | logs) "verb_$verb" "${1-}" "${2-}" ;;
+	activate | extend | rollback | deadman | logs | note) "verb_$verb" "${1-}" "${2-}" ;;
 	*) end refused "there is no verb $verb" ;;
 	esac
 }

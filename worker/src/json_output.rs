@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 use windlass_core::ids::{Digest, NodeName};
+use windlass_core::members::Standing;
 use windlass_core::observed::Observed;
 
 use crate::certificates::CertificateView;
@@ -15,6 +16,9 @@ pub(crate) struct ClusterStatus {
     #[serde(flatten)]
     pub(crate) observed: Observed,
     pub(crate) certificates: Vec<CertificateView>,
+    /// Those with `members`, `watch` or `once`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) components: Vec<Standing>,
     /// Of this state directory; absent where it knows of none.
     pub(crate) latest: Option<Report>,
     /// Begun, and not over: under way, or left by one who died.

@@ -19,6 +19,7 @@ pub mod git;
 pub mod http01_tokens;
 pub mod inbound;
 mod json_output;
+pub mod members;
 pub mod node;
 pub mod pipeline;
 pub mod ports;

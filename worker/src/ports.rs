@@ -10,11 +10,12 @@ use std::net::{IpAddr, SocketAddr};
 
 use tokio::io::DuplexStream;
 use windlass_core::gate::{Gate, ProbeResult};
-use windlass_core::ids::{ClusterName, NodeName, NodePath};
+use windlass_core::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
+use windlass_core::members::Job;
 use windlass_core::model::JumpedAddress;
-use windlass_core::observed::{Found, NodeState};
+use windlass_core::observed::{Found, NodeState, Reply};
 use windlass_core::plan::Turn;
-use windlass_core::release::{Questions, Release};
+use windlass_core::release::{Questions, Release, ReleaseComponent};
 
 #[cfg(test)]
 pub use futures_util::future::BoxFuture as Doing;
@@ -82,6 +83,10 @@ pub struct CheckOutput {
 
 pub trait NodeReader: Send + Sync {
     fn status(&self, node: &NodeName) -> impl Future<Output = Result<NodeState, NodeError>> + Send;
+    /// The same, but it may leave out the drift, for which every file is read.
+    fn glance(&self, node: &NodeName) -> impl Future<Output = Result<NodeState, NodeError>> + Send {
+        self.status(node)
+    }
     /// The stored contents (serials not bound) of these files of the current release, without the
     /// secret ones.
     fn read_files(
@@ -130,6 +135,31 @@ pub trait NodeWriter: NodeReader {
         node: &NodeName,
         asked: &Questions,
     ) -> impl Future<Output = Result<Found, NodeError>> + Send;
+    /// Runs the component's `members.state`.
+    fn member_state(
+        &self,
+        node: &NodeName,
+        _: &ReleaseComponent,
+    ) -> impl Future<Output = Result<Reply, NodeError>> + Send {
+        std::future::ready(Err(no_members(node)))
+    }
+    /// Replaces the component's note, unless that is no longer the one with this digest.
+    fn write_note(
+        &self,
+        node: &NodeName,
+        _: &ComponentName,
+        _: (Option<Digest>, &[u8]),
+    ) -> impl Future<Output = Result<(), NodeError>> + Send {
+        std::future::ready(Err(no_members(node)))
+    }
+    /// Runs a job with this input. Returns what an invitation printed.
+    fn carry_out(
+        &self,
+        job: &Job,
+        _: &[u8],
+    ) -> impl Future<Output = Result<Vec<u8>, NodeError>> + Send {
+        std::future::ready(Err(no_members(&job.node)))
+    }
     /// Makes the node refuse every smaller fence; returns the one that it held before.
     fn claim(
         &self,
@@ -201,6 +231,13 @@ pub trait NodeWriter: NodeReader {
         script: &str,
         timeout: u32,
     ) -> impl Future<Output = Result<(Option<i32>, String), NodeError>> + Send;
+}
+
+fn no_members(node: &NodeName) -> NodeError {
+    NodeError::Unreachable {
+        node: node.clone(),
+        why: "this way to it carries no steps of members".to_owned(),
+    }
 }
 
 pub trait Prober: Send + Sync {

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds a base image of the lab and prints its directory; does nothing if it is there already.
-#   build.sh [--path] core|stack|bare      --path only prints where it is, or would be
-#   WINDLASS_LAB_DEBIAN=13                 of Debian 13 instead of 12
+#   build.sh [--path] core|members|stack|bare   --path only prints where it is, or would be
+#   WINDLASS_LAB_DEBIAN=13                      of Debian 13 instead of 12
 # The directory's name is the digest of this recipe, so that a changed recipe is a new image. A build
 # that is killed leaves no image: everything happens in a private mount namespace and beside the
 # final name, which only a complete image gets.
@@ -23,9 +23,10 @@ if [ "${1:-}" = --path ]; then path_only=1; shift; fi
 variant=${1:-core} hooks=()
 case $variant in
 core) package_lists=("$here/core.packages") needed_memory_mib=2500 ;;
+members) package_lists=("$here/core.packages" "$here/members.packages") needed_memory_mib=3500 hooks=("$here/consul.sh") ;;
 stack) package_lists=("$here/core.packages" "$here/stack.packages") needed_memory_mib=5000 ;;
 bare) package_lists=("$here/bare.packages") needed_memory_mib=2500 hooks=("$here/pool.sh") ;;
-*) echo "usage: build.sh [--path] core|stack|bare" >&2; exit 2 ;;
+*) echo "usage: build.sh [--path] core|members|stack|bare" >&2; exit 2 ;;
 esac
 
 digest=$(cat "$here/build.sh" "$here/apt.sh" "$here/prepare.sh" "${hooks[@]}" "${package_lists[@]}" | sha256sum | cut -c1-12)
@@ -42,10 +43,12 @@ fi
 
 say() { echo "lab base $variant, Debian $release: $*" >&2; }
 
+has_consul() { [ "$variant" = stack ] || [ "$variant" = members ]; }
+
 sources() {
     debian_sources "$suite"
     # The only suite that still has Consul.
-    if [ "$variant" = stack ]; then source_line bullseye "$debian_suites" http://deb.debian.org/debian; fi
+    if has_consul; then source_line bullseye "$debian_suites" http://deb.debian.org/debian; fi
 }
 
 mkdir -p "$cache/debs"
@@ -69,7 +72,7 @@ if [ "$(awk '$1 == "MemAvailable:" { print int($2 / 1024) }' /proc/meminfo)" -gt
 fi
 
 mapfile -t options < <(apt_options)
-if [ "$variant" = stack ]; then
+if has_consul; then
     # shellcheck disable=SC2016 # $1 is the hook's
     options+=('--setup-hook=printf "Package: *\nPin: release n=bullseye\nPin-Priority: -1\n\nPackage: consul\nPin: release n=bullseye\nPin-Priority: 500\n" >"$1/etc/apt/preferences.d/consul"')
 fi

@@ -75,6 +75,7 @@ enum Verb {
 #[derive(Clone, Copy, ValueEnum)]
 enum BaseName {
     Core,
+    Members,
     Stack,
     Bare,
 }
@@ -83,6 +84,7 @@ impl From<BaseName> for Base {
     fn from(name: BaseName) -> Self {
         match name {
             BaseName::Core => Self::Core,
+            BaseName::Members => Self::Members,
             BaseName::Stack => Self::Stack,
             BaseName::Bare => Self::Bare,
         }
@@ -145,8 +147,8 @@ fn spec(base: Base) -> LabSpec {
         Base::Core => LabSpec::default().disk,
         // Docker's overlay2 does not work on an overlay, and its images should not be in memory.
         Base::Stack => Disk::Host,
-        // Packages are installed there.
-        Base::Bare => Disk::Memory { mib: 2048 },
+        // Packages are installed there, or databases written.
+        Base::Bare | Base::Members => Disk::Memory { mib: 2048 },
     };
     LabSpec {
         base,

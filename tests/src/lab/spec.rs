@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 pub enum Base {
     /// sshd, HAProxy, BIND: the demo and most tests.
     Core,
+    /// The same with MariaDB, Unbound, and Consul's program in /srv/handout.
+    Members,
     /// Every system of the stack.
     Stack,
     /// systemd and sshd alone: for the package.
@@ -17,6 +19,7 @@ impl Base {
     pub fn name(self) -> &'static str {
         match self {
             Self::Core => "core",
+            Self::Members => "members",
             Self::Stack => "stack",
             Self::Bare => "bare",
         }

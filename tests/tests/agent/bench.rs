@@ -192,6 +192,9 @@ pub fn release(files: &[(&str, &str)]) -> Release {
         remove: Vec::new(),
         units: Vec::new(),
         takeover: Vec::new(),
+        members: None,
+        needs: Vec::new(),
+        watch: Vec::new(),
     };
     let mut metas = BTreeMap::new();
     let mut contents: BTreeMap<NodePath, Arc<[u8]>> = BTreeMap::new();
@@ -203,6 +206,7 @@ pub fn release(files: &[(&str, &str)]) -> Release {
             component: "demo".parse().unwrap(),
             secret: false,
             serial: content.contains("@WINDLASS_SERIAL@"),
+            fetched: false,
             inputs: Vec::new(),
         };
         metas.insert(path(name), meta);
@@ -255,6 +259,7 @@ pub fn turn(base: Option<&Release>, target: &Release) -> Turn {
         units: BTreeMap::new(),
         adopt: Vec::new(),
         serials: BTreeMap::new(),
+        company: Vec::new(),
     }
 }
 

@@ -34,6 +34,13 @@ fn check_label(what: &'static str, value: &str) -> Result<(), InvalidName> {
     Ok(())
 }
 
+impl NodeName {
+    /// The first node of the cluster that component tests begin with.
+    pub(crate) fn first_of_tests() -> Self {
+        Self("vps1".to_owned())
+    }
+}
+
 macro_rules! label {
     ($(#[$doc:meta])* $name:ident, $what:literal) => {
         $(#[$doc])*

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! ids ─ fence ─ finding ─ snapshot ─ (encrypted_secrets) ─ model ─ (acme) ─ gates ─ component
-//!     ─ render ─► release ─ check ─ observed ─ plan ─ effects ─ roll ─ report ─ preview
+//!     ─ render ─► release ─ check ─ observed ─ members ─ plan ─ effects ─ roll ─ report ─ preview
 //! ```
 
 pub mod acme;
@@ -17,6 +17,7 @@ pub mod finding;
 pub mod gate;
 pub mod gates;
 pub mod ids;
+pub mod members;
 pub mod model;
 pub mod observed;
 pub mod outcome;

@@ -1,15 +1,15 @@
 //! The state that nodes report. Plans are made against it and not against the worker's records,
 //! which may be out of date or lost.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::gate::Probe;
-use crate::ids::{ClusterName, Digest, NodeName, NodePath};
-use crate::release::ReleaseMeta;
+use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
+use crate::release::{ReleaseComponent, ReleaseMeta};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeState {
@@ -39,6 +39,45 @@ pub struct NodeState {
     pub failed: Vec<Digest>,
     #[serde(skip)]
     pub addresses: HeldAddresses,
+    #[serde(skip)]
+    pub components: BTreeMap<ComponentName, ComponentState>,
+}
+
+/// What a node keeps and says of a component between rolls.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ComponentState {
+    /// Its copy of the members' note.
+    pub note: Option<Vec<u8>>,
+    pub due: BTreeSet<Due>,
+    /// `None` where it was not asked.
+    pub reply: Option<Reply>,
+}
+
+/// What a turn had to leave for a later look.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Due {
+    Apply,
+    Once,
+}
+
+impl Due {
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Apply => "apply",
+            Self::Once => "once",
+        }
+    }
+}
+
+/// What `members.state` gave.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reply {
+    /// Its last line, or why there is none.
+    pub said: Result<String, String>,
+    /// All of the component's units run or are starting.
+    pub runs: bool,
+    /// A person stopped one of them since the boot.
+    pub by_hand: bool,
 }
 
 /// The addresses of a machine's interfaces; empty where it could not list them.
@@ -50,6 +89,18 @@ pub struct HeldAddresses {
 }
 
 impl NodeState {
+    /// As its confirmed release has it.
+    pub fn component(&self, name: &ComponentName) -> Option<&ReleaseComponent> {
+        self.current.as_ref()?.component(name)
+    }
+
+    /// Whether a turn is changing its files and services right now.
+    pub fn is_changing(&self) -> bool {
+        use AttemptPhase::{Activated, Activating, RollingBack};
+        let phase = self.attempt.as_ref().map(|attempt| attempt.phase);
+        matches!(phase, Some(Activating | Activated | RollingBack))
+    }
+
     /// The hosts that its release serves over TLS, according to its gates.
     pub fn over_tls(&self) -> impl Iterator<Item = &String> {
         let gates = self.current.iter().flat_map(|current| &current.gates);
@@ -168,6 +219,13 @@ impl Observed {
             NodeObservation::State(state) => Some(state.as_ref()),
             NodeObservation::Unreachable(_) | NodeObservation::Refused(_) => None,
         })
+    }
+
+    pub fn state(&self, node: &NodeName) -> Option<&NodeState> {
+        match self.nodes.get(node)? {
+            NodeObservation::State(state) => Some(state),
+            NodeObservation::Unreachable(_) | NodeObservation::Refused(_) => None,
+        }
     }
 
     pub fn highest_fence(&self) -> u64 {

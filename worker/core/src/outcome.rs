@@ -119,6 +119,9 @@ pub(crate) const SILENT: &str = "it does not answer any more";
 /// How `why` begins where another roll has the node.
 pub(crate) const TAKEN_OVER: &str = "a newer roll took over";
 
+/// How `why` begins where a member did not go back, because another one is not in.
+pub const KEPT_FOR_MEMBERS: &str = "it keeps the new release while another member is not in";
+
 impl StuckNode {
     /// Whether nobody knows what the node holds.
     pub fn is_silent(&self) -> bool {

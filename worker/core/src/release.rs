@@ -2,6 +2,7 @@
 //! its components do when they change, and how to probe that they work, because a node may have to
 //! go back to it long after the repository moved on.
 
+mod members;
 mod offers;
 mod review;
 mod steps;
@@ -17,6 +18,7 @@ use crate::finding::Finding;
 use crate::gate::{Gate, Sources};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 
+pub use members::{Members, STATE_SECONDS};
 pub use offers::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
 pub use review::{Reviewable, Reviewed};
 pub use steps::{Part, ReleaseStep};
@@ -42,6 +44,9 @@ pub struct FileMeta {
     /// The SOA serial binds late.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub serial: bool,
+    /// The content only says where the node fetches the file.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fetched: bool,
     /// Repository files that this file was made from: its template first, then every definition file that
     /// fed a value the template names. Answers "why does this file change?".
     pub inputs: Vec<String>,
@@ -106,6 +111,9 @@ pub struct Apply {
     /// Due only where nothing else of the component has changed, and then its only action.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub alone: bool,
+    /// It runs on one node for all.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub once: bool,
     /// The shell text already holds the action and its `verify`.
     pub command: Command,
 }
@@ -125,6 +133,28 @@ pub struct ReleaseComponent {
     /// What a machine is asked that does not have the component yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub takeover: Vec<Question>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub members: Option<Members>,
+    /// The components with `members` that it comes after on this node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needs: Vec<ComponentName>,
+    /// Asked between rolls.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub watch: Vec<Gate>,
+}
+
+impl ReleaseComponent {
+    /// Whether something of it may be asked or run between rolls.
+    pub fn needs_looks(&self) -> bool {
+        let has_once = self.apply.iter().any(|apply| apply.once);
+        self.members.is_some() || has_once || !self.needs.is_empty() || !self.watch.is_empty()
+    }
+}
+
+impl ReleaseMeta {
+    pub fn component(&self, name: &ComponentName) -> Option<&ReleaseComponent> {
+        self.components.iter().find(|own| own.name == *name)
+    }
 }
 
 /// Everything of a release but the contents; stored on the node as `release.json`.
@@ -169,7 +199,8 @@ pub struct Bundle {
 
 impl Release {
     /// What identifies a release: paths, contents, modes, owners, components and packages. Gates,
-    /// checks and provenance may change without a node's turn.
+    /// checks and provenance may change without a node's turn. What is run between rolls may not,
+    /// because it is read from the node.
     pub fn digest_of(
         files: &BTreeMap<NodePath, FileMeta>,
         components: &[ReleaseComponent],
@@ -187,6 +218,18 @@ impl Release {
                 component.name,
                 component.packages.join(" ")
             ));
+            if component.needs_looks() {
+                let own = component;
+                let commands = (
+                    &own.apply,
+                    &own.drain,
+                    &own.undrain,
+                    &own.remove,
+                    &own.units,
+                );
+                let all = (&own.members, &own.needs, &own.watch, commands);
+                parts.push(serde_json::to_string(&all).unwrap_or_default());
+            }
         }
         Digest::of_parts(parts.iter().map(String::as_bytes))
     }

@@ -27,6 +27,7 @@ fn release(node: &str, packages: &[&str], checks: Vec<Check>, files: &[(&str, &s
             component: name.clone(),
             secret: false,
             serial: content.contains("@WINDLASS_SERIAL@"),
+            fetched: false,
             inputs: vec!["components/thing/file.tera".to_owned()],
         };
         metas.insert(path.clone(), meta);
@@ -49,6 +50,9 @@ fn release(node: &str, packages: &[&str], checks: Vec<Check>, files: &[(&str, &s
                 remove: Vec::new(),
                 units: Vec::new(),
                 takeover: Vec::new(),
+                members: None,
+                needs: Vec::new(),
+                watch: Vec::new(),
             }],
             gates: Vec::new(),
             sources: BTreeMap::new(),

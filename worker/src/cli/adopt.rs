@@ -12,7 +12,7 @@ use windlass_core::report::message::Text;
 
 use super::Exit;
 use super::roll::{Begun, Looked, broken, candidate, carry_out};
-use super::session::{Checkout, state_of};
+use super::session::Checkout;
 use super::typed::quoted;
 use crate::pipeline::plan::PlanOptions;
 
@@ -114,7 +114,7 @@ fn each<'a, T: Ord + Clone + 'a>(
 fn in_the_way(observed: &Observed, nodes: &BTreeSet<NodeName>) -> BTreeSet<(NodeName, NodePath)> {
     let mut paths = BTreeSet::new();
     for node in nodes {
-        let drifted = state_of(observed, node);
+        let drifted = observed.state(node);
         let drifted = drifted.into_iter().flat_map(|state| state.drift.keys());
         let found = observed.found.get(node).into_iter();
         let found = found.flat_map(|found| found.in_place());

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use windlass_core::ids::{ComponentName, NodeName};
 
 use super::cert::CertCommand;
 use super::forge::ForgeCommand;
@@ -93,6 +94,18 @@ pub enum CliCommand {
         /// Do not ask before the first node is touched.
         #[arg(short, long)]
         yes: bool,
+    },
+    /// Lets a component with members go on with what one node holds, without waiting for the others.
+    ///
+    /// What only the others hold is given up. It shows all answers first, and is refused while others serve without NODE.
+    Bootstrap {
+        /// A component with `members`.
+        component: ComponentName,
+        /// The node whose data counts, even if it has none.
+        node: NodeName,
+        /// The component's name once more, in the place of typing it.
+        #[arg(long, value_name = "COMPONENT")]
+        confirm: Option<String>,
     },
     /// Says which commit the nodes hold, whether a site is down, and what needs you.
     Status,

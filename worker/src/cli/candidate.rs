@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use windlass_core::ids::NodeName;
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
@@ -10,10 +11,12 @@ use windlass_core::outcome::Outcome;
 use windlass_core::plan::{Plan, base_commit};
 use windlass_core::report::site_health::SiteHealth;
 
+use super::members::{self, Kept};
 use super::outlook::Outlook;
 use super::session::Checkout;
 use crate::deploy::{moved_nodes, renamed_cluster};
 use crate::git::checkout;
+use crate::members::Wanted;
 use crate::node::Nodes;
 use crate::pipeline::plan::{self, PlanOptions};
 use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
@@ -134,6 +137,32 @@ impl Candidate {
     ) -> Outlook {
         let head = self.is_head.then_some(&*self.prepared.snapshot);
         Outlook::new(session, plan, &self.rendered, observed, head)
+    }
+
+    /// `None` if no node has a component that needs looks.
+    pub(super) fn wanted(&self) -> Option<Wanted> {
+        let RenderedCommit {
+            model, components, ..
+        } = &self.rendered;
+        Wanted::new(model, components, Timestamp::now())
+    }
+
+    /// After a roll that ended well, does what is due for the members.
+    pub(super) async fn keep(
+        &self,
+        session: &Checkout<'_>,
+        outcome: &Outcome,
+    ) -> anyhow::Result<Kept> {
+        let is_out = matches!(
+            outcome,
+            Outcome::RolledOut { .. } | Outcome::Unchanged { .. }
+        );
+        match self.wanted().filter(|_| is_out) {
+            Some(wanted) => {
+                members::keep(session, (&self.nodes, &self.rendered.model), Some(&wanted)).await
+            }
+            None => Ok(Kept::default()),
+        }
     }
 
     /// Whether a site is down after a roll. `None` where nobody asks or nothing was changed.

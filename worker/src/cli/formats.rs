@@ -43,6 +43,7 @@ fn prints(command: &CliCommand) -> Prints {
         | CliCommand::Plan { .. }
         | CliCommand::Roll { .. }
         | CliCommand::Rollback { .. }
+        | CliCommand::Bootstrap { .. }
         | CliCommand::Status
         | CliCommand::Drift
         | CliCommand::Adopt { .. }

@@ -15,7 +15,6 @@ use windlass_core::report::rollback::TakenCommit;
 use windlass_core::report::status::{LastRoll, RolledBy};
 use windlass_core::report::times::when;
 
-use super::session::state_of;
 use crate::store::reports::Report;
 
 /// How the holder of a fence is named that a command took.
@@ -30,7 +29,7 @@ pub(super) fn last_roll(report: &Report, observed: &Observed) -> Option<LastRoll
         Outcome::RolledBack { .. } if !is_outdated(report, observed) => BTreeSet::new(),
         Outcome::Stuck { nodes, .. } if !is_outdated(report, observed) => {
             let mut stuck = nodes.iter().map(|stuck| &stuck.node);
-            if stuck.all(|node| state_of(observed, node).is_some_and(is_over)) {
+            if stuck.all(|node| observed.state(node).is_some_and(is_over)) {
                 return None;
             }
             nodes.iter().map(|stuck| stuck.node.clone()).collect()
@@ -117,7 +116,7 @@ enum Left {
 fn is_outdated(report: &Report, observed: &Observed) -> bool {
     let touched: Vec<(&NodeState, Left)> = touched(&report.outcome)
         .into_iter()
-        .filter_map(|(node, left)| Some((state_of(observed, node)?, left)))
+        .filter_map(|(node, left)| Some((observed.state(node)?, left)))
         .collect();
     let own = touched.iter().filter_map(|(state, _)| turn(state));
     let Some(own) = own.map(|turn| generation(turn.fence)).min() else {

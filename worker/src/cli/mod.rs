@@ -21,6 +21,7 @@ mod history;
 mod init;
 mod latest;
 mod manual;
+mod members;
 mod options;
 mod outlook;
 mod output;
@@ -137,6 +138,11 @@ async fn on_checkout(command: &CliCommand, session: &Checkout<'_>) -> anyhow::Re
         CliCommand::Plan { what, diff } => roll::plan(session, what, *diff).await,
         CliCommand::Roll { what, yes } => roll::roll(session, what, *yes).await,
         CliCommand::Rollback { nodes, yes } => rollback::run(session, nodes, *yes).await,
+        CliCommand::Bootstrap {
+            component,
+            node,
+            confirm,
+        } => members::bootstrap(session, (component, node), confirm.as_deref()).await,
         CliCommand::Status => status::run(session).await,
         CliCommand::Drift => drift::run(session).await,
         CliCommand::Adopt {
@@ -162,6 +168,7 @@ fn changes_something(command: &CliCommand) -> bool {
         command,
         CliCommand::Roll { .. }
             | CliCommand::Rollback { .. }
+            | CliCommand::Bootstrap { .. }
             | CliCommand::Adopt { .. }
             | CliCommand::Secret(_)
     )

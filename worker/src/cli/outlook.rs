@@ -87,7 +87,13 @@ fn uncommitted(session: &Checkout<'_>, head: &Snapshot) -> Vec<String> {
         return Vec::new();
     };
     let paths = worktree.entries.keys().chain(head.entries.keys());
-    let paths: BTreeSet<&String> = paths.filter(|path| model::is_read(path)).collect();
+    let brought = model::brought_folders(&worktree);
+    let is_brought = |path: &str| {
+        path.split_once('/')
+            .is_some_and(|(own, _)| brought.contains(own))
+    };
+    let paths = paths.filter(|path| model::is_read(path) || is_brought(path));
+    let paths: BTreeSet<&String> = paths.collect();
     let differs = |path: &&String| worktree.entries.get(*path) != head.entries.get(*path);
     paths.into_iter().filter(differs).cloned().collect()
 }

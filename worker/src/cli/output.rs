@@ -194,14 +194,23 @@ impl Output {
             self.error("Nobody was asked, because standard input is not a terminal: give --yes.");
             return false;
         }
+        let answer = self.ask(&format!("{question} [y/N]"));
+        answer.is_some_and(|answer| matches!(answer.to_lowercase().as_str(), "y" | "yes"))
+    }
+
+    /// A line from the terminal, if there is one.
+    pub(super) fn ask(&self, question: &str) -> Option<String> {
+        if !std::io::stdin().is_terminal() {
+            return None;
+        }
         self.settle();
         self.screen.aside(|| {
             let mut stderr = AutoStream::new(std::io::stderr(), self.colour);
-            drop(write!(stderr, "{question} [y/N] ").and_then(|()| stderr.flush()));
+            drop(write!(stderr, "{question} ").and_then(|()| stderr.flush()));
         });
         let mut answer = String::new();
-        std::io::stdin().read_line(&mut answer).is_ok()
-            && matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")
+        std::io::stdin().read_line(&mut answer).ok()?;
+        Some(answer.trim().to_owned())
     }
 }
 

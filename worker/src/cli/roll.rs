@@ -24,6 +24,7 @@ use super::args::RollArgs;
 use super::candidate::HEAD;
 pub(super) use super::candidate::{Candidate, Looked, candidate};
 use super::history::{self, ReportSubject};
+use super::members::Kept;
 use super::progress::LiveProgress;
 use super::session::{Checkout, bundle_of};
 use super::typed::quoted;
@@ -37,6 +38,7 @@ use crate::roll::{Driver, Journal as _, RollPermit, RollSignals, StoreJournal};
 use crate::store::Store;
 
 /// A command that rolls, and when it began.
+#[derive(Clone)]
 pub(super) struct Begun {
     command: &'static str,
     at: Timestamp,
@@ -196,38 +198,69 @@ pub(super) async fn carry_out(
     let store = history::open(&state)?;
     let driver = driver(session, &candidate.nodes, &store)?;
     finish_unfinished(session, &driver, &store, &permit).await?;
-    let examined = candidate.examine(session);
-    let Some(examined) = session.cancel.run_until_cancelled(examined).await else {
-        return stopped(session);
-    };
-    let Some(observed) = examined? else {
-        return broken(session, &candidate.prepared, begun).await;
-    };
-    let options = options(&observed);
-    let mut plan = candidate.plan(session, &observed, &options);
-    let refused = plan.findings.has_errors();
-    let bundle = Arc::clone(&candidate.rendered.bundle);
-    zone_serials::add_known_serials(&mut plan, &bundle, &*driver.prober).await;
-    if !refused && !plan.turns.is_empty() && !begun.yes {
-        let outlook = candidate.outlook(session, &plan, &observed);
-        let layout = session.output.layout_of_errors();
-        let text = outlook.text(&plan, &begun.retry, None, &[], &layout);
-        session.output.error(text.trim_end());
-        if !session.agrees(question(&plan)).await {
+    let (mut options, mut given) = (Some(options), PlanOptions::default());
+    let mut kept = Kept::default();
+    loop {
+        let examined = candidate.examine(session);
+        let Some(examined) = session.cancel.run_until_cancelled(examined).await else {
+            return stopped(session);
+        };
+        let Some(observed) = examined? else {
+            return broken(session, &candidate.prepared, begun).await;
+        };
+        if let Some(options) = options.take() {
+            given = options(&observed);
+        }
+        let mut plan = candidate.plan(session, &observed, &given);
+        let bundle = Arc::clone(&candidate.rendered.bundle);
+        zone_serials::add_known_serials(&mut plan, &bundle, &*driver.prober).await;
+        if !begun.yes && !agreed(session, &candidate, (&plan, &observed), &begun).await {
             return not_wanted(session);
         }
+        let waits = plan
+            .skipped
+            .iter()
+            .any(|own| observed.state(&own.node).is_some());
+        let of = (bundle, begun.clone());
+        let rolled = carry_out_plan(session, &driver, (&permit, &store), plan, of).await?;
+        let now = candidate.keep(session, &rolled.outcome).await?;
+        let is_free = waits && now.has_changed();
+        kept = now.after(kept);
+        if !is_free {
+            let sites = candidate.sites(session, &rolled.prober, &rolled.outcome);
+            return rolled.show(session, sites.await.as_ref(), &kept);
+        }
     }
-    let rolled = carry_out_plan(session, driver, (&permit, &store), plan, (bundle, begun)).await?;
-    let sites = candidate
-        .sites(session, &rolled.prober, &rolled.outcome)
-        .await;
-    rolled.show(session, sites.as_ref())
+}
+
+/// Shows the plan and asks, unless it would touch nothing.
+async fn agreed(
+    session: &Checkout<'_>,
+    candidate: &Candidate,
+    (plan, observed): (&Plan, &Observed),
+    begun: &Begun,
+) -> bool {
+    // A member that leaves does so before its turn.
+    let waits = plan
+        .skipped
+        .iter()
+        .any(|own| observed.state(&own.node).is_some());
+    let has_members = candidate.wanted().is_some();
+    if plan.findings.has_errors() || (plan.turns.is_empty() && !(waits && has_members)) {
+        return true;
+    }
+    let outlook = candidate.outlook(session, plan, observed);
+    let layout = session.output.layout_of_errors();
+    let text = outlook.text(plan, &begun.retry, None, &[], &layout);
+    session.output.error(text.trim_end());
+    session.agrees(question(plan)).await
 }
 
 /// "Roll 2345e6b out to 4 nodes?"
 fn question(plan: &Plan) -> String {
     let commit = Text::commit(&plan.commit, "").plain();
     match plan.turns.len() {
+        0 => format!("Go on with {commit}?"),
         1 => format!("Roll {commit} out to 1 node?"),
         count => format!("Roll {commit} out to {count} nodes?"),
     }
@@ -247,16 +280,17 @@ struct Rolled {
 
 async fn carry_out_plan(
     session: &Checkout<'_>,
-    driver: CliDriver,
+    driver: &CliDriver,
     (permit, store): (&RollPermit, &Store),
     plan: Plan,
     (bundle, begun): (Arc<Bundle>, Begun),
 ) -> anyhow::Result<Rolled> {
     let progress = Arc::new(LiveProgress::new(session.output));
     let shown = Arc::clone(&progress);
+    let (nodes, prober) = (Arc::clone(&driver.nodes), Arc::clone(&driver.prober));
     let driver = Driver {
-        observer: shown,
-        ..driver
+        signals: driver.signals.clone(),
+        ..Driver::new(nodes, prober, driver.journal.clone(), shown)
     };
     let of = ReportSubject::plan(&plan, begun.command, begun.at);
     let nodes = plan.turns.len() + plan.unchanged.len() + plan.skipped.len();
@@ -277,7 +311,12 @@ async fn carry_out_plan(
 }
 
 impl Rolled {
-    fn show(&self, session: &Checkout<'_>, sites: Option<&SiteHealth>) -> anyhow::Result<Exit> {
+    fn show(
+        &self,
+        session: &Checkout<'_>,
+        sites: Option<&SiteHealth>,
+        kept: &Kept,
+    ) -> anyhow::Result<Exit> {
         let of = RollSubject {
             commit: &self.commit,
             subject: &self.subject,
@@ -289,9 +328,12 @@ impl Rolled {
         session.output.result(&self.outcome, || {
             let mut message = report::roll::message(&self.outcome, &of);
             message.about.extend(self.gates.clone());
-            session.output.layout().message(&message)
+            session.output.layout().message(&message) + &kept.text(session.output)
         })?;
-        Ok(Exit::from(&self.outcome))
+        Ok(match Exit::from(&self.outcome) {
+            Exit::Done => kept.exit(),
+            exit => exit,
+        })
     }
 }
 

@@ -10,7 +10,8 @@ use windlass_core::fence::next_generation;
 use windlass_core::ids::{ClusterName, NodeName};
 use windlass_core::model::Model;
 use windlass_core::observed::Attempt;
-use windlass_core::outcome::{Outcome, StuckNode};
+use windlass_core::observed::Observed;
+use windlass_core::outcome::{KEPT_FOR_MEMBERS, Outcome, StuckNode};
 use windlass_core::plan::{TakingBack, taken_back};
 use windlass_core::report::rollback::TakenCommit;
 use windlass_core::report::status::BY_A_PERSON;
@@ -70,7 +71,7 @@ pub(super) async fn run(
                 number: next_generation(observed.highest_fence()),
                 holder: roll::holder(),
             };
-            take_back(session, &nodes, &fence, taking).await
+            take_back(session, (&nodes, &observed), &fence, taking).await
         }
     };
     if !seen.knows(&taken, &outcome) {
@@ -160,11 +161,29 @@ async fn wait_for_node<T>(
     back.await
 }
 
-/// Takes the turns back one after the other. A node that fails does not keep the next ones from
+/// One that is stuck, and a member of the same system as this node.
+fn fellow<'a>(
+    observed: &Observed,
+    node: &NodeName,
+    stuck: &'a [StuckNode],
+) -> Option<&'a NodeName> {
+    let held = observed.state(node)?.current.as_ref()?.components.iter();
+    let systems: Vec<_> = held.filter(|own| own.members.is_some()).collect();
+    stuck.iter().map(|own| &own.node).find(|other| {
+        let other = observed.state(other);
+        other.is_some_and(|other| {
+            systems
+                .iter()
+                .any(|own| other.component(&own.name).is_some())
+        })
+    })
+}
+
+/// Takes the turns back one after the other. A node that fails keeps only members of its systems from
 /// going back.
 async fn take_back(
     session: &Checkout<'_>,
-    nodes: &Nodes,
+    (nodes, observed): (&Nodes, &Observed),
     fence: &Fence,
     taking: TakingBack,
 ) -> Outcome {
@@ -173,6 +192,8 @@ async fn take_back(
         let mut mend = format!("run `windlass rollback {node}` again");
         let why = if session.cancel.is_cancelled() {
             "it was stopped before this turn was taken back".to_owned()
+        } else if let Some(other) = fellow(observed, node, &stuck) {
+            format!("{KEPT_FOR_MEMBERS} ({other} did not go back)")
         } else {
             mend = format!("put that right on {node}, then {mend}");
             let back = nodes.rollback(fence, &attempt.token, node, BY_A_PERSON);

@@ -13,7 +13,7 @@ use windlass_core::check::by_hand;
 use windlass_core::finding::Findings;
 use windlass_core::ids::NodeName;
 use windlass_core::model::{self, Model};
-use windlass_core::observed::{NodeObservation, NodeState, Observed};
+use windlass_core::observed::{NodeObservation, Observed};
 use windlass_core::outcome::Outcome;
 use windlass_core::plan::Inventory;
 use windlass_core::release::Bundle;
@@ -278,18 +278,31 @@ impl<'a> Checkout<'a> {
 
     /// Asks the operator to confirm; Ctrl-C counts as no.
     pub(super) async fn agrees(&self, question: impl Into<String>) -> bool {
+        let question = question.into();
+        self.asked(move |output| output.confirm(&question)).await
+    }
+
+    /// What the operator types; `None` without a terminal, and after Ctrl-C.
+    pub(super) async fn typed(&self, question: String) -> Option<String> {
+        self.asked(move |output| output.ask(&question)).await
+    }
+
+    async fn asked<T: Default + Send + 'static>(
+        &self,
+        ask: impl FnOnce(&Output) -> T + Send + 'static,
+    ) -> T {
         let (sender, answer) = oneshot::channel();
-        let (output, question) = (self.output.clone(), question.into());
+        let output = self.output.clone();
         // Not a thread of the runtime: the runtime would wait for it at the end, and only a key
         // ends this read.
         std::thread::spawn(move || {
-            let _ = sender.send(output.confirm(&question));
+            let _ = sender.send(ask(&output));
         });
         tokio::select! {
-            yes = answer => yes.unwrap_or(false),
+            answer = answer => answer.unwrap_or_default(),
             () = self.cancel.cancelled() => {
                 self.output.error("");
-                false
+                T::default()
             }
         }
     }
@@ -341,14 +354,6 @@ impl<'a> Checkout<'a> {
 pub(super) fn bundle_of(prepared: &PreparedCommit) -> Option<&Bundle> {
     let rendered = prepared.rendered.as_ref();
     rendered.map(|rendered| &*rendered.bundle)
-}
-
-/// The state that a node reported; `None` if it did not answer.
-pub(super) fn state_of<'o>(observed: &'o Observed, node: &NodeName) -> Option<&'o NodeState> {
-    match observed.nodes.get(node)? {
-        NodeObservation::State(state) => Some(state),
-        NodeObservation::Unreachable(_) | NodeObservation::Refused(_) => None,
-    }
 }
 
 fn state_home() -> anyhow::Result<PathBuf> {

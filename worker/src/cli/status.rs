@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use jiff::{Timestamp, Zoned};
 use windlass_core::ids::NodeName;
+use windlass_core::members::{Machines, Standing};
 use windlass_core::model::{Drift, Model};
 use windlass_core::observed::{AttemptPhase, NodeState};
+use windlass_core::report;
 use windlass_core::report::message::Step;
 use windlass_core::report::refusal::finding_step;
 use windlass_core::report::status::{self, ClusterFacts, first_to_end};
@@ -16,8 +18,10 @@ use super::session::Checkout;
 use super::{Exit, examples, history, latest};
 use crate::certificates::{self, CertificateView};
 use crate::json_output::ClusterStatus;
+use crate::members;
 use crate::node::SshTarget;
 use crate::probe::{NetProber, site_health};
+use crate::roll::Probes;
 
 const SSH_PORT: u16 = 22;
 
@@ -27,14 +31,21 @@ pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     };
     let (nodes, prober) = (session.nodes(&model)?, session.prober()?);
     let (given, reachable) = (session.given(), session.without_examples(&model));
-    let (observed, certificates) = tokio::join!(
+    let (mut observed, certificates) = tokio::join!(
         session.observe(&nodes, &model),
         certificates::seen_from_outside(&prober, &reachable, given),
     );
+    let probes = Probes {
+        nodes: &*nodes,
+        prober: &prober,
+    };
+    let components =
+        members::standings(&probes, &Machines::from_model(&model), &mut observed).await;
     let history = history::read(session, &model.cluster.name).await;
     let status = ClusterStatus {
         observed,
         certificates,
+        components,
         latest: history.latest,
         unfinished: history.unfinished,
     };
@@ -48,7 +59,7 @@ pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
             let check = Step::new("Correct the definitions:").command("windlass check");
             facts.steps.insert(0, check);
         }
-        text(session, &facts, &status.certificates)
+        text(session, &facts, &status)
     };
     session.output.result(&status, || text)?;
     let observed = &status.observed;
@@ -59,7 +70,8 @@ pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
         .certificates
         .iter()
         .all(|view| view.findings.is_empty());
-    let is_fine = observed.states().count() == observed.nodes.len()
+    let is_fine = status.components.iter().all(Standing::is_well)
+        && observed.states().count() == observed.nodes.len()
         && observed.states().all(|state| state.drift.is_empty());
     Ok(if is_fine && is_served {
         best
@@ -94,6 +106,8 @@ async fn facts(
     let refusal = refused.and_then(latest::refusal).into_iter();
     // Certificates that end soon, or that a node does not serve.
     let alerts = status.certificates.iter().flat_map(|view| &view.findings);
+    let unwell = status.components.iter().filter(|own| !own.is_well());
+    let unwell = unwell.map(|own| Step::new(format!("See below how {} stands.", own.component)));
     ClusterFacts {
         order: model.in_order().map(|(name, _)| name.clone()).collect(),
         examples: examples::example_nodes(model, &targets),
@@ -103,7 +117,10 @@ async fn facts(
         retry: roller.retry(model.cluster.name.as_str()),
         roller,
         overwrites: model.cluster.policy.drift == Drift::Overwrite,
-        steps: refusal.chain(alerts.map(finding_step)).collect(),
+        steps: refusal
+            .chain(alerts.map(finding_step))
+            .chain(unwell)
+            .collect(),
         observed: observed.clone(),
         held,
         sites,
@@ -135,18 +152,25 @@ fn logins(targets: &BTreeMap<NodeName, SshTarget>) -> BTreeMap<NodeName, String>
     targets.iter().map(login).collect()
 }
 
-fn text(session: &Checkout<'_>, facts: &ClusterFacts, certificates: &[CertificateView]) -> String {
+fn text(session: &Checkout<'_>, facts: &ClusterFacts, of: &ClusterStatus) -> String {
     let layout = session.output.layout();
     let (head, rows) = status::table(facts);
     let mut details = layout.table(head, &rows);
-    let ends = certificates
+    let ends = of
+        .certificates
         .iter()
         .filter_map(|view| Some((ends(view)?, view)));
     if let Some((until, view)) = ends.min_by_key(|(until, _)| *until) {
         let sentence = first_to_end(view.name.as_str(), until, &Zoned::now());
         details = details + "\n" + &layout.paragraph(&sentence);
     }
-    layout.with_details(&status::message(facts), &details)
+    let mut message = status::message(facts);
+    for standing in &of.components {
+        let own = report::members::message(standing, &Zoned::now());
+        message.level = message.level.max(own.level);
+        details = details + "\n" + &layout.message(&own);
+    }
+    layout.with_details(&message, &details)
 }
 
 /// When the first of what the nodes serve ends; where none of them answers, the file that is given.

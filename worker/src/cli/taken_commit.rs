@@ -12,7 +12,7 @@ use windlass_core::report::rollback::{NamedCommit, TakenCommit};
 use windlass_core::report::status::RolledBy;
 use windlass_core::report::times::when;
 
-use super::session::{Checkout, state_of};
+use super::session::Checkout;
 use crate::node::Nodes;
 use crate::ports::NodeWriter as _;
 use crate::store::reports::Report;
@@ -47,7 +47,7 @@ impl BeforeRollback<'_> {
         order: &[NodeName],
         wanted: &BTreeSet<NodeName>,
     ) -> TakenCommit {
-        let answers = |node: &&NodeName| state_of(self.observed, node).is_some();
+        let answers = |node: &&NodeName| self.observed.state(node).is_some();
         let answering: Vec<NodeName> = order.iter().filter(answers).cloned().collect();
         let others = taken_back(self.observed, &answering, wanted);
         let others = others.into_iter().flat_map(|taking| taking.turns);
@@ -70,7 +70,7 @@ impl BeforeRollback<'_> {
     /// The commit is the one that a node still holds; where none does, that of the latest report.
     fn commit(&self, session: &Checkout<'_>, turns: &[(NodeName, Attempt)]) -> TakenCommit {
         let held = turns.iter().find_map(|(node, attempt)| {
-            let current = state_of(self.observed, node)?.current.as_ref()?;
+            let current = self.observed.state(node)?.current.as_ref()?;
             (current.digest == attempt.target).then(|| with_subject(session, &current.commit))
         });
         let reported = || {
@@ -95,7 +95,7 @@ impl BeforeRollback<'_> {
         let reading = turns.map(|(node, attempt)| stored_commit(nodes, node, attempt));
         let mut commits: BTreeSet<Option<String>> = join_all(reading).await.into_iter().collect();
         commits.extend(taking.back.iter().map(|node| {
-            let current = state_of(self.observed, node)?.current.as_ref()?;
+            let current = self.observed.state(node)?.current.as_ref()?;
             Some(current.commit.clone())
         }));
         let commit = commits.pop_first()??;

@@ -3,8 +3,9 @@
 
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use sd_notify::NotifyState;
-use tokio::sync::Notify;
+use tokio::sync::{Mutex, Notify, watch};
 use windlass_core::outcome::Outcome;
 
 use super::operator_requests;
@@ -28,6 +29,16 @@ pub(super) struct DeployHandler<F> {
     /// Notified when the watched branch may have moved, before the roll, for the pull request
     /// poller.
     pub(super) moved: Arc<Notify>,
+    /// For the lookout, after each roll or sweep that ended well.
+    pub(super) rolled_out: watch::Sender<Option<RolledOut>>,
+    /// Held for an event, or for a step of a member.
+    pub(super) rolling: Mutex<()>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct RolledOut {
+    pub(super) commit: String,
+    pub(super) ended: Timestamp,
 }
 
 impl<F: Fleet> DeployHandler<F> {
@@ -39,6 +50,8 @@ impl<F: Fleet> DeployHandler<F> {
             rolled,
             changed,
             moved,
+            rolled_out: watch::Sender::new(None),
+            rolling: Mutex::new(()),
         }
     }
 
@@ -64,11 +77,17 @@ impl<F: Fleet> Handler for DeployHandler<F> {
         if event.kind == EventKind::Moved {
             self.moved.notify_one();
         }
+        let _no_step = self.rolling.lock().await;
         match self.reconciler.run(&event).await {
             Ok(EventResult { report, then }) => {
                 if let Some(report) = report {
                     self.rolled.notify_one();
                     self.changed.notify_one();
+                    if let Outcome::RolledOut { .. } | Outcome::Unchanged { .. } = report.outcome {
+                        let (commit, ended) = (report.commit.clone(), report.ended);
+                        self.rolled_out
+                            .send_replace(Some(RolledOut { commit, ended }));
+                    }
                     if leaves_behind(&report.outcome) {
                         self.behind.notify_one();
                     }

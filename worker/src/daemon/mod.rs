@@ -6,6 +6,7 @@ mod deploy_handler;
 pub mod forge_setup;
 pub mod health;
 mod keys;
+mod lookout;
 pub mod operator_requests;
 mod pull_requests;
 pub mod queue_admin;

@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::deploy_handler::{DeployHandler, DriftHandler};
+use super::lookout::Lookout;
 use super::operator_requests::DATABASE;
 use super::systemd::{notify, watchdog};
 use super::watcher::{Pace, Watcher};
@@ -104,6 +105,7 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
             rolled: Arc::clone(&deployer.changed),
         };
         tasks.spawn(end(monitor.run(stop.clone())));
+        tasks.spawn(end(Lookout::new(Arc::clone(&deployer)).run(stop.clone())));
         let name = cluster.name.clone();
         tasks.spawn(end(consume(queue.clone(), deployer, name, stop.clone())));
     }

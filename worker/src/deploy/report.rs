@@ -213,7 +213,7 @@ fn log_service(cluster: &ClusterName, roll: Option<u64>, failure: &RollFailure) 
 }
 
 /// What fits into a line of the log. The log's writer escapes it.
-pub(super) fn short(text: &str) -> &str {
+pub(crate) fn short(text: &str) -> &str {
     match text.char_indices().nth(LONGEST_VALUE) {
         Some((end, _)) => &text[..end],
         None => text,

@@ -9,11 +9,12 @@ use std::process::Output;
 use std::time::Duration;
 
 use tokio::io::DuplexStream;
-use windlass_core::ids::{ClusterName, NodeName, NodePath};
+use windlass_core::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
+use windlass_core::members::Job;
 use windlass_core::model::{JumpedAddress, Model, jumped_addresses};
-use windlass_core::observed::{Found, NodeState};
+use windlass_core::observed::{Found, NodeState, Reply};
 use windlass_core::plan::Turn;
-use windlass_core::release::{Questions, Release};
+use windlass_core::release::{Questions, Release, ReleaseComponent};
 
 use super::pool::Pool;
 use super::response::{AgentResponse, End, bytes_of, exit_of, misread, no_answer, text_of};
@@ -219,6 +220,11 @@ impl NodeReader for Nodes {
         state::parse(&answer).map_err(|why| misread(node, why))
     }
 
+    async fn glance(&self, node: &NodeName) -> Result<NodeState, NodeError> {
+        let answer = self.read(node, "glance", &[], &[]).await?;
+        state::parse(&answer).map_err(|why| misread(node, why))
+    }
+
     async fn read_files(
         &self,
         node: &NodeName,
@@ -297,6 +303,45 @@ impl NodeWriter for Nodes {
         };
         let answer = self.run_verb(node, &call).await?;
         state::found(&answer, questions).map_err(|what| misread(node, what))
+    }
+
+    async fn member_state(
+        &self,
+        node: &NodeName,
+        of: &ReleaseComponent,
+    ) -> Result<Reply, NodeError> {
+        let state = of.members.as_ref().map_or("", |own| &own.state);
+        let mut arguments = vec![of.name.as_str()];
+        arguments.extend(of.units.iter().map(String::as_str));
+        let answer = self.read(node, "state", &arguments, state.as_bytes());
+        Ok(state::reply(&answer.await?))
+    }
+
+    async fn write_note(
+        &self,
+        node: &NodeName,
+        of: &ComponentName,
+        (seen, note): (Option<Digest>, &[u8]),
+    ) -> Result<(), NodeError> {
+        let seen = seen.map_or_else(|| "-".to_owned(), |seen| seen.to_string());
+        let arguments = [of.as_str(), &seen];
+        self.read(node, "note", &arguments, note).await.map(drop)
+    }
+
+    async fn carry_out(&self, job: &Job, input: &[u8]) -> Result<Vec<u8>, NodeError> {
+        let node = &job.node;
+        let packed =
+            archive::pack_job(job, input).map_err(|error| misread(node, error.to_string()))?;
+        let limits = job.commands.iter().map(|own| u64::from(own.timeout));
+        let call = Call {
+            verb: "job",
+            fence: None,
+            arguments: &[],
+            stdin: &packed,
+            limit: CHANGE_TIMEOUT + Duration::from_secs(limits.sum()),
+        };
+        let answer = self.run_verb(node, &call).await?;
+        Ok(answer.one("printed").and_then(bytes_of).unwrap_or_default())
     }
 
     async fn claim(&self, fence: &Fence, node: &NodeName) -> Result<Claimed, NodeError> {

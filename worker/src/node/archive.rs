@@ -8,6 +8,7 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use windlass_core::ids::NodePath;
+use windlass_core::members::Job;
 use windlass_core::plan::Turn;
 use windlass_core::release::{Questions, Release};
 
@@ -78,6 +79,37 @@ pub(super) fn pack_questions(questions: &Questions) -> io::Result<Vec<u8>> {
         }
     }
     add(&mut tar, "questions", lines.as_bytes(), 0o600)?;
+    tar.into_inner()?.finish()
+}
+
+/// Packs what `agent job` reads.
+pub(super) fn pack_job(job: &Job, input: &[u8]) -> io::Result<Vec<u8>> {
+    let mut tar = Tar::new(GzEncoder::new(Vec::new(), Compression::fast()));
+    add(&mut tar, "job", manifest::job(job).as_bytes(), 0o600)?;
+    let variables = job.variables.iter();
+    let variables = variables.map(|(name, own)| format!("{name}={}\n", own.replace('\n', " ")));
+    add(
+        &mut tar,
+        "variables",
+        String::from_iter(variables).as_bytes(),
+        0o600,
+    )?;
+    add(&mut tar, "input", input, 0o600)?;
+    if let Some((state, said)) = &job.expects {
+        add(&mut tar, "state", state.as_bytes(), 0o600)?;
+        add(&mut tar, "said", said.as_bytes(), 0o600)?;
+    }
+    if let Some(note) = &job.after {
+        add(&mut tar, "note", note, 0o600)?;
+    }
+    for (number, command) in job.commands.iter().enumerate() {
+        add(
+            &mut tar,
+            &format!("script/{number}"),
+            command.run.as_bytes(),
+            0o600,
+        )?;
+    }
     tar.into_inner()?.finish()
 }
 

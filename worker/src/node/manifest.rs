@@ -4,6 +4,7 @@
 
 use std::fmt::Write as _;
 
+use windlass_core::members::{Job, JobKind};
 use windlass_core::plan::{ChangeKind, Turn};
 use windlass_core::release::{Check, CheckOn, Command, Release};
 
@@ -39,6 +40,8 @@ pub(super) fn manifest(release: &Release) -> Result<String, UnsafeValue> {
     let mut text = String::new();
     for (path, file) in &release.meta.files {
         let flags = match (file.secret, file.serial) {
+            (true, _) if file.fetched => "secret,fetch",
+            (false, _) if file.fetched => "fetch",
             (true, true) => "secret,serial",
             (true, false) => "secret",
             (false, true) => "serial",
@@ -95,6 +98,32 @@ pub(super) fn turn(release: &Release, turn: &Turn) -> Result<String, UnsafeValue
         let _ = writeln!(text, "check\t{number}\t{limit}\t{}", label(&check.command));
     }
     Ok(text)
+}
+
+pub(super) fn job(job: &Job) -> String {
+    let note = job
+        .note
+        .map_or_else(|| "-".to_owned(), |note| note.to_string());
+    let (component, release) = (&job.component, job.release);
+    let mut text = format!("component\t{component}\nrelease\t{release}\nnote\t{note}\n");
+    let switches = [
+        ("stops", job.stops),
+        ("prints", matches!(job.kind, JobKind::Invite(_))),
+    ];
+    for (key, _) in switches.iter().filter(|(_, is_on)| *is_on) {
+        let _ = writeln!(text, "{key}\tyes");
+    }
+    for unit in &job.units {
+        let _ = writeln!(text, "unit\t{unit}");
+    }
+    for due in &job.clears {
+        let _ = writeln!(text, "clears\t{}", due.word());
+    }
+    for (number, command) in job.commands.iter().enumerate() {
+        let limit = command.timeout.max(1);
+        let _ = writeln!(text, "step\t{number}\t{limit}\t{}", label(command));
+    }
+    text
 }
 
 /// The turn's commands, under the agent's names for them.

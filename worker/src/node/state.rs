@@ -1,9 +1,12 @@
 //! Parses the agent's answers to `status`, `claim` and `inspect`.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use windlass_core::ids::Digest;
-use windlass_core::observed::{Attempt, DriftKind, Found, HeldAddresses, InPlace, NodeState};
+use windlass_core::ids::{ComponentName, Digest};
+use windlass_core::observed::{
+    Attempt, ComponentState, DriftKind, Due, Found, HeldAddresses, InPlace, NodeState, Reply,
+};
 use windlass_core::release::{Questions, ReleaseMeta};
 
 use super::response::{AgentResponse, bytes_of, exit_of, text_of};
@@ -22,9 +25,10 @@ pub(super) fn parse(answer: &AgentResponse) -> Result<NodeState, String> {
         previous: answer.one("previous").map(word).transpose()?,
         attempt: answer.all("attempt").next().map(attempt).transpose()?,
         standing: answer.all("standing").next().map(attempt).transpose()?,
-        drift: std::collections::BTreeMap::new(),
+        drift: BTreeMap::new(),
         rolled_back: digests(answer, "rolled-back")?,
         failed: digests(answer, "failed")?,
+        components: components(answer),
         addresses: HeldAddresses {
             all: addresses(answer, "address"),
             outbound: addresses(answer, "outbound"),
@@ -44,6 +48,36 @@ pub(super) fn parse(answer: &AgentResponse) -> Result<NodeState, String> {
     Ok(state)
 }
 
+/// What is not a component's name or a known mark is somebody else's file.
+fn components(answer: &AgentResponse) -> BTreeMap<ComponentName, ComponentState> {
+    let mut all: BTreeMap<ComponentName, ComponentState> = BTreeMap::new();
+    let lines = |key| {
+        answer.all(key).filter_map(|values| match values {
+            [name, value] => Some((name.parse::<ComponentName>().ok()?, value)),
+            _ => None,
+        })
+    };
+    for (name, note) in lines("note") {
+        all.entry(name).or_default().note = Some(bytes_of(note).unwrap_or_default());
+    }
+    for (name, word) in lines("due") {
+        let due = [Due::Apply, Due::Once].into_iter();
+        let own = all.entry(name).or_default();
+        own.due.extend(due.filter(|due| due.word() == word));
+    }
+    all
+}
+
+/// The answer to `state`.
+pub(super) fn reply(answer: &AgentResponse) -> Reply {
+    let text = |key| answer.one(key).and_then(text_of);
+    Reply {
+        said: text("said").ok_or_else(|| text("silent").unwrap_or_default().trim().to_owned()),
+        runs: answer.one("runs").is_some(),
+        by_hand: answer.one("by-hand").is_some(),
+    }
+}
+
 /// The fence and the holder that the node had before the claim.
 pub(super) fn before(answer: &AgentResponse) -> Option<(u64, String)> {
     let values = answer.all("before").next()?;
@@ -53,7 +87,7 @@ pub(super) fn before(answer: &AgentResponse) -> Option<(u64, String)> {
 
 /// The answer to `inspect`.
 pub(super) fn found(answer: &AgentResponse, questions: &Questions) -> Result<Found, String> {
-    let mut files = std::collections::BTreeMap::new();
+    let mut files = BTreeMap::new();
     for values in answer.all("found") {
         let [path, what] = values else {
             return Err(format!("a line `found` is malformed: {values:?}"));

@@ -54,6 +54,7 @@ fn assumed_state(release: &Release, now: Timestamp) -> NodeState {
         standing: None,
         drift: BTreeMap::new(),
         rolled_back: Vec::new(),
+        components: BTreeMap::new(),
         failed: Vec::new(),
         addresses: HeldAddresses::default(),
     }

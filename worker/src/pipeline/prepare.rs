@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use windlass_core::check::located;
 use windlass_core::component::{self, Components};
 use windlass_core::finding::Findings;
+use windlass_core::members;
 use windlass_core::model::{self, Model};
 use windlass_core::release::Bundle;
 use windlass_core::render::{self, component_test_runner};
@@ -117,6 +118,14 @@ pub async fn check(
         .run(&rendered.bundle, &cache.checks, progress, cancel)
         .await?;
     prepared.findings.extend(located(found, &prepared.snapshot));
+    let (of_steps, trials) =
+        members::test_runner::run(&prepared.snapshot, &rendered.model, &rendered.components);
+    prepared.findings.extend(of_steps);
+    for trial in trials {
+        let found = checker.run(&trial.bundle, &cache.checks, &|_| {}, cancel);
+        let found = found.await?;
+        prepared.findings.extend(trial.judge(&found));
+    }
     match tested.await {
         Ok(found) => prepared.findings.extend(found),
         Err(gone) if gone.is_panic() => std::panic::resume_unwind(gone.into_panic()),

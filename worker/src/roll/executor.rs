@@ -9,9 +9,10 @@ use windlass_core::check::{self, ProgramExit};
 use windlass_core::codes::nodes::{HOST_KEY, NODE_REFUSED, STEP_FAILED, STUCK, UNREACHABLE};
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::ids::NodeName;
+use windlass_core::outcome::KEPT_FOR_MEMBERS;
 use windlass_core::plan::Plan;
 use windlass_core::release::{Bundle, Check, Release};
-use windlass_core::roll::{AttemptStatus, RollEvent, RollStep, TurnAction, attempt_status};
+use windlass_core::roll::{AttemptStatus, Hold, RollEvent, RollStep, TurnAction, attempt_status};
 
 use super::clock::Clock;
 use super::observer::Observer;
@@ -56,11 +57,11 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                 let result = nodes.confirm(fence, self.token(&node), &node).await;
                 self.event_of(node, TurnAction::Confirm, result).await
             }
-            RollStep::Rollback { node, reason } => {
-                let token = self.token(&node);
-                let result = nodes.rollback(fence, token, &node, &reason).await;
-                self.event_of(node, TurnAction::Rollback, result).await
-            }
+            RollStep::Rollback {
+                node,
+                reason,
+                waits,
+            } => self.go_back(node, &reason, waits).await,
             RollStep::Hold(hold) => self.watch_gates(hold).await,
             RollStep::Survey(survey) => self.survey(survey).await,
             RollStep::Ask { node, not_before } => {
@@ -71,6 +72,23 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             // The roll's loop ends here and never passes it on.
             RollStep::Finish(_) => RollEvent::Cancelled,
         }
+    }
+
+    async fn go_back(
+        self: &Arc<Self>,
+        node: NodeName,
+        reason: &str,
+        waits: Option<Hold>,
+    ) -> RollEvent {
+        if let Some(hold) = waits
+            && let RollEvent::Failed { what, message, .. } = self.watch_gates(hold).await
+        {
+            let message = format!("{KEPT_FOR_MEMBERS} ({what}: {message})");
+            return RollEvent::Stuck { node, message };
+        }
+        let token = self.token(&node);
+        let result = self.nodes.rollback(&self.fence, token, &node, reason).await;
+        self.event_of(node, TurnAction::Rollback, result).await
     }
 
     fn token(&self, node: &NodeName) -> &str {

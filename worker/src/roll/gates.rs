@@ -13,6 +13,7 @@ use windlass_core::roll::gate_evaluator::{GateEvaluator, GateVerdict};
 use windlass_core::roll::{Hold, RollEvent};
 
 use super::executor::StepExecutor;
+use super::jumped_gates::Probes;
 use super::observer::AwaitedGate;
 use crate::ports::{NodeWriter, Prober};
 
@@ -43,7 +44,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                         return;
                     };
                     let began = me.clock.now();
-                    let result = me.probe(&node, &gate).await;
+                    let result = me.probes().probe(&node, &gate).await;
                     drop(turn);
                     if sender.send((index, result, began)).await.is_err() {
                         return;
@@ -86,27 +87,10 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         self.observer.waiting(&hold.node, awaited.as_ref());
     }
 
-    async fn probe(&self, node: &NodeName, gate: &Gate) -> ProbeResult {
-        let Probe::Command { run, timeout } = &gate.probe else {
-            return self.probe_network(gate).await;
-        };
-        match self.nodes.run(node, run, *timeout).await {
-            Ok((Some(0), output)) => ProbeResult {
-                ok: true,
-                seen: last_line(&output).to_owned(),
-            },
-            Ok((exit, output)) => {
-                let exit = exit.map_or_else(
-                    || format!("no end within {timeout} s"),
-                    |exit| format!("exit status {exit}"),
-                );
-                let seen = format!("{exit}: {}", last_line(&output));
-                ProbeResult { ok: false, seen }
-            }
-            Err(error) => ProbeResult {
-                ok: false,
-                seen: error.to_string(),
-            },
+    pub(super) fn probes(&self) -> Probes<'_, N, P> {
+        Probes {
+            nodes: &self.nodes,
+            prober: &self.prober,
         }
     }
 
@@ -163,6 +147,33 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         }
         lines.truncate(MAX_LOG_LINES);
         lines
+    }
+}
+
+impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
+    /// Probes a gate of this node once.
+    pub async fn probe(&self, node: &NodeName, gate: &Gate) -> ProbeResult {
+        let Probe::Command { run, timeout } = &gate.probe else {
+            return self.probe_network(gate).await;
+        };
+        match self.nodes.run(node, run, *timeout).await {
+            Ok((Some(0), output)) => ProbeResult {
+                ok: true,
+                seen: last_line(&output).to_owned(),
+            },
+            Ok((exit, output)) => {
+                let exit = exit.map_or_else(
+                    || format!("no end within {timeout} s"),
+                    |exit| format!("exit status {exit}"),
+                );
+                let seen = format!("{exit}: {}", last_line(&output));
+                ProbeResult { ok: false, seen }
+            }
+            Err(error) => ProbeResult {
+                ok: false,
+                seen: error.to_string(),
+            },
+        }
     }
 }
 

@@ -12,7 +12,6 @@ use tokio::time::{Duration, timeout};
 use windlass_core::gate::{DnsExpect, Gate, NO_ANSWER, Probe, ProbeResult, REFUSED};
 use windlass_core::model::JumpedAddress;
 
-use super::executor::StepExecutor;
 use crate::ports::{NodeWriter, Prober};
 
 /// Includes a login over both hops.
@@ -20,7 +19,13 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 /// The bits QR and TC in the third byte of a DNS message.
 const TRUNCATED_RESPONSE: u8 = 0x82;
 
-impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
+/// What probes go through.
+pub struct Probes<'a, N, P> {
+    pub nodes: &'a N,
+    pub prober: &'a P,
+}
+
+impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     /// Probes any gate but a command.
     pub(super) async fn probe_network(&self, gate: &Gate) -> ProbeResult {
         if let Probe::Closed { connect } = gate.probe

@@ -24,6 +24,7 @@ mod tests;
 pub use driver::Driver;
 pub use error::RollError;
 pub use journal::{Journal, JournalError, OpenRoll, RollId, StoreJournal};
+pub use jumped_gates::Probes;
 pub use observer::{AwaitedGate, NoObserver, Observer};
 pub use permit::RollPermit;
 pub use signals::RollSignals;

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use windlass_core::ids::NodeName;
-use windlass_core::observed::{Found, NodeObservation, Observed};
+use windlass_core::observed::{Found, NodeObservation, NodeState, Observed, Reply};
 use windlass_core::release::{Bundle, Questions};
 
 use crate::ports::{NodeError, NodeReader, NodeWriter};
@@ -46,13 +47,54 @@ pub async fn inspect<N: NodeWriter + 'static>(
         });
     }
     observed.found = tasks.join_all().await.into_iter().collect();
+    members(&**nodes, observed).await;
+}
+
+/// As `all` and `members`, without the drift.
+pub async fn glance<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed {
+    let one = async |name: &NodeName| (name.clone(), seen(nodes.glance(name).await));
+    let mut observed = Observed {
+        nodes: join_all(names.iter().map(one)).await.into_iter().collect(),
+        ..Observed::default()
+    };
+    members(nodes, &mut observed).await;
+    observed
+}
+
+/// Asks `members.state` of each component that has it, in the words of the node's confirmed release.
+pub async fn members<N: NodeWriter>(nodes: &N, observed: &mut Observed) {
+    let asked = observed.nodes.iter_mut().map(async |(node, seen)| {
+        let NodeObservation::State(state) = seen else {
+            return;
+        };
+        let state: &mut NodeState = state;
+        let is_asked = !state.is_changing();
+        let held = state.current.iter().flat_map(|own| &own.components);
+        let held: Vec<_> = held
+            .filter(|own| is_asked && own.members.is_some())
+            .collect();
+        for component in held {
+            let reply = nodes.member_state(node, component).await;
+            let own = state.components.entry(component.name.clone());
+            own.or_default().reply = Some(reply.unwrap_or_else(|error| Reply {
+                said: Err(error.to_string()),
+                runs: false,
+                by_hand: false,
+            }));
+        }
+    });
+    join_all(asked).await;
 }
 
 pub async fn one<N: NodeReader>(nodes: Arc<N>, name: NodeName) -> (NodeName, NodeObservation) {
-    let observation = match nodes.status(&name).await {
+    let observation = seen(nodes.status(&name).await);
+    (name, observation)
+}
+
+fn seen(answer: Result<NodeState, NodeError>) -> NodeObservation {
+    match answer {
         Ok(state) => NodeObservation::State(Box::new(state)),
         Err(NodeError::Unreachable { why, .. }) => NodeObservation::Unreachable(why),
         Err(error) => NodeObservation::Refused(error.to_string()),
-    };
-    (name, observation)
+    }
 }

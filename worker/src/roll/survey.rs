@@ -69,7 +69,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
     /// `None` if the command takes longer than a survey may wait.
     async fn probe_once(&self, node: &NodeName, gate: &Gate) -> Option<ProbeResult> {
         let Probe::Command { run, timeout } = &gate.probe else {
-            return Some(self.probe_network(gate).await);
+            return Some(self.probes().probe_network(gate).await);
         };
         let (ok, seen) = match self
             .nodes

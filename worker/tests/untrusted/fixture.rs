@@ -81,6 +81,7 @@ impl NodeReader for Nodes {
             drift: BTreeMap::new(),
             standing: None,
             rolled_back: Vec::new(),
+            components: BTreeMap::new(),
             failed: Vec::new(),
             addresses: HeldAddresses::default(),
         })

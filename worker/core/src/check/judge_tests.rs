@@ -18,6 +18,7 @@ fn file(component: &str, secret: bool, inputs: &[&str]) -> FileMeta {
         component: component.parse().unwrap(),
         secret,
         serial: false,
+        fetched: false,
         inputs: inputs.iter().map(|&input| input.to_owned()).collect(),
     }
 }
@@ -54,6 +55,9 @@ fn release(node: &str) -> Release {
                 remove: Vec::new(),
                 units: Vec::new(),
                 takeover: Vec::new(),
+                members: None,
+                needs: Vec::new(),
+                watch: Vec::new(),
             }],
             gates: Vec::new(),
             sources: [].into(),

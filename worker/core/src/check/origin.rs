@@ -115,6 +115,7 @@ mod tests {
             component: "haproxy".parse().unwrap(),
             secret: false,
             serial: false,
+            fetched: false,
             inputs: inputs.iter().map(|&input| input.to_owned()).collect(),
         }
     }

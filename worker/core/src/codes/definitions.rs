@@ -117,6 +117,8 @@ super::codes! {
         "`auth: { users: NAME }` names a secret with a line `name:password` for each user: `windlass secret set NAME`. Passwords stand there as they are typed, not as hashes. Browsers send them with every request, so the host needs `tls`.";
     RETIRED = "WL165", "something still leads to a node that is retired",
         "A node with `retired` in its file goes: nothing may be placed on it or lead to it, because whoever is sent there finds nobody. Place it elsewhere first. `windlass help machines` shows the steps.";
+    NO_FAILOVER = "WL166", "a name that does not fail over",
+        "With `edge.aliases` the hosts of sites are aliases of names that leave a node out while it is down. DNS allows no alias at the apex of a zone, beside other records of the same name, or as the target of an MX, NS or SRV record. Such a host keeps the addresses of all edge nodes. Browsers try the next address after a while; other clients may fail.";
     SECRET_IN_CLEAR = "WL170", "a secret that is not encrypted",
         "Files of `secrets/` are encrypted with age and named `<name>.age`; `README.md` and hidden files may lie beside them. Whatever was pushed in the clear can be read by everyone who has the repository, also after it was deleted: replace the secret itself.";
     SECRET_FORM = "WL171", "an encrypted secret that cannot be used",

@@ -59,4 +59,6 @@ super::codes! {
         "Every node has learned the cluster's new name. `renamed_from` in cluster.yaml now only lets this repository take machines of another cluster with the old name, should an address be wrong: take it out.";
     SHARED_PORT = "WL429", "sites begin to share a port",
         "Sites on one port of one node are one application, such as a web server with virtual hosts. That needs no key. If the port was only copied with another site's file, visitors of the new site get the old one, and no gate notices. This is said until the commit is rolled.";
+    MEMBERS_LEAVE = "WL430", "too few members would stay",
+        "The commit takes a component with `members` from nodes that serve it now, and those that stay could not carry it until the new ones are in. First give the new nodes the role and roll that, then take it from the old ones. To end the system altogether, leave one member, roll that, and take the last one away. Its data stays on the disks. `windlass help members` has the steps.";
 }

@@ -68,8 +68,12 @@ pub struct Action {
     pub when: Option<At<OneOrMany<String>>>,
     /// Due only where nothing but paths that `when` matches has changed, and then the only action of the component that
     /// is: what is enough for these files alone. Only in `apply`.
-    #[serde(default = "not_alone")]
+    #[serde(default = "no")]
     pub alone: At<bool>,
+    /// It runs on one node for all, in the last turn. Exit status 75 means "not yet": it is tried again at each look.
+    /// Only in `apply`.
+    #[serde(default = "no")]
+    pub once: At<bool>,
     /// Enables the unit, and reloads it if it runs, else starts it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reload: Option<At<String>>,
@@ -82,7 +86,7 @@ pub struct Action {
     /// Disables the unit and stops it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stop: Option<At<String>>,
-    /// Shell text, run with `sh -eu`; may hold template expressions.
+    /// Shell text, run with `sh -eu`; may hold template expressions, and name scripts of the component's folder.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<At<String>>,
     /// Shell text that must succeed afterwards: many a reload fails and says that all is well.
@@ -100,7 +104,7 @@ fn half_a_minute() -> At<Seconds> {
     At::nowhere(Seconds::new(30))
 }
 
-fn not_alone() -> At<bool> {
+fn no() -> At<bool> {
     At::nowhere(false)
 }
 

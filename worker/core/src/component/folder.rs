@@ -54,6 +54,14 @@ impl Folder {
         nodes.filter(|(name, node)| self.is_on(name, node))
     }
 
+    /// The names of these, in the cluster's order.
+    pub fn nodes(&self, model: &Model) -> Vec<NodeName> {
+        let own = model
+            .in_order()
+            .filter(|(name, node)| self.is_on(name, node));
+        own.map(|(name, _)| name.clone()).collect()
+    }
+
     /// The secrets with `make` or `each` that its nodes need, by their stored names.
     pub fn declared_secrets(&self, model: &Model) -> BTreeMap<String, &SecretEntry> {
         let entries = self.definition.secrets.iter();

@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 
 use super::actions::{Action, CheckEntry, QuestionEntry};
 use super::definition_vars::DefinitionVars;
+use super::members::MembersEntry;
 use super::offers::Offers;
 use super::secret_entry::SecretEntry;
 use crate::gates::GateEntry;
@@ -79,9 +80,36 @@ pub struct Component {
     /// Conditions that must hold after a node's turn.
     #[serde(default)]
     pub gates: Vec<GateEntry>,
+    /// Conditions that are asked between rolls. One that does not hold is reported, and takes nothing back.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub watch: Vec<GateEntry>,
+    /// Makes it one system on all its nodes, which is founded once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub members: Option<MembersEntry>,
     /// What it has for others on each of its nodes: ports, and lists of your own. All templates see it.
     #[serde(default, skip_serializing_if = "Offers::is_empty")]
     pub offers: Offers,
+}
+
+impl Component {
+    /// Its lists of gates, with their keys.
+    pub(crate) fn gate_lists(&self) -> [(&'static str, &[GateEntry]); 3] {
+        [
+            ("before", &self.before),
+            ("gates", &self.gates),
+            ("watch", &self.watch),
+        ]
+    }
+
+    pub(crate) fn bootstrap(&self) -> &[Action] {
+        self.members.as_ref().map_or(&[], |own| &own.bootstrap)
+    }
+
+    /// Whether something of it may be asked or run between rolls, whatever it comes after.
+    pub fn needs_looks(&self) -> bool {
+        let has_once = self.apply.iter().any(|action| action.once.value);
+        self.members.is_some() || has_once || !self.watch.is_empty()
+    }
 }
 
 /// A protocol of `routes`: `http` for sites, the others for forwards.
@@ -93,7 +121,7 @@ pub enum Carried {
     Udp,
 }
 
-/// A file, or with `each` one file an item. Its text comes from exactly one of `template`, `content` and `source`.
+/// A file, or with `each` one file an item. Its text comes from exactly one of `template`, `content`, `source` and `url`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FileEntry {
@@ -108,6 +136,15 @@ pub struct FileEntry {
     /// A file of the component's folder. A text gets LF line ends, unless `.gitattributes` marks it `-text`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<At<String>>,
+    /// Where the node fetches it, with `sha256`; may hold template expressions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<At<String>>,
+    /// The digest of what `url` gives; may hold template expressions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sha256: Option<At<String>>,
+    /// The file's path in the archive that `url` gives: zip, tar, or a Debian package; may hold template expressions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inside: Option<At<String>>,
     /// Four octal digits; absent: `0644`, or `0600` for a secret file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mode: Option<At<String>>,
@@ -126,6 +163,19 @@ pub struct FileEntry {
     /// A zone file whose SOA serial (`soa_serial()`) is set by the node, higher with every change.
     #[serde(default)]
     pub serial: bool,
+}
+
+impl FileEntry {
+    /// The keys that say where it is fetched, with their templates.
+    pub(crate) fn fetch(&self) -> impl Iterator<Item = (&'static str, &At<String>)> {
+        let all = [
+            ("url", &self.url),
+            ("sha256", &self.sha256),
+            ("inside", &self.inside),
+        ];
+        all.into_iter()
+            .filter_map(|(key, text)| Some((key, text.as_ref()?)))
+    }
 }
 
 fn owner() -> At<String> {

@@ -7,6 +7,7 @@ pub mod definition_vars;
 mod folder;
 pub mod format;
 mod load;
+pub mod members;
 pub mod offers;
 mod order;
 pub mod placed_value;

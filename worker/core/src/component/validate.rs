@@ -72,27 +72,20 @@ pub(super) fn folder(folder: &Folder) -> Findings {
     let patterns = own.takeover.iter().filter_map(|it| it.when.as_ref());
     patterns.for_each(|when| view.globs(when));
     own.apply.iter().for_each(|action| view.action(action));
-    for action in own.drain.iter().chain(&own.undrain).chain(&own.remove) {
+    let others = [&own.drain, &own.undrain, &own.remove]
+        .into_iter()
+        .flatten();
+    for action in others.chain(own.bootstrap()) {
         view.action(action);
-        if let Some(when) = &action.when {
-            view.bad(
-                when,
-                "`when` has a meaning only in `apply`".to_owned(),
-                "remove it",
-            );
-        }
-        if action.alone.value {
-            view.bad(
-                &action.alone,
-                "`alone` has a meaning only in `apply`".to_owned(),
-                "remove it",
-            );
-        }
+        view.outside_apply(action);
     }
-    own.before
-        .iter()
-        .chain(&own.gates)
-        .for_each(|gate| view.gate(gate));
+    let gates = own.gate_lists().into_iter().flat_map(|(_, gates)| gates);
+    gates.for_each(|gate| view.gate(gate));
+    if let Some(members) = own.members.as_ref().filter(|_| own.units.is_empty()) {
+        let message = "a component with `members` needs `units`".to_owned();
+        let hint = "name its service there: a member that does not come in is stopped";
+        view.bad(&members.state, message, hint);
+    }
     view.offers(&own.offers);
     view.findings
 }
@@ -148,12 +141,13 @@ impl View<'_> {
     }
 
     fn file(&mut self, file: &FileEntry) {
-        let choices = [&file.template, &file.content, &file.source];
+        let choices = [&file.template, &file.content, &file.source, &file.url];
         self.one_of(
             self.folder.place(&file.path),
             choices.map(Option::is_some).as_slice(),
-            "a file needs exactly one of `template`, `content` and `source`",
+            "a file needs exactly one of `template`, `content`, `source` and `url`",
         );
+        self.fetched(file);
         for name in [&file.template, &file.source].into_iter().flatten() {
             self.exists(name);
         }
@@ -168,6 +162,33 @@ impl View<'_> {
         }
         self.matches(&file.owner, &OWNER, "an owner such as root:haproxy");
         self.each(file.each.as_ref());
+    }
+
+    fn fetched(&mut self, file: &FileEntry) {
+        let Some(url) = &file.url else {
+            for (key, text) in file.fetch() {
+                let message = format!("`{key}` has a meaning only with `url`");
+                self.bad(text, message, "remove it");
+            }
+            return;
+        };
+        if file.sha256.is_none() {
+            let message = "`url` needs `sha256`: the same commit must give the same bytes";
+            let hint = "add what `sha256sum` prints for the download";
+            self.bad(url, message.to_owned(), hint);
+        }
+    }
+
+    fn outside_apply(&mut self, action: &Action) {
+        let message = |key| format!("`{key}` has a meaning only in `apply`");
+        if let Some(when) = &action.when {
+            self.bad(when, message("when"), "remove it");
+        }
+        for (key, switch) in [("alone", &action.alone), ("once", &action.once)] {
+            if switch.value {
+                self.bad(switch, message(key), "remove it");
+            }
+        }
     }
 
     fn each(&mut self, each: Option<&At<String>>) {
@@ -268,6 +289,10 @@ impl View<'_> {
                 "`alone` needs `when`: without it, it would apply to every file".to_owned(),
                 "name the files below `when`, or remove `alone`",
             );
+        }
+        if action.alone.value && action.once.value {
+            let message = "an action is `alone` or `once`, not both".to_owned();
+            self.bad(&action.once, message, "remove one of them");
         }
         action.when.iter().for_each(|when| self.globs(when));
     }

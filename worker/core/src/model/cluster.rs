@@ -70,6 +70,10 @@ pub struct Edge {
     /// A second network to publish, usually the IPv6 one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network6: Option<At<Label>>,
+    /// A domain whose servers know which nodes are up. The hosts of a site become aliases of `<site>.<this>`, except
+    /// those that cannot be one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aliases: Option<At<DomainName>>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -17,13 +17,10 @@ use crate::yaml::At;
 
 /// Every zone with its record sets, by owner and type; the apex comes first.
 pub fn zones(model: &Model) -> BTreeMap<&DomainName, Vec<RecordSet>> {
-    let mut zones: BTreeMap<&DomainName, Sets> = model
-        .zones
-        .iter()
-        .map(|(name, zone)| (name, own_records(model, name, zone)))
-        .collect();
+    let mut zones = written(model);
     let edge = edge_addresses(model);
     let mut wildcards = Vec::new();
+    let aliases = aliases(model, &zones);
     for (site, host) in held_names(model).filter(|(site, _)| site.dns.manage) {
         let Some((name, zone)) = zone_of(model, host) else {
             continue;
@@ -31,7 +28,14 @@ pub fn zones(model: &Model) -> BTreeMap<&DomainName, Vec<RecordSet>> {
         let owner = relative(host.as_str(), name);
         let (ttl, from) = (site.dns.ttl.unwrap_or(zone.ttl).value, site.place(host));
         let sets = zones.entry(name).or_default();
-        if publish(sets, &owner, ttl, &edge, &from) && owner.starts_with('*') {
+        let is_published = match aliases.get(host.as_str()) {
+            Some(Ok(target)) => {
+                add(sets, &owner, RecordType::Cname, ttl, target.clone(), &from);
+                true
+            }
+            _ => publish(sets, &owner, ttl, &edge, &from),
+        };
+        if is_published && owner.starts_with('*') {
             wildcards.push((name, owner, ttl, from));
         }
     }
@@ -39,6 +43,65 @@ pub fn zones(model: &Model) -> BTreeMap<&DomainName, Vec<RecordSet>> {
     complete_wildcards(model, &mut zones, &edge, wildcards);
     let in_order = |(name, sets): (_, Sets)| (name, sets.into_values().collect());
     zones.into_iter().map(in_order).collect()
+}
+
+fn written(model: &Model) -> BTreeMap<&DomainName, Sets> {
+    let zones = model.zones.iter();
+    zones
+        .map(|(name, zone)| (name, own_records(model, name, zone)))
+        .collect()
+}
+
+/// By host, with `edge.aliases`: what it is an alias of, or why it cannot be one.
+type Aliases<'a> = BTreeMap<&'a str, Result<String, (&'static str, Location)>>;
+
+/// The hosts that keep their addresses although `edge.aliases` is set, each with the reason.
+pub(super) fn unaliased(model: &Model) -> Vec<(&str, &'static str, Location)> {
+    if model.cluster.edge.aliases.is_none() {
+        return Vec::new();
+    }
+    let all = aliases(model, &written(model)).into_iter();
+    all.filter_map(|(host, alias)| alias.err().map(|(why, at)| (host, why, at)))
+        .collect()
+}
+
+fn aliases<'a>(model: &'a Model, zones: &BTreeMap<&DomainName, Sets>) -> Aliases<'a> {
+    let Some(domain) = &model.cluster.edge.aliases else {
+        return Aliases::new();
+    };
+    let sets = || {
+        zones
+            .iter()
+            .flat_map(|(zone, sets)| sets.values().map(move |set| (zone, set)))
+    };
+    let owners: BTreeSet<(&DomainName, &str)> = sets()
+        .map(|(zone, set)| (*zone, set.name.as_str()))
+        .collect();
+    // What these lead to must have addresses itself (RFC 2181, 10.3; RFC 2782).
+    let leads = |kind| matches!(kind, RecordType::Mx | RecordType::Ns | RecordType::Srv);
+    let targets = sets().filter(|(_, set)| leads(set.kind));
+    let targets = targets.flat_map(|(_, set)| &set.values);
+    let targets: BTreeSet<&str> = targets
+        .filter_map(|value| value.rsplit(' ').next()?.strip_suffix('.'))
+        .collect();
+    let sites = model.sites.iter().filter(|(_, site)| site.dns.manage);
+    let hosts = sites.flat_map(|(name, site)| site.held().map(move |host| (name, site, host)));
+    let aliases = hosts.filter_map(|(name, site, host)| {
+        let (zone, _) = zone_of(model, host)?;
+        let (owner, sets) = (relative(host.as_str(), zone), zones.get(zone)?);
+        let has = |name: &str, kind| sets.contains_key(&(name.to_owned(), kind));
+        if is_addressed(sets, &owner) || is_elsewhere(&owner, has) {
+            return None;
+        }
+        let alias = match owner.as_str() {
+            "@" => Err("it is the apex of its zone"),
+            _ if owners.contains(&(zone, owner.as_str())) => Err("it has other records"),
+            _ if targets.contains(host.as_str()) => Err("an MX, NS or SRV record leads to it"),
+            _ => Ok(format!("{name}.{}.", domain.value)),
+        };
+        Some((host.as_str(), alias.map_err(|why| (why, site.place(host)))))
+    });
+    aliases.collect()
 }
 
 fn own_records(model: &Model, name: &DomainName, zone: &Defined<Zone>) -> Sets {

@@ -37,10 +37,18 @@ pub(super) fn survey(snapshot: &Snapshot, findings: &mut Findings) {
     let cluster = snapshot.file("cluster.yaml").unwrap_or_default();
     let cluster = String::from_utf8_lossy(cluster);
     let others = others(snapshot);
+    let brought = brought_folders(snapshot);
     for (path, entry) in &snapshot.entries {
+        let is_brought = brought.contains(folder(path));
         match entry {
-            SnapshotEntry::File(bytes) if bytes.starts_with(POINTER) && is_read(path) => {
+            SnapshotEntry::File(bytes)
+                if bytes.starts_with(POINTER) && (is_read(path) || is_brought) =>
+            {
                 findings.push(pointer(path));
+            }
+            SnapshotEntry::File(_) if is_brought => {
+                let (folder, rest) = path.split_once('/').unwrap_or_default();
+                findings.extend(misplaced_definition(path, folder, rest));
             }
             SnapshotEntry::File(bytes) if is_page(path) => findings.extend(garbled(path, bytes)),
             SnapshotEntry::File(_) if holds_root(&cluster, path) => {}
@@ -139,7 +147,29 @@ fn is_known(folder: &str) -> bool {
     known.any(|known| *known == folder)
 }
 
-/// Whether Windlass reads this file of a repository.
+/// The kinds that components bring, each with the path of its schema.
+pub(crate) fn brought_kinds(snapshot: &Snapshot) -> impl Iterator<Item = (&str, &str)> {
+    let entries = snapshot.entries.range("components/".to_owned()..);
+    let below = entries.map_while(|(path, _)| Some((path, path.strip_prefix("components/")?)));
+    below.filter_map(|(path, rest)| {
+        let (_, file) = rest.split_once('/')?;
+        let kind = file.strip_prefix("kinds/")?.strip_suffix(".json")?;
+        (!kind.contains('/') && !kind.starts_with('.')).then_some((kind, path.as_str()))
+    })
+}
+
+/// The folders that hold their definitions.
+pub fn brought_folders(snapshot: &Snapshot) -> BTreeSet<&str> {
+    let kinds = brought_kinds(snapshot).map(|(kind, _)| kind);
+    kinds.filter(|kind| !is_taken(kind)).collect()
+}
+
+/// Whether no component may bring a kind of this name.
+pub(super) fn is_taken(kind: &str) -> bool {
+    is_known(kind) || IGNORED_FOLDERS.contains(&kind) || ["", "roles", "networks"].contains(&kind)
+}
+
+/// Whether Windlass reads this file of any repository; `brought_folders` has the others.
 pub fn is_read(path: &str) -> bool {
     path == "cluster.yaml" || is_known(folder(path))
 }

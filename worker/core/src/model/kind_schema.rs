@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jsonschema::{PatternOptions, Validator};
 use serde_json::Value;
 
+use super::references::References;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Location};
 use crate::snapshot::Snapshot;
@@ -12,6 +13,9 @@ use crate::yaml;
 
 /// A schema that refuses everything must not fill the report.
 const MOST_VIOLATIONS: usize = 20;
+
+/// The keyword that says of which kind a text names a definition.
+const REFERS_TO: &str = "refers_to";
 
 pub(super) struct KindSchema {
     validator: Validator,
@@ -21,7 +25,12 @@ pub(super) struct KindSchema {
 impl KindSchema {
     /// The schema may be hostile: patterns run in time linear to their input, and nothing outside the
     /// schema is fetched.
-    pub(super) fn read(snapshot: &Snapshot, kind: &str, path: &str) -> Result<Self, Box<Finding>> {
+    pub(super) fn read(
+        snapshot: &Snapshot,
+        kind: &str,
+        path: &str,
+        references: &References,
+    ) -> Result<Self, Box<Finding>> {
         let broken = |message: String, line: usize, column: usize| {
             let at = Location::new(path, number(line), number(column));
             Box::new(
@@ -33,10 +42,12 @@ impl KindSchema {
         let bytes = snapshot
             .file(path)
             .ok_or_else(|| broken(format!("the kind `{kind}` has no schema.json"), 0, 0))?;
-        let schema: Value = serde_json::from_slice(bytes).map_err(|error| {
+        let mut schema: Value = serde_json::from_slice(bytes).map_err(|error| {
             let message = format!("the schema is not JSON: {error}");
             broken(message, error.line(), error.column())
         })?;
+        spell_out(&mut schema, references)
+            .map_err(|finding| Box::new(finding.at(Location::file(path))))?;
         let validator = jsonschema::options()
             .with_pattern_options(PatternOptions::regex())
             .build(&schema)
@@ -51,8 +62,51 @@ impl KindSchema {
             return Vec::new();
         }
         *value = Arc::new(read_kindly(validator, schema, Value::clone(value)));
-        violations(validator, path, bytes, value)
+        violations(self, path, bytes, value)
     }
+}
+
+/// Gives each `refers_to` the `enum` of the names that exist, so that the validator finds the places.
+fn spell_out(schema: &mut Value, references: &References) -> Result<(), Box<Finding>> {
+    let mut open = vec![schema];
+    while let Some(value) = open.pop() {
+        let rules = match value {
+            Value::Object(rules) => rules,
+            Value::Array(all) => {
+                open.extend(all);
+                continue;
+            }
+            _ => continue,
+        };
+        if let Some(kind) = rules.get(REFERS_TO).and_then(Value::as_str) {
+            let Some(names) = references.names.get(kind) else {
+                let kinds: Vec<&str> = references.names.keys().map(String::as_str).collect();
+                let message = format!("`{REFERS_TO}` names `{kind}`, and there is no such kind");
+                let finding = Finding::error(codes::BROKEN_SCHEMA, message);
+                return Err(Box::new(finding.hint(yaml::did_you_mean(kind, &kinds))));
+            };
+            if !references.incomplete {
+                rules.insert(
+                    "enum".to_owned(),
+                    names.iter().map(String::as_str).collect(),
+                );
+            }
+        }
+        open.extend(rules.values_mut());
+    }
+    Ok(())
+}
+
+/// The finding for a name that does not exist, if this is the rule of a `refers_to`.
+fn unknown(schema: &Value, rule: &str, named: &Value) -> Option<Finding> {
+    let rules = schema.pointer(rule.strip_suffix("/enum")?)?;
+    let (kind, name) = (rules.get(REFERS_TO)?.as_str()?, named.as_str()?);
+    let known = rules.get("enum")?.as_array()?.iter();
+    let known: Vec<&str> = known.filter_map(Value::as_str).collect();
+    let name: String = name.chars().take(80).collect();
+    let message = format!("there is no `{name}` among the {kind}");
+    let finding = Finding::error(codes::SCHEMA_VIOLATION, message);
+    Some(finding.hint(yaml::did_you_mean(&name, &known)))
 }
 
 /// As for the built-in kinds: one value is a list of one, a whole number may stand for a text, and
@@ -96,17 +150,17 @@ fn adapt(root: &mut Value, pointer: &str, types: &Value) -> Option<()> {
     Some(())
 }
 
-fn violations(validator: &Validator, path: &str, bytes: &[u8], value: &Value) -> Vec<Finding> {
-    validator
+fn violations(kind: &KindSchema, path: &str, bytes: &[u8], value: &Value) -> Vec<Finding> {
+    kind.validator
         .iter_errors(value)
         .take(MOST_VIOLATIONS)
         .map(|error| {
-            let message: String = error.to_string().chars().take(300).collect();
-            Finding::error(codes::SCHEMA_VIOLATION, message).at(yaml::locate(
-                path,
-                bytes,
-                error.instance_path().as_str(),
-            ))
+            let named = unknown(&kind.schema, error.schema_path().as_str(), error.instance());
+            let finding = named.unwrap_or_else(|| {
+                let message: String = error.to_string().chars().take(300).collect();
+                Finding::error(codes::SCHEMA_VIOLATION, message)
+            });
+            finding.at(yaml::locate(path, bytes, error.instance_path().as_str()))
         })
         .collect()
 }

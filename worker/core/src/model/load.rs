@@ -12,7 +12,8 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::cache::{ModelCache, ParsedFiles};
-use super::{Cluster, Defined, Model, crosscheck, custom_kinds, files};
+use super::references::References;
+use super::{Cluster, Defined, Model, Node, crosscheck, custom_kinds, files};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::ClusterName;
@@ -73,7 +74,24 @@ fn model(snapshot: &Snapshot, cache: &ModelCache, findings: &mut Findings) -> Op
     let zones = kind(snapshot, "zones", &cache.zones, findings);
     let forwards = kind(snapshot, "forwards", &cache.forwards, findings);
     let certificates = kind(snapshot, "certificates", &cache.certificates, findings);
-    let definitions = custom_kinds::load(snapshot, cache, findings);
+    let mut references = References {
+        incomplete: findings.has_errors(),
+        ..References::default()
+    };
+    references.add("nodes", nodes.keys());
+    references.add("sites", sites.keys());
+    references.add("zones", zones.keys());
+    references.add("forwards", forwards.keys());
+    references.add("certificates", certificates.keys());
+    references.add(
+        "roles",
+        nodes.values().flat_map(|node: &Defined<Node>| &node.roles),
+    );
+    references.add(
+        "networks",
+        cluster.iter().flat_map(|own| own.networks.keys()),
+    );
+    let definitions = custom_kinds::load(snapshot, cache, references, findings);
     Some(Model {
         cluster: cluster?,
         nodes,

@@ -32,6 +32,7 @@ pub mod ports;
 pub(crate) mod rdata;
 pub mod recipient;
 pub mod record_set;
+mod references;
 mod renamed;
 pub mod retired;
 pub mod scalars;
@@ -45,7 +46,8 @@ pub use cluster::{
     Cluster, Drift, OnDivergence, OnFailure, OnNewerCommit, Policy, Unreachable, Wave,
 };
 pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placement, Site, Target};
-pub use files::is_read;
+pub(crate) use files::brought_kinds;
+pub use files::{brought_folders, is_read};
 pub use holders::SitesByHost;
 pub use load::{Loaded, cluster_name, load, load_cached};
 pub use named_secrets::SECRET_KEYS;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::references::References;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Location};
 use crate::snapshot::Snapshot;
@@ -11,7 +12,12 @@ use crate::snapshot::Snapshot;
 pub(super) enum KindSchema {}
 
 impl KindSchema {
-    pub(super) fn read(_: &Snapshot, kind: &str, path: &str) -> Result<Self, Box<Finding>> {
+    pub(super) fn read(
+        _: &Snapshot,
+        kind: &str,
+        path: &str,
+        _: &References,
+    ) -> Result<Self, Box<Finding>> {
         let message = format!("this program was built without JSON Schema, which `{kind}` needs");
         let finding = Finding::error(codes::BROKEN_SCHEMA, message).at(Location::file(path));
         Err(Box::new(finding.hint("build it with its default features")))

@@ -87,8 +87,8 @@ fn due<'a>(
     is_new: bool,
     changes: &[FileChange],
 ) -> Result<Vec<&'a Apply>, BadGlob> {
-    let (enough, usual): (Vec<&Apply>, Vec<&Apply>) =
-        component.apply.iter().partition(|apply| apply.alone);
+    let on_each_node = component.apply.iter().filter(|apply| !apply.once);
+    let (enough, usual): (Vec<&Apply>, Vec<&Apply>) = on_each_node.partition(|apply| apply.alone);
     if is_new {
         return Ok(usual);
     }
@@ -112,6 +112,18 @@ fn due<'a>(
         }
     }
     Ok(due)
+}
+
+/// Its actions with `once` that the changes call for.
+pub(super) fn once<'a>(
+    component: &'a ReleaseComponent,
+    is_new: bool,
+    changes: &[FileChange],
+) -> Vec<&'a Command> {
+    let is_touched = |apply| touched(component, apply, changes).is_ok_and(|own| !own.is_empty());
+    let once = component.apply.iter().filter(|apply| apply.once);
+    let due = once.filter(|apply| is_new || is_touched(apply));
+    due.map(|apply| &apply.command).collect()
 }
 
 fn find<'a>(

@@ -8,8 +8,10 @@ use crate::gate::{Gate, GateScope, Probe};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use crate::model::Policy;
 use crate::model::scalars::Percent;
-use crate::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
-use crate::release::{Apply, Bundle, Command, FileMeta, Release, ReleaseComponent, ReleaseMeta};
+use crate::observed::{HeldAddresses, NodeObservation, NodeState, Observed, Reply};
+use crate::release::{
+    Apply, Bundle, Command, FileMeta, Members, Release, ReleaseComponent, ReleaseMeta,
+};
 
 pub(crate) fn node(name: &str) -> NodeName {
     name.parse().unwrap()
@@ -41,6 +43,7 @@ pub(crate) fn component(name: &str, when: &[&str]) -> ReleaseComponent {
         checks: Vec::new(),
         apply: vec![Apply {
             alone: false,
+            once: false,
             when: when.iter().map(|glob| (*glob).to_owned()).collect(),
             command: command(&name, &format!("reload {name}")),
         }],
@@ -49,7 +52,40 @@ pub(crate) fn component(name: &str, when: &[&str]) -> ReleaseComponent {
         remove: one("stop"),
         units: vec![format!("{name}.service")],
         takeover: Vec::new(),
+        members: None,
+        needs: Vec::new(),
+        watch: Vec::new(),
         name,
+    }
+}
+
+/// The same with `members`.
+pub(crate) fn member(name: &str) -> ReleaseComponent {
+    let members = Members {
+        state: "ask".to_owned(),
+        address: String::new(),
+        bootstrap: Vec::new(),
+        invite: None,
+        join: None,
+        forget: None,
+        settle: 60,
+        deadline: 600,
+        after: Vec::new(),
+    };
+    ReleaseComponent {
+        members: Some(members),
+        ..component(name, &[])
+    }
+}
+
+/// An empty text is silence.
+pub(crate) fn says(said: &str) -> Reply {
+    Reply {
+        said: Some(said.to_owned())
+            .filter(|own| !own.is_empty())
+            .ok_or_else(|| "no answer".to_owned()),
+        runs: false,
+        by_hand: false,
     }
 }
 
@@ -89,6 +125,7 @@ pub(crate) fn release(
             component: component.parse().unwrap(),
             secret: false,
             serial: false,
+            fetched: false,
             inputs: vec![source],
         };
         metas.insert(path(at), meta);
@@ -129,6 +166,7 @@ pub(crate) fn state(current: Option<&Release>) -> NodeState {
         standing: None,
         addresses: HeldAddresses::default(),
         rolled_back: Vec::new(),
+        components: BTreeMap::new(),
         failed: Vec::new(),
     }
 }

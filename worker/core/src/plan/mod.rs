@@ -6,6 +6,7 @@ mod actions;
 #[cfg(test)]
 mod again_tests;
 mod changes;
+mod cluster_wide;
 mod departing_nodes;
 mod guards;
 mod held_addresses;
@@ -13,6 +14,9 @@ mod held_addresses;
 mod held_tests;
 mod input;
 mod limits;
+mod members;
+#[cfg(test)]
+mod members_tests;
 mod outline;
 mod planner;
 mod quarantine;

@@ -7,8 +7,8 @@ use super::changes::changes;
 use super::input::Input;
 use super::shared_ports::shared_ports;
 use super::{
-    FileChange, KnownGates, Plan, Skipped, Timing, Turn, departing_nodes, guards, limits,
-    quarantine, retry, takeover,
+    FileChange, KnownGates, Plan, Skipped, Timing, Turn, cluster_wide, departing_nodes, guards,
+    limits, members, quarantine, retry, takeover,
 };
 use crate::codes::plan as codes;
 use crate::fence::next_generation;
@@ -50,18 +50,18 @@ pub fn make(input: &Input<'_>) -> Plan {
         }
     }
     skipped.extend(departing_nodes::held_back(input, &mut turns));
+    let waves = in_waves(input, &mut turns, &mut skipped, &mut findings);
     if !turns.is_empty() {
         let held = quarantine::quarantined(input, combination);
         findings.extend(retry::quarantined_turns(input, &turns, held));
     }
-    let in_order: Vec<NodeName> = in_order(&outline.order, turns.keys());
     Plan {
         cluster: outline.cluster.clone(),
         commit: input.bundle.commit.clone(),
         subject: input.subject.to_owned(),
         bundle: input.bundle.digest,
         reviewed: Some(input.bundle.reviewed()),
-        waves: departing_nodes::waves(outline, &in_order),
+        waves,
         known: known(input, &turns, &unchanged),
         sources: sources(input, &turns, &unchanged),
         renamed: renamed(input, &unchanged),
@@ -75,6 +75,26 @@ pub fn make(input: &Input<'_>) -> Plan {
         on_newer_commit: outline.policy.on_newer_commit,
         fence: next_generation(input.observed.highest_fence()),
     }
+}
+
+/// Orders the turns, without those that must wait for members.
+fn in_waves(
+    input: &Input<'_>,
+    turns: &mut BTreeMap<NodeName, Turn>,
+    skipped: &mut Vec<Skipped>,
+    findings: &mut Findings,
+) -> Vec<Vec<NodeName>> {
+    let systems = members::systems(input);
+    for system in &systems {
+        findings.extend(system.refusal());
+        for held in system.held_back(turns) {
+            turns.remove(&held.node);
+            skipped.push(held);
+        }
+    }
+    let in_order = in_order(&input.outline.order, turns.keys());
+    let waves = departing_nodes::waves(input.outline, &in_order);
+    cluster_wide::fit(input, &systems, turns, waves)
 }
 
 /// Unchanged nodes that still have the cluster's old name. The others get the new one with their
@@ -261,6 +281,7 @@ fn turn(
         units: units.map(|c| (c.name.clone(), c.units.clone())).collect(),
         adopt: adopted(input, node, &changes, replaced),
         serials: BTreeMap::new(),
+        company: Vec::new(),
         changes,
     })
 }

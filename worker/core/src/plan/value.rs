@@ -111,6 +111,9 @@ pub struct Turn {
     /// The serials that a zone's other servers hold, where its file is new on the node: it gets a higher one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub serials: BTreeMap<NodePath, u32>,
+    /// The other members of what this turn restarts. They must be in before it begins, and before it is taken back.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub company: Vec<(NodeName, Gate)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

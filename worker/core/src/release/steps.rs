@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Check, Command, ReleaseComponent, ReleaseMeta};
+use super::{Check, Command, Members, ReleaseComponent, ReleaseMeta, STATE_SECONDS};
 use crate::gate::{Gate, Probe, USUAL_DAYS};
 use crate::ids::{ComponentName, Digest};
 
@@ -23,6 +23,8 @@ pub enum Part {
     Undrain,
     Remove,
     Gate,
+    Members,
+    Watch,
 }
 
 /// One command, or one gate.
@@ -60,6 +62,8 @@ impl ReleaseStep {
             let mut step = Self::of_command(Part::Apply, &apply.command);
             step.settings.push(("when", format!("{:?}", apply.when)));
             step.settings.push(("alone", apply.alone.to_string()));
+            step.settings
+                .extend(apply.once.then(|| ("once", true.to_string())));
             steps.push(step);
         }
         let others = [
@@ -75,6 +79,42 @@ impl ReleaseStep {
             step.scripts.clone_from(&question.scripts);
             step.settings.push(("on", "takeover".to_owned()));
             steps.push(step);
+        }
+        let members = component.members.iter();
+        steps.extend(members.flat_map(|own| Self::of_members(&component.name, own)));
+        steps.extend(component.watch.iter().map(|gate| Self {
+            part: Part::Watch,
+            ..Self::of_gate(gate)
+        }));
+        steps
+    }
+
+    fn of_members(component: &ComponentName, members: &Members) -> Vec<Self> {
+        let state = Command {
+            component: component.clone(),
+            label: "state".to_owned(),
+            run: members.state.clone(),
+            timeout: STATE_SECONDS,
+        };
+        let mut state = Self::of_command(Part::Members, &state);
+        state.settings.extend([
+            ("address", members.address.clone()),
+            ("settle", seconds(members.settle)),
+            ("deadline", seconds(members.deadline)),
+        ]);
+        let lists = [
+            ("bootstrap", members.bootstrap.as_slice()),
+            ("invite", members.invite.as_slice()),
+            ("join", members.join.as_slice()),
+            ("forget", members.forget.as_slice()),
+        ];
+        let mut steps = vec![state];
+        for (key, commands) in lists {
+            for command in commands {
+                let mut step = Self::of_command(Part::Members, command);
+                step.settings.push(("as", key.to_owned()));
+                steps.push(step);
+            }
         }
         steps
     }

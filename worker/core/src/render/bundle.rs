@@ -10,7 +10,7 @@ use super::acme_reachability::unanswered;
 use super::cache::{Compiled, Engines, RenderCache};
 use super::carriers::uncarried;
 use super::certificates::{missing, pending, pending_hosts};
-use super::context::SharedContext;
+use super::context::{NodeScope, SharedContext};
 use super::engine::Engine;
 use super::files::RenderedFile;
 use super::inputs::Inputs;
@@ -24,7 +24,7 @@ use super::sources::{Places, sources};
 use super::unread::{how_to_update, unread};
 use super::users::unusable_users;
 use super::vars::{at_override, overrides};
-use super::zone_values;
+use super::{gate_values, zone_values};
 use crate::component::{Components, Folder};
 use crate::finding::{Finding, Findings};
 use crate::ids::Digest;
@@ -41,15 +41,7 @@ pub struct RenderResult {
 pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     let engines = engines(inputs.components, cache);
     let mut findings: Findings = engines.values().flat_map(|c| c.findings.clone()).collect();
-    findings.extend(overrides(&inputs));
-    findings.extend(unanswered(&inputs));
-    findings.extend(unread(&inputs));
-    findings.extend(zone_values::unread::unread(&inputs, how_to_update));
-    findings.extend(unread_listen(&inputs, how_to_update));
-    findings.extend(uncarried(&inputs, &engines));
-    findings.extend(own_lines(&inputs));
-    findings.extend(unusable_users(&inputs));
-    findings.extend(malformed(&inputs));
+    findings.extend(before_rendering(&inputs, &engines));
     if findings.has_errors() {
         return refused(findings);
     }
@@ -60,6 +52,7 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     if findings.has_errors() {
         return refused(findings);
     }
+    let nodes = with_gates(nodes, (&shared, &engines, cache, &offered));
     let results: Vec<(Release, Vec<RenderedFile>, Findings, Places)> = nodes
         .into_par_iter()
         .map(|node| NodeRelease::new(&shared, &engines, cache, &offered, &node).make())
@@ -98,6 +91,36 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
         findings: findings.collect(),
         bundle: Some(bundle),
     }
+}
+
+fn before_rendering(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Findings {
+    let mut findings = Findings::default();
+    findings.extend(overrides(inputs));
+    findings.extend(unanswered(inputs));
+    findings.extend(unread(inputs));
+    findings.extend(zone_values::unread::unread(inputs, how_to_update));
+    findings.extend(unread_listen(inputs, how_to_update));
+    findings.extend(uncarried(inputs, engines));
+    findings.extend(own_lines(inputs));
+    findings.extend(unusable_users(inputs));
+    findings.extend(malformed(inputs));
+    findings
+}
+
+/// Adds `gates` where a component reads it. All gates are then rendered twice.
+fn with_gates<'a>(
+    mut nodes: Vec<NodeScope<'a>>,
+    (shared, engines, cache, offered): (&SharedContext<'_>, &Engines<'_>, &RenderCache, &Offered),
+) -> Vec<NodeScope<'a>> {
+    if !engines.values().any(|own| own.engine.reads("gates")) {
+        return nodes;
+    }
+    let of_node = |node| NodeRelease::new(shared, engines, cache, offered, node).promises();
+    let gates = gate_values::gates(&nodes.iter().flat_map(of_node).collect::<Vec<_>>());
+    for node in &mut nodes {
+        node.scope.insert("gates", Arc::clone(&gates));
+    }
+    nodes
 }
 
 /// Moves the failure of a command, gate or offer to the line that sets its variable.

@@ -8,10 +8,13 @@ use tera::Context;
 use super::engine::Engine;
 use super::filters::shell_quote;
 use super::inputs::Inputs;
+use super::{fetched, scripts};
 use crate::component::Folder;
 use crate::component::actions::{Action, CheckEntry, QuestionEntry};
+use crate::component::members::MembersEntry;
 use crate::finding::{Finding, Findings};
-use crate::release::{Apply, Check, Command, Question, ReleaseComponent};
+use crate::ids::ComponentName;
+use crate::release::{Apply, Check, Command, Members, Question, ReleaseComponent};
 use crate::yaml::At;
 
 pub(super) struct Commands<'a> {
@@ -59,35 +62,65 @@ impl<'a> Commands<'a> {
         let undrain = all("undrain", &own.undrain);
         let remove = all("remove", &own.remove);
         let commands = all("apply", &own.apply);
+        let bootstrap = all("members.bootstrap", own.bootstrap());
+        let members = own.members.as_ref();
+        let members = members.and_then(|it| kept(self.members(it, bootstrap), &mut findings));
         if findings.has_errors() {
             return Err(findings
                 .into_iter()
                 .map(|found| found.in_component(self.folder.name()))
                 .collect());
         }
-        let when = own.apply.iter().map(|action| {
-            let globs = action
-                .when
-                .as_ref()
-                .map(|at| at.value.iter().cloned().collect());
-            (globs.unwrap_or_default(), action.alone.value)
-        });
-        let apply = when.zip(commands).map(|((when, alone), command)| Apply {
-            when,
-            alone,
-            command,
-        });
+        let apply = own.apply.iter().zip(commands);
+        let mut packages: Vec<String> = plain(&own.packages);
+        packages.extend(fetched::packages(&own.files).into_iter().map(str::to_owned));
         Ok(ReleaseComponent {
             name: own.name.value.clone(),
-            packages: plain(&own.packages),
+            packages,
             checks,
-            apply: apply.collect(),
+            apply: apply.map(|(action, own)| applied(action, own)).collect(),
             drain,
             undrain,
             remove,
             units: plain(&own.units),
             takeover,
+            members,
+            needs: Vec::new(),
+            watch: Vec::new(),
         })
+    }
+
+    fn members(&self, entry: &MembersEntry, bootstrap: Vec<Command>) -> Result<Members, Finding> {
+        let mut texts = BTreeMap::new();
+        for (key, _) in entry.texts() {
+            texts.insert(key, self.render(&format!("members.{key}"))?);
+        }
+        let run = |key| Some(scripts::brought(self.folder, texts.get(key)?.clone()));
+        let command = |key| Some(self.command(String::from(key), run(key)?, entry.deadline.get()));
+        let after = self.folder.definition.after.iter();
+        Ok(Members {
+            state: run("state").unwrap_or_default(),
+            address: texts.get("address").map_or("", |own| own.trim()).to_owned(),
+            bootstrap,
+            invite: command("invite"),
+            join: command("join"),
+            forget: command("forget"),
+            settle: entry.settle.get(),
+            deadline: entry.deadline.get(),
+            after: after
+                .map(|name| name.value.clone())
+                .chain(self.preceding())
+                .collect(),
+        })
+    }
+
+    /// What precedes it or something that it comes after, as a mesh precedes the firewall.
+    fn preceding(&self) -> impl Iterator<Item = ComponentName> {
+        let own = &self.folder.definition;
+        let is_later = |name: &At<ComponentName>| *name == own.name || own.after.contains(name);
+        let all = self.inputs.components.iter();
+        all.filter(move |other| other.definition.precedes.iter().any(is_later))
+            .map(|other| other.name().clone())
     }
 
     fn question(&self, index: usize, question: &QuestionEntry) -> Result<Question, Finding> {
@@ -99,7 +132,7 @@ impl<'a> Commands<'a> {
         };
         let when = question.when.iter().flat_map(|at| at.value.iter().cloned());
         Ok(Question {
-            scripts: self.scripts(&run),
+            scripts: scripts::named(self.folder, &run),
             given,
             when: when.collect(),
             command: self.command(label, run, question.timeout.get()),
@@ -124,7 +157,7 @@ impl<'a> Commands<'a> {
         }
         let run = self.render(&format!("checks[{index}].run"))?;
         let label = check.label.clone().unwrap_or_else(|| first_line(&run));
-        let scripts = self.scripts(&run);
+        let scripts = scripts::named(self.folder, &run);
         Ok(Some(Check {
             command: self.command(label, run, check.timeout.get()),
             fail_on: check.fail_on.as_ref().map(|at| at.value.clone()),
@@ -132,20 +165,6 @@ impl<'a> Commands<'a> {
             on: check.on,
             scripts,
         }))
-    }
-
-    /// The component's files that the command names. They go to the node with it.
-    fn scripts(&self, run: &str) -> BTreeMap<String, String> {
-        let words = run.split(|c: char| c.is_whitespace() || "\"';|&()<>".contains(c));
-        words
-            .map(|word| word.trim_start_matches("./"))
-            .filter(|word| *word != "component.yaml")
-            .filter_map(|word| {
-                let bytes = self.folder.files.get(word)?;
-                let text = std::str::from_utf8(bytes).ok()?;
-                Some((word.to_owned(), text.to_owned()))
-            })
-            .collect()
     }
 
     fn action(&self, list: &str, index: usize, action: &Action) -> Result<Command, Finding> {
@@ -157,12 +176,13 @@ impl<'a> Commands<'a> {
             (_, _, _, Some(unit)) => (format!("stop {unit}"), stop(unit)),
             _ => {
                 let run = self.render(&format!("{list}[{index}].run"))?;
-                (first_line(&run), run)
+                (first_line(&run), scripts::brought(self.folder, run))
             }
         };
         let label = action.label.clone().unwrap_or(words);
         if action.verify.is_some() {
             let verify = self.render(&format!("{list}[{index}].verify"))?;
+            let verify = scripts::brought(self.folder, verify);
             let (verify, label) = (shell_quote(&verify), shell_quote(&label));
             // A shell of its own: `set -e` has no effect in a command whose failure is handled.
             run = format!(
@@ -178,6 +198,16 @@ impl<'a> Commands<'a> {
             let message = self.inputs.materials.scrub(&finding.message);
             Finding { message, ..finding }
         })
+    }
+}
+
+fn applied(action: &Action, command: Command) -> Apply {
+    let globs = action.when.iter().flat_map(|at| at.value.iter().cloned());
+    Apply {
+        when: globs.collect(),
+        alone: action.alone.value,
+        once: action.once.value,
+        command,
     }
 }
 

@@ -95,14 +95,16 @@ fn one(snapshot: &Snapshot, components: &Components, file: &str, bytes: &[u8]) -
     let name = file.split('/').nth(1).unwrap_or_default();
     let components = components.only(name);
     let test = Test { file, case: &case };
+    let of_files = || case.expect.iter().filter(|own| is_of_a_file(own));
+    if !case.expect.is_empty() && of_files().next().is_none() {
+        // `members` runs the others.
+        return Findings::default();
+    }
     let rendered = match test.rendered(snapshot, &components) {
         Ok(release) => release,
         Err(findings) => return findings,
     };
-    let found = case
-        .expect
-        .iter()
-        .flat_map(|expected| test.judge(expected, &rendered));
+    let found = of_files().flat_map(|expected| test.judge(expected, &rendered));
     let of = components.iter().next().map(component::Folder::name);
     let named = |finding: Finding| match of {
         Some(name) => finding.in_component(name),
@@ -111,13 +113,29 @@ fn one(snapshot: &Snapshot, components: &Components, file: &str, bytes: &[u8]) -
     found.map(named).collect()
 }
 
-struct Test<'a> {
-    file: &'a str,
-    case: &'a TestCase,
+fn is_of_a_file(expected: &Expectation) -> bool {
+    !expected.file.is_empty() || (expected.steps.is_none() && expected.state.is_none())
+}
+
+/// The readable tests of one component, with their files.
+pub(crate) fn cases<'a>(snapshot: &'a Snapshot, name: &str) -> Vec<(&'a str, TestCase)> {
+    let files = snapshot.entries.iter().filter_map(test_file);
+    let own = files.filter(|(file, _)| file.split('/').nth(1) == Some(name));
+    own.filter_map(|(file, bytes)| Some((file.as_str(), yaml::parse(file, bytes).ok()?)))
+        .collect()
+}
+
+pub(crate) struct Test<'a> {
+    pub(crate) file: &'a str,
+    pub(crate) case: &'a TestCase,
 }
 
 impl Test<'_> {
-    fn rendered(&self, own: &Snapshot, components: &Components) -> Result<Release, Findings> {
+    pub(crate) fn rendered(
+        &self,
+        own: &Snapshot,
+        components: &Components,
+    ) -> Result<Release, Findings> {
         let snapshot = self.snapshot(own);
         let loaded = model::load(&snapshot);
         let Some(model) = loaded.model else {
@@ -150,6 +168,12 @@ impl Test<'_> {
             return own.clone();
         };
         let mut snapshot = Snapshot::of_texts("test", BASE);
+        for (_, schema) in model::brought_kinds(own) {
+            let entry = own.entries.get_key_value(schema);
+            snapshot
+                .entries
+                .extend(entry.map(|(path, entry)| (path.clone(), entry.clone())));
+        }
         for (path, definition) in given {
             let text = match definition {
                 Value::Null => {
@@ -192,6 +216,10 @@ impl Test<'_> {
 
     fn judge(&self, expected: &Expectation, release: &Release) -> Vec<Finding> {
         let path = &expected.file;
+        if path.is_empty() {
+            let what = "an expectation needs `file`, `steps` or `state`".to_owned();
+            return vec![self.failed(path, what)];
+        }
         let content = release
             .contents
             .iter()
@@ -241,7 +269,7 @@ impl Test<'_> {
         })
     }
 
-    fn failed<T>(&self, at: &At<T>, what: String) -> Finding {
+    pub(crate) fn failed<T>(&self, at: &At<T>, what: String) -> Finding {
         let message = format!("{:?} failed: {what}", self.case.name);
         Finding::error(codes::COMPONENT_TEST_FAILED, message)
             .at(Location::new(self.file, at.line, at.column))
@@ -285,7 +313,7 @@ fn small(number: usize) -> u32 {
 
 impl Components {
     /// This component alone. The other names stay known, so settings for them are no errors.
-    fn only(&self, name: &str) -> Self {
+    pub(crate) fn only(&self, name: &str) -> Self {
         let mut one = self.clone();
         one.ordered.retain(|folder| folder.name().as_str() == name);
         one

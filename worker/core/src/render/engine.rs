@@ -18,12 +18,13 @@ use crate::yaml::{At, nearest, within};
 pub(super) const MAX_OUTPUT: usize = 16 * 1024 * 1024;
 
 /// The names that every template sees.
-const NAMES: [&str; 15] = [
+const NAMES: [&str; 16] = [
     "certificates",
     "cluster",
     "component",
     "definitions",
     "forwards",
+    "gates",
     "keys",
     "members",
     "node",
@@ -37,7 +38,14 @@ const NAMES: [&str; 15] = [
 ];
 
 /// Those that do not exist yet when `offers` is worked out, or are none of its business.
-const NOT_IN_OFFERS: [&str; 5] = ["certificates", "keys", "members", "offers", "secrets"];
+const NOT_IN_OFFERS: [&str; 6] = [
+    "certificates",
+    "gates",
+    "keys",
+    "members",
+    "offers",
+    "secrets",
+];
 
 #[derive(Debug)]
 pub(super) struct Engine {
@@ -316,7 +324,9 @@ impl Engine {
 /// The names that a text may use besides its items.
 fn names_for(text: &str) -> impl Iterator<Item = &'static str> + use<> {
     let is_offer = inline_templates::is_offer(text);
+    let is_gate = inline_templates::is_gate(text);
     let all = NAMES.into_iter();
+    let all = all.filter(move |name| !(is_gate && *name == "gates"));
     all.filter(move |name| !(is_offer && NOT_IN_OFFERS.contains(name)))
 }
 

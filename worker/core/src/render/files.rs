@@ -12,9 +12,9 @@ use super::cache::{Made, RenderCache};
 use super::context::{Scope, context_of};
 use super::each::{Item, items};
 use super::engine::Engine;
-use super::inline_templates;
 use super::inputs::Inputs;
 use super::vars::at_override;
+use super::{fetched, inline_templates};
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::component::format::FileEntry;
@@ -97,9 +97,12 @@ impl<'a> Entry<'a> {
             format!("files[{index}].when"),
         );
         let names = [Some(path.as_str()), Some(when.as_str()), body.as_deref()];
+        let fetch = file.fetch().map(|(key, _)| format!("files[{index}].{key}"));
+        let fetch: Vec<String> = fetch.collect();
         let uses: BTreeSet<&str> = names
             .into_iter()
             .flatten()
+            .chain(fetch.iter().map(String::as_str))
             .flat_map(|name| maker.engine.uses(name))
             .collect();
         let used = uses
@@ -200,7 +203,11 @@ impl<'a> Entry<'a> {
                 let bytes = self.maker.folder.files.get(source.as_str());
                 bytes.cloned().unwrap_or_default()
             }
-            (None, None) => Arc::default(),
+            (None, None) => {
+                let text =
+                    |key: &str| engine.render(&format!("files[{}].{key}", self.index), context);
+                Arc::from(fetched::lines(self.maker.folder, self.file, text)?.into_bytes())
+            }
         };
         self.accept(&path, &content)?;
         let digest = Digest::of(&content);
@@ -292,6 +299,7 @@ pub(super) fn meta(
         component: folder.name().clone(),
         secret: file.secret,
         serial: file.serial,
+        fetched: file.url.is_some(),
         inputs,
     }
 }

@@ -11,9 +11,10 @@ use super::each::items;
 use super::engine::Engine;
 use super::inline_templates::split_each;
 use super::inputs::Inputs;
+use super::scripts;
 use crate::component::Folder;
 use crate::finding::{Finding, Findings, Location};
-use crate::gate::Gate;
+use crate::gate::{Gate, Probe};
 use crate::gates::{GateEntry, GateNode, Rendering, ResolvedProbe};
 use crate::ids::NodeName;
 use crate::model::Site;
@@ -48,11 +49,25 @@ impl<'a> Gates<'a> {
 
     /// The gates, each with its place in the component's file.
     pub(super) fn of_node(&self, node: &NodeName) -> Result<Vec<(Gate, Location)>, Findings> {
+        let [before, gates, _] = self.folder.definition.gate_lists();
+        self.of_lists(node, &[before, gates])
+    }
+
+    pub(super) fn watched(&self, node: &NodeName) -> Result<Vec<Gate>, Findings> {
+        let [.., watch] = self.folder.definition.gate_lists();
+        let gates = self.of_lists(node, &[watch])?;
+        Ok(gates.into_iter().map(|(gate, _)| gate).collect())
+    }
+
+    fn of_lists(
+        &self,
+        node: &NodeName,
+        lists: &[(&str, &[GateEntry])],
+    ) -> Result<Vec<(Gate, Location)>, Findings> {
         let own = &self.folder.definition;
         let mut gates: Vec<(Gate, Location)> = Vec::new();
         let mut findings = Findings::default();
-        for (list, before, entries) in [("before", true, &own.before), ("gates", false, &own.gates)]
-        {
+        for (list, entries) in lists {
             let mut labels = Labels::default();
             for (index, entry) in entries.iter().enumerate() {
                 let found = self.of_entry(node, &format!("{list}[{index}]"), entry);
@@ -70,7 +85,7 @@ impl<'a> Gates<'a> {
                         deadline: entry.deadline.map(|deadline| deadline.get()),
                         scope: entry.scope,
                         needs: found.needs,
-                        before,
+                        before: *list == "before",
                     };
                     gates.push((gate, place.clone()));
                 }
@@ -126,6 +141,11 @@ impl<'a> Gates<'a> {
             file: &self.folder.file,
             rendering: &rendering,
         })?;
+        for own in &mut found {
+            if let Probe::Command { run, .. } = &mut own.probe {
+                *run = scripts::brought(self.folder, std::mem::take(run));
+            }
+        }
         if entry.label.is_some() {
             let label = one_line(&rendering.text("label")?);
             match found.as_mut_slice() {

@@ -18,6 +18,7 @@ pub(super) fn texts(component: &Component) -> Vec<Entry<'_>> {
         let name = |key| format!("files[{index}].{key}");
         all.push((name("path"), &file.path, false));
         all.extend(file.content.iter().map(|at| (name("content"), at, false)));
+        all.extend(file.fetch().map(|(key, at)| (name(key), at, false)));
         all.extend(file.when.iter().map(|at| (name("when"), at, true)));
     }
     for (index, check) in component.checks.iter().enumerate() {
@@ -34,8 +35,12 @@ pub(super) fn texts(component: &Component) -> Vec<Entry<'_>> {
     all.extend(actions("drain", &component.drain));
     all.extend(actions("undrain", &component.undrain));
     all.extend(actions("remove", &component.remove));
-    all.extend(gates("before", &component.before));
-    all.extend(gates("gates", &component.gates));
+    all.extend(actions("members.bootstrap", component.bootstrap()));
+    let members = component.members.iter().flat_map(|own| own.texts());
+    all.extend(members.map(|(key, at)| (format!("members.{key}"), at, false)));
+    for (list, entries) in component.gate_lists() {
+        all.extend(gates(list, entries));
+    }
     let offered = offers(&component.offers).into_iter();
     all.extend(offered.flat_map(|entry| entry.texts));
     all
@@ -75,6 +80,11 @@ const OFFERS: &str = "offers[";
 
 pub(super) fn is_offer(name: &str) -> bool {
     name.starts_with(OFFERS)
+}
+
+pub(super) fn is_gate(name: &str) -> bool {
+    let list = name.split_once('[').map(|(list, _)| list);
+    matches!(list, Some("before" | "gates" | "watch"))
 }
 
 /// The beginning of the names of an entry's texts.
@@ -132,13 +142,14 @@ pub(super) fn items(component: &Component) -> BTreeMap<String, BTreeSet<String>>
         let Some((item, _)) = file.each.as_ref().and_then(|each| split_each(each)) else {
             continue;
         };
-        let own = ["path", "content", "when"].map(|key| format!("files[{index}].{key}"));
+        let own = ["path", "content", "url", "sha256", "inside", "when"];
+        let own = own.map(|key| format!("files[{index}].{key}"));
         let template = file.template.iter().map(|at| at.value.clone());
         for name in own.into_iter().chain(template) {
             items.entry(name).or_default().insert(item.to_owned());
         }
     }
-    for (list, entries) in [("before", &component.before), ("gates", &component.gates)] {
+    for (list, entries) in component.gate_lists() {
         for (index, gate) in entries.iter().enumerate() {
             let Some((item, _)) = gate.each.as_ref().and_then(|each| split_each(each)) else {
                 continue;
@@ -182,7 +193,7 @@ pub(super) fn lists(component: &Component) -> impl Iterator<Item = &str> {
     let files = component.files.iter().map(|entry| &entry.each);
     let ports = offers.ports.iter().map(|entry| &entry.each);
     let others = offers.lists.values().flatten().map(|entry| &entry.each);
-    let gates = component.before.iter().chain(&component.gates);
+    let gates = component.gate_lists().into_iter().flat_map(|(_, own)| own);
     let gates = gates.map(|entry| &entry.each);
     let all = files.chain(ports).chain(others).chain(gates).flatten();
     all.filter_map(|each| split_each(each)?.1.split('.').next())

@@ -20,12 +20,14 @@ mod each;
 mod engine;
 #[cfg(test)]
 mod example;
+mod fetched;
 mod files;
 mod filters;
 #[cfg(test)]
 mod fuzz_tests;
 #[cfg(test)]
 mod gate_tests;
+mod gate_values;
 mod gates;
 mod inline_templates;
 mod inputs;
@@ -45,6 +47,7 @@ mod owner_lines;
 mod port_collisions;
 mod release;
 mod route_values;
+mod scripts;
 mod secret_exposure;
 mod shared_context;
 mod sources;

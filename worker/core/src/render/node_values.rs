@@ -21,6 +21,9 @@ pub(super) fn cluster(model: &Model) -> Arc<Named> {
     if let Some(network) = &cluster.edge.network6 {
         edge.insert("network6".into(), text(network));
     }
+    if let Some(domain) = &cluster.edge.aliases {
+        edge.insert("aliases".into(), text(domain));
+    }
     let networks = cluster.networks.iter();
     let mut value = object([
         ("name", text(&cluster.name)),
@@ -84,7 +87,7 @@ pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {
         .iter()
         .filter(|role| node.has_role(role.as_str()));
     let vars = node.vars.iter().filter(|(_, value)| !value.is_null());
-    Value::from(object([
+    let mut value = object([
         ("name", text(name)),
         ("roles", texts(roles)),
         (
@@ -104,7 +107,11 @@ pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {
             named(vars.map(|(key, value)| (key, from_json(value)))),
         ),
         ("ssh", Value::from(ssh)),
-    ]))
+    ]);
+    if node.is_leaving() {
+        value.insert("leaving".into(), Value::from(true));
+    }
+    Value::from(value)
 }
 
 /// Warns of components that read `node.addresses` and not `node.listen`, where the two differ. It

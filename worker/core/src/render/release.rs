@@ -11,6 +11,7 @@ use super::commands::Commands;
 use super::context::{NodeScope, Scope, SharedContext, context_of};
 use super::engine::Engine;
 use super::files::{self, RenderedFile};
+use super::gate_values::Promise;
 use super::gates::Gates;
 use super::keys::keys;
 use super::node_values::members;
@@ -22,7 +23,7 @@ use crate::component::Folder;
 use crate::component::format::FileEntry;
 use crate::finding::{Finding, Findings, Location};
 use crate::gate::Gate;
-use crate::ids::NodePath;
+use crate::ids::{ComponentName, NodePath};
 use crate::release::{FileMeta, Release, ReleaseComponent, ReleaseMeta};
 
 /// A release while it is rendered.
@@ -65,18 +66,51 @@ impl<'a> NodeRelease<'a> {
         }
     }
 
+    /// Its gates and what it watches. What is wrong with them, `make` reports.
+    pub(super) fn promises(&self) -> Vec<Promise<'a>> {
+        let (node, mut all) = (self.node.name, Vec::new());
+        for (folder, engine) in self.folders() {
+            let public = self.shared.public(&self.scope_of(folder, engine));
+            let context = context_of(&public);
+            let gates = Gates::new(folder, engine, (&public, &context), self.shared.inputs);
+            let own = gates.of_node(node).into_iter().flatten();
+            let watched = gates.watched(node).into_iter().flatten();
+            let both = own.map(|(gate, _)| (gate, false));
+            let both = both.chain(watched.map(|gate| (gate, true)));
+            all.extend(both.map(|(gate, is_watched)| Promise {
+                node,
+                gate,
+                is_watched,
+                file: &folder.file,
+            }));
+        }
+        all
+    }
+
+    fn folders(&self) -> Vec<(&'a Folder, &'a Engine)> {
+        let folders = self.shared.inputs.components.iter();
+        let folders = folders.filter(|folder| folder.is_on(self.node.name, self.node.node));
+        let engine = |folder: &Folder| self.engines.get(folder.name().as_str());
+        let folders = folders.filter_map(|folder| Some((folder, &engine(folder)?.engine)));
+        folders.collect()
+    }
+
+    /// The components with `members` that this one comes after on the node.
+    fn needs(&self, folder: &Folder) -> Vec<ComponentName> {
+        let after = folder.definition.after.iter();
+        let after = after.filter_map(|name| self.shared.inputs.components.get(name.as_str()));
+        let needed = after.filter(|other| {
+            other.definition.members.is_some() && other.is_on(self.node.name, self.node.node)
+        });
+        needed.map(|other| other.name().clone()).collect()
+    }
+
     pub(super) fn make(mut self) -> (Release, Vec<RenderedFile>, Findings, Places) {
         let mut components = Vec::new();
         let (mut gates, mut places) = (Vec::new(), Places::new());
-        let folders = self.shared.inputs.components.iter();
-        let folders = folders.filter(|folder| folder.is_on(self.node.name, self.node.node));
-        let outputs: Vec<ComponentOutput<'a>> = Vec::from_iter(folders)
-            .into_par_iter()
-            .filter_map(|folder| {
-                let compiled = self.engines.get(folder.name().as_str())?;
-                Some(self.render(folder, &compiled.engine))
-            })
-            .collect();
+        let folders = self.folders().into_par_iter();
+        let outputs = folders.map(|(folder, engine)| self.render(folder, engine));
+        let outputs: Vec<ComponentOutput<'a>> = outputs.collect();
         for output in outputs {
             for (entry, results) in output.files {
                 self.add_files(output.folder, entry, results);
@@ -146,13 +180,22 @@ impl<'a> NodeRelease<'a> {
         let entries = folder.definition.files.par_iter().enumerate();
         let public = self.shared.public(&scope);
         let context = context_of(&public);
+        let gates = Gates::new(folder, engine, (&public, &context), inputs);
+        let commands = Commands::new(folder, engine, &context, &inputs).component();
+        let commands = commands.and_then(|own| {
+            Ok(ReleaseComponent {
+                needs: self.needs(folder),
+                watch: gates.watched(self.node.name)?,
+                ..own
+            })
+        });
         ComponentOutput {
             folder,
             files: entries
                 .map(|(index, entry)| (entry, maker.entry(index, entry)))
                 .collect(),
-            commands: Commands::new(folder, engine, &context, &inputs).component(),
-            gates: Gates::new(folder, engine, (&public, &context), inputs).of_node(self.node.name),
+            commands,
+            gates: gates.of_node(self.node.name),
         }
     }
 

@@ -25,7 +25,10 @@ pub(super) fn exposed(folder: &Folder, engine: &Engine) -> Findings {
         }
     }
     for (name, at, _) in inline_templates::texts(&folder.definition) {
-        let is_command = !name.starts_with("files[") && !inline_templates::is_offer(&name);
+        let is_fetch = [".url", ".sha256", ".inside"];
+        let is_fetch = is_fetch.iter().any(|key| name.ends_with(key));
+        let is_file = name.starts_with("files[") && !is_fetch;
+        let is_command = !is_file && !inline_templates::is_offer(&name);
         if is_command && uses_secrets(&name) {
             let message = "commands cannot use secrets: a process list shows them";
             let finding = Finding::error(codes::SECRET_SHOWN, message).at(folder.place(at));

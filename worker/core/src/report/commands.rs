@@ -47,6 +47,8 @@ impl CommandDiff {
             Part::Undrain => format!("runs after files of {component} have changed"),
             Part::Remove => format!("runs when {component} leaves a node"),
             Part::Gate => format!("a gate of {component}"),
+            Part::Members => format!("runs between rolls for the members of {component}"),
+            Part::Watch => format!("watches {component} between rolls"),
         }
     }
 

@@ -14,6 +14,7 @@ pub mod failure;
 mod file_diff;
 pub mod findings;
 pub mod machine;
+pub mod members;
 pub mod message;
 mod node_addresses;
 pub mod node_list;

@@ -74,7 +74,7 @@ impl RollState {
             RollEvent::Begun { act, .. } => self.record_begun(plan, &name, *act),
             RollEvent::Done { act, .. } => self
                 .ended(&name, *act)
-                .map(|()| self.record_done(&name, *act, entry.at)),
+                .map(|()| self.advanced(plan, &name, *act, entry.at)),
             RollEvent::Failed {
                 act,
                 what,
@@ -173,6 +173,15 @@ impl RollState {
         match self.nodes.get(name) {
             Some(node) if node.is_in_doubt() => Ok(()),
             _ => Err("the node's state is not in doubt"),
+        }
+    }
+
+    /// A member may be filled from the others for longer than the progress deadline.
+    fn advanced(&mut self, plan: &Plan, name: &NodeName, act: TurnAction, at: Timestamp) {
+        self.record_done(name, act, at);
+        let turn = plan.turns.get(name);
+        if act == TurnAction::Activate && turn.is_some_and(|turn| !turn.company.is_empty()) {
+            self.progress_at = at;
         }
     }
 

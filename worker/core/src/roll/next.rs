@@ -104,6 +104,7 @@ pub(super) fn forward(turn: &Turn, node: &NodeRoll) -> Option<TurnAction> {
     let act = match node.phase {
         TurnPhase::Fresh => TurnAction::Stage,
         TurnPhase::Staged => TurnAction::Check,
+        TurnPhase::Ready if !turn.company.is_empty() => TurnAction::Before,
         TurnPhase::Ready if turn.gates.iter().any(|gate| gate.before) => TurnAction::Before,
         TurnPhase::Ready | TurnPhase::Admitted if !turn.drain.is_empty() => TurnAction::Drain,
         TurnPhase::Ready | TurnPhase::Admitted | TurnPhase::Drained => TurnAction::Activate,
@@ -143,13 +144,35 @@ fn step(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
         TurnAction::Undrain => RollStep::Undrain { node },
         TurnAction::Confirm => RollStep::Confirm { node },
         TurnAction::Rollback => RollStep::Rollback {
-            node,
             reason: reason(state),
+            waits: company(plan, state, turn),
+            node,
         },
         TurnAction::Before | TurnAction::Gates | TurnAction::Soak => {
             RollStep::Hold(hold(plan, state, turn, act, now))
         }
     }
+}
+
+/// A node in the middle of its turn is out already. A confirmed one serves, and must not be the second
+/// member that is out.
+fn company(plan: &Plan, state: &RollState, turn: &Turn) -> Option<Hold> {
+    let purpose = HoldPurpose::Must {
+        hold: 0,
+        deadline: plan.timing.healthy_deadline,
+    };
+    let gates = turn.company.iter().map(|(node, gate)| WatchedGate {
+        node: node.clone(),
+        gate: gate.clone(),
+        purpose,
+    });
+    let serves = state.place(&turn.node) == TurnPhase::Confirmed;
+    (serves && !turn.company.is_empty()).then(|| Hold {
+        node: turn.node.clone(),
+        act: TurnAction::Before,
+        gates: gates.collect(),
+        at_least: 0,
+    })
 }
 
 fn reason(state: &RollState) -> String {
@@ -263,7 +286,9 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
         .gates
         .iter()
         .filter(|gate| act != TurnAction::Before || gate.before);
+    let company = turn.company.iter().filter(|_| act == TurnAction::Before);
     let own = own.map(|gate| (&turn.node, gate, must(gate)));
+    let own = own.chain(company.map(|(node, gate)| (node, gate, must(gate))));
     let done = state
         .confirmed
         .iter()

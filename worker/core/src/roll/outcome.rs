@@ -4,7 +4,7 @@ use super::state::{NodeRoll, RollState, TurnPhase};
 use crate::codes::{nodes, plan as codes};
 use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
-use crate::outcome::{Outcome, StuckNode, TAKEN_OVER};
+use crate::outcome::{KEPT_FOR_MEMBERS, Outcome, StuckNode, TAKEN_OVER};
 use crate::plan::Plan;
 
 pub(super) fn outcome(plan: &Plan, state: &RollState) -> Outcome {
@@ -84,6 +84,8 @@ fn stuck(state: &RollState) -> Vec<StuckNode> {
                 format!(
                     "see whether {name} runs; unless it was confirmed, it goes back by itself. When it answers again, make sure of that with `windlass rollback {name}`"
                 )
+            } else if stuck.why.starts_with(KEPT_FOR_MEMBERS) {
+                format!("bring the other member in, then have {name} go back with `windlass rollback {name}`")
             } else {
                 format!(
                     "log in to {name} and put right what stopped it; no roll begins before. Then have it go back with `windlass rollback {name}`"

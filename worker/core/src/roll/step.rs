@@ -43,6 +43,8 @@ pub enum RollStep {
     Rollback {
         node: NodeName,
         reason: String,
+        /// Unless these gates hold first, the node keeps the new release.
+        waits: Option<Hold>,
     },
     Hold(Hold),
     /// Probes once, while the releases are staged.

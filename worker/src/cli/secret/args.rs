@@ -23,6 +23,11 @@ pub enum SecretCommand {
     ///
     /// They are encrypted into secrets/, and their public halves are written to keys/. Commit both.
     Make,
+    /// Replaces a key that `secret make` has made by a new one. Commit it: the roll brings it into use.
+    Renew {
+        /// NAME, or NAME.NODE for one of a single node.
+        name: String,
+    },
     /// Encrypts secrets anew for the recipients that cluster.yaml names now; all of them or none.
     ///
     /// Whoever was a recipient before can still read the old files in Git's history.

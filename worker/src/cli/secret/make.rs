@@ -1,5 +1,4 @@
-//! `windlass secret make`: makes the keys that components declare and the repository lacks. It never
-//! replaces one.
+//! `windlass secret make` and `renew`: make the keys that components declare. Only `renew` replaces one.
 
 use std::collections::BTreeMap;
 
@@ -46,6 +45,30 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     checkout.write_halves(&halves)?;
     let names: Vec<&str> = made.iter().map(|(name, _)| *name).collect();
     let message = message(&names, halves.len(), checkout.recipients.len());
+    let output = session.output;
+    output.text(&output.layout().message(&message));
+    Ok(Exit::Done)
+}
+
+pub(super) fn renew(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> {
+    let checkout = CheckoutSecrets::all(session)?;
+    let wanted = wanted(&checkout)?;
+    let Some(kind) = wanted.get(name) else {
+        let names: Vec<&str> = wanted.keys().map(String::as_str).collect();
+        bail!(
+            "Windlass makes no key {name:?}; it makes: {}",
+            names.join(", ")
+        );
+    };
+    let (given, _) = secrets::load(&session.directories())?;
+    if given.secrets.contains_key(name) {
+        bail!("{name} is given as a file, which would still be used: remove that first");
+    }
+    let secret = generate::secret(*kind, name)?;
+    let half = generate::public_half(*kind, &secret)?.map(|half| (name, half));
+    checkout.write(&[(name, secret)])?;
+    checkout.write_halves(half.as_slice())?;
+    let message = message(&[name], half.iter().len(), checkout.recipients.len());
     let output = session.output;
     output.text(&output.layout().message(&message));
     Ok(Exit::Done)

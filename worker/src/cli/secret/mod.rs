@@ -25,6 +25,7 @@ pub(super) async fn run(session: &Checkout<'_>, command: &SecretCommand) -> anyh
         SecretCommand::Set { name } => set(session, name),
         SecretCommand::Edit { name } => edit::run(session, name).await,
         SecretCommand::Make => make::run(session),
+        SecretCommand::Renew { name } => make::renew(session, name),
         SecretCommand::Rotate { names } => rotate(session, names),
         SecretCommand::Check => check::run(session),
     }

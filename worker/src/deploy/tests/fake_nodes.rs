@@ -189,6 +189,7 @@ impl NodeReader for Memory {
             drift: BTreeMap::new(),
             standing: None,
             rolled_back: node.rolled_back.clone(),
+            components: BTreeMap::new(),
             failed: node.failed.clone(),
             addresses: HeldAddresses::default(),
         })

@@ -60,6 +60,9 @@ fn release(name: &str, content: &str) -> Release {
         remove: Vec::new(),
         units: vec!["haproxy.service".to_owned()],
         takeover: Vec::new(),
+        members: None,
+        needs: Vec::new(),
+        watch: Vec::new(),
     };
     Release {
         meta: ReleaseMeta {
@@ -112,6 +115,7 @@ fn turn(name: &str) -> Turn {
         units: BTreeMap::from([(component(), vec!["haproxy.service".to_owned()])]),
         adopt: Vec::new(),
         serials: BTreeMap::new(),
+        company: Vec::new(),
     }
 }
 
@@ -191,6 +195,7 @@ impl RollFixture {
                 drift: BTreeMap::new(),
                 standing: None,
                 rolled_back: Vec::new(),
+                components: BTreeMap::new(),
                 failed: Vec::new(),
                 addresses: HeldAddresses::default(),
             };

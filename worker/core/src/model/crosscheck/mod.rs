@@ -10,6 +10,7 @@ use crate::snapshot::Snapshot;
 mod access;
 mod acme;
 mod addresses;
+mod aliases;
 mod certificates;
 mod challenge;
 mod forwards;
@@ -60,11 +61,12 @@ const ALWAYS: [Check; 21] = [
 ];
 
 /// Checks for something missing. If a file could not be read, they would blame the wrong ones.
-const ONLY_COMPLETE: [Check; 22] = [
+const ONLY_COMPLETE: [Check; 23] = [
     access::passwords,
     acme::ordered,
     acme::provable,
     addresses::edge_is_published,
+    aliases::fail_over,
     challenge::zone,
     challenge::names,
     certificates::exist,

@@ -1,0 +1,49 @@
+name: consul-dns
+description: Lets BIND answer for each site and forward with the nodes that Consul knows to be up. `windlass help consul` says how to begin.
+on: { role: consul-dns }
+# Not after consul: while that knows nothing, the names have all nodes.
+after: [bind-secondary]
+
+vars:
+  # The zone of these names. Empty: `cluster.` before the cluster's domain.
+  domain: ""
+  # Seconds for which resolvers keep an answer, and so a node that is down.
+  ttl: 1
+  # The network of the names that begin with `private.`, which everybody can look up. Empty: no such names.
+  private: ""
+
+offers:
+  live_zones: [{ name: '{{ vars.domain if vars.domain else "cluster." ~ cluster.domain }}' }]
+
+packages: [python3]
+units: [windlass-consul-dns]
+
+files:
+  - path: /etc/windlass/consul-dns/names.json
+    template: names.json.tera
+  - path: /usr/local/sbin/windlass-consul-dns
+    source: windlass-consul-dns
+    mode: "0755"
+  - path: /etc/systemd/system/windlass-consul-dns.service
+    source: windlass-consul-dns.service
+
+checks:
+  - label: named-checkzone, with all nodes
+    run: /usr/local/sbin/windlass-consul-dns --check
+    on: node
+
+apply:
+  - restart: windlass-consul-dns
+
+gates:
+  - label: named serves the names of this release
+    command: /usr/local/sbin/windlass-consul-dns --served
+
+watch:
+  - label: the names follow Consul
+    command: systemctl is-active windlass-consul-dns && /usr/local/sbin/windlass-consul-dns --served
+
+remove:
+  - stop: windlass-consul-dns
+  - label: take the zone from named
+    run: rndc delzone -clean {{ (vars.domain if vars.domain else "cluster." ~ cluster.domain) | shell_quote }} || true

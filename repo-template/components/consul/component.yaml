@@ -1,0 +1,90 @@
+name: consul
+description: Three Consul servers or more, which know which nodes are up. `windlass help consul` says how to begin.
+on: { role: consul }
+after: [base, firewall]
+
+vars:
+  # Debian has no Consul. Where the nodes fetch it, the digest of that download, and the program's path inside it.
+  url: ""
+  sha256: ""
+  inside: consul
+  # The private network in which the servers speak. Only their gossip is encrypted.
+  network: mesh
+
+secrets: [{ name: gossip, make: random }]
+
+offers:
+  ports:
+    - { port: [8300, 8301, 8301/udp], on: "{{ vars.network }}" }
+    - { port: [8500, 8600, 8600/udp], on: local }
+  # For consul-dns.
+  forwarded: [{ each: route in routes, when: 'route.protocol != "http" and route.here', name: "{{ route.name }}" }]
+
+units: [consul]
+
+files:
+  - path: /usr/local/bin/consul
+    url: '{% if vars.url %}{{ vars.url }}{% else %}{{ throw(message="Debian has no Consul: set `url` and `sha256` below components.consul.vars in cluster.yaml") }}{% endif %}'
+    sha256: "{{ vars.sha256 }}"
+    inside: "{{ vars.inside }}"
+    mode: "0755"
+  - path: /etc/consul.d/server.json
+    template: server.json.tera
+  - path: /etc/consul.d/services.json
+    template: services.json.tera
+  # Read at the next start: a node that joins or leaves restarts nobody.
+  - path: /etc/consul.d/peers.json
+    content: |
+      { "retry_join": {{ [m.addresses[vars.network] for m in members if vars.network in m.addresses] | json }} }
+  # Read at a server's first start. Later keys come by keyring.sh.
+  - path: /etc/windlass/consul/gossip.json
+    content: |
+      { "encrypt": "{{ secrets.gossip }}" }
+    secret: true
+  - path: /etc/systemd/system/consul.service
+    source: consul.service
+
+checks:
+  - label: consul validate
+    run: consul validate /etc/consul.d /etc/windlass/consul/gossip.json
+    on: node
+    timeout: 60s
+
+members:
+  state: sh state.sh {{ node.addresses[vars.network] | default(value="") }}
+  address: '{{ node.addresses[vars.network] | default(value="") }}'
+  bootstrap: [{ label: begin the cluster, run: 'sh start.sh first {{ node.addresses[vars.network] | default(value="") }}', timeout: 2m }]
+  forget: |
+    if consul operator raft list-peers | grep -qF " $WINDLASS_ADDRESS:8300 "; then
+        consul operator raft remove-peer -address="$WINDLASS_ADDRESS:8300"
+    fi
+    consul force-leave -prune "$WINDLASS_MEMBER" || true
+  settle: 60s
+
+drain:
+  # Consul before 1.15 cannot: the others then elect a leader once it is stopped, which takes a second or two.
+  - label: hand the leadership over
+    run: if consul info | grep -q 'leader = true'; then consul operator raft transfer-leader 2>/dev/null || true; fi
+
+apply:
+  - when: [/etc/consul.d/services.json, /etc/consul.d/peers.json, /etc/windlass/consul/gossip.json]
+    alone: true
+    label: reload consul
+    run: consul reload
+  - label: restart consul
+    run: sh start.sh again
+    timeout: 2m
+  - when: /etc/windlass/consul/gossip.json
+    once: true
+    label: bring the gossip key into use
+    run: sh keyring.sh {{ members | length }}
+    timeout: 2m
+
+remove:
+  # Its unit's file may be gone by now.
+  - stop: consul
+  # Started again with its old list of servers, it might elect itself. One copy is kept.
+  - label: put its data aside
+    run: |
+      data=/var/lib/private/consul
+      if [ -d "$data/raft" ]; then rm -rf "$data.left" && mv "$data" "$data.left"; fi

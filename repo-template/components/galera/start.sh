@@ -1,0 +1,27 @@
+#!/bin/sh
+# Starts MariaDB anew.
+#   start.sh first    it begins the cluster, with the data that is here
+#   start.sh again    it joins the others
+#   start.sh alone    it is the only member
+set -eu
+saved=/var/lib/mysql/grastate.dat
+
+# While it waits for the others it has changed nothing, and heeds only SIGKILL.
+if [ "$(systemctl is-active mariadb)" = activating ]; then systemctl kill --signal=KILL mariadb || true; fi
+systemctl stop mariadb
+systemctl reset-failed mariadb 2>/dev/null || true
+systemctl enable --quiet mariadb
+# Whom it was with last. With that, it could find old company beside those who have begun again.
+rm -f /var/lib/mysql/gvwstate.dat
+sed -n 's/ *=.*//p' /etc/mysql/mariadb.conf.d/93-windlass-live.cnf >/var/lib/windlass-galera.live
+
+if [ "$1" = first ] && [ -n "${WINDLASS_GIVEN_UP:-}" ]; then
+    # A new id: who was given up is filled anew, and does not add its own past to this one.
+    rm -f "$saved"
+elif [ "$1" = first ]; then
+    [ ! -e "$saved" ] || sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' "$saved"
+elif [ "$1" = again ] || [ "${WINDLASS_STEP:-apply}" != apply ] || ! grep -qs '^safe_to_bootstrap: 1' "$saved"; then
+    exec systemctl start mariadb
+fi
+# A unit of its own goes on to take back what it sets in systemd's environment, whatever becomes of this shell.
+systemd-run --quiet --wait --collect --unit=windlass-galera-first galera_new_cluster

@@ -1,0 +1,63 @@
+#!/bin/sh
+# What this machine is in the cluster. Between two states it fails, which counts as silence.
+set -eu
+data=/var/lib/mysql
+silent() { echo "$*" >&2; exit 1; }
+saved() { sed -n "s/^$1: *//p" "$data/grastate.dat"; }
+unit() { systemctl show --property="$1" --value mariadb; }
+told() { printf '%s\n' "$status" | awk -v name="wsrep_$1" '$1 == name { print $2 }'; }
+
+# Without an id it was being filled, or was at odds with the others: what lies here may look whole, and is not.
+out() {
+    case $id in '' | 00000000-0000-0000-0000-000000000000) echo none ;; *) echo "out id=$id position=$1" ;; esac
+}
+
+running() {
+    status=$(mariadb --connect-timeout=5 -NBe "SHOW GLOBAL STATUS LIKE 'wsrep%'") || silent "mariadb does not answer"
+    case "$(told cluster_status) $(told local_state)" in
+    # It fills another, or is synced.
+    'Primary 2' | 'Primary 4') echo "in id=$(told cluster_state_uuid) members=$(told incoming_addresses | sed 's/:[0-9]*//g')" ;;
+    # One that catches up says non-Primary too, with another number.
+    'non-Primary 0' | Disconnected*) out "$(told last_committed)" ;;
+    *) silent "mariadb is $(told local_state_comment)" ;;
+    esac
+}
+
+# After a power cut it waits for all others and answers no SQL. Its log tells whether it has met a majority since.
+starting() {
+    met=$(journalctl --no-pager --output=cat "_SYSTEMD_INVOCATION_ID=$(unit InvocationID)" |
+        sed -n 's/.*New COMPONENT: primary = \([a-z]*\).*/\1/p' | sort -u)
+    [ "$met" = no ] || silent "mariadb starts, or is being filled"
+    start=$(ps --no-headers -o args -p "$(unit MainPID)" | sed -n 's/.*--wsrep_start_position=\([^ ]*\).*/\1/p')
+    [ "${start%:*}" = "$id" ] || silent "mariadb starts"
+    out "${start##*:}"
+}
+
+stopped() {
+    position=$(saved seqno)
+    if [ "$position" = -1 ] && [ "$(out -1)" != none ]; then
+        recovered=$(runuser -u mysql -- galera_recovery 2>/dev/null) || silent "its position cannot be read"
+        position=${recovered##*:}
+        [ "$recovered" = "--wsrep_start_position=$id:$position" ] || silent "grastate.dat says $id, InnoDB says $recovered"
+    fi
+    out "$position"
+}
+
+active=$(unit ActiveState)
+if [ ! -e "$data/grastate.dat" ]; then
+    [ "$active" != activating ] || silent "mariadb starts"
+    # A database that somebody filled before is a cluster of its own: it may begin, and is never written over.
+    if find "$data/" -mindepth 2 -maxdepth 2 -name '*.frm' -printf '%P\n' 2>/dev/null | grep -qvE '^(mysql|sys|performance_schema)/'; then
+        echo "out id=$(cat /etc/machine-id) position=0"
+    else
+        echo none
+    fi
+    exit
+fi
+id=$(saved uuid)
+case $active in
+active) running ;;
+activating) starting ;;
+inactive | failed) stopped ;;
+*) silent "mariadb is $active" ;;
+esac

@@ -1,0 +1,9 @@
+//! Components that are one system on several machines, on real machines: what is done in each case, and
+//! what the person reads.
+
+mod members {
+    mod club;
+    mod consul;
+    mod fixture;
+    mod galera;
+}

@@ -1,0 +1,199 @@
+//! The small system of docs/members.md, as it stands there.
+
+use anyhow::Result;
+use windlass_tests::cluster::Cluster;
+use windlass_tests::lab::{Lab, LabSpec, wait_until};
+
+use super::fixture::{PATIENCE, THREE, bare, give, logs, roll, runs, status_says, take};
+
+const PAGE: &str = include_str!("../../../docs/members.md");
+const CLUB: &str = "components/club/component.yaml";
+
+/// Needs the club, and does something once that cannot be done at first.
+const NEWS: &str = "name: news
+on: { role: club }
+after: [club]
+vars: { issue: 1 }
+files: [{ path: /etc/news, content: '{{ vars.issue }}' }]
+apply:
+  - run: test -s /var/lib/club/id
+  - once: true
+    label: print the news
+    run: test -e /run/paper || exit 75; cat /etc/news >>/var/tmp/printed
+gates: [{ command: test -s /var/lib/club/id }]
+";
+
+fn written(lab: &Lab) -> Result<Cluster> {
+    let cluster = bare(lab, &[])?;
+    let blocks = PAGE
+        .split("\n```")
+        .filter_map(|block| block.split_once('\n'));
+    for (info, text) in blocks {
+        if let Some((_, path)) = info.split_once(' ') {
+            cluster.write(path, &format!("{text}\n"))?;
+        }
+    }
+    cluster.replace(CLUB, "members:\n", "members:\n  settle: 4s\n")?;
+    give(&cluster, "club", &THREE)?;
+    Ok(cluster)
+}
+
+fn ids(lab: &Lab, names: &[&str]) -> Result<Vec<String>> {
+    let ids = names
+        .iter()
+        .map(|name| lab.node(name).sh("cat /var/lib/club/id"));
+    let mut ids = ids.collect::<Result<Vec<_>>>()?;
+    ids.dedup();
+    Ok(ids)
+}
+
+fn printed(lab: &Lab) -> Result<Vec<String>> {
+    let ask = "cat /var/tmp/printed 2>/dev/null || true";
+    THREE.iter().map(|name| lab.node(name).sh(ask)).collect()
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn it_is_founded_once_and_members_come_and_go() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::default())?;
+    let cluster = written(&lab)?;
+    cluster.replace("components/club/state.sh", "wc -l", "wc -c")?;
+    let refused = cluster.says(&["check"])?.ended(1);
+    refused.names(&["state says out id=a position=8", "tests/stopped.yaml:8"]);
+    cluster.replace("components/club/state.sh", "wc -c", "wc -l")?;
+    cluster.write("components/news/component.yaml", NEWS)?;
+    cluster.commit("Add a club")?;
+    let plan = cluster.says(&["plan"])?.ended(0);
+    plan.names(&[
+        "club is founded here, if no machine has it",
+        "it joins club",
+    ]);
+    cluster.says(&["roll", "--yes"])?.ended(1).names(&[
+        "club is in on vps1, vps2 and vps3.",
+        "Done now: founded on vps1; vps2 joined; vps3 joined.",
+        "print the news: not yet",
+    ]);
+    assert_eq!(ids(&lab, &THREE)?.len(), 1);
+    lab.node("vps3").sh("touch /run/paper")?;
+    cluster.says(&["roll", "--yes"])?.ended(0);
+    cluster.replace("components/news/component.yaml", "issue: 1", "issue: 2")?;
+    roll(&cluster, "Print the second")?.ended(0);
+    assert_eq!(printed(&lab)?, ["", "", "12"]);
+
+    let before = runs(&lab, "club")?;
+    give(&cluster, "club", &["homelab"])?;
+    lab.node("homelab").sh("touch /run/paper")?;
+    roll(&cluster, "Add a fourth")?
+        .ended(0)
+        .names(&["homelab joined"]);
+    assert_eq!(ids(&lab, &["homelab", "vps1"])?.len(), 1);
+    take(&cluster, "club", "homelab")?;
+    let left = roll(&cluster, "Take it out")?.ended(0);
+    left.names(&["homelab left", "Rolled out"]);
+    assert!(lab.node("homelab").sh("test -e /etc/club/motto").is_err());
+    assert_eq!(runs(&lab, "club")?, before);
+
+    lab.node("vps2")
+        .sh("seq 100 >/var/lib/club/book && systemctl stop club")?;
+    let held = cluster.says(&["roll", "--yes"])?.ended(1);
+    held.names(&["somebody stopped it on vps2"]);
+    lab.node("vps2").sh("systemctl start club")?;
+    let watched = cluster.says(&["status"])?.ended(1);
+    watched.names(&["This does not hold: club: the book is short on vps2."]);
+
+    THREE
+        .iter()
+        .try_for_each(|name| take(&cluster, "club", name))?;
+    cluster.replace(CLUB, "role: club", "nodes: [homelab]")?;
+    cluster.git(&["rm", "-r", "--quiet", "components/news"])?;
+    let refused = roll(&cluster, "Move it at once")?.ended(1);
+    refused.names(&[
+        "0 of its members that are in would stay",
+        "irst add the new members",
+    ]);
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn members_go_back_one_at_a_time_or_not_at_all() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::only(&THREE))?;
+    let cluster = written(&lab)?;
+    let gate = "gates: [{ label: the motto is liked, command: '! grep -qsxFf /etc/club/motto /etc/disliked', deadline: 2s }]\n";
+    cluster.append(CLUB, gate)?;
+    roll(&cluster, "Add a club")?.ended(0);
+    let (vps1, vps2) = (lab.node("vps1"), lab.node("vps2"));
+    vps2.sh("printf 'hi\\nho\\n' >/etc/disliked")?;
+    cluster.replace(CLUB, "motto: hello", "motto: hi")?;
+    let back = roll(&cluster, "Say hi")?.ended(1);
+    let at = |words| back.err.find(words);
+    assert!(at("vps2  holds what it held").is_some(), "{back}");
+    assert!(
+        at("vps2  holds what it held") < at("vps1  holds what it held"),
+        "{back}"
+    );
+    back.names(&["Rolled back", "the motto is liked"]);
+    cluster
+        .says(&["status"])?
+        .names(&["club is in on vps1, vps2 and vps3."]);
+
+    // From its turn on, vps2 starts no more.
+    let unit =
+        "[Service]\nExecStopPost=/bin/touch /etc/broken\nExecStartPre=/bin/test ! -e /etc/broken";
+    vps2.sh(&format!(
+        "mkdir /etc/systemd/system/club.service.d && cd /etc/systemd/system/club.service.d
+        echo '{unit}' >own.conf && systemctl daemon-reload"
+    ))?;
+    cluster.replace(CLUB, "motto: hi", "motto: hey")?;
+    let stuck = roll(&cluster, "Say hey")?.ended(3);
+    stuck.names(&["keeps the new release while another member is not in"]);
+    assert_eq!(vps1.sh("cat /etc/club/motto")?.trim(), "hey");
+    assert_eq!(lab.node("vps3").sh("cat /etc/club/motto")?.trim(), "hello");
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_founding_outlives_its_worker_and_is_never_repeated() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::default())?;
+    let cluster = written(&lab)?;
+    let slow = "  bootstrap:\n    - run: echo >>/var/tmp/begun; until test -e /run/go; do sleep 0.2; done; test ! -e /run/split\n";
+    cluster.replace(CLUB, "  bootstrap:\n", slow)?;
+    cluster.commit("Add a club")?;
+    cluster.push()?;
+    let vps1 = lab.node("vps1");
+    vps1.sh("touch /run/go /run/split")?;
+    let mut worker = cluster.worker()?;
+    logs(&worker, 0, "a step failed, and is tried again later")?;
+    vps1.sh("flock /var/lib/windlass/lock rm /run/go /run/split /var/tmp/begun")?;
+    wait_until(PATIENCE, || vps1.sh("test -e /var/tmp/begun").is_ok())?;
+    worker.kill()?;
+    vps1.sh("touch /run/go")?;
+    worker.restart()?;
+    logs(&worker, 0, "club is in on vps1, vps2 and vps3.")?;
+    assert_eq!(vps1.sh("wc -l </var/tmp/begun")?.trim(), "1");
+    let first = ids(&lab, &THREE)?;
+    assert_eq!(first.len(), 1);
+
+    worker.kill()?;
+    for name in THREE {
+        lab.node(name).sh("systemctl stop club; rm -r /var/lib/club /var/lib/windlass /etc/club /etc/systemd/system/club.service; systemctl daemon-reload")?;
+        lab.node(name).restart()?;
+    }
+    let lost = cluster.says(&["roll", "--yes"])?.ended(1);
+    lost.names(&["and none of its machines has the data.", "Restore first"]);
+    status_says(&cluster, "windlass bootstrap club vps1")?;
+    let unasked = cluster.says(&["bootstrap", "club", "vps2"])?.ended(1);
+    unasked.names(&[
+        "What is only on vps1 and vps3 is given up",
+        "Nothing was done",
+    ]);
+    lab.node("vps2").sh("touch /run/go")?;
+    let begun = cluster.says(&["bootstrap", "club", "vps2", "--confirm", "club"])?;
+    begun
+        .ended(0)
+        .names(&["begun again on vps2; vps1 joined; vps3 joined"]);
+    let second = ids(&lab, &THREE)?;
+    assert!(second.len() == 1 && second != first, "{second:?}");
+    Ok(())
+}

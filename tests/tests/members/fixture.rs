@@ -1,0 +1,116 @@
+//! Machines for systems with members, and what tests wait for there.
+
+use std::fs;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use windlass_tests::cluster::{Cluster, Said, Worker};
+use windlass_tests::lab::{Base, Disk, Lab, LabSpec, Node, wait_until};
+
+pub const THREE: [&str; 3] = ["vps1", "vps2", "vps3"];
+/// For a database that starts beside other tests.
+pub const PATIENCE: Duration = Duration::from_secs(300);
+
+pub fn lab() -> Result<Lab> {
+    Lab::boot(&LabSpec {
+        base: Base::Members,
+        disk: Disk::Memory { mib: 2048 },
+        ..LabSpec::default()
+    })
+}
+
+/// The starter with these components alone, and without sites: quick to roll.
+pub fn bare(lab: &Lab, kept: &[&str]) -> Result<Cluster> {
+    let cluster = Cluster::make(lab)?;
+    for folder in ["sites", "zones", "certificates"] {
+        fs::remove_dir_all(cluster.checkout().join(folder))?;
+    }
+    for entry in fs::read_dir(cluster.checkout().join("components"))? {
+        let entry = entry?;
+        if !kept.iter().any(|name| entry.file_name() == *name) {
+            fs::remove_dir_all(entry.path())?;
+        }
+    }
+    Ok(cluster)
+}
+
+pub fn give(cluster: &Cluster, role: &str, nodes: &[&str]) -> Result<()> {
+    let with = format!("roles: [{role}, ");
+    let mut files = nodes.iter().map(|name| format!("nodes/{name}.yaml"));
+    files.try_for_each(|file| cluster.replace(&file, "roles: [", &with))
+}
+
+pub fn take(cluster: &Cluster, role: &str, node: &str) -> Result<()> {
+    cluster.replace(&format!("nodes/{node}.yaml"), &format!("{role}, "), "")
+}
+
+pub fn private(node: &Node) -> String {
+    format!("10.8.0.{}", node.ip().octets()[3])
+}
+
+/// Puts all machines into a mesh. The keys are still to be made.
+pub fn connect(cluster: &mut Cluster, lab: &Lab) -> Result<()> {
+    cluster.encrypt_secrets()?;
+    cluster.replace(
+        "cluster.yaml",
+        "networks: { ",
+        "networks: { mesh: 10.8.0.0/24, ",
+    )?;
+    // Handshakes are repeated after five seconds, and machines are busy with their databases.
+    cluster.replace(
+        "cluster.yaml",
+        "healthy_deadline: 12s",
+        "healthy_deadline: 40s",
+    )?;
+    cluster.replace(
+        "cluster.yaml",
+        "progress_deadline: 2m",
+        "progress_deadline: 5m",
+    )?;
+    cluster.replace(
+        "cluster.yaml",
+        "reconnect_deadline: 8s",
+        "reconnect_deadline: 30s",
+    )?;
+    for node in lab.nodes() {
+        let with = format!("addresses: {{ mesh: {}, ", private(node));
+        cluster.replace(
+            &format!("nodes/{}.yaml", node.name()),
+            "addresses: { ",
+            &with,
+        )?;
+        give(cluster, "wireguard", &[node.name()])?;
+    }
+    Ok(())
+}
+
+/// Commits and rolls.
+pub fn roll(cluster: &Cluster, subject: &str) -> Result<Said> {
+    cluster.commit(subject)?;
+    cluster.says(&["roll", "--yes"])
+}
+
+/// The first `status` that has these words.
+pub fn status_says(cluster: &Cluster, words: &str) -> Result<Said> {
+    let mut last = None;
+    let found = wait_until(PATIENCE, || {
+        last = cluster.says(&["status"]).ok();
+        last.as_ref().is_some_and(|said| said.out.contains(words))
+    });
+    let last = last.context("status does not run")?;
+    found.with_context(|| format!("status never says {words:?}:\n{last}"))?;
+    Ok(last)
+}
+
+/// Waits until the worker has logged these words after the first `skipped` bytes.
+pub fn logs(worker: &Worker, skipped: usize, words: &str) -> Result<()> {
+    let has = |log: String| log.get(skipped..).is_some_and(|new| new.contains(words));
+    wait_until(PATIENCE, || worker.log().is_ok_and(has))
+        .with_context(|| format!("the worker never logs {words:?}:\n{}", worker.log_tail(30)))
+}
+
+/// Changes whenever the unit is started anew.
+pub fn runs(lab: &Lab, unit: &str) -> Result<Vec<String>> {
+    let ask = format!("systemctl show --property=InvocationID --value {unit}");
+    THREE.iter().map(|name| lab.node(name).sh(&ask)).collect()
+}

@@ -1,0 +1,217 @@
+//! MariaDB with Galera over the mesh: no transaction that was acknowledged is ever missing.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context, Result};
+use windlass_tests::cluster::{Cluster, Worker};
+use windlass_tests::lab::{Lab, Node, wait_until};
+
+use super::fixture::{
+    PATIENCE, THREE, bare, connect, give, lab, logs, roll, runs, status_says, take,
+};
+
+const GALERA: &str = "components/galera/component.yaml";
+const ALL_IN: &str = "galera is in on vps1, vps2 and vps3.";
+
+/// Writes rows with numbers from `$1` on, and notes each one that was acknowledged.
+const WRITE: &str = r#"while :; do
+    last=$(tail -n 1 /var/tmp/tried 2>/dev/null) && n=$((last + 1)) || n=$1
+    echo "$((n + 200))" >>/var/tmp/tried
+    for i in $(seq "$n" "$((n + 199))"); do echo "INSERT INTO shop.orders VALUES ($i); SELECT $i; DO SLEEP(0.01);"; done |
+        mariadb -NB --unbuffered >>/var/tmp/acknowledged || sleep 0.5
+done"#;
+
+fn founded(lab: &Lab) -> Result<Cluster> {
+    let mut cluster = bare(
+        lab,
+        &["base", "firewall", "netfilter", "wireguard", "galera"],
+    )?;
+    connect(&mut cluster, lab)?;
+    give(&cluster, "galera", &THREE)?;
+    cluster.replace(GALERA, "settle: 60s", "settle: 10s")?;
+    cluster.replace(GALERA, "memory: 256M", "memory: 32M")?;
+    cluster.replace(
+        GALERA,
+        "settings: {}",
+        "settings: { innodb_log_file_size: 8M }",
+    )?;
+    cluster.says(&["secret", "make"])?.ended(0);
+    let said = roll(&cluster, "Add a database")?.ended(0);
+    said.names(&[ALL_IN, "founded on vps1; vps2 joined; vps3 joined."]);
+    sql(
+        lab.node("vps2"),
+        "CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY)",
+    )?;
+    Ok(cluster)
+}
+
+fn sql(node: &Node, text: &str) -> Result<String> {
+    Ok(node
+        .sh(&format!("mariadb -NBe '{text}'"))?
+        .trim()
+        .to_owned())
+}
+
+fn acknowledged(lab: &Lab) -> Result<BTreeSet<String>> {
+    let mut all = BTreeSet::new();
+    for name in THREE {
+        let own = lab
+            .node(name)
+            .sh("cat /var/tmp/acknowledged 2>/dev/null || true")?;
+        all.extend(own.lines().map(str::to_owned));
+    }
+    Ok(all)
+}
+
+/// Returns once each node has written, and all together so many more rows.
+fn write_on_all(lab: &Lab, rows: usize) -> Result<()> {
+    let before = acknowledged(lab)?.len();
+    for (number, name) in (1..).zip(THREE) {
+        lab.node(name).sh(&format!(
+            "cat >/run/write.sh <<'END'\n{WRITE}\nEND\n\
+             systemctl is-active write || systemd-run --quiet --unit=write sh /run/write.sh {number}00000000"
+        ))?;
+    }
+    wait_until(PATIENCE, || {
+        acknowledged(lab).is_ok_and(|all| all.len() >= before + rows)
+    })
+}
+
+fn nothing_is_missing(lab: &Lab, on: &[&str]) -> Result<()> {
+    let promised = acknowledged(lab)?;
+    assert!(promised.len() >= 100);
+    for name in on {
+        let held = sql(
+            lab.node(name),
+            "SET wsrep_sync_wait = 1; SELECT id FROM shop.orders",
+        )?;
+        let held: BTreeSet<String> = held.lines().map(str::to_owned).collect();
+        let missing: Vec<&String> = promised.difference(&held).collect();
+        assert!(missing.is_empty(), "{name} lacks {missing:?}");
+    }
+    Ok(())
+}
+
+fn watching(cluster: &Cluster) -> Result<Worker> {
+    cluster.push()?;
+    let worker = cluster.worker()?;
+    logs(&worker, 0, ALL_IN)?;
+    Ok(worker)
+}
+
+/// With the file by which Galera finds its last company gone, it cannot come back without help.
+fn cut_the_power(lab: &Lab, first: usize, helpless: bool) -> Result<()> {
+    for name in THREE.iter().cycle().skip(first).take(3) {
+        lab.node(name).kill()?;
+    }
+    for name in THREE.iter().filter(|_| helpless) {
+        let company = lab.node(name).root().join("var/lib/mysql/gvwstate.dat");
+        std::fs::remove_file(company).context("its last company")?;
+    }
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
+    let lab = lab()?;
+    let cluster = founded(&lab)?;
+    let before = runs(&lab, "mariadb")?;
+    cluster.replace(
+        GALERA,
+        "max_connections: 151",
+        "max_connections: 77, sort_buffer_size: 1M",
+    )?;
+    roll(&cluster, "Allow fewer connections")?.ended(0);
+    let live = sql(
+        lab.node("vps3"),
+        "SELECT @@max_connections, @@sort_buffer_size",
+    )?;
+    assert_eq!(live, "77\t1048576");
+    assert_eq!(runs(&lab, "mariadb")?, before);
+
+    let worker = watching(&cluster)?;
+    write_on_all(&lab, 300)?;
+    let seen = worker.log()?.len();
+    cut_the_power(&lab, 0, true)?;
+    lab.node("vps1").start()?;
+    lab.node("vps2").start()?;
+    let waits = status_says(&cluster, "windlass bootstrap galera vps")?;
+    waits.ended(1).names(&[
+        "galera is out on every machine since",
+        "and waits for vps3.",
+        "When vps3 answers, all goes on by itself.",
+        "vps3: silent",
+    ]);
+    lab.node("vps3").start()?;
+    logs(&worker, seen, "galera: begun again on vps")?;
+    status_says(&cluster, ALL_IN)?;
+    nothing_is_missing(&lab, &THREE)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn whole_series_of_power_cuts_loses_nothing() -> Result<()> {
+    let lab = lab()?;
+    let cluster = founded(&lab)?;
+    let _worker = watching(&cluster)?;
+    // The seed says who dies and returns first, after how many rows, and whether Galera needs help.
+    for seed in 0..6 {
+        println!("seed {seed}");
+        write_on_all(&lab, 100 + seed * 137 % 400)?;
+        cut_the_power(&lab, seed, seed % 2 == 0)?;
+        for name in THREE.iter().cycle().skip(seed / 2).take(3) {
+            lab.node(name).start()?;
+        }
+        status_says(&cluster, ALL_IN)?;
+        nothing_is_missing(&lab, &THREE)?;
+    }
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn whole_life_with_restarts_a_new_member_and_one_that_is_given_up() -> Result<()> {
+    let lab = lab()?;
+    let cluster = founded(&lab)?;
+    write_on_all(&lab, 100)?;
+    let before = runs(&lab, "mariadb")?;
+    cluster.replace(GALERA, "memory: 32M", "memory: 33X")?;
+    roll(&cluster, "Mistype")?
+        .ended(1)
+        .names(&["Unknown suffix"]);
+    cluster.replace(GALERA, "memory: 33X", "memory: 48M")?;
+    roll(&cluster, "Give it more memory")?.ended(0);
+    let after = runs(&lab, "mariadb")?;
+    assert!(before.iter().zip(&after).all(|(old, new)| old != new));
+
+    give(&cluster, "galera", &["homelab"])?;
+    roll(&cluster, "Add a fourth")?
+        .ended(0)
+        .names(&["homelab joined"]);
+    nothing_is_missing(&lab, &["homelab"])?;
+    take(&cluster, "galera", "homelab")?;
+    roll(&cluster, "Take it out")?
+        .ended(0)
+        .names(&["homelab left", ALL_IN]);
+    assert_eq!(runs(&lab, "mariadb")?, after);
+
+    let id = "SHOW STATUS LIKE \"wsrep_cluster_state_uuid\"";
+    let old = sql(lab.node("vps1"), id)?;
+    cut_the_power(&lab, 0, false)?;
+    lab.node("vps1").start()?;
+    status_says(&cluster, "vps1: out id=")?;
+    let chosen = cluster.says(&["bootstrap", "galera", "vps1", "--confirm", "galera"])?;
+    chosen.ended(0).names(&[
+        "What is only on vps2 and vps3 is given up",
+        "begun again on vps1",
+    ]);
+    assert_ne!(sql(lab.node("vps1"), id)?, old);
+    sql(lab.node("vps1"), "INSERT INTO shop.orders VALUES (1)")?;
+    lab.node("vps2").start()?;
+    lab.node("vps3").start()?;
+    let _worker = watching(&cluster)?;
+    let sum = |name| sql(lab.node(name), "CHECKSUM TABLE shop.orders");
+    assert_eq!([sum("vps2")?, sum("vps3")?], [sum("vps1")?, sum("vps1")?]);
+    Ok(())
+}

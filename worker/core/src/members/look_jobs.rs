@@ -1,0 +1,170 @@
+//! Turns a step into what the nodes note before it, and the jobs that carry it out.
+
+use super::answer::Word;
+use super::job::{Job, JobKind};
+use super::look::{Heard, Look};
+use super::note::Note;
+use super::shell;
+use crate::ids::{Digest, NodeName};
+use crate::observed::Due;
+use crate::release::{Command, ReleaseComponent};
+
+impl Look<'_> {
+    /// Notes what must be known before the step, and returns who must have stored that.
+    pub fn prepare(&mut self, node: &NodeName, kind: &JobKind) -> Vec<NodeName> {
+        let note = self.table.note.clone();
+        let mut needed = vec![node.clone()];
+        self.table.note = match kind {
+            JobKind::Bootstrap => {
+                // Of two workers that found it at once, only one can change all their notes.
+                let wanted = self.table.wanted.iter();
+                let wanted = wanted.filter(|own| !note.given_up.contains(*own));
+                needed.extend(wanted.chain(&note.took_part).cloned());
+                note.before_bootstrap(node)
+            }
+            JobKind::Join => {
+                needed.extend(self.member().cloned());
+                if let Some(heard) = self.heard.get_mut(node) {
+                    heard.holds_data = false;
+                }
+                note.before_join(node)
+            }
+            _ => note,
+        };
+        self.stored.update(&self.table.note, self.now);
+        needed
+    }
+
+    /// One that is in and whose data counts; if there is a choice, one that stays.
+    fn member(&self) -> Option<&NodeName> {
+        let inside = self.table.saying(Word::In);
+        let inside = inside.filter(|own| !self.table.note.given_up.contains(*own));
+        inside.min_by_key(|own| !self.table.wanted.contains(own))
+    }
+
+    /// The job of a step. That of a newcomer that needs an invitation only starts its service.
+    pub fn job(&self, node: &NodeName, kind: JobKind) -> Option<Job> {
+        let heard = self.heard.get(node)?;
+        let (held, members) = (heard.held?, heard.members());
+        let mut job = self.bare(node, kind.clone())?;
+        let said = heard.reply().and_then(|own| own.said.clone().ok());
+        job.expects = members.map(|own| own.state.clone()).zip(said);
+        match kind {
+            JobKind::Bootstrap => {
+                let own = members.map(|own| own.bootstrap.clone());
+                let own = own.filter(|own| !own.is_empty());
+                job.commands = own.unwrap_or_else(|| usual(held));
+                job.variables.push(("WINDLASS_GIVEN_UP", self.given_up()));
+                self.coming_in(&mut job, heard);
+            }
+            JobKind::Wake => (job.commands, job.clears) = (usual(held), vec![Due::Apply]),
+            JobKind::Join if self.invitation(node).is_some() => {
+                (job.commands, job.stops) = (usual(held), true);
+            }
+            JobKind::Join | JobKind::Start => {
+                job.commands = usual(held);
+                self.coming_in(&mut job, heard);
+            }
+            JobKind::Apply => {
+                job.commands = [held.drain.clone(), usual(held)].concat();
+                self.coming_in(&mut job, heard);
+                job.commands.extend(held.undrain.iter().cloned());
+            }
+            JobKind::Once => {
+                let once = held.apply.iter().filter(|apply| apply.once);
+                job.commands = once.map(|apply| apply.command.clone()).collect();
+                job.clears = vec![Due::Once];
+            }
+            JobKind::Invite(other) => {
+                job.commands.extend(members?.invite.clone());
+                let address = self.heard.get(&other)?.members()?.address.clone();
+                job.variables.extend(about(&other, address));
+                job.expects = None;
+            }
+            JobKind::Forget(other) => {
+                job.commands.extend(members?.forget.clone());
+                job.variables
+                    .extend(about(&other, self.old_address(&other)));
+            }
+            JobKind::Remove => {
+                job.commands.clone_from(&held.remove);
+                job.after = Some(self.after(self.table.note.clone().left(node), false));
+                job.stops = true;
+            }
+        }
+        Some(job)
+    }
+
+    /// For a newcomer whose component has `invite` or `join`: the member's job, and its own that
+    /// follows. What the first prints is the input of the second.
+    pub fn invitation(&self, node: &NodeName) -> Option<(NodeName, Job)> {
+        let heard = self.heard.get(node)?;
+        let members = heard.members()?;
+        members.invite.as_ref().or(members.join.as_ref())?;
+        let mut job = self.bare(node, JobKind::Join)?;
+        job.commands.extend(members.join.clone());
+        self.coming_in(&mut job, heard);
+        Some((self.member()?.clone(), job))
+    }
+
+    fn bare(&self, node: &NodeName, kind: JobKind) -> Option<Job> {
+        let heard = self.heard.get(node)?;
+        Some(Job {
+            node: node.clone(),
+            component: self.component.clone(),
+            release: heard.state.current.as_ref()?.digest,
+            note: heard.stored.as_deref().map(Digest::of),
+            expects: None,
+            variables: vec![("WINDLASS_STEP", kind.word().to_owned())],
+            commands: Vec::new(),
+            units: heard.held?.units.clone(),
+            stops: false,
+            after: None,
+            clears: Vec::new(),
+            kind,
+        })
+    }
+
+    fn coming_in(&self, job: &mut Job, heard: &Heard<'_>) {
+        job.clears = vec![Due::Apply];
+        if let Some(members) = heard.members() {
+            job.commands.push(shell::comes_in(self.component, members));
+            job.after = Some(self.after(self.table.note.clone().came_in(&job.node), true));
+            job.stops = true;
+        }
+    }
+
+    fn after(&self, note: Note<NodeName>, holds_data: bool) -> Vec<u8> {
+        let mut stored = self.stored.clone();
+        stored.update(&note, self.now);
+        stored.bytes(holds_data)
+    }
+
+    /// Empty unless a person chose.
+    fn given_up(&self) -> String {
+        let all = self.table.note.given_up.iter().map(NodeName::as_str);
+        let all = all.filter(|_| self.stored.chosen_at().is_some());
+        all.collect::<Vec<_>>().join(" ")
+    }
+
+    fn old_address(&self, node: &NodeName) -> String {
+        let mut noted = self.stored.addresses();
+        let noted = noted.find_map(|(own, address)| (own == node).then_some(address));
+        let held = self.heard.get(node).and_then(Heard::members);
+        let held = held.map(|own| own.address.as_str());
+        noted.or(held).unwrap_or_default().to_owned()
+    }
+}
+
+/// All of `apply`, as on its first day.
+fn usual(held: &ReleaseComponent) -> Vec<Command> {
+    let usual = held.apply.iter().filter(|own| !own.alone && !own.once);
+    usual.map(|apply| apply.command.clone()).collect()
+}
+
+fn about(node: &NodeName, address: String) -> [(&'static str, String); 2] {
+    [
+        ("WINDLASS_MEMBER", node.to_string()),
+        ("WINDLASS_ADDRESS", address),
+    ]
+}

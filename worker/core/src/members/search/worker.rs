@@ -1,0 +1,329 @@
+//! The worker and the person in the model, and what their steps do to the machines.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use super::plant::{ALL, Broken, Data, Kind, Plant, Service, Set, each, has, is_majority, those};
+use super::rules::{self, Flaw, Lines, Rules};
+use crate::members::{Decision, MemberStep, Note, Verb};
+
+pub(super) type Step = MemberStep<usize>;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct World {
+    pub(super) plant: Plant,
+    pub(super) notes: [Lines; 4],
+    pub(super) wanted: Set,
+    /// The machines that the worker does not reach.
+    pub(super) deaf: Set,
+    /// Nothing has changed for a minute.
+    pub(super) calm: bool,
+    /// A person's word that is not carried out yet.
+    pub(super) chosen: Option<u8>,
+}
+
+impl World {
+    pub(super) fn reached(&self) -> Set {
+        those(ALL & !self.deaf, |i| !self.plant.machines[i].off)
+    }
+
+    /// Times count only by their order.
+    pub(super) fn tidy(mut self) -> Self {
+        let lines = self.notes.as_flattened_mut();
+        let times = lines.iter().fold(1_u64, |set, line| set | 1 << line.0);
+        for line in lines {
+            line.0 = (times & ((1 << line.0) - 1)).count_ones() as u8;
+        }
+        self
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ending {
+    Whole,
+    HalfWay,
+    ReportLost,
+}
+
+pub(super) struct Seen {
+    pub(super) decision: Decision<usize>,
+    stored: [u8; 5],
+    learned: Note<usize>,
+}
+
+type Question = (Plant, Set, Set, bool, [u8; 5]);
+
+pub(super) struct Worker {
+    pub(super) rules: Rules,
+    seen: RefCell<BTreeMap<Question, Rc<Seen>>>,
+}
+
+impl Worker {
+    pub(super) fn new(rules: Rules) -> Self {
+        let seen = RefCell::default();
+        Self { rules, seen }
+    }
+
+    fn read(&self, world: &World, reached: Set) -> Lines {
+        let copies = each(reached).map(|i| world.notes[i]);
+        if self.rules.has(Flaw::WholeNoteCounts) {
+            return copies
+                .max_by_key(|copy| copy.iter().copied().max())
+                .unwrap_or_default();
+        }
+        copies.fold(Lines::default(), |all, copy| {
+            std::array::from_fn(|n| all[n].max(copy[n]))
+        })
+    }
+
+    /// The lines that differ are written anew on all that are reached.
+    fn write(&self, world: &mut World, reached: Set, old: [u8; 5], new: &Note<usize>) {
+        let now = world.notes.as_flattened().iter().map(|line| line.0).max();
+        let (mut lines, new) = (self.read(world, reached), rules::values(new));
+        for n in (0..5).filter(|n| old[*n] != new[*n]) {
+            lines[n] = (now.unwrap_or(0) + 1, new[n]);
+        }
+        each(reached).for_each(|i| world.notes[i] = lines);
+        *world = world.tidy();
+    }
+
+    pub(super) fn look(&self, world: &World) -> Rc<Seen> {
+        let reached = world.reached();
+        let lines = self.read(world, reached);
+        let stored = lines.map(|line| line.1);
+        let question = (world.plant, reached, world.wanted, world.calm, stored);
+        let mut seen = self.seen.borrow_mut();
+        let seen = seen.entry(question).or_insert_with(|| {
+            let table = self.rules.table(&world.plant, reached, world.wanted, lines);
+            Rc::new(Seen {
+                learned: table.learned(),
+                decision: self.rules.decide(table, world.calm),
+                stored,
+            })
+        });
+        Rc::clone(seen)
+    }
+
+    /// One step in `world`, as the worker decided it when it saw `before`.
+    pub(super) fn carry_out(
+        &self,
+        mut world: World,
+        (step, before): (&Step, &World),
+        ending: Ending,
+    ) -> Result<World, Broken> {
+        let (seen, reached, i) = (self.look(before), world.reached(), step.node);
+        let (note, chosen) = (&seen.learned, world.chosen == Some(i as u8));
+        let is_awaited = |j| {
+            note.took_part.contains(&j) || (has(world.wanted, j) && !note.given_up.contains(&j))
+        };
+        let needed = match step.verb {
+            Verb::Join(member) => 1 << member,
+            Verb::Bootstrap if !chosen => those(ALL, is_awaited),
+            _ => 0,
+        };
+        self.write(
+            &mut world,
+            reached,
+            seen.stored,
+            &self.rules.before(step, note.clone()),
+        );
+        world.calm = false;
+        let is_as_seen = self.rules.has(Flaw::NotAskedAgain)
+            || self.rules.answer(&before.plant, i) == self.rules.answer(&world.plant, i);
+        if (needed | 1 << i) & !reached != 0 || !is_as_seen {
+            return Ok(world);
+        }
+        let is_done = self.work(&mut world.plant, step, chosen, ending == Ending::HalfWay)?;
+        let is_lost = ending == Ending::ReportLost;
+        if is_done && !(is_lost && self.rules.has(Flaw::OnlyWorkerNotes)) {
+            let own = rules::note(world.notes[i]);
+            let old = rules::values(&own);
+            let new = if step.verb == Verb::Remove {
+                own.left(&i)
+            } else {
+                own.came_in(&i)
+            };
+            self.write(
+                &mut world,
+                if is_lost { 1 << i } else { reached },
+                old,
+                &new,
+            );
+        }
+        if is_done && chosen && step.verb == Verb::Bootstrap {
+            world.chosen = None;
+        }
+        Ok(world)
+    }
+
+    /// Whether the machine has something to note afterwards.
+    fn work(
+        &self,
+        plant: &mut Plant,
+        step: &Step,
+        chosen: bool,
+        half: bool,
+    ) -> Result<bool, Broken> {
+        let (i, kind) = (step.node, self.rules.kind);
+        let forgets = matches!(step.verb, Verb::Forget(_));
+        if !forgets {
+            let data = plant.data(i);
+            let (rest, all) = (
+                (plant.company(data) & !(1 << i)).count_ones(),
+                data.group.count_ones(),
+            );
+            if has(plant.inside(plant.history), i) && !chosen && 2 * (all - rest) > all && all > 1 {
+                return Err("majority: more than half of the members are stopped");
+            }
+            plant.stop(i, kind);
+        }
+        match step.verb {
+            Verb::Bootstrap => self.bootstrap(plant, i, chosen, half)?,
+            Verb::Start | Verb::Join(_) if !half => self.start(plant, step)?,
+            Verb::Forget(other) if !half && kind != Kind::ByHand => forget(plant, i, other),
+            _ => {}
+        }
+        plant.react(kind);
+        if kind != Kind::ByHand {
+            plant.acked = plant.acked.max(plant.top(plant.inside(plant.history)));
+        }
+        let inside = plant.doing(Service::In);
+        let came_in = !half && !forgets && step.verb != Verb::Remove && has(inside, i);
+        plant.machines[i].marked |= came_in;
+        each(inside).for_each(|j| plant.machines[j].bereft = false);
+        *plant = plant.tidy();
+        Ok(came_in || (!half && step.verb == Verb::Remove))
+    }
+
+    fn bootstrap(
+        &self,
+        plant: &mut Plant,
+        i: usize,
+        chosen: bool,
+        half: bool,
+    ) -> Result<(), Broken> {
+        let (history, old) = (plant.history, plant.machines[i].data);
+        let fresh = plant
+            .disks()
+            .map(|data| data.history)
+            .fold(history, u8::max)
+            + 1;
+        let exists = plant.disks().any(|data| data.history == history);
+        let mut data = old.unwrap_or_default();
+        match old {
+            Some(_) if chosen && self.rules.has(Flaw::IdStays) => data.history = fresh,
+            None if !chosen && exists => return Err("two: founded again beside the old data"),
+            _ if chosen || old.is_none() => (data.history, data.id) = (fresh, fresh),
+            _ if history != 0 && plant.inside(history) != 0 => {
+                return Err("two: begun again while it runs");
+            }
+            _ if data.history != history && exists => {
+                return Err("data: an old history is continued");
+            }
+            _ if data.history == history && data.at < plant.acked => {
+                return Err("data: begun with an older state");
+            }
+            _ => {}
+        }
+        data.group = 1 << i;
+        if half {
+            plant.machines[i].data = old.or(Some(data));
+            return Ok(());
+        }
+        (plant.machines[i].service, plant.machines[i].data) = (Service::In, Some(data));
+        if chosen || data.history != history {
+            (plant.history, plant.acked) = (data.history, data.at);
+        }
+        Ok(())
+    }
+
+    fn start(&self, plant: &mut Plant, step: &Step) -> Result<(), Broken> {
+        let (i, kind) = (step.node, self.rules.kind);
+        let near = plant.doing(Service::In) & plant.near(i);
+        let mut member = each(near).next();
+        if let Verb::Join(inviter) = step.verb {
+            (plant.machines[i].data, plant.machines[i].marked) = (None, false);
+            member = has(near, inviter).then_some(inviter).or(member);
+        }
+        plant.machines[i].service = Service::Runs;
+        if kind == Kind::ByHand && !self.rules.has(Flaw::LinesUnasked) {
+            plant.change(i, |data| data.group = 0);
+        }
+        if let Some(member) = member {
+            plant.enter(i, member, kind)?;
+        }
+        plant.react(kind);
+        if plant.machines[i].data.is_none() {
+            plant.machines[i].service = Service::Stopped;
+        }
+        Ok(())
+    }
+
+    /// The first step that changes something, else a minute passes; `None` if that has, too. A step
+    /// that fails holds up those of its machine, and a bootstrap all.
+    pub(super) fn act(&self, world: &World) -> Result<Option<World>, Broken> {
+        let (seen, kind) = (self.look(world), self.rules.kind);
+        let mut failed: Set = 0;
+        for step in &seen.decision.steps {
+            let about = match step.verb {
+                Verb::Forget(_) if kind == Kind::ByHand => continue,
+                Verb::Forget(other) => other,
+                _ if has(failed, step.node) => continue,
+                _ => step.node,
+            };
+            let new = self.carry_out(*world, (step, world), Ending::Whole)?;
+            if (new.plant, new.notes) != (world.plant, world.notes) {
+                return Ok(Some(new));
+            }
+            if step.verb == Verb::Bootstrap || self.rules.has(Flaw::FailureHoldsUpOthers) {
+                break;
+            }
+            failed |= 1 << about;
+        }
+        if world.calm || (world.plant.apart != 0 && !self.rules.has(Flaw::LinesUnasked)) {
+            return Ok(None);
+        }
+        let mut new = *world;
+        (new.plant, new.calm) = (world.plant.healed(kind)?, true);
+        self.write(&mut new, world.reached(), seen.stored, &seen.learned);
+        Ok(Some(new))
+    }
+
+    /// `windlass bootstrap`, typed and confirmed.
+    pub(super) fn person(&self, mut world: World, i: usize) -> Result<World, Broken> {
+        let reached = world.reached();
+        let lines = self.read(&world, reached);
+        let table = self.rules.table(&world.plant, reached, world.wanted, lines);
+        let note = table
+            .chosen(&i)
+            .ok_or("stuck: the line to type is refused")?;
+        self.write(&mut world, reached, lines.map(|line| line.1), &note);
+        let plant = &mut world.plant;
+        let data = plant.data(i);
+        if note.begins.is_none() {
+            plant.history = data.history;
+            plant.acked = plant.top(plant.inside(data.history));
+        } else if data.history == plant.history {
+            plant.acked = plant.acked.min(data.at);
+        } else {
+            plant.acked = 0;
+        }
+        for j in note.given_up.iter().chain([&i]) {
+            plant.machines[*j].away = None;
+        }
+        *plant = plant.tidy();
+        (world.calm, world.chosen) = (false, note.begins.map(|first| first as u8));
+        Ok(world)
+    }
+}
+
+fn forget(plant: &mut Plant, i: usize, other: usize) {
+    let old = plant.data(i);
+    let members = plant.company(old);
+    let (group, here) = (old.group & !(1 << other), members & !(1 << other));
+    if plant.machines[i].service == Service::In && is_majority(here, group) {
+        let at = plant.top(members) + 1;
+        each(here).for_each(|j| plant.machines[j].data = Some(Data { at, group, ..old }));
+    }
+}

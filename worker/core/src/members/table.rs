@@ -1,0 +1,396 @@
+//! The decision table: from the answers of all machines and their note to what each has to do next.
+//! Silence is never a no: while a machine that may know more does not answer, nothing is begun.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::answer::{Answer, Word};
+use super::note::Note;
+
+/// All that the table decides from.
+#[derive(Debug, Clone)]
+pub struct Table<N> {
+    /// The machines that are to have the component, in the cluster's order.
+    pub wanted: Vec<N>,
+    /// Every machine of the repository, with `None` for silence.
+    pub answers: BTreeMap<N, Option<Answer<N>>>,
+    pub note: Note<N>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct MemberStep<N> {
+    /// Where it runs.
+    pub node: N,
+    pub verb: Verb<N>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Verb<N> {
+    Bootstrap,
+    /// It holds no data, or none that counts; this member invites it.
+    Join(N),
+    /// With its data.
+    Start,
+    Forget(N),
+    Remove,
+}
+
+/// What is not done, and for whom it waits.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", tag = "why", content = "nodes")]
+#[schemars(rename = "MembersWait")]
+pub enum Wait<N> {
+    /// These serve apart from the others.
+    Two(Vec<N>),
+    /// These hold the data of another cluster.
+    Foreign(Vec<N>),
+    /// These have noted data, and find none.
+    Lost(Vec<N>),
+    /// These do not come in.
+    Late(Vec<N>),
+    /// These do not answer, and may have newer data.
+    Silent(Vec<N>),
+    /// These took part, and are empty machines now.
+    Emptied(Vec<N>),
+    /// These do not answer, and their notes may tell of a cluster.
+    Unfounded(Vec<N>),
+    /// It was to begin, and cannot any more.
+    Beginner(N),
+    /// It begins, if no answer changes for a while.
+    Settling(N),
+    /// The machines elect by themselves, and find no majority.
+    NoMajority,
+    /// The machines hold the data of different clusters, or do not all tell how far it got.
+    Histories,
+    /// A person stopped its service on these.
+    ByHand(Vec<N>),
+    /// The gates of what it comes after do not hold on these.
+    Unconnected(Vec<N>),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Decision<N> {
+    /// The first that changes something is done, then all are asked again.
+    pub steps: Vec<MemberStep<N>>,
+    pub wait: Option<Wait<N>>,
+    /// With whom a person could go on: the node for `windlass bootstrap`.
+    pub choice: Option<N>,
+}
+
+impl<N: Ord + Clone> Table<N> {
+    fn word(&self, node: &N) -> Option<Word> {
+        Some(self.answer(node)?.word)
+    }
+
+    fn answer(&self, node: &N) -> Option<&Answer<N>> {
+        self.answers.get(node)?.as_ref()
+    }
+
+    pub fn saying(&self, word: Word) -> impl Iterator<Item = &N> {
+        let all = self.answers.keys();
+        all.filter(move |node| self.word(node) == Some(word))
+    }
+
+    /// Two who are in: they name one id, and each counts the other.
+    fn together(&self, one: &N, other: &N) -> bool {
+        let both = self.answer(one).zip(self.answer(other));
+        both.is_some_and(|(a, b)| a.id == b.id && a.counts(other) && b.counts(one))
+    }
+
+    /// Whom the system counts, according to these.
+    fn listed(&self, nodes: &[&N]) -> BTreeSet<N> {
+        let lists = nodes.iter();
+        let lists = lists.filter_map(|node| self.answer(node)?.members.as_ref());
+        lists.flatten().cloned().collect()
+    }
+
+    /// What the machines have to remember after this look.
+    pub fn learned(&self) -> Note<N> {
+        let mut note = self.note.clone();
+        let inside: Vec<&N> = self.saying(Word::In).collect();
+        let mut counts = inside.clone();
+        counts.retain(|node| !note.given_up.contains(node));
+        // Given up, but in while nobody else is: it counts after all.
+        let counts = if counts.is_empty() { &inside } else { &counts };
+        let is_one = |first: &&&N| counts.iter().all(|node| self.together(first, node));
+        let Some(first) = counts.first().filter(is_one) else {
+            return note;
+        };
+        let mut cluster = inside.clone();
+        cluster.retain(|node| self.together(first, node));
+        let listed = self.listed(&cluster);
+        note.took_part.retain(|node| {
+            let is_out = self.word(node) == Some(Word::Out);
+            listed.is_empty() || listed.contains(node) || self.wanted.contains(node) || is_out
+        });
+        let is_empty = |node: &N| matches!(self.word(node), Some(Word::None | Word::Lost));
+        let overtaken = note.begins.take().filter(is_empty);
+        note.given_up.extend(overtaken);
+        cluster.into_iter().fold(note, Note::came_in)
+    }
+
+    /// A person's word: what `node` holds counts, also if that is nothing, and nobody else is waited
+    /// for. `None` if it does not answer, or others serve without it.
+    pub fn chosen(&self, node: &N) -> Option<Note<N>> {
+        let (mut note, word) = (self.learned(), self.word(node)?);
+        if word == Word::In {
+            // Who is silent may be in.
+            let heard = self.answers.keys().filter(|own| self.word(own).is_some());
+            let is_kept = |own: &N| self.word(own) == Some(Word::In) && self.together(node, own);
+            for other in heard.filter(|own| *own != node && !is_kept(own)) {
+                note.took_part.remove(other);
+                note.given_up.insert(other.clone());
+            }
+            note.begins = None;
+            return Some(note);
+        }
+        if self.saying(Word::In).next().is_some() {
+            return None;
+        }
+        let all = self.answers.keys().chain(&note.took_part);
+        Some(Note {
+            took_part: BTreeSet::from_iter((word == Word::Out).then(|| node.clone())),
+            given_up: all.filter(|own| *own != node).cloned().collect(),
+            begins: Some(node.clone()),
+        })
+    }
+
+    /// `settled`: no answer has changed for a while.
+    pub fn decide(&self, settled: bool) -> Decision<N> {
+        let mut table = self.clone();
+        table.note = self.learned();
+        // A person has said that these may be empty.
+        for node in table.note.given_up.iter().chain(&table.note.begins) {
+            if let Some(Some(answer)) = table.answers.get_mut(node)
+                && answer.word == Word::Lost
+            {
+                answer.word = Word::None;
+            }
+        }
+        Rows::new(&table, settled).decide()
+    }
+}
+
+/// The machines by what they said, without those whose data does not count.
+struct Rows<'a, N> {
+    table: &'a Table<N>,
+    settled: bool,
+    /// Wanted, or took part.
+    everybody: Vec<&'a N>,
+    inside: Vec<&'a N>,
+    out: Vec<&'a N>,
+    lost: Vec<&'a N>,
+    silent: Vec<&'a N>,
+}
+
+fn owned<N: Clone>(nodes: &[&N]) -> Vec<N> {
+    nodes.iter().copied().cloned().collect()
+}
+
+fn only<'a, N>(nodes: impl IntoIterator<Item = &'a N>, is: impl Fn(&N) -> bool) -> Vec<&'a N> {
+    nodes.into_iter().filter(|node| is(node)).collect()
+}
+
+fn step<N: Clone>(node: &N, verb: Verb<N>) -> MemberStep<N> {
+    let node = node.clone();
+    MemberStep { node, verb }
+}
+
+impl<'a, N: Ord + Clone> Rows<'a, N> {
+    fn new(table: &'a Table<N>, settled: bool) -> Self {
+        let (note, wanted) = (&table.note, &table.wanted);
+        let others = note.took_part.iter().filter(|own| !wanted.contains(own));
+        let everybody: Vec<&N> = wanted.iter().chain(others).collect();
+        let counts = |node: &N| !note.given_up.contains(node);
+        let says = |node: &N, word| table.word(node) == Some(word);
+        let is_silent = |node: &N| {
+            table.word(node).is_none() && (note.took_part.contains(node) || counts(node))
+        };
+        let all = || everybody.iter().copied();
+        Self {
+            inside: only(table.saying(Word::In), counts),
+            out: only(all(), |node| says(node, Word::Out) && counts(node)),
+            lost: only(all(), |node| says(node, Word::Lost)),
+            silent: only(all(), is_silent),
+            table,
+            settled,
+            everybody,
+        }
+    }
+
+    fn decide(&self) -> Decision<N> {
+        let staying = self.table.wanted.iter().find(|n| self.inside.contains(n));
+        if let Some(member) = staying.or_else(|| self.inside.first().copied()) {
+            return self.around(member);
+        }
+        let begins = self.table.note.begins.as_ref();
+        let chosen = begins.and_then(|first| self.with_beginner(first));
+        chosen.unwrap_or_else(|| self.without_anybody())
+    }
+
+    fn is_wanted(&self, node: &N) -> bool {
+        self.table.wanted.contains(node)
+    }
+
+    fn position(&self, node: &N) -> Option<u64> {
+        self.table.answer(node)?.position
+    }
+
+    /// Of equal ones the first in order.
+    fn furthest(&self) -> Option<&'a N> {
+        let heard = only(&self.table.wanted, |node| self.table.word(node).is_some());
+        let among = if self.out.is_empty() {
+            &heard
+        } else {
+            &self.out
+        };
+        let reversed = among.iter().copied().rev();
+        reversed.max_by_key(|node| self.position(node).unwrap_or(0))
+    }
+
+    fn waits(&self, wait: Wait<N>) -> Decision<N> {
+        Decision {
+            steps: Vec::new(),
+            wait: Some(wait),
+            choice: self.furthest().cloned(),
+        }
+    }
+
+    /// Everybody else comes in.
+    fn following(&self, first: &N) -> Vec<MemberStep<N>> {
+        let starts = self.out.iter().filter(|node| **node != first);
+        let known = [&self.inside, &self.out, &self.lost];
+        let joins = self.table.wanted.iter().filter(|node| {
+            let is_known = known.iter().any(|some| some.contains(node));
+            self.table.word(node).is_some() && *node != first && !is_known
+        });
+        let joins = joins.map(|node| step(node, Verb::Join(first.clone())));
+        let starts = starts.map(|node| step(*node, Verb::Start));
+        starts.chain(joins).collect()
+    }
+
+    fn begun_by(&self, first: &N) -> Decision<N> {
+        let mut steps = vec![step(first, Verb::Bootstrap)];
+        steps.extend(self.following(first));
+        Decision {
+            steps,
+            wait: None,
+            choice: None,
+        }
+    }
+
+    /// Somebody is in: the others come in, and who leaves goes last.
+    fn around(&self, member: &N) -> Decision<N> {
+        let table = self.table;
+        let id = |node: &N| table.answer(node).map(|answer| &answer.id);
+        let apart = only(self.inside.clone(), |node| !table.together(member, node));
+        let foreign = only(self.out.clone(), |node| id(node) != id(member));
+        let late = only(self.out.clone(), |n| self.settled && self.is_wanted(n));
+        let steps = match apart.is_empty() {
+            true => self.steps_around(member, &foreign),
+            false => Vec::new(),
+        };
+        let some = |nodes: &[&N]| Some(owned(nodes)).filter(|nodes| !nodes.is_empty());
+        let wait = some(&apart).map(Wait::Two);
+        let wait = wait.or_else(|| some(&foreign).map(Wait::Foreign));
+        let wait = wait.or_else(|| some(&self.lost).map(Wait::Lost));
+        let wait = wait.or_else(|| some(&late).map(Wait::Late));
+        Decision {
+            steps,
+            choice: wait.is_some().then(|| member.clone()),
+            wait,
+        }
+    }
+
+    fn steps_around(&self, member: &N, foreign: &[&N]) -> Vec<MemberStep<N>> {
+        let table = self.table;
+        let listed = table.listed(&self.inside);
+        let forget = |node: &N| step(member, Verb::Forget(node.clone()));
+        // These serve on apart from those who count, or might elect with an empty machine.
+        let given_up = only(table.saying(Word::In), |n| table.note.given_up.contains(n));
+        let unwanted = only(self.out.clone(), |node| !self.is_wanted(node));
+        let stopped = given_up.into_iter().chain(unwanted);
+        let mut steps: Vec<_> = stopped.map(|node| step(node, Verb::Remove)).collect();
+        let is_gone = |node: &N| !self.is_wanted(node) || table.word(node) == Some(Word::None);
+        let gone = only(&listed, |node| {
+            !self.inside.contains(&node) && is_gone(node)
+        });
+        steps.extend(gone.into_iter().map(forget));
+        let following = self.following(member).into_iter();
+        steps.extend(
+            following.filter(|it| self.is_wanted(&it.node) && !foreign.contains(&&it.node)),
+        );
+        if table.wanted.iter().all(|node| self.inside.contains(&node)) {
+            let leaves = |node: &N| !self.is_wanted(node) && self.inside.contains(&node);
+            for node in only(self.everybody.clone(), leaves) {
+                steps.extend(listed.contains(node).then(|| forget(node)));
+                steps.push(step(node, Verb::Remove));
+            }
+        }
+        steps
+    }
+
+    fn missing(&self) -> Option<Wait<N>> {
+        if !self.silent.is_empty() {
+            return Some(Wait::Silent(owned(&self.silent)));
+        }
+        (!self.lost.is_empty()).then(|| Wait::Lost(owned(&self.lost)))
+    }
+
+    /// Somebody was chosen to begin, and it is not done. `None` if that choice has lapsed.
+    fn with_beginner(&self, first: &N) -> Option<Decision<N>> {
+        let note = &self.table.note;
+        let Some(word) = self.table.word(first) else {
+            return Some(self.waits(Wait::Silent(vec![first.clone()])));
+        };
+        if word == Word::None && note.took_part.contains(first) {
+            return Some(self.waits(Wait::Beginner(first.clone())));
+        }
+        if let Some(wait) = self.missing() {
+            return Some(self.waits(wait));
+        }
+        if word != Word::None || self.is_wanted(first) {
+            return Some(self.begun_by(first));
+        }
+        // What a person gave up was given up for this one alone.
+        (!note.given_up.is_empty()).then(|| self.waits(Wait::Beginner(first.clone())))
+    }
+
+    fn without_anybody(&self) -> Decision<N> {
+        let (table, out) = (self.table, &self.out);
+        let untold = only(out.clone(), |node| self.position(node).is_none());
+        if !out.is_empty() && untold.len() == out.len() {
+            // They elect by themselves, so to start them founds nothing.
+            let starts = out.iter().filter(|_| self.settled);
+            return Decision {
+                steps: starts.map(|node| step(*node, Verb::Start)).collect(),
+                ..self.waits(Wait::NoMajority)
+            };
+        }
+        if let Some(wait) = self.missing() {
+            return self.waits(wait);
+        }
+        let emptied = only(table.note.members(), |n| table.word(n) == Some(Word::None));
+        if !emptied.is_empty() {
+            return self.waits(Wait::Emptied(owned(&emptied)));
+        }
+        let ids = out.iter().filter_map(|node| Some(&table.answer(node)?.id));
+        if ids.collect::<BTreeSet<_>>().len() > 1 || !untold.is_empty() {
+            return self.waits(Wait::Histories);
+        }
+        let unheard = only(table.answers.keys(), |node| table.word(node).is_none());
+        if out.is_empty() && !unheard.is_empty() {
+            return self.waits(Wait::Unfounded(owned(&unheard)));
+        }
+        match self.furthest() {
+            Some(first) if out.is_empty() || self.settled => self.begun_by(first),
+            first => Decision {
+                steps: Vec::new(),
+                wait: first.cloned().map(Wait::Settling),
+                choice: None,
+            },
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! What the look adds to the table: notes on the nodes, and what must not be done here.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::{Answer, JobKind, Look, Machines, Wait};
+use crate::ids::{ComponentName, NodeName};
+use crate::observed::{Due, NodeObservation, Observed};
+use crate::plan::fixtures::{self, member, node, now, says};
+use crate::report;
+
+struct Scene {
+    name: ComponentName,
+    machines: Machines,
+    observed: Observed,
+    now: Timestamp,
+}
+
+impl Scene {
+    /// Three machines that said this at a first look.
+    fn new(said: [&str; 3]) -> Self {
+        let order = ["a", "b", "c"].map(node).to_vec();
+        let seen = order.iter().map(|name| {
+            let release = fixtures::release(name.as_str(), "c", &[], vec![member("db")], vec![]);
+            let state = Box::new(fixtures::state(Some(&release)));
+            (name.clone(), NodeObservation::State(state))
+        });
+        let mut scene = Self {
+            name: "db".parse().unwrap(),
+            observed: Observed {
+                nodes: seen.collect(),
+                found: BTreeMap::new(),
+            },
+            machines: Machines {
+                cluster: vec![fixtures::cluster()],
+                order,
+                addresses: BTreeMap::new(),
+            },
+            now: now(),
+        };
+        scene.say(said);
+        scene.with(|_| ());
+        scene
+    }
+
+    fn own(&mut self, name: &NodeName) -> &mut crate::observed::ComponentState {
+        let Some(NodeObservation::State(state)) = self.observed.nodes.get_mut(name) else {
+            panic!("{name} does not answer");
+        };
+        state.components.entry(self.name.clone()).or_default()
+    }
+
+    fn say(&mut self, said: [&str; 3]) {
+        for (name, said) in self.machines.order.clone().iter().zip(said) {
+            self.own(name).reply = Some(says(said));
+        }
+    }
+
+    /// Looks, and stores the notes.
+    fn with<T>(&mut self, ask: impl FnOnce(&mut Look<'_>) -> T) -> T {
+        let wanted = Some((self.machines.order.as_slice(), self.now));
+        let mut look = Look::new(
+            &self.name,
+            (&self.machines, &self.observed),
+            wanted,
+            self.now,
+        );
+        let (answer, notes) = (ask(&mut look), look.notes());
+        for (name, _, bytes) in notes {
+            self.own(&name).note = Some(bytes);
+        }
+        answer
+    }
+
+    fn due(&mut self, settled: bool) -> Vec<String> {
+        self.with(|look| look.standing(settled, &look.due(settled, |_, _| true)).next)
+    }
+
+    fn told(&mut self) -> String {
+        let standing = self.with(|look| look.standing(true, &[]));
+        let message =
+            report::members::message(&standing, &self.now.to_zoned(jiff::tz::TimeZone::UTC));
+        report::terminal::Layout::default().message(&message)
+    }
+
+    fn after(&mut self, minutes: i64) {
+        self.now += SignedDuration::from_mins(minutes);
+    }
+}
+
+const IN: [&str; 3] = ["in id=x"; 3];
+
+#[test]
+fn only_the_three_words_with_their_keys_are_answers() {
+    let parse = |line| Answer::parse(line, |name| (name != "stranger").then(|| name.to_owned()));
+    for silent in [
+        "",
+        "ok",
+        "lost",
+        "in id",
+        "in id=",
+        "out position=-1",
+        "out colour=red",
+    ] {
+        assert_eq!(parse(silent), None, "{silent}");
+    }
+    let members = parse("in id=1 members=a,stranger").unwrap().members;
+    assert_eq!(Vec::from_iter(members.unwrap()), ["a"]);
+}
+
+#[test]
+fn after_a_power_cut_it_waits_for_a_silent_machine_and_offers_the_line_late() {
+    let mut scene = Scene::new(IN);
+    scene.say(["out id=x position=7", "out id=x position=9", ""]);
+    assert_eq!(scene.due(true), [""; 0]);
+    let early = scene.told();
+    assert!(
+        early.starts_with("db is out on every machine since 20:00 and waits for c."),
+        "{early}"
+    );
+    assert!(!early.contains("windlass bootstrap"), "{early}");
+    scene.after(2);
+    assert!(scene.told().contains("windlass bootstrap db b"));
+    scene.say([
+        "out id=x position=7",
+        "out id=x position=9",
+        "out id=x position=9",
+    ]);
+    assert_eq!(scene.due(false), [""; 0]);
+    assert_eq!(scene.due(true), ["b bootstraps", "a starts", "c starts"]);
+}
+
+#[test]
+fn empty_disks_found_nothing_where_it_was_founded_before() {
+    let mut scene = Scene::new(IN);
+    scene.say(["none"; 3]);
+    assert_eq!(scene.due(true), [""; 0]);
+    assert!(scene.told().contains("Is a disk not mounted?"));
+    assert_eq!(
+        Scene::new(["none"; 3]).due(false),
+        ["a bootstraps", "b joins", "c joins"]
+    );
+}
+
+#[test]
+fn a_persons_word_names_who_is_given_up_and_lasts_an_hour() {
+    let mut scene = Scene::new(IN);
+    scene.say(["out id=x position=7", "out id=x position=9", ""]);
+    assert_eq!(scene.with(|look| look.choose(&node("c"))), None);
+    assert_eq!(
+        scene.with(|look| look.choose(&node("a"))).unwrap(),
+        ["b", "c"].map(node)
+    );
+    assert_eq!(scene.due(false), ["a bootstraps", "b joins"]);
+    let job = scene
+        .with(|look| look.job(&node("a"), JobKind::Bootstrap))
+        .unwrap();
+    assert!(
+        job.variables
+            .contains(&("WINDLASS_GIVEN_UP", "b c".to_owned()))
+    );
+    scene.after(61);
+    assert_eq!(scene.due(true), [""; 0]);
+    scene.say(["out id=x", "in id=x", ""]);
+    assert_eq!(scene.with(|look| look.choose(&node("a"))), None);
+}
+
+#[test]
+fn what_a_person_stopped_is_not_started_and_what_runs_gets_time() {
+    let mut scene = Scene::new(IN);
+    scene.say(["in id=x", "out id=x", "out id=x"]);
+    scene.own(&node("b")).reply.as_mut().unwrap().by_hand = true;
+    scene.own(&node("c")).reply.as_mut().unwrap().runs = true;
+    assert_eq!(scene.due(false), [""; 0]);
+    assert_eq!(scene.due(true), ["c starts"]);
+    let wait = scene.with(|look| look.decide(true).wait);
+    assert_eq!(wait, Some(Wait::ByHand(vec![node("b")])));
+    scene.say(["out"; 3]);
+    scene.own(&node("c")).reply.as_mut().unwrap().runs = true;
+    assert_eq!(scene.due(true), ["a starts", "b starts"]);
+}
+
+#[test]
+fn a_restart_that_a_turn_left_waits_until_all_are_in() {
+    let mut scene = Scene::new(IN);
+    scene.own(&node("b")).due.insert(Due::Apply);
+    assert_eq!(scene.due(true), ["b applies its files"]);
+    scene.say(["in id=x", "in id=x", ""]);
+    assert_eq!(scene.due(true), [""; 0]);
+}
+
+#[test]
+fn a_machines_own_line_outlives_an_older_copy_and_a_broken_note_stays() {
+    let mut scene = Scene::new(["in id=x", "none", "none"]);
+    scene.with(|look| look.prepare(&node("b"), &JobKind::Join));
+    let job = scene
+        .with(|look| look.job(&node("b"), JobKind::Join))
+        .unwrap();
+    scene.own(&node("b")).note = job.after;
+    scene.say(["out id=x position=1", "out id=x position=2", "none"]);
+    assert_eq!(scene.due(true)[0], "b bootstraps");
+    scene.own(&node("b")).note = Some(b"{".to_vec());
+    assert!(scene.told().contains("b: silent: its note cannot be read"));
+    assert_eq!(scene.own(&node("b")).note.as_deref(), Some(&b"{"[..]));
+}

@@ -1,0 +1,256 @@
+//! Fits turns to components with `members`. A turn restarts a member only if that is in, and more than
+//! half stay in without it. For one that is not in, a turn only brings the files: who begins or joins,
+//! the table decides after the roll. So a release is never taken back because a member was down before.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::input::Input;
+use super::{Skipped, Turn};
+use crate::codes::plan as codes;
+use crate::finding::Finding;
+use crate::ids::{ComponentName, NodeName};
+use crate::members::{Note, StoredNote, Word, shell};
+use crate::observed::Due;
+use crate::release::{Command, ReleaseComponent};
+
+type Turns = BTreeMap<NodeName, Turn>;
+
+/// One component with `members`, as the nodes have it and as the commit wants it.
+pub(super) struct System<'a> {
+    input: &'a Input<'a>,
+    name: &'a ComponentName,
+    /// In the cluster's order.
+    wanted: Vec<&'a NodeName>,
+    inside: BTreeSet<&'a NodeName>,
+    note: Note<NodeName>,
+}
+
+pub(super) fn systems<'a>(input: &'a Input<'a>) -> Vec<System<'a>> {
+    let held = input.observed.states();
+    let held = held.filter_map(|state| state.current.as_ref());
+    let new = input.bundle.releases.values().map(|release| &release.meta);
+    let all = held.chain(new).flat_map(|release| &release.components);
+    let names = all.filter(|own| own.members.is_some()).map(|own| &own.name);
+    let names: BTreeSet<&ComponentName> = names.collect();
+    let systems = names.into_iter().map(|name| System::new(input, name));
+    systems.collect()
+}
+
+impl<'a> System<'a> {
+    fn new(input: &'a Input<'a>, name: &'a ComponentName) -> Self {
+        let mut stored = StoredNote::default();
+        let own = input.observed.states();
+        for own in own.filter_map(|state| state.components.get(name)) {
+            stored.merge(&StoredNote::read(own.note.as_deref()).unwrap_or_default());
+        }
+        let mut system = Self {
+            input,
+            name,
+            wanted: Vec::new(),
+            inside: BTreeSet::new(),
+            note: stored.note(),
+        };
+        let order = || input.outline.order.iter();
+        system.wanted = order().filter(|n| system.target(n).is_some()).collect();
+        system.inside = order().filter(|node| system.says_in(node)).collect();
+        system
+    }
+
+    fn held(&self, node: &NodeName) -> Option<&'a ReleaseComponent> {
+        self.input.observed.state(node)?.component(self.name)
+    }
+
+    fn target(&self, node: &NodeName) -> Option<&'a ReleaseComponent> {
+        let release = self.input.bundle.releases.get(node)?;
+        release.meta.component(self.name)
+    }
+
+    /// A preview asks no `state`, and goes by the note.
+    fn says_in(&self, node: &NodeName) -> bool {
+        let state = self.input.observed.state(node);
+        let own = state.and_then(|state| state.components.get(self.name));
+        let is_member = self.held(node).is_some_and(|own| own.members.is_some());
+        let Some(reply) = own.and_then(|own| own.reply.as_ref()) else {
+            let is_noted = own.is_none() || self.note.members().any(|own| own == node);
+            return is_member && is_noted;
+        };
+        reply.said.as_deref().is_ok_and(Word::is_in)
+    }
+
+    pub(super) fn is(&self, name: &ComponentName) -> bool {
+        self.name == name
+    }
+
+    pub(super) fn is_in(&self, node: &NodeName) -> bool {
+        self.inside.contains(node)
+    }
+
+    fn members(&self) -> BTreeSet<&NodeName> {
+        let inside = self.inside.iter().copied();
+        inside.chain(self.note.members()).collect()
+    }
+
+    /// Those that take part and are to have it no more. The last one leaves as from any component.
+    fn leavers(&self) -> Vec<&NodeName> {
+        let mut leavers = self.members();
+        leavers.retain(|node| self.held(node).is_some() && !self.wanted.contains(node));
+        let is_ended = self.wanted.is_empty() && self.inside.len() < 2;
+        leavers.into_iter().filter(|_| !is_ended).collect()
+    }
+
+    /// Refuses a commit that would leave too few of those that serve now.
+    pub(super) fn refusal(&self) -> Option<Finding> {
+        let leaving = self.leavers().into_iter().filter(|node| self.is_in(node));
+        let leaving: Vec<&NodeName> = leaving.collect();
+        let staying = self.inside.len() - leaving.len();
+        let all_in = self.wanted.iter().all(|node| self.is_in(node));
+        if leaving.is_empty() || staying > leaving.len() || (staying > 0 && all_in) {
+            return None;
+        }
+        let message = format!(
+            "{} would lose {}, and {staying} of its members that are in would stay",
+            self.name,
+            names(leaving)
+        );
+        let hint = match self.wanted.is_empty() {
+            true => "to end it, first take all members away but one",
+            false => "first add the new members, and take the old ones away in a later commit",
+        };
+        let finding = Finding::error(codes::MEMBERS_LEAVE, message);
+        Some(finding.in_component(self.name).hint(hint))
+    }
+
+    /// The nodes whose turns must wait, with the reason.
+    pub(super) fn held_back(&self, turns: &Turns) -> Vec<Skipped> {
+        let (name, leavers, members) = (self.name, self.leavers(), self.members());
+        let absent = members.iter().copied().filter(|node| !self.is_in(node));
+        let absent: Vec<&NodeName> = absent.collect();
+        let mut all = self.wanted.iter().chain(&leavers);
+        // Before the others' firewalls and meshes drop it, while it still counts.
+        let leaves_now = !leavers.is_empty() && all.all(|node| self.is_in(node));
+        let stays_whole = absent.is_empty() || self.inside.len() * 2 > members.len() + 2;
+        let held = turns.iter().filter_map(|(node, turn)| {
+            let why = if leavers.contains(&node) {
+                format!("it leaves {name} first, once all who stay are in")
+            } else if leaves_now && self.is_in(node) {
+                format!("{} must leave {name} first", names(leavers.clone()))
+            } else if self.restarts(turn) && !stays_whole {
+                let (left, all) = (self.inside.len() - 1, members.len());
+                let absent = names(absent.clone());
+                format!(
+                    "{name} waits for {absent}: a restart here would leave {left} of {all} members"
+                )
+            } else {
+                return None;
+            };
+            let node = node.clone();
+            Some(Skipped { node, why })
+        });
+        held.collect()
+    }
+
+    /// Actions that are `alone` are taken to leave a member running.
+    fn restarts(&self, turn: &Turn) -> bool {
+        let apply = self.target(&turn.node).into_iter();
+        let mut usual = apply.flat_map(|own| &own.apply).filter(|own| !own.alone);
+        self.is_in(&turn.node) && usual.any(|own| turn.forward.contains(&own.command))
+    }
+
+    /// The nodes that must not have their turns side by side.
+    pub(super) fn restarted(&self, turns: &Turns) -> BTreeSet<NodeName> {
+        let restarted = turns.values().filter(|turn| self.restarts(turn));
+        restarted.map(|turn| turn.node.clone()).collect()
+    }
+
+    /// `earlier`: the nodes that hold the new release while this one goes forward, or back.
+    pub(super) fn fit(&self, turn: &mut Turn, earlier: &[NodeName]) {
+        let node = turn.node.clone();
+        let Some(target) = self.target(&node) else {
+            // Going back must not start what the table has stopped.
+            turn.backward.retain(|own| !self.is(&own.component));
+            return;
+        };
+        let Some(members) = &target.members else {
+            return;
+        };
+        turn.gates.retain(|gate| {
+            !self.is(&gate.component) || gate.needs.iter().all(|other| self.is_in(other))
+        });
+        if !self.is_in(&node) {
+            return defer(
+                turn,
+                self.name,
+                self.held(&node).is_none(),
+                self.later(&node),
+            );
+        }
+        if !self.restarts(turn) {
+            return undrained(turn, self.name);
+        }
+        let mut comes_in = shell::comes_in(self.name, members);
+        if self.members().len() < 3 {
+            comes_in.label += " (with fewer than three members it may stand still meanwhile)";
+        }
+        insert_last(&mut turn.forward, comes_in);
+        if let Some(before) = self.held(&node).and_then(|own| own.members.as_ref()) {
+            insert_last(&mut turn.backward, shell::comes_in(self.name, before));
+        }
+        let others = self.inside.iter().filter(|other| ***other != node);
+        turn.company.extend(others.filter_map(|other| {
+            let own = match earlier.contains(other) {
+                true => self.target(other),
+                false => self.held(other),
+            };
+            let gate = shell::is_in(self.name, own?.members.as_ref()?, other);
+            Some(((*other).clone(), gate))
+        }));
+    }
+
+    /// What follows the roll on a node that is not in.
+    fn later(&self, node: &NodeName) -> String {
+        let (name, members) = (self.name, self.members());
+        let what = match self.wanted.first() {
+            _ if members.contains(node) => format!("{name} is restarted once it can be"),
+            Some(first) if members.is_empty() && *first == node => {
+                format!("{name} is founded here, if no machine has it")
+            }
+            _ => format!("it joins {name}"),
+        };
+        format!("after the last turn: {what}")
+    }
+}
+
+/// Replaces a component's commands and gates in a turn by a mark that a later look finds.
+pub(super) fn defer(turn: &mut Turn, name: &ComponentName, is_new: bool, label: String) {
+    let mark = shell::later(name, Due::Apply, label);
+    let replace = |commands: &mut Vec<Command>, is_due: bool| {
+        let count = commands.len();
+        commands.retain(|own| own.component != *name);
+        if is_due || commands.len() < count {
+            commands.push(mark.clone());
+        }
+    };
+    replace(&mut turn.forward, is_new);
+    if !is_new {
+        replace(&mut turn.backward, false);
+    }
+    turn.gates.retain(|gate| gate.component != *name);
+    undrained(turn, name);
+}
+
+fn undrained(turn: &mut Turn, name: &ComponentName) {
+    turn.drain.retain(|own| own.component != *name);
+    turn.undrain.retain(|own| own.component != *name);
+}
+
+/// After the last command of its component, so that those of later components find it in.
+fn insert_last(commands: &mut Vec<Command>, command: Command) {
+    let mut own = commands.iter();
+    let last = own.rposition(|own| own.component == command.component);
+    commands.insert(last.map_or(commands.len(), |last| last + 1), command);
+}
+
+fn names(nodes: Vec<&NodeName>) -> String {
+    let names: Vec<&str> = nodes.into_iter().map(NodeName::as_str).collect();
+    names.join(" and ")
+}

@@ -1,0 +1,156 @@
+//! Turns of components with `members`, and actions with `once`.
+
+use super::fixtures::{PlanFixture, bundle, component, gate, member, node, release, says, state};
+use super::{Plan, Turn};
+use crate::codes::plan::MEMBERS_LEAVE;
+use crate::model::Wave;
+use crate::release::{Apply, Command, Release, ReleaseComponent};
+use crate::yaml::At;
+
+const NAMES: [&str; 3] = ["a", "b", "c"];
+
+fn with(name: &str, text: &str, components: Vec<ReleaseComponent>) -> Release {
+    let paths: Vec<String> = components
+        .iter()
+        .map(|own| format!("/etc/{}", own.name))
+        .collect();
+    let names: Vec<String> = components.iter().map(|own| own.name.to_string()).collect();
+    let files = paths.iter().zip(&names);
+    let files: Vec<_> = files
+        .map(|(path, own)| (path.as_str(), own.as_str(), text))
+        .collect();
+    let gates = names.iter().map(|own| gate(own, own)).collect();
+    release(name, "c", &files, components, gates)
+}
+
+/// Three nodes that may all go at once. `None`: the node does not have `db` yet.
+fn fixture(said: [Option<&str>; 3], new: impl Fn(&str) -> Vec<ReleaseComponent>) -> PlanFixture {
+    let states = NAMES.into_iter().zip(said).map(|(name, said)| {
+        let held = Vec::from_iter(said.map(|_| member("db")));
+        let mut state = state(Some(&with(name, "old", held)));
+        let own = state.components.entry("db".parse().unwrap()).or_default();
+        own.reply = said.map(says);
+        (name, state)
+    });
+    let releases = NAMES.map(|name| with(name, "new", new(name)));
+    let mut fixture = PlanFixture::new(bundle("d", releases.to_vec()), states.collect());
+    fixture.policy.serial = vec![At::nowhere(Wave::Count(3))];
+    fixture
+}
+
+fn labels(commands: &[Command]) -> Vec<&str> {
+    commands.iter().map(|own| own.label.as_str()).collect()
+}
+
+fn turn<'a>(plan: &'a Plan, name: &str) -> &'a Turn {
+    &plan.turns[&node(name)]
+}
+
+fn skipped(plan: &Plan) -> Vec<String> {
+    let all = plan.skipped.iter();
+    all.map(|own| format!("{}: {}", own.node, own.why))
+        .collect()
+}
+
+const IN: [Option<&str>; 3] = [Some("in"); 3];
+
+#[test]
+fn members_restart_one_at_a_time_while_the_others_are_in() {
+    let plan = fixture(IN, |_| vec![member("db")]).plan();
+    assert_eq!(plan.waves, NAMES.map(|name| vec![node(name)]));
+    let own = turn(&plan, "b");
+    assert_eq!(labels(&own.forward), ["reload db", "wait until db is in"]);
+    assert_eq!(labels(&own.backward), labels(&own.forward));
+    let company: Vec<&str> = own.company.iter().map(|(node, _)| node.as_str()).collect();
+    assert_eq!(company, ["a", "c"]);
+}
+
+#[test]
+fn a_first_roll_only_brings_files_also_of_what_comes_after() {
+    let app = ReleaseComponent {
+        needs: vec!["db".parse().unwrap()],
+        ..component("app", &[])
+    };
+    let plan = fixture([None; 3], |_| vec![member("db"), app.clone()]).plan();
+    assert_eq!(
+        labels(&turn(&plan, "a").forward),
+        [
+            "after the last turn: db is founded here, if no machine has it",
+            "after the last turn: app is applied"
+        ]
+    );
+    assert_eq!(
+        labels(&turn(&plan, "b").forward)[0],
+        "after the last turn: it joins db"
+    );
+    assert!(plan.turns.values().all(|turn| turn.gates.is_empty()));
+}
+
+#[test]
+fn a_restart_waits_where_no_majority_would_be_left() {
+    let mut fixture = fixture(IN, |_| vec![member("db")]);
+    let noted = br#"{"machines":{"c":{"at":"2026-01-01T00:00:00Z","value":{"took_part":true,"given_up":false}}}}"#;
+    let own = fixture.state("c").components.values_mut().next().unwrap();
+    (own.note, own.reply) = (Some(noted.to_vec()), Some(says("out")));
+    let plan = fixture.plan();
+    let why = "db waits for c: a restart here would leave 1 of 3 members";
+    assert_eq!(skipped(&plan), [format!("a: {why}"), format!("b: {why}")]);
+    // The one that is out gets its correction, and nothing there can fail.
+    let own = turn(&plan, "c");
+    assert_eq!(
+        labels(&own.forward),
+        ["after the last turn: db is restarted once it can be"]
+    );
+    assert!(own.gates.is_empty() && own.drain.is_empty());
+}
+
+#[test]
+fn what_is_enough_alone_restarts_nobody() {
+    let mut db = member("db");
+    let mut live = db.apply[0].clone();
+    (live.alone, live.when) = (true, vec!["/etc/db".to_owned()]);
+    live.command.label = "set it live".to_owned();
+    db.apply.push(live);
+    let plan = fixture(IN, |_| vec![db.clone()]).plan();
+    assert_eq!(plan.waves.len(), 1);
+    let own = turn(&plan, "a");
+    assert_eq!(labels(&own.forward), ["set it live"]);
+    assert!(own.company.is_empty() && own.drain.is_empty());
+}
+
+#[test]
+fn who_leaves_goes_before_any_turn_and_somebody_must_stay() {
+    let kept = |names: &'static str| {
+        move |name: &str| Vec::from_iter(names.contains(name).then(|| member("db")))
+    };
+    let plan = fixture(IN, kept("ab")).plan();
+    assert!(plan.turns.is_empty() && !plan.findings.has_errors());
+    assert_eq!(skipped(&plan)[0], "a: c must leave db first");
+    let is_refused = |plan: Plan| plan.findings.iter().any(|own| own.code == MEMBERS_LEAVE);
+    assert!(is_refused(fixture(IN, kept("")).plan()));
+    assert!(is_refused(
+        fixture([Some("in"), Some("in"), None], kept("bc")).plan()
+    ));
+    let last = fixture([Some("in"), None, None], kept("")).plan();
+    assert_eq!(labels(&turn(&last, "a").forward), ["stop db"]);
+    assert!(!is_refused(last));
+}
+
+#[test]
+fn once_runs_in_the_last_turn_and_again_when_the_first_has_gone_back() {
+    let mut job = component("job", &[]);
+    job.apply = vec![Apply {
+        once: true,
+        ..job.apply[0].clone()
+    }];
+    let old = NAMES.map(|name| (name, state(Some(&with(name, "old", vec![job.clone()])))));
+    let new = NAMES.map(|name| with(name, "new", vec![job.clone()]));
+    let plan = PlanFixture::new(bundle("d", new.to_vec()), old.to_vec()).plan();
+    let counts = NAMES.map(|name| {
+        (
+            turn(&plan, name).forward.len(),
+            turn(&plan, name).backward.len(),
+        )
+    });
+    assert_eq!(counts, [(0, 1), (0, 0), (1, 0)]);
+}

@@ -1,0 +1,10 @@
+//! Looks after components between rolls: asks their members, and carries out what
+//! `windlass_core::members` decides.
+
+mod jobs;
+mod keeper;
+mod memory;
+
+pub use jobs::write_notes;
+pub use keeper::{Keeper, Listener, Round, Wanted, standings};
+pub use memory::Memory;
