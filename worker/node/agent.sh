@@ -816,7 +816,9 @@ fetch_files() {
 	while read -r digest path; do
 		[ -f "$root/fetched/$digest" ] || fetch "$in/files$path" "$root/fetched/$digest"
 		try "cannot keep $path" ln -f "$root/fetched/$digest" "$in/files$path"
-		sum=$(sha256sum <"$in/files$path") && sed -i "s/^$digest\(\($tab[^$tab]*\)\{2\}$tab[^$tab]*fetch\)/${sum%% *}\1/" "$in/manifest" || unwritable
+		sum=$(sha256sum <"$in/files$path") && path=$path awk -F "$tab" -v OFS="$tab" -v sum="${sum%% *}" \
+			'$6 == ENVIRON["path"] { $1 = sum } { print }' "$in/manifest" >"$scratch/manifest" &&
+			cat "$scratch/manifest" >"$in/manifest" || unwritable
 	done <"$scratch/fetch"
 }
 
@@ -886,6 +888,13 @@ stopped() { # stopped UNIT…: when each one stopped that ran in this boot and h
 	done | grep -vx 0
 }
 
+roll_is_near() { # a release was staged lately and has not had its turn; one that was refused stays so for ever
+	get "$root/attempt"
+	path=$root/attempts/$got/phase
+	get "$path"
+	[ "$got" = staged ] && [ -n "$(find "$path" -mmin -15)" ]
+}
+
 verb_state() { # verb_state NAME UNIT…
 	component "${1-}"
 	shift
@@ -897,6 +906,7 @@ verb_state() { # verb_state NAME UNIT…
 		printf 'silent\t%s\n' "$(last_words | cut -c 1-300 | base64 -w 0)"
 	fi
 	systemctl is-active -- "$@" | grep -qvE '^(active|activating|reloading)$' || printf 'runs\tyes\n'
+	! roll_is_near || printf 'roll\tyes\n'
 	touch "/run/windlass-$name.stopped"
 	! stopped "$@" | grep -qvxFf "/run/windlass-$name.stopped" || printf 'by-hand\tyes\n'
 	end ok
@@ -939,13 +949,16 @@ verb_job() { # stdin: job, variables, input, script/; state and said, if it must
 	pointed current
 	[ "$got" = "$(of_job release)" ] || end refused "this node holds another release by now"
 	refuse_other_note "$(of_job note)"
+	case $(of_job kind) in apply | once) [ -e "$at/due-$(of_job kind)" ] || end refused "it is done already" ;; esac
+	[ "$(of_job kind)" != apply ] || ! roll_is_near || end refused "a roll is under way"
 	[ ! -f "$in/state" ] || { ask "$in/state" && [ "$said" = "$(cat "$in/said")" ]; } ||
 		end refused "this machine says something else by now"
 	mkdir -p "$at" && true >"$at/log" || unwritable
 	if job_steps; then
 		[ ! -f "$in/note" ] || keep_note <"$in/note"
 		of_job clears | sed "s,^,$at/due-," | xargs -r rm -f
-	elif [ -n "$(of_job stops)" ]; then
+	fi
+	if [ "$(of_job kind)" = remove ] || { [ -n "$failed" ] && [ -n "$(of_job stops)" ] && ! is_in; }; then
 		surely_stop >>"$at/log" 2>&1
 	fi
 	# shellcheck disable=SC2046 # names of units have no spaces
@@ -958,10 +971,14 @@ verb_job() { # stdin: job, variables, input, script/; state and said, if it must
 	end ok
 }
 
+is_in() {
+	[ -f "$in/state" ] && ask "$in/state" && [ "${said%% *}" = in ]
+}
+
 job_steps() {
 	printed=$at/log
 	# An invitation may be a secret, and stays off the disk.
-	[ -z "$(of_job prints)" ] || printed=$scratch/printed
+	[ "$(of_job kind)" != invite ] || printed=$scratch/printed
 	grep "^step$tab" "$in/job" >"$scratch/steps"
 	true >"$scratch/changed"
 	while IFS=$tab read -r _ number limit label; do

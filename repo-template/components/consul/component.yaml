@@ -73,7 +73,7 @@ apply:
     run: consul reload
   - label: restart consul
     run: sh start.sh again
-    timeout: 2m
+    timeout: 3m
   - when: /etc/windlass/consul/gossip.json
     once: true
     label: bring the gossip key into use

@@ -28,3 +28,7 @@ until curl -fsS -o /dev/null --max-time 5 http://127.0.0.1:8500/v1/agent/self 2>
     systemctl is-active --quiet consul || { journalctl --no-pager -q -u consul -n 8 -o cat; exit 1; }
     sleep 0.5
 done
+if [ "${WINDLASS_STEP:-}" = join ]; then
+    # A leader that has missed its arrival looks again once a minute.
+    until consul info | grep -q 'latest_configuration = .*Suffrage'; do sleep 1; done
+fi

@@ -57,7 +57,7 @@ apply:
     run: sh live.sh
   # A new member is filled from the others meanwhile.
   - label: restart mariadb
-    run: sh start.sh {% if members | length == 1 %}alone{% else %}again{% endif %}
+    run: sh start.sh again
     timeout: 40m
 
 watch:

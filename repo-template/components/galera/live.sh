@@ -9,7 +9,7 @@ statements() {
     while read -r name; do
         grep -q "^$name *=" "$file" || echo "SET GLOBAL $(echo "$name" | tr - _) = DEFAULT;"
     done <"$before"
-    grep = "$file" | while read -r name _ value; do
+    grep '=' "$file" | while read -r name _ value; do
         case $value in
         [0-9]*[KMG]) value=$(numfmt --from=iec "$value") ;;
         true | false) ;;

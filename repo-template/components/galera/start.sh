@@ -1,8 +1,7 @@
 #!/bin/sh
 # Starts MariaDB anew.
 #   start.sh first    it begins the cluster, with the data that is here
-#   start.sh again    it joins the others
-#   start.sh alone    it is the only member
+#   start.sh again    it finds the others, unless it has just stopped as the only member
 set -eu
 saved=/var/lib/mysql/grastate.dat
 
@@ -20,7 +19,11 @@ if [ "$1" = first ] && [ -n "${WINDLASS_GIVEN_UP:-}" ]; then
     rm -f "$saved"
 elif [ "$1" = first ]; then
     [ ! -e "$saved" ] || sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' "$saved"
-elif [ "$1" = again ] || [ "${WINDLASS_STEP:-apply}" != apply ] || ! grep -qs '^safe_to_bootstrap: 1' "$saved"; then
+elif [ "${WINDLASS_STEP:-}" = join ]; then
+    # What is here does not count, even under the cluster's id.
+    rm -f "$saved"
+    exec systemctl start mariadb
+elif [ "${WINDLASS_STEP:-apply}" != apply ] || ! grep -qs '^safe_to_bootstrap: 1' "$saved"; then
     exec systemctl start mariadb
 fi
 # A unit of its own goes on to take back what it sets in systemd's environment, whatever becomes of this shell.

@@ -59,7 +59,7 @@ fn it_is_founded_once_and_members_come_and_go() -> Result<()> {
     let cluster = written(&lab)?;
     cluster.replace("components/club/state.sh", "wc -l", "wc -c")?;
     let refused = cluster.says(&["check"])?.ended(1);
-    refused.names(&["state says out id=a position=8", "tests/stopped.yaml:8"]);
+    refused.names(&["state says out id=a position=8", "tests/stopped.yaml:7"]);
     cluster.replace("components/club/state.sh", "wc -c", "wc -l")?;
     cluster.write("components/news/component.yaml", NEWS)?;
     cluster.commit("Add a club")?;
@@ -147,6 +147,8 @@ fn members_go_back_one_at_a_time_or_not_at_all() -> Result<()> {
     cluster.replace(CLUB, "motto: hi", "motto: hey")?;
     let stuck = roll(&cluster, "Say hey")?.ended(3);
     stuck.names(&["keeps the new release while another member is not in"]);
+    let by_hand = cluster.says(&["rollback", "--yes"])?.ended(3);
+    by_hand.names(&["while another member is not in (vps2)"]);
     assert_eq!(vps1.sh("cat /etc/club/motto")?.trim(), "hey");
     assert_eq!(lab.node("vps3").sh("cat /etc/club/motto")?.trim(), "hello");
     Ok(())
@@ -157,16 +159,20 @@ fn members_go_back_one_at_a_time_or_not_at_all() -> Result<()> {
 fn a_founding_outlives_its_worker_and_is_never_repeated() -> Result<()> {
     let lab = Lab::boot(&LabSpec::default())?;
     let cluster = written(&lab)?;
-    let slow = "  bootstrap:\n    - run: echo >>/var/tmp/begun; until test -e /run/go; do sleep 0.2; done; test ! -e /run/split\n";
+    let slow = "  bootstrap:\n    - { run: 'echo >>/var/tmp/begun; until test -e /run/go; do sleep 0.2; done', timeout: 10m }\n";
     cluster.replace(CLUB, "  bootstrap:\n", slow)?;
     cluster.commit("Add a club")?;
     cluster.push()?;
     let vps1 = lab.node("vps1");
-    vps1.sh("touch /run/go /run/split")?;
     let mut worker = cluster.worker()?;
-    logs(&worker, 0, "a step failed, and is tried again later")?;
-    vps1.sh("flock /var/lib/windlass/lock rm /run/go /run/split /var/tmp/begun")?;
     wait_until(PATIENCE, || vps1.sh("test -e /var/tmp/begun").is_ok())?;
+    vps1.cut()?;
+    logs(&worker, 0, "a step failed, and is tried again later")?;
+    logs(&worker, 0, "club is not founded yet and waits for vps1.")?;
+    vps1.join()?;
+    status_says(&cluster, "a step of club is under way")?;
+    let beside = cluster.says(&["bootstrap", "club", "vps2", "--confirm", "club"])?;
+    beside.ended(1).names(&["club cannot go on with vps2"]);
     worker.kill()?;
     vps1.sh("touch /run/go")?;
     worker.restart()?;

@@ -91,7 +91,7 @@ fn founded(lab: &Lab) -> Result<Cluster> {
     cluster.replace("cluster.yaml", &other, &digest)?;
     roll(&cluster, "Correct the digest")?.ended(0).names(&[
         "example.org keeps its addresses and does not fail over",
-        "founded on vps1; vps2 joined; vps3 joined.",
+        "founded on vps1; vps2 joined; vps3 joined;",
         ALL_IN,
     ]);
     let servers = (1..).zip(THREE).map(|(number, name)| {

@@ -136,12 +136,13 @@ fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
     cut_the_power(&lab, 0, true)?;
     lab.node("vps1").start()?;
     lab.node("vps2").start()?;
-    let waits = status_says(&cluster, "windlass bootstrap galera vps")?;
+    let waits = status_says(&cluster, "giving up what is only on vps3:")?;
     waits.ended(1).names(&[
         "galera is out on every machine since",
         "and waits for vps3.",
         "When vps3 answers, all goes on by itself.",
         "vps3: silent",
+        "windlass bootstrap galera vps",
     ]);
     lab.node("vps3").start()?;
     logs(&worker, seen, "galera: begun again on vps")?;
@@ -154,14 +155,20 @@ fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
 fn whole_series_of_power_cuts_loses_nothing() -> Result<()> {
     let lab = lab()?;
     let cluster = founded(&lab)?;
-    let _worker = watching(&cluster)?;
+    let mut worker = watching(&cluster)?;
     // The seed says who dies and returns first, after how many rows, and whether Galera needs help.
     for seed in 0..6 {
         println!("seed {seed}");
         write_on_all(&lab, 100 + seed * 137 % 400)?;
+        let seen = worker.log()?.len();
         cut_the_power(&lab, seed, seed % 2 == 0)?;
         for name in THREE.iter().cycle().skip(seed / 2).take(3) {
             lab.node(name).start()?;
+        }
+        if seed == 2 {
+            logs(&worker, seen, " bootstraps")?;
+            worker.kill()?;
+            worker.restart()?;
         }
         status_says(&cluster, ALL_IN)?;
         nothing_is_missing(&lab, &THREE)?;
@@ -214,4 +221,33 @@ fn whole_life_with_restarts_a_new_member_and_one_that_is_given_up() -> Result<()
     let sum = |name| sql(lab.node(name), "CHECKSUM TABLE shop.orders");
     assert_eq!([sum("vps2")?, sum("vps3")?], [sum("vps1")?, sum("vps1")?]);
     Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn whole_rolls_go_back_one_member_at_a_time_and_an_empty_machine_is_filled() -> Result<()> {
+    let lab = lab()?;
+    let cluster = founded(&lab)?;
+    write_on_all(&lab, 100)?;
+    let gate = "gates: [{ label: it is not vps2, command: 'test {{ node.name }} != vps2', deadline: 2s }]\n";
+    cluster.append(GALERA, gate)?;
+    cluster.replace(GALERA, "memory: 32M", "memory: 48M")?;
+    let back = roll(&cluster, "Give it more memory")?.ended(1);
+    back.names(&["Rolled back", "it is not vps2"]);
+    cluster.says(&["status"])?.names(&[ALL_IN]);
+    assert_eq!(
+        sql(lab.node("vps1"), "SELECT @@innodb_buffer_pool_size >> 20")?,
+        "32"
+    );
+    nothing_is_missing(&lab, &THREE)?;
+
+    cluster.git(&["revert", "--no-edit", "HEAD"])?;
+    let vps1 = lab.node("vps1");
+    vps1.sh("systemctl stop write; systemctl disable --now mariadb
+        rm -r /var/lib/windlass/components /var/lib/mysql/*
+        mariadb-install-db --no-defaults --user=mysql --datadir=/var/lib/mysql --skip-test-db")?;
+    vps1.restart()?;
+    let filled = cluster.says(&["roll", "--yes"])?.ended(0);
+    filled.names(&["Done now: vps1 joined.", ALL_IN]);
+    nothing_is_missing(&lab, &["vps1"])
 }

@@ -207,8 +207,8 @@ fn a_wrong_key_goes_back_and_a_new_key_or_system_is_rolled() -> Result<()> {
 
     let vps2 = lab.node("vps2");
     let earlier = vps2.sh("wg show wg-mesh public-key")?;
-    let files = ["keys/wireguard.vps2.pub", "secrets/wireguard.vps2.age"];
-    mesh.cluster.git(&["rm", files[0], files[1]])?;
+    let renewed = mesh.cluster.says(&["secret", "renew", "wireguard.vps2"])?;
+    renewed.ended(0).names(&["Commit secrets/ and keys/."]);
     mesh.make_keys_and_roll()?;
     assert_ne!(vps2.sh("wg show wg-mesh public-key")?, earlier);
 

@@ -78,6 +78,10 @@ pub struct Reply {
     pub runs: bool,
     /// A person stopped one of them since the boot.
     pub by_hand: bool,
+    /// It is silent because a job runs there.
+    pub busy: bool,
+    /// A roll has staged a release there, whose turn is still to come.
+    pub awaits_turn: bool,
 }
 
 /// The addresses of a machine's interfaces; empty where it could not list them.

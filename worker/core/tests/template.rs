@@ -343,3 +343,30 @@ fn both_name_servers_ask_a_machine_the_same() {
     });
     assert_eq!(primary, secondary);
 }
+
+#[test]
+fn a_role_whose_component_lacks_something_says_what_to_add() {
+    for (roles, words) in [
+        ("wireguard", "vps1 has no address in the network `mesh`"),
+        ("tinc", "vps1 has no address in the network `mesh`"),
+        ("galera", "vps1 has no address in the network `mesh`"),
+        ("consul", "set `url` and `sha256`"),
+        ("consul-dns", "needs the roles consul and dns-secondary"),
+        (
+            "consul, consul-dns",
+            "no zone delegates cluster.example.org",
+        ),
+    ] {
+        let starter = snapshot_with(&[]).unwrap();
+        let starter = edited(
+            &starter,
+            "cluster.yaml",
+            "networks:\n",
+            "networks:\n  mesh: 10.8.0.0/24\n",
+        );
+        let with = format!("roles: [{roles}, ");
+        let (_, findings) = render(&edited(&starter, "nodes/vps1.yaml", "roles: [", &with));
+        let is_told = findings.iter().any(|own| own.message.contains(words));
+        assert!(is_told, "{roles}: {findings:#?}");
+    }
+}

@@ -1,7 +1,7 @@
 //! `windlass plan` and `windlass roll`, and what all commands that roll share. A permit keeps two
 //! of them from rolling one cluster at the same time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anyhow::bail;
@@ -199,7 +199,7 @@ pub(super) async fn carry_out(
     let driver = driver(session, &candidate.nodes, &store)?;
     finish_unfinished(session, &driver, &store, &permit).await?;
     let (mut options, mut given) = (Some(options), PlanOptions::default());
-    let mut kept = Kept::default();
+    let (mut kept, mut waited) = (Kept::default(), BTreeSet::new());
     loop {
         let examined = candidate.examine(session);
         let Some(examined) = session.cancel.run_until_cancelled(examined).await else {
@@ -217,20 +217,25 @@ pub(super) async fn carry_out(
         if !begun.yes && !agreed(session, &candidate, (&plan, &observed), &begun).await {
             return not_wanted(session);
         }
-        let waits = plan
-            .skipped
-            .iter()
-            .any(|own| observed.state(&own.node).is_some());
+        let waiting = held_back(&plan, &observed);
         let of = (bundle, begun.clone());
         let rolled = carry_out_plan(session, &driver, (&permit, &store), plan, of).await?;
         let now = candidate.keep(session, &rolled.outcome).await?;
-        let is_free = waits && now.has_changed();
+        let is_free = !waiting.is_empty() && now.has_changed() && waited.insert(waiting);
         kept = now.after(kept);
         if !is_free {
             let sites = candidate.sites(session, &rolled.prober, &rolled.outcome);
             return rolled.show(session, sites.await.as_ref(), &kept);
         }
     }
+}
+
+/// The nodes that answer and are skipped all the same. Steps of members may free their turns.
+fn held_back(plan: &Plan, observed: &Observed) -> Vec<NodeName> {
+    let skipped = plan.skipped.iter().map(|own| own.node.clone());
+    skipped
+        .filter(|node| observed.state(node).is_some())
+        .collect()
 }
 
 /// Shows the plan and asks, unless it would touch nothing.
@@ -241,10 +246,7 @@ async fn agreed(
     begun: &Begun,
 ) -> bool {
     // A member that leaves does so before its turn.
-    let waits = plan
-        .skipped
-        .iter()
-        .any(|own| observed.state(&own.node).is_some());
+    let waits = !held_back(plan, observed).is_empty();
     let has_members = candidate.wanted().is_some();
     if plan.findings.has_errors() || (plan.turns.is_empty() && !(waits && has_members)) {
         return true;

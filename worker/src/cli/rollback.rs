@@ -8,9 +8,9 @@ use anyhow::bail;
 use jiff::Timestamp;
 use windlass_core::fence::next_generation;
 use windlass_core::ids::{ClusterName, NodeName};
+use windlass_core::members::Word;
 use windlass_core::model::Model;
 use windlass_core::observed::Attempt;
-use windlass_core::observed::Observed;
 use windlass_core::outcome::{KEPT_FOR_MEMBERS, Outcome, StuckNode};
 use windlass_core::plan::{TakingBack, taken_back};
 use windlass_core::report::rollback::TakenCommit;
@@ -23,6 +23,7 @@ use super::{Exit, roll, stop};
 use crate::node::Nodes;
 use crate::ports::{Fence, NodeError, NodeWriter as _};
 use crate::roll::RollPermit;
+use crate::roll::observe;
 
 /// One node's turn that is to be taken back.
 type Turn = (NodeName, Attempt);
@@ -71,7 +72,14 @@ pub(super) async fn run(
                 number: next_generation(observed.highest_fence()),
                 holder: roll::holder(),
             };
-            take_back(session, (&nodes, &observed), &fence, taking).await
+            // Who names the nodes has decided.
+            let is_member = |node: &&NodeName| {
+                let held = observed.state(node).and_then(|own| own.current.as_ref());
+                let mut held = held.iter().flat_map(|own| &own.components);
+                wanted.is_empty() && held.any(|own| own.members.is_some())
+            };
+            let members: Vec<NodeName> = order.iter().filter(is_member).cloned().collect();
+            take_back(session, (&nodes, &members), &fence, taking).await
         }
     };
     if !seen.knows(&taken, &outcome) {
@@ -161,29 +169,28 @@ async fn wait_for_node<T>(
     back.await
 }
 
-/// One that is stuck, and a member of the same system as this node.
-fn fellow<'a>(
-    observed: &Observed,
-    node: &NodeName,
-    stuck: &'a [StuckNode],
-) -> Option<&'a NodeName> {
-    let held = observed.state(node)?.current.as_ref()?.components.iter();
-    let systems: Vec<_> = held.filter(|own| own.members.is_some()).collect();
-    stuck.iter().map(|own| &own.node).find(|other| {
-        let other = observed.state(other);
-        other.is_some_and(|other| {
-            systems
-                .iter()
-                .any(|own| other.component(&own.name).is_some())
-        })
-    })
+/// A member that is not in, of a system in which this node is. `among`: the nodes to ask.
+async fn absent_fellow(nodes: &Nodes, among: &[NodeName], node: &NodeName) -> Option<NodeName> {
+    let observed = observe::glance(nodes, among).await;
+    let says_in = |node: &NodeName, name| {
+        let reply = observed.state(node)?.components.get(name)?.reply.as_ref()?;
+        Some(reply.said.as_deref().is_ok_and(Word::is_in))
+    };
+    let names = observed.state(node)?.components.keys();
+    let mut systems = names.filter(|name| says_in(node, *name) == Some(true));
+    let absent = systems.find_map(|name| {
+        among
+            .iter()
+            .find(|other| says_in(other, name) == Some(false))
+    });
+    absent.cloned()
 }
 
-/// Takes the turns back one after the other. A node that fails keeps only members of its systems from
-/// going back.
+/// Takes the turns back one after the other. A node that fails does not keep the next ones from going
+/// back, unless it is a member that does not come in.
 async fn take_back(
     session: &Checkout<'_>,
-    (nodes, observed): (&Nodes, &Observed),
+    (nodes, members): (&Nodes, &[NodeName]),
     fence: &Fence,
     taking: TakingBack,
 ) -> Outcome {
@@ -192,8 +199,9 @@ async fn take_back(
         let mut mend = format!("run `windlass rollback {node}` again");
         let why = if session.cancel.is_cancelled() {
             "it was stopped before this turn was taken back".to_owned()
-        } else if let Some(other) = fellow(observed, node, &stuck) {
-            format!("{KEPT_FOR_MEMBERS} ({other} did not go back)")
+        } else if let Some(other) = absent_fellow(nodes, members, node).await {
+            mend = format!("bring {other} in, or take the risk with `windlass rollback {node}`");
+            format!("{KEPT_FOR_MEMBERS} ({other})")
         } else {
             mend = format!("put that right on {node}, then {mend}");
             let back = nodes.rollback(fence, &attempt.token, node, BY_A_PERSON);

@@ -48,7 +48,7 @@ impl<F: Fleet> Lookout<F> {
         let reconciler = &deployer.reconciler;
         let record = reconciler.store.cluster(&reconciler.cluster).await;
         let mut commit = record.ok().and_then(|record| record.rolled);
-        let mut known = self.read(commit.as_deref()).await;
+        let mut known = self.read(&mut commit).await;
         loop {
             match &known {
                 Some((model, wanted)) => self.look_until_a_roll(model, wanted).await,
@@ -60,7 +60,7 @@ impl<F: Fleet> Lookout<F> {
             if commit.as_ref() != Some(&rolled.commit) {
                 self.memory.forget_failures();
                 commit = Some(rolled.commit);
-                known = self.read(commit.as_deref()).await;
+                known = self.read(&mut commit).await;
             }
             if let Some((_, wanted)) = &mut known {
                 wanted.rolled_out = rolled.ended;
@@ -70,9 +70,17 @@ impl<F: Fleet> Lookout<F> {
 
     /// `None` where nothing needs looks. Until this worker has seen the commit rolled out, who is wanted
     /// in it does not count: another worker may have rolled a later one.
-    async fn read(&self, commit: Option<&str>) -> Option<(Arc<Model>, Wanted)> {
+    async fn read(&self, commit: &mut Option<String>) -> Option<(Arc<Model>, Wanted)> {
         let source = &self.deployer.reconciler.pipeline.source;
-        let snapshot = source.snapshot(commit?).await.ok()?;
+        let snapshot = match source.snapshot(commit.as_ref()?).await {
+            Ok(snapshot) => snapshot,
+            Err(error) => {
+                let cluster = &self.deployer.reconciler.cluster;
+                tracing::warn!(%cluster, %error, "cannot read the commit that was rolled out; no looks until the next sweep");
+                *commit = None;
+                return None;
+            }
+        };
         let loading = tokio::task::spawn_blocking(move || {
             let model = model::load(&snapshot).model?;
             let wanted = Wanted::new(&model, &component::load(&snapshot).0, Timestamp::UNIX_EPOCH)?;

@@ -4,7 +4,7 @@
 
 use std::fmt::Write as _;
 
-use windlass_core::members::{Job, JobKind};
+use windlass_core::members::Job;
 use windlass_core::plan::{ChangeKind, Turn};
 use windlass_core::release::{Check, CheckOn, Command, Release};
 
@@ -106,12 +106,9 @@ pub(super) fn job(job: &Job) -> String {
         .map_or_else(|| "-".to_owned(), |note| note.to_string());
     let (component, release) = (&job.component, job.release);
     let mut text = format!("component\t{component}\nrelease\t{release}\nnote\t{note}\n");
-    let switches = [
-        ("stops", job.stops),
-        ("prints", matches!(job.kind, JobKind::Invite(_))),
-    ];
-    for (key, _) in switches.iter().filter(|(_, is_on)| *is_on) {
-        let _ = writeln!(text, "{key}\tyes");
+    let _ = writeln!(text, "kind\t{}", job.kind.word());
+    if job.stops {
+        text.push_str("stops\tyes\n");
     }
     for unit in &job.units {
         let _ = writeln!(text, "unit\t{unit}");

@@ -75,6 +75,8 @@ pub(super) fn reply(answer: &AgentResponse) -> Reply {
         said: text("said").ok_or_else(|| text("silent").unwrap_or_default().trim().to_owned()),
         runs: answer.one("runs").is_some(),
         by_hand: answer.one("by-hand").is_some(),
+        busy: false,
+        awaits_turn: answer.one("roll").is_some(),
     }
 }
 

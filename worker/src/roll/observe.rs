@@ -80,6 +80,8 @@ pub async fn members<N: NodeWriter>(nodes: &N, observed: &mut Observed) {
                 said: Err(error.to_string()),
                 runs: false,
                 by_hand: false,
+                busy: matches!(error, NodeError::Refused { .. }),
+                awaits_turn: false,
             }));
         }
     });

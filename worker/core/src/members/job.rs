@@ -76,7 +76,7 @@ pub struct Job {
     pub commands: Vec<Command>,
     /// The component's units.
     pub units: Vec<String>,
-    /// A failure ends by stopping the units: what hangs half way would be silent for ever.
+    /// A failure that leaves it out ends by stopping the units: what hangs half way would be silent for ever.
     pub stops: bool,
     /// The note that the machine stores when it has ended well, so that no report can be lost.
     pub after: Option<Vec<u8>>,

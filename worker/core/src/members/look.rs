@@ -291,9 +291,7 @@ impl<'a> Look<'a> {
             (step.node, kind)
         });
         let mut all: Vec<_> = steps.collect();
-        let mut expected = self.table.wanted.iter().chain(self.table.note.members());
-        // A member is restarted only while all others are in.
-        let is_whole = decision.wait.is_none() && expected.all(|node| self.is_in(node));
+        let is_whole = decision.wait.is_none() && self.is_whole();
         for node in &self.machines.order {
             let heard = self.heard.get(node);
             let Some((heard, held)) = heard.and_then(|own| Some((own, own.held?))) else {
@@ -309,6 +307,23 @@ impl<'a> Look<'a> {
             }
         }
         all
+    }
+
+    /// Whether a member may be restarted: all others are in, and no roll is about to restart one.
+    fn is_whole(&self) -> bool {
+        let counted = self.table.answers.values().flatten();
+        let counted = counted.filter_map(|own| own.members.as_ref()).flatten();
+        let mut expected = self.table.wanted.iter().chain(counted);
+        expected.all(|node| self.is_in(node)) && !self.any_reply(|own| own.awaits_turn)
+    }
+
+    fn any_reply(&self, is: impl Fn(&Reply) -> bool) -> bool {
+        self.heard.values().filter_map(Heard::reply).any(is)
+    }
+
+    /// Whether a step is under way on some machine. It may be a bootstrap.
+    pub fn is_busy(&self) -> bool {
+        self.any_reply(|own| own.busy)
     }
 
     /// Before it begins again by itself: the gates that prove the lines between those with data. Others
@@ -340,10 +355,10 @@ impl<'a> Look<'a> {
     }
 
     /// Notes a person's word, and returns whose data is given up. `None` if the node does not answer,
-    /// or others serve without it.
+    /// others serve without it, or a step is under way.
     pub fn choose(&mut self, node: &NodeName) -> Option<Vec<NodeName>> {
         self.heard.get(node)?.members()?;
-        let mut note = self.table.chosen(node)?;
+        let mut note = self.table.chosen(node).filter(|_| !self.is_busy())?;
         let known = self.everybody();
         // One that answers and has nothing to do with it keeps what it may bring along later.
         note.given_up
@@ -417,7 +432,7 @@ impl<'a> Look<'a> {
             component: self.component.clone(),
             machines: machines.collect(),
             founded: self.stored.founded(),
-            choice: decision.choice.filter(|_| is_long),
+            choice: decision.choice.filter(|_| is_long && !self.is_busy()),
             wait: decision.wait,
             since,
             next: due.iter().map(|(node, kind)| kind.words(node)).collect(),

@@ -64,6 +64,9 @@ impl Look<'_> {
             JobKind::Join | JobKind::Start => {
                 job.commands = usual(held);
                 self.coming_in(&mut job, heard);
+                // A restart that failed may have left it drained.
+                let undrain = held.undrain.iter().filter(|_| kind == JobKind::Start);
+                job.commands.extend(undrain.cloned());
             }
             JobKind::Apply => {
                 job.commands = [held.drain.clone(), usual(held)].concat();
@@ -89,7 +92,6 @@ impl Look<'_> {
             JobKind::Remove => {
                 job.commands.clone_from(&held.remove);
                 job.after = Some(self.after(self.table.note.clone().left(node), false));
-                job.stops = true;
             }
         }
         Some(job)

@@ -133,7 +133,7 @@ impl StoredNote {
         begins?.by_a_person.then_some(self.begins.at)
     }
 
-    pub(super) fn wanted(&self) -> &[NodeName] {
+    pub fn wanted(&self) -> &[NodeName] {
         &self.wanted.value
     }
 

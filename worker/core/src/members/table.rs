@@ -112,8 +112,9 @@ impl<N: Ord + Clone> Table<N> {
         let inside: Vec<&N> = self.saying(Word::In).collect();
         let mut counts = inside.clone();
         counts.retain(|node| !note.given_up.contains(node));
-        // Given up, but in while nobody else is: it counts after all.
-        let counts = if counts.is_empty() { &inside } else { &counts };
+        // Given up, but in while surely nobody else is: it counts after all.
+        let is_alone = counts.is_empty() && note.members().all(|node| self.word(node).is_some());
+        let counts = if is_alone { &inside } else { &counts };
         let is_one = |first: &&&N| counts.iter().all(|node| self.together(first, node));
         let Some(first) = counts.first().filter(is_one) else {
             return note;
@@ -143,6 +144,7 @@ impl<N: Ord + Clone> Table<N> {
                 note.took_part.remove(other);
                 note.given_up.insert(other.clone());
             }
+            note.took_part.retain(|own| self.answers.contains_key(own));
             note.begins = None;
             return Some(note);
         }

@@ -48,7 +48,12 @@ pub fn run(snapshot: &Snapshot, model: &Model, all: &Components) -> (Findings, V
     let systems = all.iter().filter(|own| own.definition.members.is_some());
     for folder in systems.filter(is_used) {
         let alone = all.only(folder.name().as_str());
-        for (file, case) in cases(snapshot, folder.name().as_str()) {
+        for (file, mut case) in cases(snapshot, folder.name().as_str()) {
+            // Which of the repository's nodes have it is no business of the test.
+            if !case.given.node.is_written() && case.given.definitions.is_none() {
+                let first = folder.nodes(model).into_iter().next();
+                case.given.node = first.map_or(case.given.node, At::nowhere);
+            }
             let test = Test { file, case: &case };
             for expected in &case.expect {
                 let wanted = expected.steps.iter();

@@ -148,6 +148,9 @@ fn a_persons_word_names_who_is_given_up_and_lasts_an_hour() {
     let mut scene = Scene::new(IN);
     scene.say(["out id=x position=7", "out id=x position=9", ""]);
     assert_eq!(scene.with(|look| look.choose(&node("c"))), None);
+    scene.own(&node("c")).reply.as_mut().unwrap().busy = true;
+    assert_eq!(scene.with(|look| look.choose(&node("a"))), None);
+    scene.own(&node("c")).reply.as_mut().unwrap().busy = false;
     assert_eq!(
         scene.with(|look| look.choose(&node("a"))).unwrap(),
         ["b", "c"].map(node)
@@ -186,6 +189,8 @@ fn a_restart_that_a_turn_left_waits_until_all_are_in() {
     let mut scene = Scene::new(IN);
     scene.own(&node("b")).due.insert(Due::Apply);
     assert_eq!(scene.due(true), ["b applies its files"]);
+    scene.own(&node("a")).reply.as_mut().unwrap().awaits_turn = true;
+    assert_eq!(scene.due(true), [""; 0]);
     scene.say(["in id=x", "in id=x", ""]);
     assert_eq!(scene.due(true), [""; 0]);
 }

@@ -86,6 +86,8 @@ pub(crate) fn says(said: &str) -> Reply {
             .ok_or_else(|| "no answer".to_owned()),
         runs: false,
         by_hand: false,
+        busy: false,
+        awaits_turn: false,
     }
 }
 

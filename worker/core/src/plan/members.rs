@@ -10,7 +10,7 @@ use crate::codes::plan as codes;
 use crate::finding::Finding;
 use crate::ids::{ComponentName, NodeName};
 use crate::members::{Note, StoredNote, Word, shell};
-use crate::observed::Due;
+use crate::observed::{Due, Reply};
 use crate::release::{Command, ReleaseComponent};
 
 type Turns = BTreeMap<NodeName, Turn>;
@@ -23,6 +23,8 @@ pub(super) struct System<'a> {
     wanted: Vec<&'a NodeName>,
     inside: BTreeSet<&'a NodeName>,
     note: Note<NodeName>,
+    /// Who was wanted when a roll ended last.
+    noted: Vec<NodeName>,
 }
 
 pub(super) fn systems<'a>(input: &'a Input<'a>) -> Vec<System<'a>> {
@@ -49,6 +51,7 @@ impl<'a> System<'a> {
             wanted: Vec::new(),
             inside: BTreeSet::new(),
             note: stored.note(),
+            noted: stored.wanted().to_vec(),
         };
         let order = || input.outline.order.iter();
         system.wanted = order().filter(|n| system.target(n).is_some()).collect();
@@ -70,7 +73,7 @@ impl<'a> System<'a> {
         let state = self.input.observed.state(node);
         let own = state.and_then(|state| state.components.get(self.name));
         let is_member = self.held(node).is_some_and(|own| own.members.is_some());
-        let Some(reply) = own.and_then(|own| own.reply.as_ref()) else {
+        let Some(reply) = self.reply(node) else {
             let is_noted = own.is_none() || self.note.members().any(|own| own == node);
             return is_member && is_noted;
         };
@@ -86,8 +89,20 @@ impl<'a> System<'a> {
     }
 
     fn members(&self) -> BTreeSet<&NodeName> {
+        // Where the system does not tell whom it counts, nothing ever takes a dead one off the note.
+        let lists = self.inside.iter().any(|node| {
+            let said = self.reply(node).and_then(|own| own.said.as_deref().ok());
+            said.is_some_and(|said| said.contains(" members="))
+        });
+        let counts =
+            |node: &&NodeName| lists || self.wanted.contains(node) || self.held(node).is_some();
         let inside = self.inside.iter().copied();
-        inside.chain(self.note.members()).collect()
+        inside.chain(self.note.members().filter(counts)).collect()
+    }
+
+    fn reply(&self, node: &NodeName) -> Option<&'a Reply> {
+        let state = self.input.observed.state(node)?;
+        state.components.get(self.name)?.reply.as_ref()
     }
 
     /// Those that take part and are to have it no more. The last one leaves as from any component.
@@ -126,8 +141,10 @@ impl<'a> System<'a> {
         let absent = members.iter().copied().filter(|node| !self.is_in(node));
         let absent: Vec<&NodeName> = absent.collect();
         let mut all = self.wanted.iter().chain(&leavers);
-        // Before the others' firewalls and meshes drop it, while it still counts.
-        let leaves_now = !leavers.is_empty() && all.all(|node| self.is_in(node));
+        // Before the others' firewalls and meshes drop it, while it still counts. Only once: their turns may
+        // bring a corrected `forget`.
+        let is_news = leavers.iter().any(|node| self.noted.contains(node));
+        let leaves_now = is_news && all.all(|node| self.is_in(node));
         let stays_whole = absent.is_empty() || self.inside.len() * 2 > members.len() + 2;
         let held = turns.iter().filter_map(|(node, turn)| {
             let why = if leavers.contains(&node) {

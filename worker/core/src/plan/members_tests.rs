@@ -123,7 +123,18 @@ fn who_leaves_goes_before_any_turn_and_somebody_must_stay() {
     let kept = |names: &'static str| {
         move |name: &str| Vec::from_iter(names.contains(name).then(|| member("db")))
     };
-    let plan = fixture(IN, kept("ab")).plan();
+    let mut leaving = fixture(IN, kept("ab"));
+    // Once that is noted, the others need not wait any more.
+    assert_eq!(skipped(&leaving.plan()).len(), 1);
+    let noted = br#"{"wanted":{"at":"2026-01-01T00:00:00Z","value":["a","b","c"]}}"#;
+    leaving
+        .state("a")
+        .components
+        .values_mut()
+        .next()
+        .unwrap()
+        .note = Some(noted.to_vec());
+    let plan = leaving.plan();
     assert!(plan.turns.is_empty() && !plan.findings.has_errors());
     assert_eq!(skipped(&plan)[0], "a: c must leave db first");
     let is_refused = |plan: Plan| plan.findings.iter().any(|own| own.code == MEMBERS_LEAVE);

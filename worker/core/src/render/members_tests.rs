@@ -188,3 +188,100 @@ fn a_component_precedes_others_that_do_not_know_it() {
     assert_eq!(order("precedes: [first, absent]\n"), earlier);
     assert_eq!(order("precedes: [first]\nafter: [first]\n").1, 1);
 }
+
+#[test]
+fn templates_see_what_all_nodes_promise() {
+    let more = r#"  - path: /etc/monitor
+    content: "{% for g in gates %}{% if g.component == 'link' %}{{ g.node }} {{ g.kind }} {{ g.watch }} {{ g.connect | default(value='') }};{% endif %}{% endfor %}"
+before: [{ command: "true" }]
+gates: [{ tcp: { port: 7 }, when: node.name == "vps2" }]
+watch: [{ command: "true", when: node.name == "vps1" }]
+"#;
+    let bundle = bundle(&snapshot(more), &mut RenderCache::default());
+    let mut seen: Vec<String> = file(&bundle, "vps1", "/etc/monitor")
+        .split_terminator(';')
+        .map(str::to_owned)
+        .collect();
+    seen.sort();
+    assert_eq!(seen, ["vps1 command true ", "vps2 tcp false 10.80.0.12:7"]);
+}
+
+/// The first error of the component with these further lines.
+fn refused(more: &str) -> String {
+    let snapshot = snapshot(more);
+    let mut findings = component::load(&snapshot).1;
+    if !findings.has_errors() {
+        findings = rendered(&snapshot, &mut RenderCache::default()).findings;
+    }
+    errors(&findings).first().cloned().unwrap_or_default()
+}
+
+#[test]
+fn mistakes_with_urls_members_and_once_lead_to_their_lines() {
+    let digest = "a".repeat(64);
+    let url = |keys: &str| format!("  - {{ path: /opt/x, {} }}\n", keys.replace("SUM", &digest));
+    for (more, words) in [
+        (url("url: 'https://a.example/x'"), "needs `sha256`"),
+        (url("content: x, inside: y"), "only with `url`"),
+        (
+            url("url: 'file:///etc/x', sha256: SUM"),
+            "not an http or https URL",
+        ),
+        (
+            url("url: 'https://me:word@a.example/', sha256: SUM"),
+            "without a password",
+        ),
+        (
+            url("url: \"https://a.example/\\nsha256 0\", sha256: SUM"),
+            "not an http",
+        ),
+        (
+            url("url: 'https://a.example/{{ secrets.word }}', sha256: SUM"),
+            "cannot use secrets",
+        ),
+        (
+            url("url: 'https://a.example/', sha256: abc"),
+            "64 hexadecimal digits",
+        ),
+        (
+            url("url: 'https://a.example/', sha256: SUM, inside: --help"),
+            "one file in an archive",
+        ),
+        (
+            "members: { state: echo none }\n".to_owned(),
+            "needs `units`",
+        ),
+        (
+            "remove: [{ run: x, once: true }]\n".to_owned(),
+            "only in `apply`",
+        ),
+        (
+            "watch: [{ command: '{{ gates }}' }]\n".to_owned(),
+            "no value `gates`",
+        ),
+    ] {
+        let told = refused(&more);
+        assert!(
+            told.contains(words) && told.contains(":8:"),
+            "{more}: {told}"
+        );
+    }
+    assert_eq!(refused(&url("url: 'https://a.example/x', sha256: SUM")), "");
+}
+
+#[test]
+fn a_command_changes_only_if_it_runs_a_script_of_the_folder() {
+    let mut snapshot = snapshot("apply: [{ run: cat a.sh }, { run: sh a.sh }]\n");
+    put(
+        &mut snapshot,
+        "components/link/a.sh",
+        "echo 'from the folder'",
+    );
+    let bundle = bundle(&snapshot, &mut RenderCache::default());
+    let link = bundle.releases["vps1"]
+        .meta
+        .component(&"link".parse().unwrap());
+    let apply = &link.unwrap().apply;
+    assert_eq!(apply[0].command.run, "cat a.sh");
+    assert!(apply[1].command.run.contains("from the folder"));
+}

@@ -6,9 +6,13 @@ use std::fmt::Write as _;
 use super::filters::shell_quote;
 use crate::component::Folder;
 
-pub(super) fn named(folder: &Folder, run: &str) -> BTreeMap<String, String> {
+fn words(run: &str) -> impl Iterator<Item = &str> {
     let words = run.split(|c: char| c.is_whitespace() || "\"';|&()<>".contains(c));
-    words
+    words.filter(|word| !word.is_empty())
+}
+
+pub(super) fn named(folder: &Folder, run: &str) -> BTreeMap<String, String> {
+    words(run)
         .map(|word| word.trim_start_matches("./"))
         .filter(|word| *word != "component.yaml")
         .filter_map(|word| {
@@ -18,15 +22,25 @@ pub(super) fn named(folder: &Folder, run: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// The text with its scripts, which it writes into a working directory of its own. What `files`
-/// installs is left out: such a word means the installed one.
+/// Whether the text runs the file. Any other word is no reason to change a command or a gate, by which
+/// nodes know it.
+fn is_run(name: &str, run: &str) -> bool {
+    const BEFORE: [&str; 7] = [".", "-f", "bash", "dash", "perl", "python3", "sh"];
+    let words: Vec<&str> = words(run).collect();
+    let follows =
+        |pair: &[&str]| matches!(pair, [first, own] if BEFORE.contains(first) && *own == name);
+    words.windows(2).any(follows) || words.iter().any(|own| own.strip_prefix("./") == Some(name))
+}
+
+/// The text with the scripts that it runs, which it writes into a working directory of its own. What
+/// `files` installs is left out: such a word means the installed one.
 pub(super) fn brought(folder: &Folder, run: String) -> String {
     let mut scripts = named(folder, &run);
     let entries = folder.definition.files.iter();
     for name in entries.flat_map(|file| file.source.iter().chain(&file.template)) {
         scripts.remove(name.as_str());
     }
-    if scripts.is_empty() {
+    if !scripts.keys().any(|name| is_run(name, &run)) {
         return run;
     }
     let mut text = "scripts=$(mktemp -d)\ntrap 'rm -rf \"$scripts\"' EXIT\n\

@@ -178,8 +178,8 @@ pub fn chosen(standing: &Standing, node: &NodeName, given_up: &[NodeName]) -> Me
 pub fn not_chosen(standing: &Standing, node: &NodeName) -> Message {
     let name = &standing.component;
     let why = match standing.is_down() {
-        true => "it gives no answer, or does not have the component",
-        false => "others serve without it, so there would be two clusters",
+        true => "it gives no answer, does not have the component, or a step is under way",
+        false => "others serve without it, or a step is under way",
     };
     Message::new(
         Level::Attention,

@@ -258,19 +258,24 @@ fn back(plan: &Plan, state: &RollState, name: &NodeName, now: Timestamp) -> Opti
     Some(step(plan, state, turn, TurnAction::Rollback, now))
 }
 
+/// The nodes that hold their new release.
+fn ready<'a>(plan: &'a Plan, state: &'a RollState) -> BTreeSet<&'a NodeName> {
+    let reached =
+        |name: &NodeName| (TurnPhase::Reached..=TurnPhase::Confirmed).contains(&state.place(name));
+    state
+        .nodes
+        .keys()
+        .filter(|name| reached(name))
+        .chain(plan.unchanged.keys())
+        .collect()
+}
+
 /// The gates that count in this step: the node's own; those of confirmed nodes; those of unchanged
 /// nodes that watch the whole cluster. A gate that needs other nodes counts once those have been
 /// changed, and one that failed before the roll counts once it has held.
 fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Timestamp) -> Hold {
     let (timing, left) = (&plan.timing, seconds_left(plan, state, now));
-    let reached =
-        |name: &NodeName| (TurnPhase::Reached..=TurnPhase::Confirmed).contains(&state.place(name));
-    let ready: BTreeSet<&NodeName> = state
-        .nodes
-        .keys()
-        .filter(|name| reached(name))
-        .chain(plan.unchanged.keys())
-        .collect();
+    let ready = ready(plan, state);
     let counts = |gate: &Gate| gate.needs.iter().all(|node| ready.contains(node));
     let must = |gate: &Gate| {
         let (hold, deadline) = match act {

@@ -54,7 +54,6 @@ fn are_caught(flaws: &[(Flaw, Kind)], events: usize) {
 #[test]
 fn wrong_tables_and_rules_are_caught_with_two_events() {
     let flaws = [
-        (Flaw::SilenceIsANo, Kind::ByHand),
         (Flaw::FirstBegins, Kind::ByHand),
         (Flaw::FounderTookPart, Kind::ByHand),
         (Flaw::IdStays, Kind::ByHand),
@@ -69,6 +68,7 @@ fn wrong_tables_and_rules_are_caught_with_two_events() {
 #[test]
 fn with_three_events_the_other_wrong_tables_and_rules_are_caught() {
     let flaws = [
+        Flaw::SilenceIsANo,
         Flaw::NoNote,
         Flaw::NoSecondLook,
         Flaw::LinesUnasked,
