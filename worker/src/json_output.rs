@@ -17,7 +17,7 @@ pub(crate) struct ClusterStatus {
     pub(crate) observed: Observed,
     pub(crate) certificates: Vec<CertificateView>,
     /// Those with `members`, `watch` or `once`.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) components: Vec<Standing>,
     /// Of this state directory; absent where it knows of none.
     pub(crate) latest: Option<Report>,

@@ -13,7 +13,7 @@ use windlass_core::gate::{Gate, ProbeResult};
 use windlass_core::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use windlass_core::members::Job;
 use windlass_core::model::JumpedAddress;
-use windlass_core::observed::{Found, NodeState, Reply};
+use windlass_core::observed::{Found, NodeState, StateReply};
 use windlass_core::plan::Turn;
 use windlass_core::release::{Questions, Release, ReleaseComponent};
 
@@ -140,7 +140,7 @@ pub trait NodeWriter: NodeReader {
         &self,
         node: &NodeName,
         _: &ReleaseComponent,
-    ) -> impl Future<Output = Result<Reply, NodeError>> + Send {
+    ) -> impl Future<Output = Result<StateReply, NodeError>> + Send {
         std::future::ready(Err(no_members(node)))
     }
     /// Replaces the component's note, unless that is no longer the one with this digest.

@@ -48,19 +48,19 @@ pub struct NodeState {
 pub struct ComponentState {
     /// Its copy of the members' note.
     pub note: Option<Vec<u8>>,
-    pub due: BTreeSet<Due>,
+    pub due: BTreeSet<DueMark>,
     /// `None` where it was not asked.
-    pub reply: Option<Reply>,
+    pub reply: Option<StateReply>,
 }
 
 /// What a turn had to leave for a later look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Due {
+pub enum DueMark {
     Apply,
     Once,
 }
 
-impl Due {
+impl DueMark {
     pub fn word(self) -> &'static str {
         match self {
             Self::Apply => "apply",
@@ -71,7 +71,7 @@ impl Due {
 
 /// What `members.state` gave.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reply {
+pub struct StateReply {
     /// Its last line, or why there is none.
     pub said: Result<String, String>,
     /// All of the component's units run or are starting.

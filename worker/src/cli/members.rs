@@ -7,7 +7,7 @@ use anyhow::{Context as _, bail};
 use jiff::{Timestamp, Zoned};
 use tokio::sync::Mutex;
 use windlass_core::ids::{ComponentName, NodeName};
-use windlass_core::members::{Look, Machines, Standing, Word};
+use windlass_core::members::{AnswerWord, ComponentLook, Machines, Standing};
 use windlass_core::model::Model;
 use windlass_core::report;
 use windlass_core::report::message::Text;
@@ -155,7 +155,7 @@ pub(super) async fn bootstrap(
     stop::on_signals(session.cancel.clone(), session.output.clone());
     let (nodes, machines) = (session.nodes(&model)?, Machines::from_model(&model));
     let observed = observe::glance(&*nodes, &machines.order).await;
-    let mut look = Look::new(component, (&machines, &observed), None, Timestamp::now());
+    let mut look = ComponentLook::new(component, (&machines, &observed), None, Timestamp::now());
     let (standing, said) = (look.standing(true, &[]), words(&look));
     if standing.machines.is_empty() {
         bail!("no machine that answers has a component {component} with `members`");
@@ -186,7 +186,7 @@ pub(super) async fn bootstrap(
     }
     // A person may have thought for long.
     let observed = observe::glance(&*nodes, &machines.order).await;
-    let mut look = Look::new(component, (&machines, &observed), None, Timestamp::now());
+    let mut look = ComponentLook::new(component, (&machines, &observed), None, Timestamp::now());
     if words(&look) != said || look.choose(node).is_none() {
         bail!("the machines say something else by now, so nothing was done: look again");
     }
@@ -201,7 +201,7 @@ pub(super) async fn bootstrap(
     Ok(kept.exit())
 }
 
-fn words(look: &Look<'_>) -> Vec<Option<Word>> {
+fn words(look: &ComponentLook<'_>) -> Vec<Option<AnswerWord>> {
     let answers = look.answers().values();
     answers
         .map(|own| own.as_ref().map(|own| own.word))

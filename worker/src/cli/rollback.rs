@@ -8,7 +8,7 @@ use anyhow::bail;
 use jiff::Timestamp;
 use windlass_core::fence::next_generation;
 use windlass_core::ids::{ClusterName, NodeName};
-use windlass_core::members::Word;
+use windlass_core::members::AnswerWord;
 use windlass_core::model::Model;
 use windlass_core::observed::Attempt;
 use windlass_core::outcome::{KEPT_FOR_MEMBERS, Outcome, StuckNode};
@@ -174,7 +174,7 @@ async fn absent_fellow(nodes: &Nodes, among: &[NodeName], node: &NodeName) -> Op
     let observed = observe::glance(nodes, among).await;
     let says_in = |node: &NodeName, name| {
         let reply = observed.state(node)?.components.get(name)?.reply.as_ref()?;
-        Some(reply.said.as_deref().is_ok_and(Word::is_in))
+        Some(reply.said.as_deref().is_ok_and(AnswerWord::is_in))
     };
     let names = observed.state(node)?.components.keys();
     let mut systems = names.filter(|name| says_in(node, *name) == Some(true));

@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 use windlass_core::ids::NodeName;
-use windlass_core::members::{Job, JobKind, Look, Word};
+use windlass_core::members::{AnswerWord, ComponentLook, Job, JobKind};
 use windlass_core::observed::Observed;
 
 use crate::ports::{NodeError, NodeWriter};
@@ -34,7 +34,7 @@ impl From<NodeError> for NotDone {
 /// Brings the notes up to date, and returns where that failed.
 pub async fn write_notes<N: NodeWriter>(
     nodes: &N,
-    look: &mut Look<'_>,
+    look: &mut ComponentLook<'_>,
 ) -> Vec<(NodeName, NodeError)> {
     let component = look.component;
     let writes = look.notes().into_iter().map(async |(node, seen, note)| {
@@ -53,7 +53,7 @@ pub async fn write_notes<N: NodeWriter>(
 
 pub(super) async fn perform<N: NodeWriter>(
     nodes: &N,
-    (look, observed): (&mut Look<'_>, &Observed),
+    (look, observed): (&mut ComponentLook<'_>, &Observed),
     (node, kind): (&NodeName, &JobKind),
 ) -> Result<(), NotDone> {
     let needed = look.prepare(node, kind);
@@ -90,5 +90,5 @@ async fn is_in<N: NodeWriter>(nodes: &N, observed: &Observed, job: &Job) -> bool
     };
     let reply = nodes.member_state(&job.node, held).await;
     let said = reply.ok().and_then(|reply| reply.said.ok());
-    said.is_some_and(|said| Word::is_in(&said))
+    said.is_some_and(|said| AnswerWord::is_in(&said))
 }

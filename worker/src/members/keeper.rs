@@ -10,7 +10,7 @@ use tokio::sync::Mutex;
 use windlass_core::component::Components;
 use windlass_core::gate::Gate;
 use windlass_core::ids::{ComponentName, NodeName};
-use windlass_core::members::{JobKind, Look, Machines, Standing, Wait, Watched};
+use windlass_core::members::{ComponentLook, JobKind, Machines, Standing, Wait, Watched};
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
 use windlass_core::report;
@@ -81,15 +81,18 @@ pub struct Keeper<'a, N, P> {
 fn looks<'a>(
     (machines, observed): (&'a Machines, &'a Observed),
     wanted: Option<&Wanted>,
-) -> Vec<Look<'a>> {
+) -> Vec<ComponentLook<'a>> {
     let look = |name| {
         let wanted = wanted.map(|own| own.of(name));
-        Look::new(name, (machines, observed), wanted, Timestamp::now())
+        ComponentLook::new(name, (machines, observed), wanted, Timestamp::now())
     };
-    Look::components(observed).into_iter().map(look).collect()
+    ComponentLook::components(observed)
+        .into_iter()
+        .map(look)
+        .collect()
 }
 
-fn due(look: &Look<'_>, all: &[Look<'_>], settled: bool) -> Vec<DueStep> {
+fn due(look: &ComponentLook<'_>, all: &[ComponentLook<'_>], settled: bool) -> Vec<DueStep> {
     look.due(settled, |name, node| {
         all.iter()
             .any(|own| own.component == name && own.is_in(node))
@@ -118,7 +121,7 @@ async fn failing<'g, N: NodeWriter, P: Prober>(
 
 async fn watched<N: NodeWriter, P: Prober>(
     probes: &Probes<'_, N, P>,
-    look: &Look<'_>,
+    look: &ComponentLook<'_>,
 ) -> Vec<Watched> {
     let failing = failing(probes, look.watch()).await;
     failing.into_iter().map(|(_, watched)| watched).collect()
@@ -131,7 +134,7 @@ pub async fn standings<N: NodeWriter, P: Prober>(
     observed: &mut Observed,
 ) -> Vec<Standing> {
     observe::members(probes.nodes, observed).await;
-    let is_two = |look: &Look<'_>| matches!(look.decide(true).wait, Some(Wait::Two(_)));
+    let is_two = |look: &ComponentLook<'_>| matches!(look.decide(true).wait, Some(Wait::Two(_)));
     if looks((machines, observed), None).iter().any(is_two) {
         // One that has just come in is not yet counted by who was asked a moment before.
         tokio::time::sleep(SHORT_PAUSE).await;
@@ -155,7 +158,10 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         let dues = all.iter().zip(&settled);
         let dues = dues.map(|(own, settled)| (due(own, &all, *settled), due(own, &all, true)));
         let dues: Vec<_> = dues.collect();
-        let halves = all.iter().filter_map(Look::settle).map(|settle| settle / 2);
+        let halves = all
+            .iter()
+            .filter_map(ComponentLook::settle)
+            .map(|settle| settle / 2);
         let mut round = Round {
             pause: halves
                 .map(SignedDuration::unsigned_abs)
@@ -188,7 +194,7 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         round
     }
 
-    async fn cut_off(&self, look: &Look<'_>, (_, kind): &DueStep) -> Vec<NodeName> {
+    async fn cut_off(&self, look: &ComponentLook<'_>, (_, kind): &DueStep) -> Vec<NodeName> {
         if *kind != JobKind::Bootstrap {
             return Vec::new();
         }
@@ -200,7 +206,7 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
 
     async fn step(
         &self,
-        (look, observed): (&mut Look<'_>, &Observed),
+        (look, observed): (&mut ComponentLook<'_>, &Observed),
         step: DueStep,
         standing: &Standing,
         memory: &mut Memory,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_core::ids::{ComponentName, NodeName};
-use windlass_core::members::{Answer, FailedStep, JobKind, Look};
+use windlass_core::members::{Answer, ComponentLook, FailedStep, JobKind};
 
 /// A join that fails may have copied a whole database, so it is tried ever more rarely.
 const LONGEST_PAUSE: SignedDuration = SignedDuration::from_mins(15);
@@ -40,7 +40,7 @@ impl Memory {
     }
 
     /// Whether the answers have been the same for long enough.
-    pub(super) fn is_settled(&mut self, look: &Look<'_>, now: Timestamp) -> bool {
+    pub(super) fn is_settled(&mut self, look: &ComponentLook<'_>, now: Timestamp) -> bool {
         let own = self.of(look);
         if own.answers != *look.answers() {
             (own.answers, own.since) = (look.answers().clone(), None);
@@ -49,7 +49,7 @@ impl Memory {
         look.settle().is_none_or(|settle| same >= settle)
     }
 
-    fn of(&mut self, look: &Look<'_>) -> &mut Remembered {
+    fn of(&mut self, look: &ComponentLook<'_>) -> &mut Remembered {
         self.components.entry(look.component.clone()).or_default()
     }
 
@@ -57,7 +57,7 @@ impl Memory {
     /// bootstrap all.
     pub(super) fn next(
         &mut self,
-        look: &Look<'_>,
+        look: &ComponentLook<'_>,
         due: &[DueStep],
         now: Timestamp,
     ) -> Option<DueStep> {
@@ -81,7 +81,7 @@ impl Memory {
         None
     }
 
-    pub(super) fn fail(&mut self, look: &Look<'_>, step: DueStep, why: String) {
+    pub(super) fn fail(&mut self, look: &ComponentLook<'_>, step: DueStep, why: String) {
         let retries = self.retries;
         let failed = &mut self.of(look).failed;
         let times = failed.get(&step).map_or(0, |(_, times)| *times);
@@ -99,7 +99,7 @@ impl Memory {
     }
 
     /// One that ends well again and again, and is due again each time, counts as failed.
-    pub(super) fn done(&mut self, look: &Look<'_>, step: DueStep) {
+    pub(super) fn done(&mut self, look: &ComponentLook<'_>, step: DueStep) {
         let own = self.of(look);
         let times = own.done.entry(step.clone()).or_default();
         *times += 1;
@@ -113,7 +113,7 @@ impl Memory {
     /// The failures of the steps that are still due.
     pub(super) fn failures(
         &mut self,
-        look: &Look<'_>,
+        look: &ComponentLook<'_>,
         due: &[DueStep],
         settled: bool,
     ) -> Vec<FailedStep> {

@@ -12,7 +12,7 @@ use tokio::io::DuplexStream;
 use windlass_core::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use windlass_core::members::Job;
 use windlass_core::model::{JumpedAddress, Model, jumped_addresses};
-use windlass_core::observed::{Found, NodeState, Reply};
+use windlass_core::observed::{Found, NodeState, StateReply};
 use windlass_core::plan::Turn;
 use windlass_core::release::{Questions, Release, ReleaseComponent};
 
@@ -309,7 +309,7 @@ impl NodeWriter for Nodes {
         &self,
         node: &NodeName,
         of: &ReleaseComponent,
-    ) -> Result<Reply, NodeError> {
+    ) -> Result<StateReply, NodeError> {
         let state = of.members.as_ref().map_or("", |own| &own.state);
         let mut arguments = vec![of.name.as_str()];
         arguments.extend(of.units.iter().map(String::as_str));

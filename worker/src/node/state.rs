@@ -5,7 +5,8 @@ use std::net::IpAddr;
 
 use windlass_core::ids::{ComponentName, Digest};
 use windlass_core::observed::{
-    Attempt, ComponentState, DriftKind, Due, Found, HeldAddresses, InPlace, NodeState, Reply,
+    Attempt, ComponentState, DriftKind, DueMark, Found, HeldAddresses, InPlace, NodeState,
+    StateReply,
 };
 use windlass_core::release::{Questions, ReleaseMeta};
 
@@ -61,7 +62,7 @@ fn components(answer: &AgentResponse) -> BTreeMap<ComponentName, ComponentState>
         all.entry(name).or_default().note = Some(bytes_of(note).unwrap_or_default());
     }
     for (name, word) in lines("due") {
-        let due = [Due::Apply, Due::Once].into_iter();
+        let due = [DueMark::Apply, DueMark::Once].into_iter();
         let own = all.entry(name).or_default();
         own.due.extend(due.filter(|due| due.word() == word));
     }
@@ -69,9 +70,9 @@ fn components(answer: &AgentResponse) -> BTreeMap<ComponentName, ComponentState>
 }
 
 /// The answer to `state`.
-pub(super) fn reply(answer: &AgentResponse) -> Reply {
+pub(super) fn reply(answer: &AgentResponse) -> StateReply {
     let text = |key| answer.one(key).and_then(text_of);
-    Reply {
+    StateReply {
         said: text("said").ok_or_else(|| text("silent").unwrap_or_default().trim().to_owned()),
         runs: answer.one("runs").is_some(),
         by_hand: answer.one("by-hand").is_some(),

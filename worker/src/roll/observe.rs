@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use windlass_core::ids::NodeName;
-use windlass_core::observed::{Found, NodeObservation, NodeState, Observed, Reply};
+use windlass_core::observed::{Found, NodeObservation, NodeState, Observed, StateReply};
 use windlass_core::release::{Bundle, Questions};
 
 use crate::ports::{NodeError, NodeReader, NodeWriter};
@@ -76,7 +76,7 @@ pub async fn members<N: NodeWriter>(nodes: &N, observed: &mut Observed) {
         for component in held {
             let reply = nodes.member_state(node, component).await;
             let own = state.components.entry(component.name.clone());
-            own.or_default().reply = Some(reply.unwrap_or_else(|error| Reply {
+            own.or_default().reply = Some(reply.unwrap_or_else(|error| StateReply {
                 said: Err(error.to_string()),
                 runs: false,
                 by_hand: false,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Word {
+pub enum AnswerWord {
     /// It holds nothing.
     None,
     /// It holds data and takes no part.
@@ -13,7 +13,7 @@ pub enum Word {
     Lost,
 }
 
-impl Word {
+impl AnswerWord {
     /// Whether this line is an answer, and says `in`.
     pub fn is_in(line: &str) -> bool {
         Answer::parse(line, |_| None::<()>).is_some_and(|answer| answer.word == Self::In)
@@ -23,7 +23,7 @@ impl Word {
 /// `N` names a machine.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Answer<N> {
-    pub word: Word,
+    pub word: AnswerWord,
     pub id: Option<String>,
     /// How far its data got.
     pub position: Option<u64>,
@@ -32,7 +32,7 @@ pub struct Answer<N> {
 }
 
 impl<N: Ord> Answer<N> {
-    pub fn new(word: Word) -> Self {
+    pub fn new(word: AnswerWord) -> Self {
         Self {
             word,
             id: None,
@@ -46,9 +46,9 @@ impl<N: Ord> Answer<N> {
     pub fn parse(line: &str, machine: impl Fn(&str) -> Option<N>) -> Option<Self> {
         let mut words = line.split_whitespace();
         let mut answer = Self::new(match words.next()? {
-            "none" => Word::None,
-            "out" => Word::Out,
-            "in" => Word::In,
+            "none" => AnswerWord::None,
+            "out" => AnswerWord::Out,
+            "in" => AnswerWord::In,
             _ => return None,
         });
         for pair in words {

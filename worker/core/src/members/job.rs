@@ -2,7 +2,7 @@
 
 use super::table::Verb;
 use crate::ids::{ComponentName, Digest, NodeName};
-use crate::observed::Due;
+use crate::observed::DueMark;
 use crate::release::Command;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -81,7 +81,7 @@ pub struct Job {
     /// The note that the machine stores when it has ended well, so that no report can be lost.
     pub after: Option<Vec<u8>>,
     /// The marks that go then.
-    pub clears: Vec<Due>,
+    pub clears: Vec<DueMark>,
 }
 
 impl Job {

@@ -6,16 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::answer::{Answer, Word};
+use super::answer::{Answer, AnswerWord};
 use super::job::JobKind;
-use super::note::Note;
+use super::note::MembersNote;
 use super::standing::{MachineStanding, Standing};
 use super::stored_note::StoredNote;
 use super::table::{Decision, MemberStep, Table, Verb, Wait};
 use crate::gate::Gate;
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName};
 use crate::model::Model;
-use crate::observed::{ComponentState, Due, NodeObservation, NodeState, Observed, Reply};
+use crate::observed::{ComponentState, DueMark, NodeObservation, NodeState, Observed, StateReply};
 use crate::release::{Members, ReleaseComponent};
 
 /// An old copy of the note must not have a person's word carried out a second time.
@@ -61,16 +61,16 @@ impl<'a> Heard<'a> {
         self.held?.members.as_ref()
     }
 
-    pub(super) fn reply(&self) -> Option<&'a Reply> {
+    pub(super) fn reply(&self) -> Option<&'a StateReply> {
         self.own?.reply.as_ref()
     }
 
-    fn is_due(&self, due: Due) -> bool {
+    fn is_due(&self, due: DueMark) -> bool {
         self.held.is_some() && self.own.is_some_and(|own| own.due.contains(&due))
     }
 }
 
-pub struct Look<'a> {
+pub struct ComponentLook<'a> {
     pub component: &'a ComponentName,
     machines: &'a Machines,
     pub(super) heard: BTreeMap<&'a NodeName, Heard<'a>>,
@@ -81,7 +81,7 @@ pub struct Look<'a> {
     pub(super) now: Timestamp,
 }
 
-impl<'a> Look<'a> {
+impl<'a> ComponentLook<'a> {
     /// The components that some node holds and that need looks, in the order in which they are applied.
     pub fn components(observed: &Observed) -> Vec<&ComponentName> {
         let held = observed.states().filter_map(|state| state.current.as_ref());
@@ -107,7 +107,7 @@ impl<'a> Look<'a> {
             table: Table {
                 wanted: Vec::new(),
                 answers: BTreeMap::new(),
-                note: Note::default(),
+                note: MembersNote::default(),
             },
             now,
         };
@@ -170,12 +170,12 @@ impl<'a> Look<'a> {
         let heard = self.heard.get(node)?;
         if heard.members().is_none() {
             // A wanted one cannot be asked before it had its turn.
-            return (!self.table.wanted.contains(node)).then(|| Answer::new(Word::None));
+            return (!self.table.wanted.contains(node)).then(|| Answer::new(AnswerWord::None));
         }
         let said = heard.reply()?.said.as_ref().ok()?;
         let mut answer = Answer::parse(said, |member| self.machine(member))?;
-        if answer.word == Word::None && heard.holds_data {
-            answer.word = Word::Lost;
+        if answer.word == AnswerWord::None && heard.holds_data {
+            answer.word = AnswerWord::Lost;
         }
         Some(answer)
     }
@@ -183,7 +183,7 @@ impl<'a> Look<'a> {
     fn learn(&mut self) {
         self.table.note = self.table.learned();
         self.stored.update(&self.table.note, self.now);
-        for node in self.table.saying(Word::In) {
+        for node in self.table.saying(AnswerWord::In) {
             if let Some(heard) = self.heard.get_mut(node)
                 && let Some(members) = heard.members()
             {
@@ -210,7 +210,7 @@ impl<'a> Look<'a> {
     }
 
     pub fn is_in(&self, node: &NodeName) -> bool {
-        self.table.saying(Word::In).any(|own| own == node)
+        self.table.saying(AnswerWord::In).any(|own| own == node)
     }
 
     /// Whether a machine can be reached and gives no answer, as it does between two states.
@@ -254,7 +254,7 @@ impl<'a> Look<'a> {
         decision
     }
 
-    fn reply(&self, node: &NodeName) -> Option<&'a Reply> {
+    fn reply(&self, node: &NodeName) -> Option<&'a StateReply> {
         self.heard.get(node)?.reply()
     }
 
@@ -300,9 +300,9 @@ impl<'a> Look<'a> {
             let is_ready = held.needs.iter().all(|other| is_in(other, node))
                 && (held.members.is_none() || self.is_in(node))
                 && !heard.state.is_changing();
-            if is_ready && heard.is_due(Due::Apply) {
+            if is_ready && heard.is_due(DueMark::Apply) {
                 all.extend(is_whole.then(|| (node.clone(), JobKind::Apply)));
-            } else if is_ready && heard.is_due(Due::Once) {
+            } else if is_ready && heard.is_due(DueMark::Once) {
                 all.push((node.clone(), JobKind::Once));
             }
         }
@@ -317,7 +317,7 @@ impl<'a> Look<'a> {
         expected.all(|node| self.is_in(node)) && !self.any_reply(|own| own.awaits_turn)
     }
 
-    fn any_reply(&self, is: impl Fn(&Reply) -> bool) -> bool {
+    fn any_reply(&self, is: impl Fn(&StateReply) -> bool) -> bool {
         self.heard.values().filter_map(Heard::reply).any(is)
     }
 
@@ -329,7 +329,7 @@ impl<'a> Look<'a> {
     /// Before it begins again by itself: the gates that prove the lines between those with data. Others
     /// could be serving behind a cut one.
     pub fn lines(&self) -> Vec<(&NodeName, &'a Gate)> {
-        let out: Vec<&NodeName> = self.table.saying(Word::Out).collect();
+        let out: Vec<&NodeName> = self.table.saying(AnswerWord::Out).collect();
         let asked = out.iter().filter(|_| self.stored.chosen_at().is_none());
         let gates = asked.filter_map(|node| {
             let heard = self.heard.get(*node)?;
@@ -405,7 +405,7 @@ impl<'a> Look<'a> {
         };
         let answer = self.table.answers.get(node).and_then(Option::as_ref);
         match (heard.reply().map(|own| &own.said), answer) {
-            (Some(Ok(said)), Some(own)) if own.word == Word::Lost => {
+            (Some(Ok(said)), Some(own)) if own.word == AnswerWord::Lost => {
                 format!("{said}, and had data")
             }
             (Some(Ok(said)), Some(_)) => said.clone(),

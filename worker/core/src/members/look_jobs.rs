@@ -1,15 +1,15 @@
 //! Turns a step into what the nodes note before it, and the jobs that carry it out.
 
-use super::answer::Word;
+use super::answer::AnswerWord;
 use super::job::{Job, JobKind};
-use super::look::{Heard, Look};
-use super::note::Note;
+use super::look::{ComponentLook, Heard};
+use super::note::MembersNote;
 use super::shell;
 use crate::ids::{Digest, NodeName};
-use crate::observed::Due;
+use crate::observed::DueMark;
 use crate::release::{Command, ReleaseComponent};
 
-impl Look<'_> {
+impl ComponentLook<'_> {
     /// Notes what must be known before the step, and returns who must have stored that.
     pub fn prepare(&mut self, node: &NodeName, kind: &JobKind) -> Vec<NodeName> {
         let note = self.table.note.clone();
@@ -37,7 +37,7 @@ impl Look<'_> {
 
     /// One that is in and whose data counts; if there is a choice, one that stays.
     fn member(&self) -> Option<&NodeName> {
-        let inside = self.table.saying(Word::In);
+        let inside = self.table.saying(AnswerWord::In);
         let inside = inside.filter(|own| !self.table.note.given_up.contains(*own));
         inside.min_by_key(|own| !self.table.wanted.contains(own))
     }
@@ -57,7 +57,7 @@ impl Look<'_> {
                 job.variables.push(("WINDLASS_GIVEN_UP", self.given_up()));
                 self.coming_in(&mut job, heard);
             }
-            JobKind::Wake => (job.commands, job.clears) = (usual(held), vec![Due::Apply]),
+            JobKind::Wake => (job.commands, job.clears) = (usual(held), vec![DueMark::Apply]),
             JobKind::Join if self.invitation(node).is_some() => {
                 (job.commands, job.stops) = (usual(held), true);
             }
@@ -76,7 +76,7 @@ impl Look<'_> {
             JobKind::Once => {
                 let once = held.apply.iter().filter(|apply| apply.once);
                 job.commands = once.map(|apply| apply.command.clone()).collect();
-                job.clears = vec![Due::Once];
+                job.clears = vec![DueMark::Once];
             }
             JobKind::Invite(other) => {
                 job.commands.extend(members?.invite.clone());
@@ -128,7 +128,7 @@ impl Look<'_> {
     }
 
     fn coming_in(&self, job: &mut Job, heard: &Heard<'_>) {
-        job.clears = vec![Due::Apply];
+        job.clears = vec![DueMark::Apply];
         if let Some(members) = heard.members() {
             job.commands.push(shell::comes_in(self.component, members));
             job.after = Some(self.after(self.table.note.clone().came_in(&job.node), true));
@@ -136,7 +136,7 @@ impl Look<'_> {
         }
     }
 
-    fn after(&self, note: Note<NodeName>, holds_data: bool) -> Vec<u8> {
+    fn after(&self, note: MembersNote<NodeName>, holds_data: bool) -> Vec<u8> {
         let mut stored = self.stored.clone();
         stored.update(&note, self.now);
         stored.bytes(holds_data)

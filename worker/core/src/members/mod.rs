@@ -21,10 +21,10 @@ pub mod test_runner;
 #[cfg(test)]
 mod tests;
 
-pub use answer::{Answer, Word};
+pub use answer::{Answer, AnswerWord};
 pub use job::{Job, JobKind};
-pub use look::{Look, Machines};
-pub use note::Note;
+pub use look::{ComponentLook, Machines};
+pub use note::MembersNote;
 pub use standing::{FailedStep, MachineStanding, Standing, Watched};
 pub use stored_note::StoredNote;
 pub use table::{Decision, MemberStep, Table, Verb, Wait};

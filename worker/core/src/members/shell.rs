@@ -3,7 +3,7 @@
 
 use crate::gate::{Gate, GateScope, Probe};
 use crate::ids::{ComponentName, NodeName};
-use crate::observed::Due;
+use crate::observed::DueMark;
 use crate::release::{Command, Members, STATE_SECONDS};
 use crate::render::shell_quote;
 
@@ -58,14 +58,14 @@ done
     }
 }
 
-fn mark(component: &ComponentName, due: Due) -> String {
+fn mark(component: &ComponentName, due: DueMark) -> String {
     let folder = format!("\"${{WINDLASS_ROOT:-/var/lib/windlass}}/components/{component}\"");
     let file = format!("{folder}/due-{}", due.word());
     format!("mkdir -p {folder}\n: >{file}\nsync {file}\n")
 }
 
 /// Stands in a turn for commands that cannot run yet: a later look finds the mark.
-pub fn later(component: &ComponentName, due: Due, label: String) -> Command {
+pub fn later(component: &ComponentName, due: DueMark, label: String) -> Command {
     Command {
         component: component.clone(),
         label,
@@ -78,7 +78,7 @@ pub fn later(component: &ComponentName, due: Due, label: String) -> Command {
 pub fn once(command: &Command) -> Command {
     let (run, mark) = (
         shell_quote(&command.run),
-        mark(&command.component, Due::Once),
+        mark(&command.component, DueMark::Once),
     );
     Command {
         run: format!(

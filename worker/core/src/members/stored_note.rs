@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::note::Note;
+use super::note::MembersNote;
 use crate::ids::NodeName;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,12 +93,12 @@ impl StoredNote {
         self.waits.merge(&other.waits);
     }
 
-    pub fn note(&self) -> Note<NodeName> {
+    pub fn note(&self) -> MembersNote<NodeName> {
         let those = |is: fn(Part) -> bool| {
             let lines = self.machines.iter().filter(|(_, line)| is(line.value));
             lines.map(|(node, _)| node.clone()).collect()
         };
-        Note {
+        MembersNote {
             took_part: those(|part| part.took_part),
             given_up: those(|part| part.given_up),
             begins: self.begins.value.as_ref().map(|own| own.node.clone()),
@@ -106,7 +106,7 @@ impl StoredNote {
     }
 
     /// Writes anew the lines that differ.
-    pub(super) fn update(&mut self, note: &Note<NodeName>, now: Timestamp) {
+    pub(super) fn update(&mut self, note: &MembersNote<NodeName>, now: Timestamp) {
         let known = self.machines.keys().chain(&note.took_part);
         let all: BTreeSet<NodeName> = known.chain(&note.given_up).cloned().collect();
         for node in all {
@@ -122,7 +122,7 @@ impl StoredNote {
     }
 
     /// The same for a person's word, whose time counts from now even if it is repeated.
-    pub(super) fn choose(&mut self, note: &Note<NodeName>, now: Timestamp) {
+    pub(super) fn choose(&mut self, note: &MembersNote<NodeName>, now: Timestamp) {
         self.update(note, now);
         self.begins.write(beginner(note, true), now);
     }
@@ -168,7 +168,7 @@ impl StoredNote {
     }
 }
 
-fn beginner(note: &Note<NodeName>, by_a_person: bool) -> Option<Beginner> {
+fn beginner(note: &MembersNote<NodeName>, by_a_person: bool) -> Option<Beginner> {
     let node = note.begins.clone()?;
     Some(Beginner { node, by_a_person })
 }

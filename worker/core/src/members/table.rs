@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::answer::{Answer, Word};
-use super::note::Note;
+use super::answer::{Answer, AnswerWord};
+use super::note::MembersNote;
 
 /// All that the table decides from.
 #[derive(Debug, Clone)]
@@ -16,7 +16,7 @@ pub struct Table<N> {
     pub wanted: Vec<N>,
     /// Every machine of the repository, with `None` for silence.
     pub answers: BTreeMap<N, Option<Answer<N>>>,
-    pub note: Note<N>,
+    pub note: MembersNote<N>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -80,7 +80,7 @@ pub struct Decision<N> {
 }
 
 impl<N: Ord + Clone> Table<N> {
-    fn word(&self, node: &N) -> Option<Word> {
+    fn word(&self, node: &N) -> Option<AnswerWord> {
         Some(self.answer(node)?.word)
     }
 
@@ -88,7 +88,7 @@ impl<N: Ord + Clone> Table<N> {
         self.answers.get(node)?.as_ref()
     }
 
-    pub fn saying(&self, word: Word) -> impl Iterator<Item = &N> {
+    pub fn saying(&self, word: AnswerWord) -> impl Iterator<Item = &N> {
         let all = self.answers.keys();
         all.filter(move |node| self.word(node) == Some(word))
     }
@@ -107,9 +107,9 @@ impl<N: Ord + Clone> Table<N> {
     }
 
     /// What the machines have to remember after this look.
-    pub fn learned(&self) -> Note<N> {
+    pub fn learned(&self) -> MembersNote<N> {
         let mut note = self.note.clone();
-        let inside: Vec<&N> = self.saying(Word::In).collect();
+        let inside: Vec<&N> = self.saying(AnswerWord::In).collect();
         let mut counts = inside.clone();
         counts.retain(|node| !note.given_up.contains(node));
         // Given up, but in while surely nobody else is: it counts after all.
@@ -123,23 +123,25 @@ impl<N: Ord + Clone> Table<N> {
         cluster.retain(|node| self.together(first, node));
         let listed = self.listed(&cluster);
         note.took_part.retain(|node| {
-            let is_out = self.word(node) == Some(Word::Out);
+            let is_out = self.word(node) == Some(AnswerWord::Out);
             listed.is_empty() || listed.contains(node) || self.wanted.contains(node) || is_out
         });
-        let is_empty = |node: &N| matches!(self.word(node), Some(Word::None | Word::Lost));
+        let is_empty =
+            |node: &N| matches!(self.word(node), Some(AnswerWord::None | AnswerWord::Lost));
         let overtaken = note.begins.take().filter(is_empty);
         note.given_up.extend(overtaken);
-        cluster.into_iter().fold(note, Note::came_in)
+        cluster.into_iter().fold(note, MembersNote::came_in)
     }
 
     /// A person's word: what `node` holds counts, also if that is nothing, and nobody else is waited
     /// for. `None` if it does not answer, or others serve without it.
-    pub fn chosen(&self, node: &N) -> Option<Note<N>> {
+    pub fn chosen(&self, node: &N) -> Option<MembersNote<N>> {
         let (mut note, word) = (self.learned(), self.word(node)?);
-        if word == Word::In {
+        if word == AnswerWord::In {
             // Who is silent may be in.
             let heard = self.answers.keys().filter(|own| self.word(own).is_some());
-            let is_kept = |own: &N| self.word(own) == Some(Word::In) && self.together(node, own);
+            let is_kept =
+                |own: &N| self.word(own) == Some(AnswerWord::In) && self.together(node, own);
             for other in heard.filter(|own| *own != node && !is_kept(own)) {
                 note.took_part.remove(other);
                 note.given_up.insert(other.clone());
@@ -148,12 +150,12 @@ impl<N: Ord + Clone> Table<N> {
             note.begins = None;
             return Some(note);
         }
-        if self.saying(Word::In).next().is_some() {
+        if self.saying(AnswerWord::In).next().is_some() {
             return None;
         }
         let all = self.answers.keys().chain(&note.took_part);
-        Some(Note {
-            took_part: BTreeSet::from_iter((word == Word::Out).then(|| node.clone())),
+        Some(MembersNote {
+            took_part: BTreeSet::from_iter((word == AnswerWord::Out).then(|| node.clone())),
             given_up: all.filter(|own| *own != node).cloned().collect(),
             begins: Some(node.clone()),
         })
@@ -166,9 +168,9 @@ impl<N: Ord + Clone> Table<N> {
         // A person has said that these may be empty.
         for node in table.note.given_up.iter().chain(&table.note.begins) {
             if let Some(Some(answer)) = table.answers.get_mut(node)
-                && answer.word == Word::Lost
+                && answer.word == AnswerWord::Lost
             {
-                answer.word = Word::None;
+                answer.word = AnswerWord::None;
             }
         }
         Rows::new(&table, settled).decide()
@@ -212,9 +214,9 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
         };
         let all = || everybody.iter().copied();
         Self {
-            inside: only(table.saying(Word::In), counts),
-            out: only(all(), |node| says(node, Word::Out) && counts(node)),
-            lost: only(all(), |node| says(node, Word::Lost)),
+            inside: only(table.saying(AnswerWord::In), counts),
+            out: only(all(), |node| says(node, AnswerWord::Out) && counts(node)),
+            lost: only(all(), |node| says(node, AnswerWord::Lost)),
             silent: only(all(), is_silent),
             table,
             settled,
@@ -287,11 +289,18 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
     fn around(&self, member: &N) -> Decision<N> {
         let table = self.table;
         let id = |node: &N| table.answer(node).map(|answer| &answer.id);
-        let apart = only(self.inside.clone(), |node| !table.together(member, node));
+        let all_in = table.wanted.iter().all(|node| self.inside.contains(&node));
+        // One that was forgotten in order to leave may say `in` until it is stopped.
+        let is_forgotten = |node: &N| {
+            let is_counted = table.answer(member).is_some_and(|own| own.counts(node));
+            all_in && !self.is_wanted(node) && id(node) == id(member) && !is_counted
+        };
+        let counted = only(self.inside.clone(), |node| !is_forgotten(node));
+        let apart = only(counted.clone(), |node| !table.together(member, node));
         let foreign = only(self.out.clone(), |node| id(node) != id(member));
         let late = only(self.out.clone(), |n| self.settled && self.is_wanted(n));
         let steps = match apart.is_empty() {
-            true => self.steps_around(member, &foreign),
+            true => self.steps_around(member, &table.listed(&counted), &foreign),
             false => Vec::new(),
         };
         let some = |nodes: &[&N]| Some(owned(nodes)).filter(|nodes| !nodes.is_empty());
@@ -306,19 +315,19 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
         }
     }
 
-    fn steps_around(&self, member: &N, foreign: &[&N]) -> Vec<MemberStep<N>> {
+    fn steps_around(&self, member: &N, listed: &BTreeSet<N>, foreign: &[&N]) -> Vec<MemberStep<N>> {
         let table = self.table;
-        let listed = table.listed(&self.inside);
         let forget = |node: &N| step(member, Verb::Forget(node.clone()));
         // These serve on apart from those who count, or might elect with an empty machine.
-        let given_up = only(table.saying(Word::In), |n| table.note.given_up.contains(n));
+        let given_up = only(table.saying(AnswerWord::In), |n| {
+            table.note.given_up.contains(n)
+        });
         let unwanted = only(self.out.clone(), |node| !self.is_wanted(node));
         let stopped = given_up.into_iter().chain(unwanted);
         let mut steps: Vec<_> = stopped.map(|node| step(node, Verb::Remove)).collect();
-        let is_gone = |node: &N| !self.is_wanted(node) || table.word(node) == Some(Word::None);
-        let gone = only(&listed, |node| {
-            !self.inside.contains(&node) && is_gone(node)
-        });
+        let is_gone =
+            |node: &N| !self.is_wanted(node) || table.word(node) == Some(AnswerWord::None);
+        let gone = only(listed, |node| !self.inside.contains(&node) && is_gone(node));
         steps.extend(gone.into_iter().map(forget));
         let following = self.following(member).into_iter();
         steps.extend(
@@ -347,13 +356,13 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
         let Some(word) = self.table.word(first) else {
             return Some(self.waits(Wait::Silent(vec![first.clone()])));
         };
-        if word == Word::None && note.took_part.contains(first) {
+        if word == AnswerWord::None && note.took_part.contains(first) {
             return Some(self.waits(Wait::Beginner(first.clone())));
         }
         if let Some(wait) = self.missing() {
             return Some(self.waits(wait));
         }
-        if word != Word::None || self.is_wanted(first) {
+        if word != AnswerWord::None || self.is_wanted(first) {
             return Some(self.begun_by(first));
         }
         // What a person gave up was given up for this one alone.
@@ -374,7 +383,9 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
         if let Some(wait) = self.missing() {
             return self.waits(wait);
         }
-        let emptied = only(table.note.members(), |n| table.word(n) == Some(Word::None));
+        let emptied = only(table.note.members(), |n| {
+            table.word(n) == Some(AnswerWord::None)
+        });
         if !emptied.is_empty() {
             return self.waits(Wait::Emptied(owned(&emptied)));
         }

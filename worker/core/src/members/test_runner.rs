@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::answer::Answer;
 use super::job::JobKind;
-use super::note::Note;
+use super::note::MembersNote;
 use super::shell;
 use super::table::Table;
 use crate::component::{Components, Folder};
@@ -84,7 +84,7 @@ fn steps(test: &Test<'_>, folder: &Folder, wanted: &At<Vec<String>>) -> Option<F
     let mut table = Table::<NodeName> {
         wanted: Vec::new(),
         answers: BTreeMap::new(),
-        note: Note::default(),
+        note: MembersNote::default(),
     };
     for (name, said) in &test.case.given.machines {
         let said = said.as_str().unwrap_or_default();
@@ -92,18 +92,21 @@ fn steps(test: &Test<'_>, folder: &Folder, wanted: &At<Vec<String>>) -> Option<F
         let is_meant = answer.is_some() || said.is_empty() || said == SILENT;
         let Some(node) = name.parse::<NodeName>().ok().filter(|_| is_meant) else {
             let what = format!("`{name}: {said}` is no machine with an answer");
-            return Some(test.failed(wanted, what));
+            let hint = "write `none`, `out id=ID position=N`, `in id=ID members=A,B` or `silent`";
+            return Some(test.failed(wanted, what).hint(hint));
         };
         table.wanted.push(node.clone());
         table.answers.insert(node, answer);
     }
     let members = folder.definition.members.as_ref();
     let forgets = members.is_some_and(|own| own.forget.is_some());
-    let steps = table.decide(true).steps.into_iter();
+    let decision = table.decide(true);
+    let waits = decision.wait.map_or("", |_| ", and it waits");
+    let steps = decision.steps.into_iter();
     let steps = steps.map(|step| (step.node, JobKind::from(step.verb)));
     let steps = steps.filter(|(_, kind)| forgets || !matches!(kind, JobKind::Forget(_)));
     let steps: Vec<String> = steps.map(|(node, kind)| kind.words(&node)).collect();
-    let what = format!("the steps are [{}]", steps.join(", "));
+    let what = format!("the steps are [{}]{waits}", steps.join(", "));
     (steps != wanted.value).then(|| test.failed(wanted, what))
 }
 

@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::{Answer, JobKind, Look, Machines, Wait};
+use super::{Answer, ComponentLook, JobKind, Machines, Wait};
 use crate::ids::{ComponentName, NodeName};
-use crate::observed::{Due, NodeObservation, Observed};
+use crate::observed::{DueMark, NodeObservation, Observed};
 use crate::plan::fixtures::{self, member, node, now, says};
 use crate::report;
 
 struct Scene {
     name: ComponentName,
     machines: Machines,
+    wanted: Vec<NodeName>,
     observed: Observed,
     now: Timestamp,
 }
@@ -28,6 +29,7 @@ impl Scene {
         });
         let mut scene = Self {
             name: "db".parse().unwrap(),
+            wanted: order.clone(),
             observed: Observed {
                 nodes: seen.collect(),
                 found: BTreeMap::new(),
@@ -58,9 +60,9 @@ impl Scene {
     }
 
     /// Looks, and stores the notes.
-    fn with<T>(&mut self, ask: impl FnOnce(&mut Look<'_>) -> T) -> T {
-        let wanted = Some((self.machines.order.as_slice(), self.now));
-        let mut look = Look::new(
+    fn with<T>(&mut self, ask: impl FnOnce(&mut ComponentLook<'_>) -> T) -> T {
+        let wanted = Some((self.wanted.as_slice(), self.now));
+        let mut look = ComponentLook::new(
             &self.name,
             (&self.machines, &self.observed),
             wanted,
@@ -187,7 +189,7 @@ fn what_a_person_stopped_is_not_started_and_what_runs_gets_time() {
 #[test]
 fn a_restart_that_a_turn_left_waits_until_all_are_in() {
     let mut scene = Scene::new(IN);
-    scene.own(&node("b")).due.insert(Due::Apply);
+    scene.own(&node("b")).due.insert(DueMark::Apply);
     assert_eq!(scene.due(true), ["b applies its files"]);
     scene.own(&node("a")).reply.as_mut().unwrap().awaits_turn = true;
     assert_eq!(scene.due(true), [""; 0]);
@@ -208,4 +210,16 @@ fn a_machines_own_line_outlives_an_older_copy_and_a_broken_note_stays() {
     scene.own(&node("b")).note = Some(b"{".to_vec());
     assert!(scene.told().contains("b: silent: its note cannot be read"));
     assert_eq!(scene.own(&node("b")).note.as_deref(), Some(&b"{"[..]));
+}
+
+#[test]
+fn one_that_is_forgotten_and_still_says_in_is_stopped_only_if_it_is_to_leave() {
+    for own in ["in id=x members=a,b", "in id=x members=a,b,c"] {
+        let mut scene = Scene::new(["in id=x members=a,b,c"; 3]);
+        scene.say(["in id=x members=a,b", "in id=x members=a,b", own]);
+        assert!(scene.told().contains("two clusters"));
+        scene.after(1);
+        scene.wanted.pop();
+        assert_eq!(scene.due(false), ["c leaves"]);
+    }
 }

@@ -8,7 +8,7 @@ use super::members::{System, defer};
 use super::{Turn, actions};
 use crate::ids::{ComponentName, NodeName};
 use crate::members::shell;
-use crate::observed::Due;
+use crate::observed::DueMark;
 use crate::release::ReleaseComponent;
 
 type Turns = BTreeMap<NodeName, Turn>;
@@ -64,7 +64,7 @@ impl<'a> Fitting<'a> {
     fn is_marked(&self, node: &NodeName, name: &ComponentName) -> bool {
         let state = self.input.observed.state(node);
         let own = state.and_then(|state| state.components.get(name));
-        own.is_some_and(|own| own.due.contains(&Due::Apply))
+        own.is_some_and(|own| own.due.contains(&DueMark::Apply))
     }
 
     /// Whether it and what it needs are in on the node, as far as they have members.
@@ -114,7 +114,7 @@ impl<'a> Fitting<'a> {
                 return due.into_iter().map(shell::once).collect();
             }
             let label = format!("after the last turn: what {name} does once");
-            vec![shell::later(name, Due::Once, label)]
+            vec![shell::later(name, DueMark::Once, label)]
         };
         let target = self.targets(&node).find(|own| own.name == *name);
         let forward = target.filter(|_| nodes.last() == Some(&node)).map(commands);

@@ -8,7 +8,7 @@ use crate::gate::{Gate, GateScope, Probe};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use crate::model::Policy;
 use crate::model::scalars::Percent;
-use crate::observed::{HeldAddresses, NodeObservation, NodeState, Observed, Reply};
+use crate::observed::{HeldAddresses, NodeObservation, NodeState, Observed, StateReply};
 use crate::release::{
     Apply, Bundle, Command, FileMeta, Members, Release, ReleaseComponent, ReleaseMeta,
 };
@@ -79,8 +79,8 @@ pub(crate) fn member(name: &str) -> ReleaseComponent {
 }
 
 /// An empty text is silence.
-pub(crate) fn says(said: &str) -> Reply {
-    Reply {
+pub(crate) fn says(said: &str) -> StateReply {
+    StateReply {
         said: Some(said.to_owned())
             .filter(|own| !own.is_empty())
             .ok_or_else(|| "no answer".to_owned()),

@@ -9,9 +9,12 @@ use super::{Skipped, Turn};
 use crate::codes::plan as codes;
 use crate::finding::Finding;
 use crate::ids::{ComponentName, NodeName};
-use crate::members::{Note, StoredNote, Word, shell};
-use crate::observed::{Due, Reply};
+use crate::members::{AnswerWord, MembersNote, StoredNote, shell};
+use crate::observed::{DueMark, StateReply};
 use crate::release::{Command, ReleaseComponent};
+
+/// How the reason begins why such a node is skipped.
+pub(crate) const WAITS: &str = "its turn waits";
 
 type Turns = BTreeMap<NodeName, Turn>;
 
@@ -22,7 +25,7 @@ pub(super) struct System<'a> {
     /// In the cluster's order.
     wanted: Vec<&'a NodeName>,
     inside: BTreeSet<&'a NodeName>,
-    note: Note<NodeName>,
+    note: MembersNote<NodeName>,
     /// Who was wanted when a roll ended last.
     noted: Vec<NodeName>,
 }
@@ -77,7 +80,7 @@ impl<'a> System<'a> {
             let is_noted = own.is_none() || self.note.members().any(|own| own == node);
             return is_member && is_noted;
         };
-        reply.said.as_deref().is_ok_and(Word::is_in)
+        reply.said.as_deref().is_ok_and(AnswerWord::is_in)
     }
 
     pub(super) fn is(&self, name: &ComponentName) -> bool {
@@ -100,7 +103,7 @@ impl<'a> System<'a> {
         inside.chain(self.note.members().filter(counts)).collect()
     }
 
-    fn reply(&self, node: &NodeName) -> Option<&'a Reply> {
+    fn reply(&self, node: &NodeName) -> Option<&'a StateReply> {
         let state = self.input.observed.state(node)?;
         state.components.get(self.name)?.reply.as_ref()
     }
@@ -148,14 +151,14 @@ impl<'a> System<'a> {
         let stays_whole = absent.is_empty() || self.inside.len() * 2 > members.len() + 2;
         let held = turns.iter().filter_map(|(node, turn)| {
             let why = if leavers.contains(&node) {
-                format!("it leaves {name} first, once all who stay are in")
+                format!("{WAITS} until it has left {name}, which it does once all who stay are in")
             } else if leaves_now && self.is_in(node) {
-                format!("{} must leave {name} first", names(leavers.clone()))
+                format!("{WAITS} until {} has left {name}", names(leavers.clone()))
             } else if self.restarts(turn) && !stays_whole {
                 let (left, all) = (self.inside.len() - 1, members.len());
                 let absent = names(absent.clone());
                 format!(
-                    "{name} waits for {absent}: a restart here would leave {left} of {all} members"
+                    "{WAITS} for {absent}: a restart here would leave {left} of {all} members of {name}"
                 )
             } else {
                 return None;
@@ -239,7 +242,7 @@ impl<'a> System<'a> {
 
 /// Replaces a component's commands and gates in a turn by a mark that a later look finds.
 pub(super) fn defer(turn: &mut Turn, name: &ComponentName, is_new: bool, label: String) {
-    let mark = shell::later(name, Due::Apply, label);
+    let mark = shell::later(name, DueMark::Apply, label);
     let replace = |commands: &mut Vec<Command>, is_due: bool| {
         let count = commands.len();
         commands.retain(|own| own.component != *name);

@@ -93,7 +93,7 @@ fn a_restart_waits_where_no_majority_would_be_left() {
     let own = fixture.state("c").components.values_mut().next().unwrap();
     (own.note, own.reply) = (Some(noted.to_vec()), Some(says("out")));
     let plan = fixture.plan();
-    let why = "db waits for c: a restart here would leave 1 of 3 members";
+    let why = "its turn waits for c: a restart here would leave 1 of 3 members of db";
     assert_eq!(skipped(&plan), [format!("a: {why}"), format!("b: {why}")]);
     // The one that is out gets its correction, and nothing there can fail.
     let own = turn(&plan, "c");
@@ -136,7 +136,7 @@ fn who_leaves_goes_before_any_turn_and_somebody_must_stay() {
         .note = Some(noted.to_vec());
     let plan = leaving.plan();
     assert!(plan.turns.is_empty() && !plan.findings.has_errors());
-    assert_eq!(skipped(&plan)[0], "a: c must leave db first");
+    assert_eq!(skipped(&plan)[0], "a: its turn waits until c has left db");
     let is_refused = |plan: Plan| plan.findings.iter().any(|own| own.code == MEMBERS_LEAVE);
     assert!(is_refused(fixture(IN, kept("")).plan()));
     assert!(is_refused(

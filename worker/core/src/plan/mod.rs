@@ -43,6 +43,7 @@ pub use changes::BY_HAND;
 pub(crate) use guards::CANCELLED;
 pub use held_addresses::ExpectedAddress;
 pub use input::{Adopt, Input, RollbackCount, base_commit};
+pub(crate) use members::WAITS;
 pub use outline::{Inventory, Outline};
 pub use planner::make;
 pub use quarantine::{RETRIED, settled_by};

@@ -262,6 +262,9 @@ impl Test<'_> {
         let known = release.contents.keys().map(|path| path.as_str());
         Some(match nearest(path, known.clone()) {
             Some(near) => finding.hint(format!("did you mean {near}?")),
+            None if release.meta.components.is_empty() => finding.hint(format!(
+                "{node} does not have the component: give nodes/{node}.yaml whole in `given.definitions`, with the role"
+            )),
             None => finding.hint(format!(
                 "use one of: {}",
                 known.collect::<Vec<_>>().join(", ")

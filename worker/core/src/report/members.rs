@@ -25,7 +25,10 @@ pub fn message(standing: &Standing, now: &Zoned) -> Message {
         .about
         .extend(standing.wait.as_ref().and_then(outlook));
     if !standing.next.is_empty() && standing.failed.is_empty() {
-        message = message.about(format!("Next: {}.", standing.next.join(", ")));
+        message = message.about(format!(
+            "Next, by a worker or by `windlass roll`: {}.",
+            standing.next.join(", ")
+        ));
     }
     if !standing.machines.iter().all(|own| own.is_in) || standing.wait.is_some() {
         message = message.step(Step::new("The machines say:").evidence(answers(standing)));
@@ -114,7 +117,10 @@ fn outlook(wait: &Wait<NodeName>) -> Option<Text> {
             } else {
                 "answer"
             };
-            format!("When {} {answer}, all goes on by itself.", list(nodes))
+            format!(
+                "When {} {answer}, all goes on by itself. Without a worker, roll once more then.",
+                list(nodes)
+            )
         }
         Wait::Lost(_) => "Is a disk not mounted?".to_owned(),
         Wait::Emptied(_) => "Restore first, if the newest data was there.".to_owned(),

@@ -10,7 +10,7 @@ use super::refusal::{refusal, warnings};
 use super::terminal::{Layout, SCREEN};
 use crate::effects::PublicChange;
 use crate::ids::{ComponentName, NodeName};
-use crate::plan::{BY_HAND, ChangeKind, FileChange, Plan, Turn};
+use crate::plan::{BY_HAND, ChangeKind, FileChange, Plan, Turn, WAITS};
 use crate::release::Command;
 
 /// Further causes are counted, not shown.
@@ -92,7 +92,13 @@ fn message(plan: &Plan, of: &PlanSubject<'_>) -> Message {
             0 => Level::Fine,
             _ => Level::Attention,
         };
+        let waiting = plan.skipped.iter().filter(|own| own.why.starts_with(WAITS));
+        let waiting = waiting.count();
         let headline = match turns {
+            0 if waiting > 0 => {
+                let nodes = part(waiting, all);
+                commit.words(format!(" would change {nodes}, after steps of members."))
+            }
             0 => {
                 let hold = part_with_verb(all - skipped, all, "holds", "hold");
                 let held = Text::from(format!("Nothing to do: {hold} "));

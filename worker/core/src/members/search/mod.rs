@@ -1,4 +1,4 @@
-//! Tries to break the table: every sequence of some events, in a model of four machines (three of them
+//! Tries to break the table: every sequence of three events, in a model of four machines (three of them
 //! wanted at first), the system on them, and a worker that remembers nothing. From each situation all is
 //! mended, and then all must come in. Tables and rules that are known to be wrong must be caught.
 //!
@@ -15,60 +15,54 @@ use plant::Kind;
 use rules::Flaw;
 use stories::search;
 
-fn holds(kind: Kind, events: usize, at_least: usize) {
-    let (situations, broken) = search(kind, None, events);
+const EVENTS: usize = 3;
+
+fn holds(kind: Kind) {
+    let (situations, broken) = search(kind, None, EVENTS);
     assert_eq!(broken, None);
-    assert!(situations > at_least, "only {situations} situations");
+    assert!(situations > 50_000, "only {situations} situations");
 }
 
 #[test]
-fn nothing_breaks_with_two_events() {
-    for kind in [Kind::ByHand, Kind::Elects, Kind::NoIds] {
-        holds(kind, 2, 3_000);
-    }
+fn nothing_breaks_a_system_that_is_begun_by_hand() {
+    holds(Kind::ByHand);
 }
 
 #[test]
-fn with_three_events_nothing_breaks_that_is_begun_by_hand() {
-    holds(Kind::ByHand, 3, 50_000);
+fn nothing_breaks_a_system_that_elects() {
+    holds(Kind::Elects);
 }
 
 #[test]
-fn with_three_events_nothing_breaks_that_elects() {
-    holds(Kind::Elects, 3, 50_000);
+fn nothing_breaks_a_system_without_ids() {
+    holds(Kind::NoIds);
 }
 
-#[test]
-fn with_three_events_nothing_breaks_that_has_no_ids() {
-    holds(Kind::NoIds, 3, 50_000);
-}
-
-fn are_caught(flaws: &[(Flaw, Kind)], events: usize) {
-    for (flaw, kind) in flaws {
-        let (_, broken) = search(*kind, Some(*flaw), events);
+fn are_caught(flaws: &[Flaw], kind: Kind) {
+    for flaw in flaws {
+        let (_, broken) = search(kind, Some(*flaw), EVENTS);
         assert!(broken.is_some(), "{flaw:?} is not caught");
         println!("{flaw:?}: {}", broken.unwrap_or_default());
     }
 }
 
 #[test]
-fn wrong_tables_and_rules_are_caught_with_two_events() {
+fn wrong_tables_are_caught() {
+    are_caught(&[Flaw::FirstBegins, Flaw::FounderTookPart], Kind::ByHand);
     let flaws = [
-        (Flaw::FirstBegins, Kind::ByHand),
-        (Flaw::FounderTookPart, Kind::ByHand),
-        (Flaw::IdStays, Kind::ByHand),
-        (Flaw::WaitsWithoutPosition, Kind::Elects),
-        (Flaw::FailureHoldsUpOthers, Kind::Elects),
-        (Flaw::StoppedBeforeForgotten, Kind::Elects),
-        (Flaw::IdsAlone, Kind::NoIds),
+        Flaw::WaitsWithoutPosition,
+        Flaw::FailureHoldsUpOthers,
+        Flaw::StoppedBeforeForgotten,
     ];
-    are_caught(&flaws, 2);
+    are_caught(&flaws, Kind::Elects);
+    are_caught(&[Flaw::IdsAlone], Kind::NoIds);
 }
 
 #[test]
-fn with_three_events_the_other_wrong_tables_and_rules_are_caught() {
+fn whole_series_of_wrong_tables_and_rules_is_caught() {
     let flaws = [
         Flaw::SilenceIsANo,
+        Flaw::IdStays,
         Flaw::NoNote,
         Flaw::NoSecondLook,
         Flaw::LinesUnasked,
@@ -78,5 +72,5 @@ fn with_three_events_the_other_wrong_tables_and_rules_are_caught() {
         Flaw::OnlyWorkerNotes,
         Flaw::WordLapses,
     ];
-    are_caught(&flaws.map(|flaw| (flaw, Kind::ByHand)), 3);
+    are_caught(&flaws, Kind::ByHand);
 }

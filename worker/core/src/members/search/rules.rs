@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::plant::{ALL, Kind, Plant, Service, Set, each, has};
-use crate::members::{Answer, Decision, MemberStep, Note, Table, Verb, Wait, Word};
+use crate::members::{Answer, AnswerWord, Decision, MemberStep, MembersNote, Table, Verb, Wait};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Flaw {
@@ -39,16 +39,16 @@ pub(super) enum Flaw {
 /// A note as a node stores it: (time, value) for each machine, and last for who begins.
 pub(super) type Lines = [(u8, u8); 5];
 
-pub(super) fn note(lines: Lines) -> Note<usize> {
+pub(super) fn note(lines: Lines) -> MembersNote<usize> {
     let with = |bit: u8| each(ALL).filter(|i| lines[*i].1 & bit != 0).collect();
-    Note {
+    MembersNote {
         took_part: with(1),
         given_up: with(2),
         begins: usize::from(lines[4].1).checked_sub(1),
     }
 }
 
-pub(super) fn values(note: &Note<usize>) -> [u8; 5] {
+pub(super) fn values(note: &MembersNote<usize>) -> [u8; 5] {
     let is = |set: &BTreeSet<usize>, i| u8::from(set.contains(&i));
     std::array::from_fn(|i| match i {
         4 => note.begins.map_or(0, |first| first as u8 + 1),
@@ -71,7 +71,11 @@ impl Rules {
         let machine = plant.machines[i];
         let Some(data) = machine.data else {
             let is_lost = machine.marked && !self.has(Flaw::NoneIsBelieved);
-            return Answer::new(if is_lost { Word::Lost } else { Word::None });
+            return Answer::new(if is_lost {
+                AnswerWord::Lost
+            } else {
+                AnswerWord::None
+            });
         };
         let is_in = machine.service == Service::In;
         let at = if self.has(Flaw::FirstBegins) {
@@ -80,7 +84,11 @@ impl Rules {
             data.at
         };
         Answer {
-            word: if is_in { Word::In } else { Word::Out },
+            word: if is_in {
+                AnswerWord::In
+            } else {
+                AnswerWord::Out
+            },
             id: (self.kind != Kind::NoIds).then(|| data.id.to_string()),
             position: (!is_in && self.kind == Kind::ByHand).then_some(at.into()),
             members: (is_in && !self.has(Flaw::IdsAlone)).then(|| each(data.group).collect()),
@@ -96,7 +104,7 @@ impl Rules {
     ) -> Table<usize> {
         let silence = || {
             self.has(Flaw::SilenceIsANo)
-                .then(|| Answer::new(Word::None))
+                .then(|| Answer::new(AnswerWord::None))
         };
         let answer = |i| {
             has(heard, i)
@@ -107,7 +115,7 @@ impl Rules {
             wanted: each(wanted).collect(),
             answers: each(ALL).map(|i| (i, answer(i))).collect(),
             note: if self.has(Flaw::NoNote) {
-                Note::default()
+                MembersNote::default()
             } else {
                 note(lines)
             },
@@ -125,7 +133,7 @@ impl Rules {
             }
             (Some(Flaw::WaitsWithoutPosition), Some(Wait::NoMajority)) => decision.steps.clear(),
             (Some(Flaw::StoppedBeforeForgotten), _) => {
-                let is_in = |node: &usize| table.saying(Word::In).any(|own| own == node);
+                let is_in = |node: &usize| table.saying(AnswerWord::In).any(|own| own == node);
                 let is_early = |verb: &_| matches!(verb, Verb::Forget(other) if is_in(other));
                 decision.steps.retain(|step| !is_early(&step.verb));
             }
@@ -134,7 +142,11 @@ impl Rules {
         decision
     }
 
-    pub(super) fn before(self, step: &MemberStep<usize>, mut note: Note<usize>) -> Note<usize> {
+    pub(super) fn before(
+        self,
+        step: &MemberStep<usize>,
+        mut note: MembersNote<usize>,
+    ) -> MembersNote<usize> {
         match step.verb {
             Verb::Bootstrap if self.has(Flaw::FounderTookPart) => {
                 note.took_part.insert(step.node);

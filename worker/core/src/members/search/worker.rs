@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use super::plant::{ALL, Broken, Data, Kind, Plant, Service, Set, each, has, is_majority, those};
 use super::rules::{self, Flaw, Lines, Rules};
-use crate::members::{Decision, MemberStep, Note, Verb};
+use crate::members::{Decision, MemberStep, MembersNote, Verb};
 
 pub(super) type Step = MemberStep<usize>;
 
@@ -49,7 +49,7 @@ pub(super) enum Ending {
 pub(super) struct Seen {
     pub(super) decision: Decision<usize>,
     stored: [u8; 5],
-    learned: Note<usize>,
+    learned: MembersNote<usize>,
 }
 
 type Question = (Plant, Set, Set, bool, [u8; 5]);
@@ -78,7 +78,7 @@ impl Worker {
     }
 
     /// The lines that differ are written anew on all that are reached.
-    fn write(&self, world: &mut World, reached: Set, old: [u8; 5], new: &Note<usize>) {
+    fn write(&self, world: &mut World, reached: Set, old: [u8; 5], new: &MembersNote<usize>) {
         let now = world.notes.as_flattened().iter().map(|line| line.0).max();
         let (mut lines, new) = (self.read(world, reached), rules::values(new));
         for n in (0..5).filter(|n| old[*n] != new[*n]) {
