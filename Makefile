@@ -45,12 +45,12 @@ image: setup ## Build the worker's image without Docker and try it (target/windl
 	@scripts/setup.sh image
 	@docker/build.sh
 
-lab-base: ## Build the lab's base image (BASE=core or stack, DEBIAN=12 or 13)
+lab-base: ## Build the lab's base image (BASE=core, members or stack, DEBIAN=12 or 13)
 	@tests/lab/preflight.sh "make lab-base"
 	@scripts/setup.sh lab
 	@tests/lab/base/build.sh $(BASE)
 
-lab-up: ## Boot vps1 to vps3 and homelab, to stay (BASE=core or stack, DEBIAN=12 or 13)
+lab-up: ## Boot vps1 to vps3 and homelab, to stay (BASE=core, members or stack, DEBIAN=12 or 13)
 	@tests/lab/preflight.sh "make lab-up"
 	@scripts/setup.sh lab
 	@tests/lab/base/build.sh $(BASE)

@@ -70,10 +70,12 @@ if [ "$profile" = all ] && [ -z "${WINDLASS_LAB_DEBIAN:-}" ]; then
     echo "The story and the systems again, on Debian 13:"
     export WINDLASS_LAB_DEBIAN=13
     tests/lab/base/build.sh core
+    tests/lab/base/build.sh members
     if [ -n "$nextest" ]; then
-        again=("${run[@]}" --no-tests pass --filterset 'binary(systems) or (binary(story) and not test(rabbitmq))')
+        again=("${run[@]}" --no-tests pass --filterset
+            'binary(systems) or (binary(story) and not test(rabbitmq)) or (binary(members) and not test(::whole_))')
     else
-        again=(test --test story --test systems "${run[@]:1}")
+        again=(test --test story --test systems --test members "${run[@]:1}")
     fi
     scripts/cargo.sh --as-root "${again[@]}" || status=$?
 fi
