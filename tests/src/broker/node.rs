@@ -81,7 +81,7 @@ impl BrokerNode {
         waited.with_context(|| format!("{} does not answer: {}", self.name, self.log()))
     }
 
-    /// Whether it answers AMQP, which it does only once it has started completely.
+    /// Whether it answers AMQP, which it does at the very end of its start.
     pub fn answers(&self) -> bool {
         let hello = || -> std::io::Result<u8> {
             let second = Duration::from_secs(1);
@@ -131,6 +131,19 @@ impl BrokerNode {
 
     /// Runs `rabbitmqctl`, which takes a second or three; returns what it printed.
     pub fn ctl(&self, args: &[&str]) -> Result<String> {
+        // It answers AMQP a moment before it tells rabbitmqctl that it runs.
+        let is_early = |error: &anyhow::Error| {
+            error.to_string().contains("requires the 'rabbit' app") && self.answers()
+        };
+        let mut said = Ok(String::new());
+        wait_until(START, || {
+            said = self.ctl_once(args);
+            !said.as_ref().is_err_and(is_early)
+        })?;
+        said
+    }
+
+    fn ctl_once(&self, args: &[&str]) -> Result<String> {
         let mut command = self.command("rabbitmqctl");
         let output = command.arg("--quiet").args(args).output();
         let output = output.context("cannot run rabbitmqctl")?;
