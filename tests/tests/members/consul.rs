@@ -170,6 +170,8 @@ fn names_follow_it_and_its_key_is_changed() -> Result<()> {
         wait_until(PATIENCE, || git("") == [vps2.ip().to_string()].into())?;
         wait_until(PATIENCE, || git("private.") == [private(vps2)].into())?;
     }
+    let renamed = || answer(&lab, RESOLVERS[0], "former.site.cluster.example.org A");
+    wait_until(PATIENCE, || renamed().len() == THREE.len())?;
     let own = "dig +short -p 8600 @127.0.0.1 private.site-www.service.consul";
     wait_until(PATIENCE, || {
         vps2.sh(own).is_ok_and(|said| said.contains(&private(vps2)))

@@ -369,4 +369,30 @@ fn a_role_whose_component_lacks_something_says_what_to_add() {
         let is_told = findings.iter().any(|own| own.message.contains(words));
         assert!(is_told, "{roles}: {findings:#?}");
     }
+    let mut starter = snapshot_with(&[]).unwrap();
+    for (file, from, to) in [
+        (
+            "nodes/vps1.yaml",
+            "roles: [",
+            "roles: [consul, consul-dns, ",
+        ),
+        (
+            "zones/example.org.yaml",
+            "records:\n",
+            "records:\n  - { name: cluster, type: NS, value: vps1.example.org. }\n",
+        ),
+        (
+            "cluster.yaml",
+            "{ role: edge,",
+            "{ role: edge, aliases: sites.cluster.example.org,",
+        ),
+    ] {
+        starter = edited(&starter, file, from, to);
+    }
+    let (_, findings) = render(&starter);
+    let hint = "write `aliases: site.cluster.example.org`";
+    assert!(
+        findings.iter().any(|own| own.message.contains(hint)),
+        "{findings:#?}"
+    );
 }

@@ -55,6 +55,14 @@ fn written(model: &Model) -> BTreeMap<&DomainName, Sets> {
 /// By host, with `edge.aliases`: what it is an alias of, or why it cannot be one.
 type Aliases<'a> = BTreeMap<&'a str, Result<String, (&'static str, Location)>>;
 
+/// Whether this is `<site>.<edge.aliases>`, which leads to the edge.
+pub(super) fn is_edge_alias(model: &Model, name: &str) -> bool {
+    let domain = model.cluster.edge.aliases.as_ref();
+    name.split_once('.').is_some_and(|(site, rest)| {
+        domain.is_some_and(|own| own.as_str() == rest) && model.sites.contains_key(site)
+    })
+}
+
 /// The hosts that keep their addresses although `edge.aliases` is set, each with the reason.
 pub(super) fn unaliased(model: &Model) -> Vec<(&str, &'static str, Location)> {
     if model.cluster.edge.aliases.is_none() {
@@ -93,10 +101,17 @@ fn aliases<'a>(model: &'a Model, zones: &BTreeMap<&DomainName, Sets>) -> Aliases
         if is_addressed(sets, &owner) || is_elsewhere(&owner, has) {
             return None;
         }
+        let is_target = match host.as_str().strip_prefix('*') {
+            Some(below) => targets.iter().any(|target| {
+                let own = relative(target, zone);
+                target.ends_with(below) && !owners.contains(&(zone, own.as_str()))
+            }),
+            None => targets.contains(host.as_str()),
+        };
         let alias = match owner.as_str() {
             "@" => Err("it is the apex of its zone"),
             _ if owners.contains(&(zone, owner.as_str())) => Err("it has other records"),
-            _ if targets.contains(host.as_str()) => Err("an MX, NS or SRV record leads to it"),
+            _ if is_target => Err("an MX, NS or SRV record leads to it"),
             _ => Ok(format!("{name}.{}.", domain.value)),
         };
         Some((host.as_str(), alias.map_err(|why| (why, site.place(host)))))

@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use super::names::{DomainName, HostName};
 use super::record_set::{RecordSet, is_elsewhere, relative};
 use super::zone::RecordType;
-use super::{Model, zone_of};
+use super::{Model, derive, zone_of};
 use crate::ids::NodeName;
 
 /// One address that a name resolves to, and the node that has it.
@@ -58,6 +58,11 @@ fn follow(
 ) -> Routing {
     let mut name = host.clone();
     for _ in 0..MAX_ALIASES {
+        if derive::is_edge_alias(model, name.as_str()) {
+            let edge = derive::edge_addresses(model).into_iter();
+            let ways = edge.filter_map(|own| routed_address(model, &own.to_string()));
+            return Routing::Ways(ways.collect());
+        }
         let Some((zone, _)) = zone_of(model, &name) else {
             return Routing::Elsewhere;
         };

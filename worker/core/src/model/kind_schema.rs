@@ -86,10 +86,12 @@ fn spell_out(schema: &mut Value, references: &References) -> Result<(), Box<Find
                 return Err(Box::new(finding.hint(yaml::did_you_mean(kind, &kinds))));
             };
             if !references.incomplete {
-                rules.insert(
-                    "enum".to_owned(),
-                    names.iter().map(String::as_str).collect(),
-                );
+                let written = rules.get("enum").and_then(Value::as_array);
+                let is_allowed =
+                    |name: &&str| written.is_none_or(|all| all.iter().any(|own| own == name));
+                let names = names.iter().map(String::as_str).filter(is_allowed);
+                let names: Value = names.collect();
+                rules.insert("enum".to_owned(), names);
             }
         }
         open.extend(rules.values_mut());

@@ -168,7 +168,12 @@ impl Test<'_> {
             return own.clone();
         };
         let mut snapshot = Snapshot::of_texts("test", BASE);
-        for (_, schema) in model::brought_kinds(own) {
+        // A kind that a component brings may refer to one of these.
+        let paths = own.entries.keys().map(String::as_str);
+        let others =
+            paths.filter(|it| it.starts_with("definitions/") && it.ends_with("/schema.json"));
+        let brought = model::brought_kinds(own).map(|(_, schema)| schema);
+        for schema in brought.chain(others) {
             let entry = own.entries.get_key_value(schema);
             snapshot
                 .entries

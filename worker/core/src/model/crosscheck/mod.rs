@@ -61,11 +61,12 @@ const ALWAYS: [Check; 21] = [
 ];
 
 /// Checks for something missing. If a file could not be read, they would blame the wrong ones.
-const ONLY_COMPLETE: [Check; 23] = [
+const ONLY_COMPLETE: [Check; 24] = [
     access::passwords,
     acme::ordered,
     acme::provable,
     addresses::edge_is_published,
+    aliases::are_served,
     aliases::fail_over,
     challenge::zone,
     challenge::names,

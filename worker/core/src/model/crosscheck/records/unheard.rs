@@ -70,6 +70,9 @@ pub(super) fn sites(view: &View<'_>, findings: &mut Findings) {
 /// Where a name leads, as far as the repository's zones say.
 fn addresses<'v>(view: &'v View<'_>, mut name: &'v str) -> Option<BTreeSet<IpAddr>> {
     for _ in 0..MAX_ALIASES {
+        if derive::is_edge_alias(view.model, name) {
+            return Some(derive::edge_addresses(view.model).into_iter().collect());
+        }
         let zone = view.zone_of(name)?;
         let owner = relative(name, zone.name);
         if zone
