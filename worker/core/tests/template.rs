@@ -372,6 +372,11 @@ fn a_role_whose_component_lacks_something_says_what_to_add() {
     let mut starter = snapshot_with(&[]).unwrap();
     for (file, from, to) in [
         (
+            "cluster.yaml",
+            "networks:\n",
+            "networks:\n  mesh: 10.8.0.0/24\n",
+        ),
+        (
             "nodes/vps1.yaml",
             "roles: [",
             "roles: [consul, consul-dns, ",
