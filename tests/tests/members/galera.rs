@@ -63,7 +63,7 @@ fn acknowledged(lab: &Lab) -> Result<BTreeSet<String>> {
     Ok(all)
 }
 
-/// Returns once each node has written, and all together so many more rows.
+/// Starts a writer on each node, and returns once so many more rows are acknowledged.
 fn write_on_all(lab: &Lab, rows: usize) -> Result<()> {
     let before = acknowledged(lab)?.len();
     for (number, name) in (1..).zip(THREE) {

@@ -51,7 +51,7 @@ impl Listener for Shown<'_> {
     }
 }
 
-/// Does every step that is due, each at most once.
+/// Does the steps that are due. One that fails is not tried again.
 pub(super) async fn keep(
     session: &Checkout<'_>,
     (nodes, model): (&Arc<Nodes>, &Model),
