@@ -73,15 +73,23 @@ pub(super) async fn keep(
     };
     let rounds = async {
         let (mut memory, mut last_step) = (Memory::default(), Instant::now());
+        let mut was_late = false;
         loop {
             let round = keeper.round(&mut memory).await;
             if round.changed {
-                last_step = Instant::now();
+                (last_step, was_late) = (Instant::now(), false);
                 continue;
             }
-            if !round.is_busy || (last_step.elapsed() > PATIENCE) {
-                return round.standings;
+            let is_late = last_step.elapsed() > PATIENCE;
+            if !round.is_busy || (is_late && !round.standings.is_empty()) {
+                return Ok(round.standings);
             }
+            // A round whose step failed has no standings. The next one reports the failure.
+            anyhow::ensure!(
+                !was_late,
+                "the members' state keeps changing: run `windlass status` to see it"
+            );
+            was_late = is_late;
             if let Some(standing) = round.standings.iter().find(|own| !own.is_well()) {
                 let message = report::members::message(standing, &Zoned::now());
                 session.output.wait_for(&message.headline.plain());
@@ -91,7 +99,8 @@ pub(super) async fn keep(
     };
     let standings = session.cancel.run_until_cancelled(Box::pin(rounds)).await;
     session.output.settle();
-    let standings = standings.context("stopped: a step that was under way goes on on its node")?;
+    let standings =
+        standings.context("stopped: a step that was under way goes on on its node")??;
     let done = shown.done.lock().clone();
     Ok(Kept { standings, done })
 }
