@@ -34,4 +34,5 @@ pub mod schema;
 pub mod secrets;
 pub mod store;
 pub mod telemetry;
+mod tls_client;
 pub mod web;

@@ -13,9 +13,9 @@ use axum::http::{HeaderMap, Method, Request, Response, StatusCode, Uri, header};
 use instant_acme::{BodyWrapper, BytesResponse, Error, HttpClient};
 use jiff::{SignedDuration, Timestamp};
 use parking_lot::Mutex;
+use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::{ClientConfig, RootCertStore};
 use windlass_core::model::Authority;
 
 use super::ca_file::further;
@@ -63,12 +63,7 @@ impl Transport {
         }
         let further = further().unwrap_or_default();
         roots.add_parsable_certificates(CertificateDer::pem_slice_iter(&further).flatten());
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let tls = ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .map_err(|error| format!("no TLS version is usable: {error}"))?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
+        let tls = crate::tls_client::trusting(roots)?;
         let client = reqwest::Client::builder()
             .tls_backend_preconfigured(tls)
             .redirect(reqwest::redirect::Policy::none())

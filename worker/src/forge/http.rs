@@ -302,12 +302,7 @@ fn trust(authorities: Option<&[u8]>) -> Result<ClientConfig, String> {
         let added = roots.add(root);
         added.map_err(|error| unusable(error.to_string()))?;
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    Ok(ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .map_err(|error| format!("no TLS version is usable: {error}"))?
-        .with_root_certificates(roots)
-        .with_no_client_auth())
+    crate::tls_client::trusting(roots)
 }
 
 impl TokenHeader {

@@ -2,15 +2,14 @@
 //! take a token to another server.
 
 use std::error::Error as _;
-use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Client, Method, Response, StatusCode, Url, redirect};
+use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::{ClientConfig, RootCertStore};
 use serde_json::Value;
 
 use super::attempt::{NotifyError, SendAttempt, SendRetry};
@@ -88,12 +87,7 @@ fn client(attempt: &SendAttempt, url: &Url) -> Result<Client, String> {
     if url.scheme() == "http" || url.host_str().is_some_and(super::address::is_loopback) {
         builder = builder.no_proxy();
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let tls = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .map_err(|error| format!("no TLS version is usable: {error}"))?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
+    let tls = crate::tls_client::trusting(roots)?;
     let client = builder.tls_backend_preconfigured(tls).build();
     client.map_err(|error| format!("cannot set up HTTPS: {error}"))
 }
@@ -126,7 +120,8 @@ async fn refusal(mut response: Response) -> NotifyError {
     };
     let retry = match (asked, status.as_u16()) {
         (Some(pause), _) => SendRetry::After(pause),
-        (None, 400 | 413 | 422) => SendRetry::Refused,
+        // 424: one of Apprise's services failed, and the others would get it with every attempt.
+        (None, 400 | 413 | 422 | 424) => SendRetry::Refused,
         (None, _) => SendRetry::Later,
     };
     NotifyError { why, retry }
