@@ -79,7 +79,7 @@ pub(super) fn describe_stop(plan: &Plan, state: &RollState) -> String {
         parts.push(format!("{kept} {verb} the new release, as the policy says"));
     }
     if parts.is_empty() {
-        return "Stopping: no node was touched.".to_owned();
+        return "Stopping: no node has begun its turn.".to_owned();
     }
     format!("Stopping: {}.", parts.join("; "))
 }

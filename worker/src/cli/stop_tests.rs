@@ -43,7 +43,7 @@ fn a_person_is_told_what_becomes_of_each_node() {
         said("stop", &two),
     ];
     insta::assert_snapshot!(told.join("\n"), @"
-    Stopping: no node was touched.
+    Stopping: no node has begun its turn.
     Stopping: b goes back.
     Stopping: b goes back, then a.
     Stopping: b goes back; a keeps the new release, as the policy says.
