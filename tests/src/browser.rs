@@ -116,6 +116,13 @@ impl Browser {
         self.leave(|browser| browser.call("Page.navigate", json!({ "url": url })))
     }
 
+    /// For the pages that are opened from now on.
+    pub fn allow_scripts(&mut self, allowed: bool) -> Result<()> {
+        let params = json!({ "value": !allowed });
+        self.call("Emulation.setScriptExecutionDisabled", params)
+            .map(drop)
+    }
+
     /// Presses Enter on the link or button with these words, and waits for the next page.
     pub fn press(&mut self, words: &str) -> Result<()> {
         let all = "[...document.querySelectorAll('a, button')]";

@@ -1,8 +1,12 @@
-//! The owner's page in a real browser, beside a real worker on two machines: a roll that succeeds,
-//! one that goes back, one that is stuck, a file changed by hand, a node that is away. Pictures of
-//! every view stay in `target/tmp/page`.
+//! The owner's page in a real browser and the notifications, beside a real worker on two machines: a
+//! roll that succeeds, one that goes back, one that is stuck, one that is taken back, a file changed
+//! by hand, a site that is down, nodes that are away. Pictures of every view stay in
+//! `target/tmp/page`.
 
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpListener;
 use std::path::PathBuf;
+use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -18,8 +22,15 @@ const AUTHOR: &str = "\"&amp;\u{202e}\" the author <author@example.org>";
 /// In the place of the note's nap: a turn waits for the test, and fails both ways on a broken node.
 const WAITS: &str =
     "while test -e /root/wait; do sleep 0.2; done; test ! -e /root/broken # {{ vars.nap }}";
+const WATCH: &str = "watch:\n  - { label: the note has room, command: test ! -e /root/full }\n";
+/// Further lines of `policy`.
+const FREEZE: &str = r#"  freeze:
+    - { from: "2099-12-24T00:00[UTC]", until: "2099-12-27T00:00[UTC]", reason: "<img src=x> holidays" }
+"#;
 
 struct Owner {
+    /// A line for each notification.
+    notified: Receiver<String>,
     browser: Browser,
     worker: Worker,
     cluster: Cluster,
@@ -33,25 +44,60 @@ fn the_page_follows_a_cluster_through_good_and_bad_rolls() -> Result<()> {
     let lab = two_machines()?;
     let cluster = Cluster::make(&lab)?;
     cluster.write_component(&component())?;
+    cluster.append("cluster.yaml", FREEZE)?;
     cluster.commit("Add a note")?;
     cluster.push()?;
     let pictures = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("page");
     std::fs::create_dir_all(&pictures)?;
+    let (notify, notified) = webhook()?;
     let mut owner = Owner {
-        worker: cluster.worker_with_token(TOKEN)?,
+        notified,
+        worker: cluster.worker_with_token(TOKEN, &notify)?,
         browser: Browser::start()?,
         cluster,
         lab,
         pictures,
     };
-    let story = [well, rolling, going_back, stuck, changed_by_hand, away];
+    let story = [
+        well,
+        rolling,
+        going_back,
+        stuck,
+        taken_back,
+        changed_by_hand,
+        unwell,
+        away,
+    ];
     let played = story.iter().try_for_each(|part| part(&mut owner));
     played.with_context(|| owner.worker.log_tail(15))
 }
 
 fn component() -> String {
     let gate = "  - command: test ! -e /root/unwell || ! grep -q third /etc/note/text\n";
-    NOTE.replace("sleep {{ vars.nap }}", &format!("\"{WAITS}\"")) + gate
+    NOTE.replace("sleep {{ vars.nap }}", &format!("\"{WAITS}\"")) + gate + WATCH
+}
+
+/// Its part of worker.yaml, and the change and kind of what it receives.
+fn webhook() -> Result<(String, Receiver<String>)> {
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let url = format!("http://{}", listener.local_addr()?);
+    let (sender, received) = channel();
+    std::thread::spawn(move || -> Result<()> {
+        for stream in listener.incoming() {
+            let mut stream = BufReader::new(stream?);
+            let mut head = (&mut stream).lines().map_while(Result::ok);
+            head.find(String::is_empty);
+            let body = serde_json::Deserializer::from_reader(&mut stream);
+            let body: Value = body.into_iter().next().context("no body")??;
+            let words = ["change", "kind"].map(|key| body[key].as_str().unwrap_or_default());
+            sender.send(words.join(" "))?;
+            write!(stream.get_mut(), "HTTP/1.1 204 No Content\r\n\r\n")?;
+        }
+        Ok(())
+    });
+    let notify =
+        format!("notify: {{ per_hour: 100, targets: [{{ webhook: {{ url: '{url}' }} }}] }}\n");
+    Ok((notify, received))
 }
 
 impl Owner {
@@ -67,6 +113,21 @@ impl Owner {
             "{name}"
         );
         self.browser.examine(&self.pictures, name)
+    }
+
+    /// Requires that this is the next notification.
+    fn hears(&self, wanted: &str) -> Result<()> {
+        let next = self.notified.recv_timeout(Duration::from_secs(180));
+        ensure!(
+            next.as_deref() == Ok(wanted),
+            "{next:?} in place of {wanted}"
+        );
+        Ok(())
+    }
+
+    fn confirm(&mut self) -> Result<()> {
+        let yes = self.browser.text("form button");
+        self.browser.press(&yes)
     }
 
     fn summary(&self) -> Result<Value> {
@@ -114,6 +175,7 @@ fn well(owner: &mut Owner) -> Result<()> {
     owner.browser.write(TOKEN)?;
     owner.browser.press("Sign in")?;
     owner.browser.until("main", "Look now…")?;
+    owner.browser.until("main", "<img src=x> holidays")?;
     owner.look("now")?;
     wait_until(Duration::from_secs(60), || {
         owner
@@ -121,7 +183,7 @@ fn well(owner: &mut Owner) -> Result<()> {
             .is_ok_and(|own| own["certificate_days"].is_i64())
     })?;
     for (link, words) in [
-        ("vps1", "/etc/haproxy/haproxy.cfg"),
+        ("vps1", "up since"),
         ("Sites", "answers"),
         ("Certificates", "wildcard"),
         ("Waiting", "Nothing waits for you"),
@@ -129,6 +191,14 @@ fn well(owner: &mut Owner) -> Result<()> {
         owner.browser.press(link)?;
         owner.browser.until("main", words)?;
         owner.look(&link.to_lowercase())?;
+    }
+    owner.open("/clusters/demo/nodes/vps1")?;
+    for words in [
+        "Debian GNU/Linux",
+        "/etc/haproxy/haproxy.cfg",
+        "Other gates",
+    ] {
+        owner.browser.until("main", words)?;
     }
     Ok(())
 }
@@ -143,6 +213,13 @@ fn rolling(owner: &mut Owner) -> Result<()> {
     )?;
     owner.browser.until("#state-vps1", "is changed")?;
     owner.look("now-rolling")?;
+    owner.browser.allow_scripts(false)?;
+    owner.open("/")?;
+    owner.browser.until("h1", "vps1 has its turn")?;
+    let refresh = "document.querySelector('meta[http-equiv=refresh]').content";
+    ensure!(owner.browser.value(refresh)? == "10");
+    owner.browser.allow_scripts(true)?;
+    owner.open("/")?;
     owner.browser.press("Watch it")?;
     owner.look("roll-live")?;
     owner
@@ -174,6 +251,7 @@ fn going_back(owner: &mut Owner) -> Result<()> {
     owner.push("third")?;
     owner.browser.until("h1", "Rolled back")?;
     owner.browser.until("#needs", "1")?;
+    owner.hears("opened rolled-back")?;
     owner.browser.press("Show it")?;
     owner.look("now-rolled-back")?;
     owner.browser.press("Details")?;
@@ -185,8 +263,8 @@ fn going_back(owner: &mut Owner) -> Result<()> {
     owner.lab.node("vps1").sh("rm /root/unwell")?;
     owner.browser.press("Retry…")?;
     owner.look("confirm")?;
-    let yes = owner.browser.text("form button");
-    owner.browser.press(&yes)?;
+    owner.confirm()?;
+    owner.hears("resolved roll")?;
     owner.until_state("ok", 2)
 }
 
@@ -201,6 +279,7 @@ fn stuck(owner: &mut Owner) -> Result<()> {
     owner.browser.until(".steps", "ssh root@")?;
     ensure!(owner.summary()?["state"] == "trouble");
     owner.look("now-stuck")?;
+    owner.hears("opened stuck")?;
     owner.open("/clusters/demo/history?outcome=stuck&q=ONERROR")?;
     ensure!(
         owner
@@ -214,8 +293,7 @@ fn stuck(owner: &mut Owner) -> Result<()> {
     owner.lab.node("vps1").sh("rm /root/broken")?;
     owner.open("/")?;
     owner.browser.press("Take vps1 back…")?;
-    let yes = owner.browser.text("form button");
-    owner.browser.press(&yes)?;
+    owner.confirm()?;
     wait_until(Duration::from_secs(90), || {
         owner.summary().is_ok_and(|own| own["state"] != "trouble")
     })?;
@@ -225,7 +303,25 @@ fn stuck(owner: &mut Owner) -> Result<()> {
     owner.look("history")?;
     let is_fifth = || owner.cluster.notes(&owner.lab, "fifth").is_ok();
     wait_until(Duration::from_secs(90), is_fifth)?;
+    owner.hears("resolved roll")?;
     owner.until_state("ok", 2)
+}
+
+fn taken_back(owner: &mut Owner) -> Result<()> {
+    owner.open("/clusters/demo/history")?;
+    owner.browser.press(" back…")?;
+    owner.confirm()?;
+    owner.browser.until("h1", "Taken back: 2 of 2 nodes hold")?;
+    owner.cluster.notes(&owner.lab, "third")?;
+    owner.browser.press("Waiting")?;
+    owner.browser.until("main", "is still on the branch")?;
+    owner.open("/")?;
+    owner.browser.until(".steps", "windlass retry demo")?;
+    owner.look("now-taken-back")?;
+    owner.browser.press("Retry…")?;
+    owner.confirm()?;
+    owner.until_state("ok", 2)?;
+    owner.cluster.notes(&owner.lab, "fifth")
 }
 
 fn changed_by_hand(owner: &mut Owner) -> Result<()> {
@@ -240,7 +336,31 @@ fn changed_by_hand(owner: &mut Owner) -> Result<()> {
     owner.browser.press("Show it")?;
     owner.browser.until(".diff .new", "+<img src=x>")?;
     owner.look("node-changed")?;
+    owner.hears("opened drift")?;
     owner.lab.node("homelab").sh("echo fifth >/etc/note/text")?;
+    owner.hears("resolved drift")?;
+    owner.until_state("ok", 2)
+}
+
+fn unwell(owner: &mut Owner) -> Result<()> {
+    owner.lab.node("homelab").sh("touch /root/full")?;
+    owner.hears("opened members")?;
+    owner.open("/")?;
+    owner.browser.until("li.warn", "the note has room")?;
+    owner.look("now-watched")?;
+    owner.lab.node("homelab").sh("rm /root/full")?;
+    owner.hears("resolved members")?;
+
+    owner.lab.node("vps1").sh("systemctl stop haproxy")?;
+    owner.hears("opened site-down")?;
+    owner.open("/clusters/demo/sites")?;
+    owner.browser.until("h1.stop", " down")?;
+    owner
+        .browser
+        .until(".steps", "See whether the proxy runs")?;
+    owner.look("sites-down")?;
+    owner.lab.node("vps1").sh("systemctl start haproxy")?;
+    owner.hears("resolved site-down")?;
     owner.until_state("ok", 2)
 }
 
@@ -254,6 +374,11 @@ fn away(owner: &mut Owner) -> Result<()> {
         .until("#lead", "No site of the nodes that answer is down")?;
     ensure!(owner.browser.text("#needs b").starts_with('1'));
     owner.look("now-away")?;
+    owner.hears("opened node-away")?;
+    // No node is left to say which sites there are.
+    owner.lab.node("vps1").kill()?;
+    owner.browser.until("h1.stop", "is away since")?;
+    owner.browser.until("#lead", " down: ")?;
     owner.worker.kill()?;
     owner.browser.until("#live", "not live since")
 }

@@ -350,13 +350,13 @@ impl Cluster {
         Worker::start(self, &self.windlass, "", 0)
     }
 
-    /// The same with a token for API and page, and a sweep every few seconds.
-    pub fn worker_with_token(&self, token: &str) -> anyhow::Result<Worker> {
+    /// The same with a token for API and page, a sweep every few seconds, and further keys.
+    pub fn worker_with_token(&self, token: &str, more: &str) -> anyhow::Result<Worker> {
         private(&self.dir().join("token"), token.as_bytes())?;
         Worker::start(
             self,
             &self.windlass,
-            "api: { token_file: token }\nsweep: 3s\n",
+            &format!("api: {{ token_file: token }}\nsweep: 3s\n{more}"),
             0,
         )
     }

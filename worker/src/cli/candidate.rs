@@ -1,10 +1,11 @@
 //! A commit that is to be planned or rolled: rendered, checked, and compared with the nodes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_core::ids::NodeName;
+use windlass_core::members::Machines;
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
 use windlass_core::outcome::Outcome;
@@ -179,7 +180,8 @@ impl Candidate {
         let _shown = session.output.progress("asks the sites");
         let asking = Box::pin(async {
             let observed = session.observe(&self.nodes, &self.rendered.model).await;
-            probe::site_health(prober, &observed).await
+            let machines = Machines::from_model(&self.rendered.model);
+            probe::own_site_health(prober, &observed, &machines, &BTreeMap::new()).await
         });
         session.cancel.run_until_cancelled(asking).await
     }

@@ -1,5 +1,7 @@
 //! `windlass status`: how the cluster is, whether a site is down, and what needs a person.
 
+use std::collections::BTreeMap;
+
 use jiff::{Timestamp, Zoned};
 use windlass_core::members::{ComponentLook, Machines, Standing};
 use windlass_core::model::{Drift, Model};
@@ -19,7 +21,7 @@ use crate::json_output::ClusterStatus;
 use crate::members;
 use crate::node::SshTarget;
 use crate::overview::latest;
-use crate::probe::{NetProber, site_health};
+use crate::probe::{NetProber, own_site_health};
 use crate::roll::Probes;
 
 pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
@@ -94,8 +96,9 @@ async fn facts(
     status: &ClusterStatus,
 ) -> ClusterFacts {
     let (observed, report) = (&status.observed, status.latest.as_ref());
+    let (machines, rendered) = (Machines::from_model(model), BTreeMap::new());
     let (sites, held) = tokio::join!(
-        site_health(prober, observed),
+        own_site_health(prober, observed, &machines, &rendered),
         held_commit(session, observed, report),
     );
     let targets = SshTarget::all(model);

@@ -12,6 +12,7 @@ use windlass_core::report::times::moment;
 
 use crate::overview::latest::touched;
 use crate::roll::cluster_survey::CommitCredit;
+use crate::store::latest_roll::ROLLBACK;
 use crate::store::reports::Report;
 use crate::store::{Store, StoreError};
 
@@ -76,10 +77,15 @@ impl HistoryDigest {
                 self.settled = Some(report);
             }
             Outcome::TakenBack { .. } => self.is_taken_back = true,
+            Outcome::Stuck { .. } if report.trigger == ROLLBACK => self.is_taken_back = true,
             Outcome::Refused { .. } => {}
             _ if is_same => {}
             _ => drop(self.later.insert(report.commit)),
         }
+    }
+
+    pub(super) fn is_settled(&self) -> bool {
+        self.settled.is_some()
     }
 
     /// The commit that says where the nodes are. The newest one may be unsigned or broken.

@@ -335,5 +335,6 @@ fn watcher(
         },
         newer_commit: Arc::clone(&deployer.reconciler.roller.newer_commit),
         behind: Arc::clone(&deployer.behind),
+        surveys: deployer.reconciler.roller.live.surveys().clone(),
     }
 }

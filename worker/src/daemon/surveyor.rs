@@ -9,11 +9,11 @@ use futures_util::future::join_all;
 use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
-use windlass_core::gate::Probe;
+use windlass_core::gate::{Gate, Probe};
 use windlass_core::ids::{NodeName, is_full_commit};
 use windlass_core::members::Machines;
 use windlass_core::model::{Drift, Model};
-use windlass_core::observed::{AttemptPhase, NodeObservation, NodeState, Observed};
+use windlass_core::observed::{AttemptPhase, NodeState, Observed};
 use windlass_core::report::site_health::SiteHealth;
 use windlass_core::report::status::{ClusterFacts, RolledBy};
 
@@ -21,8 +21,8 @@ use super::deploy_handler::DeployHandler;
 use super::history_digest::HistoryDigest;
 use crate::deploy::fleet::{Fleet as _, SshFleet};
 use crate::node::{Nodes, SshTarget};
-use crate::overview::hand_changes;
-use crate::probe::site_health;
+use crate::overview::{hand_changes, node_system};
+use crate::probe::own_site_health;
 use crate::roll::cluster_survey::{CommitCredit, Lasting, NodeSurvey, SurveyCache, SurveyFault};
 use crate::roll::observe;
 
@@ -46,7 +46,9 @@ struct Definitions {
     commit: String,
     model: Arc<Model>,
     nodes: Arc<Nodes>,
-    has_ports: bool,
+    is_rendered: bool,
+    /// Empty until it is rendered.
+    site_gates: BTreeMap<NodeName, Vec<Gate>>,
 }
 
 impl Surveyor {
@@ -96,7 +98,7 @@ impl Surveyor {
                 };
             // Rendering is not to slow down a push that follows a roll.
             if !is_news {
-                self.find_ports().await;
+                self.render().await;
             }
         }
     }
@@ -130,18 +132,38 @@ impl Surveyor {
         let Some(defined) = &self.defined else {
             return false;
         };
+        let at = Timestamp::now();
+        let observed = observe::all(&defined.nodes, defined.model.nodes.keys().cloned()).await;
+        if observed.states().count() < observed.nodes.len() {
+            self.render().await;
+        }
+        self.conclude(observed, at).await
+    }
+
+    async fn conclude(&self, observed: Observed, at: Timestamp) -> bool {
+        let Some(defined) = &self.defined else {
+            return false;
+        };
         let reconciler = &self.deployer.reconciler;
         let (cluster, model) = (&reconciler.cluster, &defined.model);
         let before = self.surveys.get(cluster);
-        let at = Timestamp::now();
-        let mut observed = observe::all(&defined.nodes, model.nodes.keys().cloned()).await;
-        keep_own_addresses(&mut observed, model);
         // Another worker has a turn there: what the sites answer now says little.
         let is_changing = observed.states().any(NodeState::is_changing);
-        let sites = match &before.nodes {
-            Some(before) if is_changing => before.facts.sites.clone(),
-            _ => site_health(&*reconciler.roller.fleet.prober, &observed).await,
+        let reused = before.nodes.as_ref().filter(|_| is_changing);
+        let (prober, machines) = (
+            &*reconciler.roller.fleet.prober,
+            Machines::from_model(model),
+        );
+        // What was only planned is not expected to answer.
+        let rendered = match self.history.is_settled() {
+            true => &defined.site_gates,
+            false => &BTreeMap::new(),
         };
+        let sites = match reused {
+            Some(before) => before.facts.sites.clone(),
+            None => own_site_health(prober, &observed, &machines, rendered).await,
+        };
+        let systems = node_system::of_all(&defined.nodes, &observed, &before.systems).await;
         let drifted = observed.nodes.keys().filter_map(|node| {
             let state = observed.state(node).filter(|own| !own.drift.is_empty())?;
             Some(hand_changes::of_node(&defined.nodes, node, state))
@@ -151,7 +173,10 @@ impl Surveyor {
             return true;
         }
         let known = before.nodes.as_ref().map(|own| &own.faults);
-        let faults = Lasting::carry_on(known, faults(&observed, &sites), at);
+        let mut faults = Lasting::carry_on(known, faults(&observed, &sites), at);
+        if let Some(before) = reused {
+            Lasting::keep(&before.faults, &SurveyFault::SitesDown, &mut faults);
+        }
         let mut mended = known.into_iter().flatten();
         if mended.any(|(fault, was)| was.is_sure() && !faults.contains_key(fault)) {
             // A refusal or a skipped node may have waited for it.
@@ -178,8 +203,10 @@ impl Surveyor {
             faults,
             changed: self.history.changed.clone(),
         };
-        self.surveys
-            .change(cluster, |own| own.nodes = Some(Arc::new(survey)));
+        self.surveys.change(cluster, |own| {
+            (own.nodes, own.systems) = (Some(Arc::new(survey)), Arc::new(systems));
+            own.first_asked.get_or_insert(at);
+        });
         is_unsure
     }
 
@@ -204,7 +231,8 @@ impl Surveyor {
                     commit: commit.to_owned(),
                     model,
                     nodes: Arc::new(nodes),
-                    has_ports: false,
+                    is_rendered: false,
+                    site_gates: BTreeMap::new(),
                 });
             }
             Err(error) => {
@@ -213,30 +241,24 @@ impl Surveyor {
         }
     }
 
-    async fn find_ports(&mut self) {
-        let Some(defined) = self.defined.as_mut().filter(|own| !own.has_ports) else {
+    /// For the ports, and for the sites of a node that does not answer.
+    async fn render(&mut self) {
+        let Some(defined) = self.defined.as_mut().filter(|own| !own.is_rendered) else {
             return;
         };
-        defined.has_ports = true;
+        defined.is_rendered = true;
         let reconciler = &self.deployer.reconciler;
         let bundle = reconciler.pipeline.bundle_of(&defined.commit).await;
+        let releases = bundle.iter().flat_map(|own| &own.releases);
+        let gates = releases.map(|(node, release)| {
+            let gates = release.meta.gates.iter();
+            let gates = gates.filter(|gate| matches!(gate.probe, Probe::Http(_)));
+            (node.clone(), gates.cloned().collect())
+        });
+        defined.site_gates = gates.collect();
         let ports = Arc::new(bundle.map(|own| own.ports.clone()).unwrap_or_default());
         self.surveys
             .change(&reconciler.cluster, |own| own.ports = ports);
-    }
-}
-
-/// A node tells its own gates, and is not to choose what else the worker connects to.
-fn keep_own_addresses(observed: &mut Observed, model: &Model) {
-    let machines = Machines::from_model(model);
-    for (node, seen) in &mut observed.nodes {
-        if let NodeObservation::State(state) = seen
-            && let Some(release) = &mut state.current
-        {
-            release.gates.retain(|gate| {
-                matches!(gate.probe, Probe::Http(_)) && machines.may_probe(node, gate)
-            });
-        }
     }
 }
 

@@ -13,8 +13,10 @@ use uuid::Uuid;
 use windlass_core::ids::ClusterName;
 
 use crate::deploy::newer_commit::NewerCommitWatch;
+use crate::git::GitError;
 use crate::git::source::GitSource;
 use crate::queue::{Event, EventKind, EventQueue as _, QueueBackend, QueueState};
+use crate::roll::cluster_survey::SurveyCache;
 
 /// How often the nodes are compared while one that was skipped is still unreachable.
 const BEHIND: Duration = Duration::from_secs(30);
@@ -34,6 +36,7 @@ pub(super) struct Watcher {
     pub(super) newer_commit: Arc<NewerCommitWatch>,
     /// Notified when a roll or a comparison skipped a node.
     pub(super) behind: Arc<Notify>,
+    pub(super) surveys: SurveyCache,
 }
 
 impl Watcher {
@@ -68,7 +71,15 @@ impl Watcher {
 
     /// Publishes each newer commit once, and logs a repeated error once.
     async fn poll(&self, announced: &mut Option<String>, last_error: &mut Option<String>) {
-        match self.source.fetch_once().await {
+        let fetched = self.source.fetch_once().await;
+        let away = fetched.as_ref().err();
+        let away = away.filter(|error| matches!(error, GitError::Away { .. }));
+        self.surveys.put_poll(
+            &self.cluster,
+            away.map(GitError::to_string),
+            Timestamp::now(),
+        );
+        match fetched {
             Ok(head) => {
                 if last_error.take().is_some() {
                     tracing::info!(cluster = %self.cluster, "the repository is reachable again");

@@ -83,8 +83,17 @@ impl<F: Fleet> Rollback<'_, F> {
         // Waits for a roll that other workers carry out.
         self.sharing.forsaken(&observed)?;
         let wanted: BTreeSet<NodeName> = request.node.iter().cloned().collect();
+        let is_overlaid = |taking: &TakingBack| {
+            let mut states = taking
+                .turns
+                .iter()
+                .filter_map(|(node, _)| observed.state(node));
+            states.any(|state| latest.as_ref().is_some_and(|it| it.is_overlaid(state)))
+        };
         let taking = match taken_back(&observed, &order, &wanted) {
-            Ok(taking) if is_of(&request.commit, &taking, &observed) => taking,
+            Ok(taking) if is_of(&request.commit, &taking, &observed) && !is_overlaid(&taking) => {
+                taking
+            }
             Ok(_) => return Ok(too_late(request)),
             Err(findings) => return Ok(Outcome::Refused { findings }),
         };

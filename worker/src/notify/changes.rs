@@ -4,7 +4,7 @@
 //! How a roll ended is announced from its report, because a newer roll may replace the concern
 //! between two polls. The concern then only causes the reminders.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -15,13 +15,17 @@ use windlass_core::report::message::{Level, Message, Text};
 use windlass_core::report::roll::{self, RollSubject};
 
 use super::notification::{Notification, NotificationChange};
-use crate::overview::concern::{Concern, ConcernKind, Concerns};
+use crate::overview::concern::{Concern, ConcernKind, ConcernParts, Concerns};
+use crate::overview::known::taken_back;
+use crate::store::latest_roll::ROLLBACK;
 use crate::store::reports::Report;
 
 pub(super) const DAY: SignedDuration = SignedDuration::from_hours(24);
 const WEEK: SignedDuration = SignedDuration::from_hours(7 * 24);
 /// A refusal outlasts its cause until the worker has rolled again.
 const NEXT_ROLL: SignedDuration = SignedDuration::from_mins(15);
+/// Three surveys: a further site that fails once is no news.
+const SETTLING: SignedDuration = SignedDuration::from_secs(150);
 
 /// What one poll found of one cluster.
 #[derive(Debug, Clone, Copy)]
@@ -29,6 +33,7 @@ pub(super) struct ClusterPoll<'a> {
     pub(super) cluster: &'a str,
     /// `None`: they could not be read.
     pub(super) concerns: Option<&'a Concerns>,
+    pub(super) parts: &'a ConcernParts,
     /// Those stored since the last poll, the oldest first.
     pub(super) reports: &'a [Report],
     pub(super) now: Timestamp,
@@ -72,6 +77,12 @@ struct OpenConcern {
     urgent: bool,
     /// A report announces its end.
     ends_by_report: bool,
+    /// As announced last.
+    #[serde(default)]
+    parts: BTreeSet<String>,
+    /// Since when there are others.
+    #[serde(default)]
+    differs: Option<Timestamp>,
 }
 
 impl AnnouncedState {
@@ -83,6 +94,11 @@ impl AnnouncedState {
             awaited: None,
             open: BTreeMap::new(),
         }
+    }
+
+    /// Something was announced, and its end was not.
+    pub(super) fn is_open(&self) -> bool {
+        self.open.values().any(|open| open.announced)
     }
 
     pub(super) fn advance(&mut self, poll: &ClusterPoll<'_>) -> Vec<Announcement> {
@@ -104,7 +120,7 @@ impl AnnouncedState {
             self.open.insert(key, open);
         }
         for (key, open) in gone {
-            if concerns.unknown.contains(&open.kind) {
+            if open.is_unknown(concerns) {
                 self.open.insert(key, open);
             } else if open.announced && !open.ends_by_report {
                 found.push(open.resolved(poll));
@@ -132,6 +148,8 @@ impl AnnouncedState {
             announced: false,
             urgent: concern.urgent,
             ends_by_report: false,
+            parts: BTreeSet::new(),
+            differs: None,
         };
         if self.awaited == Some(concern.kind) {
             (new.announced, new.ends_by_report) = (true, true);
@@ -155,7 +173,8 @@ impl AnnouncedState {
 
     fn of_report(&mut self, report: &Report, poll: &ClusterPoll<'_>) -> Option<Announcement> {
         let is_history = report.ended < self.since || later(report.ended, DAY) < poll.now;
-        if is_history || report.outcome.was_called_off() || is_effect(report, poll) {
+        let is_no_failure = report.outcome.was_called_off() || report.is_refused_rollback();
+        if is_history || is_no_failure || is_effect(report, poll) {
             return None;
         }
         let kind = match report.outcome {
@@ -202,9 +221,12 @@ impl OpenConcern {
     fn announce(&mut self, concern: &Concern, poll: &ClusterPoll<'_>) -> Option<Announcement> {
         let is_due = poll.now >= self.due;
         let became_urgent = self.announced && concern.urgent && !self.urgent;
-        if concern.silenced || !(is_due || became_urgent) {
+        let parts = poll.parts.get(&self.kind).cloned().unwrap_or_default();
+        let has_changed = self.has_changed(&parts, poll.now);
+        if concern.silenced || !(is_due || became_urgent || has_changed) {
             return None;
         }
+        (self.parts, self.differs) = (parts, None);
         let mut message = concern.message.clone();
         self.headline = message.headline.plain();
         self.path.clone_from(&concern.path);
@@ -216,8 +238,10 @@ impl OpenConcern {
         let opening = if is_due {
             self.due = later(poll.now, WEEK);
             "Still open: "
-        } else {
+        } else if became_urgent {
             "Now urgent: "
+        } else {
+            "Changed: "
         };
         message.headline = Text::from(opening).join(message.headline);
         let since = format!("It began {} ago.", self.age(poll.now));
@@ -225,6 +249,30 @@ impl OpenConcern {
         let mut reminder = self.announcement(NotificationChange::StillOpen, &message, poll);
         reminder.notification.urgent = concern.urgent;
         Some(reminder)
+    }
+
+    /// Whether it has been about other parts for a while. That events are fewer is a person's doing.
+    fn has_changed(&mut self, parts: &BTreeSet<String>, now: Timestamp) -> bool {
+        let differs = match self.kind {
+            ConcernKind::DeadEvents => !parts.is_subset(&self.parts),
+            _ => *parts != self.parts,
+        };
+        // Earlier versions stored no parts.
+        if self.parts.is_empty() {
+            self.parts.clone_from(parts);
+            return false;
+        }
+        self.differs = differs.then(|| self.differs.unwrap_or(now));
+        self.differs
+            .is_some_and(|since| now >= later(since, SETTLING))
+    }
+
+    /// Whether its being absent says nothing. A node that is away does not tell how it is.
+    fn is_unknown(&self, concerns: &Concerns) -> bool {
+        let is_away =
+            |own: &Concern| own.kind == ConcernKind::NodeAway && own.subject == self.subject;
+        let is_of_node = matches!(self.kind, ConcernKind::Drift | ConcernKind::Stuck);
+        concerns.unknown.contains(&self.kind) || (is_of_node && concerns.open.iter().any(is_away))
     }
 
     /// As urgent as the concern was: an operator whom it woke must learn that it is over.
@@ -270,7 +318,10 @@ fn report_message(report: &Report, change: NotificationChange) -> Message {
         retry: &format!("windlass retry {}", report.cluster),
         ..RollSubject::default()
     };
-    let mut message = roll::message(&report.outcome, &of);
+    let mut message = match report.trigger == ROLLBACK {
+        true => taken_back(report, &report.outcome),
+        false => roll::message(&report.outcome, &of),
+    };
     if change == NotificationChange::Resolved {
         message.headline = Text::from("Resolved. ").join(message.headline);
     }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -15,7 +16,7 @@ use super::changes::{AnnouncedState, Announcement, ClusterPoll};
 use super::claims::claim_at_broker;
 use super::pacing::{PacingRules, PacingState};
 use crate::config::NotifyConfig;
-use crate::overview;
+use crate::overview::Overview;
 use crate::ports::SharedStore;
 use crate::store::notifications::NotificationBatch;
 use crate::web::api::Api;
@@ -140,8 +141,10 @@ impl Notifier {
     ) -> anyhow::Result<(Vec<Announcement>, PollVerdict)> {
         let store = &self.api.store;
         let newest = store.report_stored_last(cluster).await?.unwrap_or(0);
-        let concerns = overview::concerns(&self.api, cluster).await;
-        let concerns = concerns.inspect_err(|error| self.log_once(error)).ok();
+        let overview = Overview::read(&self.api, cluster).await;
+        let overview = overview.inspect_err(|error| self.log_once(error)).ok();
+        let parts = overview.as_ref().map(Overview::parts).unwrap_or_default();
+        let concerns = overview.map(|own| own.concerns);
         let verdict = match &concerns {
             Some(concerns) if concerns.open.iter().all(|own| own.silenced) => PollVerdict::Well,
             Some(_) => PollVerdict::Concerns,
@@ -157,11 +160,17 @@ impl Notifier {
         let mut found = announced.advance(&ClusterPoll {
             cluster: cluster.as_str(),
             concerns: concerns.as_ref(),
+            parts: &parts,
             reports: &reports,
             now,
             public_url: self.rules.public_url.as_deref(),
             success: self.success,
         });
+        // After a start nothing is known yet, which is no good news.
+        let verdict = match announced.is_open() || !self.api.ready.load(Ordering::Acquire) {
+            true => verdict.max(PollVerdict::Concerns),
+            false => verdict,
+        };
         if let Some(shared) = self.claims.get(cluster)
             && !found.is_empty()
             && !self.targets.is_empty()

@@ -1,6 +1,6 @@
 //! One thing that needs a person.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use windlass_core::report::message::Message;
@@ -20,6 +20,7 @@ pub enum ConcernKind {
     Refused,
     Certificate,
     DeadEvents,
+    RepositoryAway,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,6 +38,9 @@ pub struct Concern {
     /// Another concern is its cause: it is neither told nor counted, and not resolved either.
     pub silenced: bool,
 }
+
+/// Of the kinds of which one concern stands for several things.
+pub(crate) type ConcernParts = BTreeMap<ConcernKind, BTreeSet<String>>;
 
 /// All of one cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

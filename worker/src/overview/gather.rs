@@ -1,12 +1,13 @@
 //! Finds a cluster's concerns, and which of them only follow from another.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_core::ids::ClusterName;
 
-use super::concern::{Concern, ConcernKind, Concerns};
+use super::concern::{Concern, ConcernKind, ConcernParts, Concerns};
 use super::known::KnownCluster;
 use super::{of_nodes, of_reports, of_services};
+use crate::roll::cluster_survey::RepositoryState;
 use crate::web::api::Api;
 
 #[derive(Debug, Clone)]
@@ -35,6 +36,23 @@ impl Overview {
         Self { known, concerns }
     }
 
+    /// The sites and the events, for each of which one concern stands.
+    pub(crate) fn parts(&self) -> ConcernParts {
+        let sites = self.known.nodes().into_iter();
+        let sites = sites.flat_map(|own| &own.facts.sites.down);
+        let dead = self.known.survey.dead.iter().flat_map(|own| own.iter());
+        BTreeMap::from([
+            (
+                ConcernKind::SiteDown,
+                sites.map(|own| own.url.clone()).collect(),
+            ),
+            (
+                ConcernKind::DeadEvents,
+                dead.map(|own| own.id.clone()).collect(),
+            ),
+        ])
+    }
+
     /// What needs a person, each cause once; the worst first.
     pub fn needs(&self) -> impl Iterator<Item = &Concern> {
         self.concerns.open.iter().filter(|own| !own.silenced)
@@ -48,7 +66,7 @@ fn unknown(known: &KnownCluster) -> BTreeSet<ConcernKind> {
     // Before the first plan there is nothing to ask, and nothing can have been open.
     let is_begun = known.record.rolled.is_some();
     let has_nodes = is_begun || known.latest.as_ref().is_some_and(|it| it.bundle.is_some());
-    let kinds: [(bool, &[ConcernKind]); 4] = [
+    let kinds: [(bool, &[ConcernKind]); 6] = [
         (
             has_nodes && known.fresh_nodes().is_none(),
             &[Stuck, SiteDown, NodeAway, Drift],
@@ -56,6 +74,15 @@ fn unknown(known: &KnownCluster) -> BTreeSet<ConcernKind> {
         (is_begun && survey.members.is_none(), &[Members]),
         (is_begun && known.certificates.is_none(), &[Certificate]),
         (survey.dead.is_none(), &[DeadEvents]),
+        // The dead events are read as soon as the broker answers.
+        (
+            survey.dead.is_none() && survey.broker_away.is_none(),
+            &[ConcernKind::BrokerAway],
+        ),
+        (
+            survey.repository == RepositoryState::Unpolled,
+            &[ConcernKind::RepositoryAway],
+        ),
     ];
     for (_, kinds) in kinds.into_iter().filter(|(is_unknown, _)| *is_unknown) {
         unknown.extend(kinds);

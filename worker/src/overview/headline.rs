@@ -119,13 +119,10 @@ pub(crate) fn rolling(trace: &RollTrace) -> (StateMark, Message) {
 
 fn at_rest(known: &KnownCluster) -> (StateMark, Message) {
     let plain = |mark, headline: Text| (mark, Message::new(Level::Fine, headline));
-    let taken_back = known.latest.as_ref();
-    let taken_back = taken_back.filter(|own| matches!(own.outcome, Outcome::TakenBack { .. }));
-    if let Some(report) = taken_back {
-        return plain(
-            StateMark::Wait,
-            known.told(report, &report.outcome).headline,
-        );
+    if let Some(report) = known.taken_back() {
+        let mut message = known.told(report, &report.outcome);
+        message.steps = std::mem::take(&mut message.options);
+        return (StateMark::Wait, message);
     }
     let Some(survey) = known.fresh_nodes() else {
         return match (&known.latest, known.nodes()) {

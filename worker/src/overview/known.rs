@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use jiff::Zoned;
+use jiff::{SignedDuration, Zoned};
 use windlass_core::ids::ClusterName;
 use windlass_core::outcome::Outcome;
 use windlass_core::preview::repeats;
-use windlass_core::report::message::Message;
+use windlass_core::report::message::{Level, Message, Text};
+use windlass_core::report::refusal::hinted;
 use windlass_core::report::roll::{self, RollSubject};
 use windlass_core::report::rollback::TakenCommit;
 use windlass_core::report::status::RolledBy;
@@ -22,6 +23,7 @@ use crate::web::api::Api;
 
 /// How far back the rollback is looked for that a refusal repeats.
 const LOOK_BACK: u32 = 20;
+const RECENT: SignedDuration = SignedDuration::from_hours(1);
 
 #[derive(Debug, Clone)]
 pub struct KnownCluster {
@@ -30,6 +32,8 @@ pub struct KnownCluster {
     pub record: ClusterRecord,
     /// The latest report; in the place of one that only repeats a rollback, that rollback's.
     pub latest: Option<Report>,
+    /// The latest report, if it is of a rollback that was refused a short time ago.
+    pub refused_rollback: Option<Report>,
     /// The id of the report that was stored last.
     pub stored_last: Option<i64>,
     pub survey: ClusterSurvey,
@@ -42,7 +46,9 @@ impl KnownCluster {
         let store = &api.store;
         let rolling = api.live.trace(cluster);
         let mut latest = store.reports(Some(cluster), 1).await?.pop();
-        if latest.as_ref().is_some_and(Report::is_refused_rollback) {
+        let now = Zoned::now();
+        let refused_rollback = latest.take_if(|own| own.is_refused_rollback());
+        if refused_rollback.is_some() {
             let earlier = store.reports(Some(cluster), LOOK_BACK).await?;
             latest = earlier.into_iter().find(|own| !own.is_refused_rollback());
         }
@@ -52,6 +58,7 @@ impl KnownCluster {
                 let is_back = match own.outcome {
                     Outcome::RolledBack { .. } => own.outcome.quarantines(),
                     Outcome::TakenBack { .. } => true,
+                    Outcome::Stuck { .. } => own.trigger == ROLLBACK,
                     _ => false,
                 };
                 is_back && own.commit == refusal.commit
@@ -60,7 +67,9 @@ impl KnownCluster {
         }
         Ok(Self {
             cluster: cluster.clone(),
-            now: Zoned::now(),
+            refused_rollback: refused_rollback
+                .filter(|own| now.timestamp().duration_since(own.ended) < RECENT),
+            now,
             record: store.cluster(cluster).await?,
             latest,
             stored_last: store.report_stored_last(cluster).await?,
@@ -68,6 +77,12 @@ impl KnownCluster {
             rolling,
             certificates: api.status_cache.get(cluster),
         })
+    }
+
+    /// The latest report, if its roll was taken back by a person.
+    pub fn taken_back(&self) -> Option<&Report> {
+        let latest = self.latest.as_ref();
+        latest.filter(|own| matches!(own.outcome, Outcome::TakenBack { .. }))
     }
 
     pub fn nodes(&self) -> Option<&NodeSurvey> {
@@ -107,12 +122,7 @@ impl KnownCluster {
     /// An outcome of this report's commit in the words of the terminal.
     pub fn told(&self, report: &Report, outcome: &Outcome) -> Message {
         if report.trigger == ROLLBACK {
-            let taken = TakenCommit {
-                commit: Some((report.commit.clone(), report.subject.clone())),
-                retry: RolledBy::Worker.retry(self.cluster.as_str()),
-                ..TakenCommit::default()
-            };
-            return taken.message(outcome);
+            return taken_back(report, outcome);
         }
         let of = RollSubject {
             commit: &report.commit,
@@ -124,4 +134,23 @@ impl KnownCluster {
         };
         roll::message(outcome, &of)
     }
+}
+
+/// How a rollback ended that was asked for on the page.
+pub(crate) fn taken_back(report: &Report, outcome: &Outcome) -> Message {
+    // Only a worker refuses one for another reason than a node.
+    if let Outcome::Refused { findings } = outcome
+        && let Some(finding) = findings.iter().find(|own| own.node.is_none())
+    {
+        let mut message = Message::new(Level::Attention, Text::sentence(&finding.message));
+        message.steps.extend(finding.hint.as_deref().map(hinted));
+        return message;
+    }
+    let taken = TakenCommit {
+        commit: Some((report.commit.clone(), report.subject.clone())),
+        retry: RolledBy::Worker.retry(report.cluster.as_str()),
+        typed: "windlass rollback".to_owned(),
+        ..TakenCommit::default()
+    };
+    taken.message(outcome)
 }

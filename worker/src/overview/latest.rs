@@ -102,6 +102,10 @@ pub(super) fn is_over(state: &NodeState) -> bool {
     })
 }
 
+pub(super) fn went_back(state: &NodeState) -> bool {
+    turn(state).is_some_and(|turn| turn.phase == AttemptPhase::RolledBack)
+}
+
 /// The release that a roll left on a node.
 #[derive(Clone, Copy)]
 pub(crate) enum Left {
@@ -161,7 +165,7 @@ fn turn(state: &NodeState) -> Option<&Attempt> {
 }
 
 fn is_left(state: &NodeState, left: Left, commit: Option<&str>) -> bool {
-    let went_back = turn(state).is_some_and(|turn| turn.phase == AttemptPhase::RolledBack);
+    let went_back = went_back(state);
     let holds = state
         .current
         .as_ref()

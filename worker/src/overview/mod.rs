@@ -8,6 +8,7 @@ pub(crate) mod hand_changes;
 pub(crate) mod headline;
 pub(crate) mod known;
 pub(crate) mod latest;
+pub(crate) mod node_system;
 mod of_nodes;
 mod of_reports;
 mod of_services;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
+use windlass_core::gate::ProbeResult;
 use windlass_core::ids::NodeName;
 use windlass_core::observed::Observed;
 use windlass_core::outcome::Outcome;
@@ -15,6 +16,7 @@ use super::concern::{Concern, ConcernKind};
 use super::known::KnownCluster;
 use super::latest;
 use crate::roll::cluster_survey::{Lasting, NodeSurvey, SurveyFault};
+use crate::store::latest_roll::ROLLBACK;
 
 /// Sites that go down so close to a node's fault are taken for its effect.
 const TOGETHER: SignedDuration = SignedDuration::from_secs(90);
@@ -24,7 +26,7 @@ pub(super) fn concerns(known: &KnownCluster) -> Vec<Concern> {
     let Some(survey) = known.nodes() else {
         return all;
     };
-    let cause = cause_of_sites(survey);
+    let cause = cause_of_sites(known, survey);
     for (fault, lasting) in &survey.faults {
         let mut concern = of_fault(known, survey, fault, lasting);
         let is_stuck =
@@ -43,8 +45,9 @@ pub(super) fn concerns(known: &KnownCluster) -> Vec<Concern> {
 }
 
 /// The node whose fault came with that of the sites.
-fn cause_of_sites(survey: &NodeSurvey) -> Option<&SurveyFault> {
-    let sites = survey.faults.get(&SurveyFault::SitesDown)?;
+fn cause_of_sites<'a>(known: &KnownCluster, survey: &'a NodeSurvey) -> Option<&'a SurveyFault> {
+    let sites = survey.faults.get(&SurveyFault::SitesDown);
+    let sites = sites.filter(|own| Some(own.since) != known.survey.first_asked)?;
     let mut faults = survey.faults.iter();
     let found = faults.find(|(fault, lasting)| {
         matches!(fault, SurveyFault::Stuck(_) | SurveyFault::Away(_))
@@ -66,7 +69,12 @@ fn left_stuck(known: &KnownCluster) -> Vec<Concern> {
     let is_open = |node: &NodeName| {
         seen.is_none_or(|seen| {
             let state = seen.facts.observed.state(node);
-            !state.is_some_and(latest::is_over)
+            // A turn that a rollback did not reach is still confirmed.
+            let is_over = match report.trigger == ROLLBACK {
+                true => latest::went_back,
+                false => latest::is_over,
+            };
+            !state.is_some_and(is_over)
                 && !seen.faults.contains_key(&SurveyFault::Stuck(node.clone()))
         })
     };
@@ -167,10 +175,14 @@ fn sites_down(survey: &NodeSurvey) -> Message {
     let sites = &survey.facts.sites;
     let mut message = Message::new(Level::Trouble, sites.sentence().unwrap_or_default());
     message.steps.extend(sites.down.first().map(|site| {
-        Step::new(Text::fill(
-            "See whether the application behind {} runs.",
-            [&site.url],
-        ))
+        let seen = site.seen.clone();
+        let words = match (ProbeResult { ok: false, seen }).is_silent() {
+            true => {
+                "No node answers for {} at all. See whether the proxy runs, and can be reached."
+            }
+            false => "See whether the application behind {} runs.",
+        };
+        Step::new(Text::fill(words, [&site.url]))
     }));
     message
 }

@@ -10,11 +10,13 @@ use super::known::KnownCluster;
 use crate::store::reports::Report;
 
 /// Refusals that only say how a node is.
-const OF_NODES: [Code; 6] = [
+const OF_NODES: [Code; 8] = [
     nodes::UNREACHABLE,
     nodes::DRIFT,
     nodes::STUCK,
     plan::DRIFT,
+    plan::NODE_DOWN,
+    plan::UNUSABLE,
     plan::QUORUM,
     plan::STUCK,
 ];

@@ -1,4 +1,5 @@
-//! Concerns about what runs between rolls: members, certificates, the broker, dead events.
+//! Concerns about what runs between rolls: members, certificates, the broker, the Git server, dead
+//! events.
 
 use jiff::SignedDuration;
 use windlass_core::codes::checks::{CERTIFICATE_BEHIND, CERTIFICATE_ORDER};
@@ -12,6 +13,7 @@ use super::concern::{Concern, ConcernKind};
 use super::dead_events;
 use super::known::KnownCluster;
 use crate::certificates::CertificateView;
+use crate::roll::cluster_survey::RepositoryState;
 
 /// A member that restarts, or a connection that is made again, needs nobody.
 const PATIENCE: SignedDuration = SignedDuration::from_secs(30);
@@ -24,6 +26,7 @@ pub(super) fn concerns(known: &KnownCluster, causes: &[Concern]) -> Vec<Concern>
     let certificates = known.certificates.iter().flat_map(|own| &own.certificates);
     all.extend(certificates.filter_map(|view| certificate(known, view, causes)));
     all.extend(broker(known));
+    all.extend(repository(known));
     let dead = known.survey.dead.as_deref().filter(|dead| !dead.is_empty());
     all.extend(dead.map(|dead| Concern {
         kind: ConcernKind::DeadEvents,
@@ -114,5 +117,29 @@ fn broker(known: &KnownCluster) -> Option<Concern> {
         path: known.path(""),
         urgent: false,
         silenced: known.now.timestamp().duration_since(since) < PATIENCE,
+    })
+}
+
+fn repository(known: &KnownCluster) -> Option<Concern> {
+    let RepositoryState::Away { why, lasting } = &known.survey.repository else {
+        return None;
+    };
+    let since = moment(lasting.since, &known.now);
+    let message = Message::new(
+        Level::Attention,
+        format!("The Git server is away since {since}."),
+    )
+    .about(Text::sentence(why))
+    .about("Nothing is rolled out, also no renewed certificate. The worker asks again by itself.")
+    .step(Step::new(
+        "See whether the server runs that `repository.url` in worker.yaml names.",
+    ));
+    Some(Concern {
+        kind: ConcernKind::RepositoryAway,
+        subject: "repository".to_owned(),
+        message,
+        path: known.path(""),
+        urgent: false,
+        silenced: !lasting.is_sure(),
     })
 }

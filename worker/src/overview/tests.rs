@@ -5,20 +5,24 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp, Zoned};
 use serde_json::json;
-use windlass_core::codes::{Code, plan};
+use windlass_core::codes::{Code, checks, plan};
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::ids::NodeName;
+use windlass_core::members::{MachineStanding, Standing, Watched};
 use windlass_core::model::Model;
 use windlass_core::observed::NodeObservation;
-use windlass_core::outcome::Outcome;
+use windlass_core::outcome::{Outcome, StuckNode};
 use windlass_core::report::site_health::DownSite;
 use windlass_core::report::status::ClusterFacts;
 use windlass_core::snapshot::Snapshot;
 
 use super::Overview;
-use super::concern::ConcernKind::{self, NodeAway, Refused, SiteDown};
+use super::concern::ConcernKind::{
+    self, BrokerAway, Certificate, Members, NodeAway, Refused, RepositoryAway, SiteDown, Stuck,
+};
 use super::known::KnownCluster;
-use crate::roll::cluster_survey::{ClusterSurvey, Lasting, NodeSurvey, SurveyFault};
+use crate::certificates::{CertificateSource, CertificateStatus, CertificateView, InUse};
+use crate::roll::cluster_survey::{ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyFault};
 use crate::store::reports::Report;
 
 fn vps1() -> NodeName {
@@ -86,6 +90,7 @@ fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
         now,
         record: serde_json::from_value(json!({ "rolled": "a" })).unwrap(),
         latest: None,
+        refused_rollback: None,
         stored_last: Some(1),
         survey: ClusterSurvey {
             nodes: Some(Arc::new(nodes)),
@@ -151,15 +156,18 @@ fn sites_are_the_effect_of_a_node_only_if_they_went_with_it() {
         .plain();
     assert_eq!(told, "http://www.example.org/ is down: refused.");
     assert_eq!(needs(both(3600)), [(SiteDown, true), (NodeAway, false)]);
+    let mut restarted = both(20);
+    let faults = &restarted.nodes().unwrap().faults;
+    restarted.survey.first_asked = Some(faults[&SurveyFault::SitesDown].since);
+    assert_eq!(needs(restarted), [(SiteDown, true), (NodeAway, false)]);
 }
 
 #[test]
 fn a_refusal_is_silenced_only_by_its_own_cause() {
     let away = || known(&[(SurveyFault::Away(vps1()), 60, 3)]);
-    assert_eq!(
-        needs(refused(away(), plan::QUORUM, "push")),
-        [(NodeAway, false)]
-    );
+    for code in [plan::QUORUM, plan::NODE_DOWN, plan::UNUSABLE] {
+        assert_eq!(needs(refused(away(), code, "push")), [(NodeAway, false)]);
+    }
     assert_eq!(
         needs(refused(away(), plan::FROZEN, "push")),
         [(NodeAway, false), (Refused, false)]
@@ -182,4 +190,158 @@ fn nothing_about_nodes_counts_as_resolved_until_they_were_asked_after_the_last_r
     );
     known.stored_last = Some(2);
     assert!(Overview::new(known).concerns.unknown.contains(&NodeAway));
+}
+
+#[test]
+fn an_answer_that_is_reused_makes_no_fault_surer() {
+    let (down, now) = (SurveyFault::SitesDown, Timestamp::now());
+    let mut faults = Lasting::carry_on(None, [down.clone()], now);
+    for _ in 0..5 {
+        let before = faults;
+        faults = Lasting::carry_on(Some(&before), [down.clone()], now);
+        Lasting::keep(&before, &down, &mut faults);
+    }
+    assert!(!faults[&down].is_sure());
+}
+
+#[test]
+fn a_node_that_a_rollback_did_not_reach_needs_a_person_until_it_went_back() {
+    let with = |phase: &str| {
+        let mut known = refused(known(&[]), plan::FROZEN, "rollback");
+        let (why, mend) = ("the connection broke".to_owned(), String::new());
+        known.latest.as_mut().unwrap().outcome = Outcome::Stuck {
+            nodes: vec![StuckNode {
+                node: vps1(),
+                why,
+                mend,
+            }],
+            failure: None,
+        };
+        let turn = json!({
+            "token": "t", "fence": 1, "base": null, "target": "0".repeat(64), "phase": phase, "reason": "",
+        });
+        let state = json!({ "state": {
+            "boot_id": "b", "clock": 0, "cluster": "demo", "fence": 1, "holder": "h", "current": null,
+            "previous": null, "attempt": turn, "drift": {}, "rolled_back": [],
+        }});
+        let survey = Arc::make_mut(known.survey.nodes.as_mut().unwrap());
+        let state = serde_json::from_value(state).unwrap();
+        survey.facts.observed.nodes.insert(vps1(), state);
+        needs(known)
+    };
+    assert_eq!(with("confirmed"), [(Stuck, true)]);
+    assert_eq!(with("rolled-back"), []);
+}
+
+/// `is_in`: of vps1 and vps2.
+fn with_members(
+    mut known: KnownCluster,
+    is_in: [bool; 2],
+    watched: bool,
+    seconds: i64,
+) -> KnownCluster {
+    let machines = ["vps1", "vps2"].into_iter().zip(is_in);
+    let machines = machines.map(|(node, is_in)| MachineStanding {
+        node: node.parse().unwrap(),
+        is_in,
+        says: String::new(),
+    });
+    let (label, seen) = ("it has a leader".to_owned(), "exit 1".to_owned());
+    let standing = Standing {
+        component: "store".parse().unwrap(),
+        machines: machines.collect(),
+        founded: None,
+        wait: None,
+        since: None,
+        choice: None,
+        next: Vec::new(),
+        failed: Vec::new(),
+        watched: watched
+            .then_some(Watched { label, seen })
+            .into_iter()
+            .collect(),
+    };
+    let (cache, since) = (
+        SurveyCache::default(),
+        known.now.timestamp() - SignedDuration::from_secs(seconds),
+    );
+    cache.put_standings(&known.cluster, &[standing], since);
+    known.survey.members = cache.get(&known.cluster).members;
+    known
+}
+
+#[test]
+fn members_need_a_person_unless_it_is_new_or_only_an_absent_node_is_missing() {
+    let away = || known(&[(SurveyFault::Away(vps1()), 60, 3)]);
+    let of = |known, is_in, watched, seconds| needs(with_members(known, is_in, watched, seconds));
+    assert_eq!(of(known(&[]), [true, true], false, 60), []);
+    assert_eq!(of(known(&[]), [true, true], true, 5), []);
+    assert_eq!(of(known(&[]), [true, true], true, 60), [(Members, false)]);
+    assert_eq!(of(known(&[]), [false, true], false, 60), [(Members, false)]);
+    assert_eq!(of(away(), [false, true], false, 60), [(NodeAway, false)]);
+    let down = [(Members, true), (NodeAway, false)];
+    assert_eq!(of(away(), [false, false], false, 60), down);
+}
+
+/// `days_left`: `None` before its first order.
+fn with_certificate(mut known: KnownCluster, code: Code, days_left: Option<i64>) -> KnownCluster {
+    let at = known.now.timestamp();
+    let view = CertificateView {
+        name: "shop".parse().unwrap(),
+        names: Vec::new(),
+        sites: Vec::new(),
+        origin: CertificateSource::Ordered,
+        authority: None,
+        in_use: days_left.map(|days_left| InUse {
+            serial: "0a".to_owned(),
+            from: at,
+            until: at,
+            days_left,
+            issuer: String::new(),
+            directory: None,
+        }),
+        due: None,
+        order: None,
+        failure: None,
+        unusable: None,
+        rolled_back: None,
+        served: Vec::new(),
+        findings: Findings::from_iter([Finding::warning(code, "it is in danger")]),
+    };
+    let certificates = vec![view];
+    known.certificates = Some(CertificateStatus { at, certificates });
+    known
+}
+
+#[test]
+fn a_certificate_needs_a_person_when_waiting_will_not_do() {
+    use checks::{CERTIFICATE_ALERT, CERTIFICATE_BEHIND, CERTIFICATE_ORDER};
+    let of = |code, days| needs(with_certificate(known(&[]), code, days));
+    assert_eq!(of(CERTIFICATE_ORDER, Some(29)), []);
+    assert_eq!(of(CERTIFICATE_ORDER, None), [(Certificate, false)]);
+    assert_eq!(of(CERTIFICATE_ALERT, Some(3)), [(Certificate, false)]);
+    assert_eq!(of(CERTIFICATE_ALERT, Some(2)), [(Certificate, true)]);
+    assert_eq!(of(CERTIFICATE_BEHIND, Some(80)), [(Certificate, false)]);
+    let away = known(&[(SurveyFault::Away(vps1()), 60, 3)]);
+    let behind = with_certificate(away, CERTIFICATE_BEHIND, Some(80));
+    assert_eq!(needs(behind), [(NodeAway, false)]);
+}
+
+#[test]
+fn the_broker_and_the_git_server_are_not_called_well_before_they_were_asked() {
+    let mut known = known(&[]);
+    let unknown = Overview::new(known.clone()).concerns.unknown;
+    assert!(unknown.contains(&BrokerAway) && unknown.contains(&RepositoryAway));
+    let (cache, now) = (SurveyCache::default(), known.now.timestamp());
+    let mut after = |seconds, why: Option<&str>| {
+        cache.put_poll(&known.cluster, why.map(str::to_owned), now);
+        known.survey.repository = cache.get(&known.cluster).repository;
+        known.survey.broker_away = Some(now - SignedDuration::from_secs(seconds));
+        needs(known.clone())
+    };
+    assert_eq!(after(5, Some("refused")), []);
+    assert_eq!(after(30, Some("timed out")), [(BrokerAway, false)]);
+    assert_eq!(after(5, Some("refused")), [(RepositoryAway, false)]);
+    assert_eq!(after(5, None), []);
+    assert_eq!(after(5, Some("refused")), []);
 }

@@ -20,6 +20,7 @@ use windlass_core::gate::{Gate, Probe, ProbeResult};
 
 use crate::ports::Prober;
 pub use certificate::ServedCertificate;
+pub(crate) use site_health::own_site_health;
 pub use site_health::site_health;
 use trust::Trust;
 

@@ -1,6 +1,6 @@
 //! Asks every node for its sites, once each, as the gates of the release say that it holds.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::{FutureExt as _, join_all};
@@ -10,6 +10,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use windlass_core::gate::{Gate, Probe, ProbeResult};
 use windlass_core::ids::NodeName;
+use windlass_core::members::Machines;
 use windlass_core::observed::{NodeObservation, Observed};
 use windlass_core::report::site_health::{SiteAnswer, SiteHealth};
 
@@ -27,8 +28,49 @@ struct SiteGate<'a> {
     gate: &'a Gate,
 }
 
+impl<'a> SiteGate<'a> {
+    fn of(gate: &'a Gate) -> Option<Self> {
+        match &gate.probe {
+            Probe::Http(http) => Some(Self {
+                url: &http.url,
+                gate,
+            }),
+            _ => None,
+        }
+    }
+}
+
+type SiteGates<'a> = Vec<(&'a NodeName, Vec<SiteGate<'a>>)>;
+
+/// Connects wherever the nodes' gates say.
 pub async fn site_health<P: Prober>(prober: &P, observed: &Observed) -> SiteHealth {
-    let nodes = site_gates(observed);
+    ask(prober, observed, site_gates(observed, |_, _| true)).await
+}
+
+/// A node tells its own gates, and is not to choose which machine is connected to. `rendered` stands
+/// in for nodes that do not tell theirs.
+pub(crate) async fn own_site_health<P: Prober>(
+    prober: &P,
+    observed: &Observed,
+    machines: &Machines,
+    rendered: &BTreeMap<NodeName, Vec<Gate>>,
+) -> SiteHealth {
+    let mut nodes = site_gates(observed, |node, gate| machines.may_probe(node, gate));
+    let told = nodes.iter().flat_map(|(_, gates)| gates);
+    let told: BTreeSet<&str> = told.map(|site| site.url).collect();
+    let silent = rendered
+        .iter()
+        .filter(|(node, _)| observed.state(node).is_none());
+    nodes.extend(silent.map(|(node, gates)| {
+        // A dead machine takes the whole time for each, so there is room for one round.
+        let alone = gates.iter().filter_map(SiteGate::of);
+        let alone = alone.filter(|site| !told.contains(site.url));
+        (node, alone.take(AT_ONCE_PER_NODE).collect())
+    }));
+    ask(prober, observed, nodes).await
+}
+
+async fn ask<P: Prober>(prober: &P, observed: &Observed, nodes: SiteGates<'_>) -> SiteHealth {
     let permits = Semaphore::new(AT_ONCE);
     let results: Mutex<BTreeMap<(&NodeName, &str), ProbeResult>> = Mutex::default();
     let asking = nodes.iter().map(|(node, gates)| {
@@ -69,19 +111,14 @@ fn strict(gate: &Gate) -> Gate {
 }
 
 /// Each node begins with other sites, so that soon every site has been asked for somewhere.
-fn site_gates(observed: &Observed) -> Vec<(&NodeName, Vec<SiteGate<'_>>)> {
+fn site_gates(observed: &Observed, is_asked: impl Fn(&NodeName, &Gate) -> bool) -> SiteGates<'_> {
     let nodes = observed.nodes.iter().filter_map(|(node, seen)| match seen {
         NodeObservation::State(state) => Some((node, state.current.as_ref()?)),
         NodeObservation::Unreachable(_) | NodeObservation::Refused(_) => None,
     });
     let sites = nodes.map(|(node, release)| {
-        let gates = release.gates.iter().filter_map(|gate| match &gate.probe {
-            Probe::Http(http) => Some(SiteGate {
-                url: &http.url,
-                gate,
-            }),
-            _ => None,
-        });
+        let gates = release.gates.iter().filter(|gate| is_asked(node, gate));
+        let gates = gates.filter_map(SiteGate::of);
         (node, gates.collect::<Vec<_>>())
     });
     let mut sites: Vec<_> = sites.filter(|(_, gates)| !gates.is_empty()).collect();
@@ -164,6 +201,41 @@ mod tests {
         assert!(most <= AT_ONCE, "{most} at once");
         assert_eq!((health.answered, health.unasked), (1000, 0));
         assert!(health.down.is_empty() && health.failing.len() == 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_is_asked_only_at_an_address_that_the_repository_gives_it() {
+        let nodes = json!({ "a": node("a", 2), "dead": node("dead", 3) });
+        let observed = serde_json::from_value(json!({ "nodes": nodes })).unwrap();
+        let own = [("a", "192.0.2.1"), ("dead", "192.0.2.2")];
+        let own = own.map(|(node, at)| (node.parse().unwrap(), [at.parse().unwrap()].into()));
+        let machines = Machines {
+            addresses_by_node: own.into(),
+            ..Machines::default()
+        };
+        let (prober, rendered) = (FakeProber::default(), BTreeMap::new());
+        let health = own_site_health(&prober, &observed, &machines, &rendered).await;
+        assert_eq!((health.answered, health.unasked), (2, 0));
+        assert!(health.failing.is_empty() && health.down.is_empty());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn sites_that_only_a_dead_node_has_are_down() {
+        let nodes = json!({ "a": node("a", 2), "dead": { "unreachable": "no route" } });
+        let observed = serde_json::from_value(json!({ "nodes": nodes })).unwrap();
+        let own = [("a".parse().unwrap(), ["192.0.2.1".parse().unwrap()].into())];
+        let machines = Machines {
+            addresses_by_node: own.into(),
+            ..Machines::default()
+        };
+        for (sites, down) in [(2, 0), (3, 1), (1000, AT_ONCE_PER_NODE)] {
+            let gates = node("dead", sites)["state"]["current"]["gates"].take();
+            let rendered = serde_json::from_value(json!({ "dead": gates })).unwrap();
+            let prober = FakeProber::default();
+            let health = own_site_health(&prober, &observed, &machines, &rendered).await;
+            assert_eq!((health.answered, health.down.len()), (2, down));
+            assert!(health.incomplete && health.failing.is_empty());
+        }
     }
 
     #[tokio::test(start_paused = true)]

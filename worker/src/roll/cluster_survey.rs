@@ -24,9 +24,13 @@ pub struct ClusterSurvey {
     pub version: u64,
     /// `None` until the nodes were asked, for which a commit must have been planned.
     pub nodes: Option<Arc<NodeSurvey>>,
+    /// What was found then may have begun at any time before.
+    pub first_asked: Option<Timestamp>,
     /// `None` until the first look.
     pub members: Option<Arc<MemberSurvey>>,
     pub broker_away: Option<Timestamp>,
+    pub repository: RepositoryState,
+    pub systems: Arc<BTreeMap<NodeName, NodeSystem>>,
     /// `None` while they cannot be read.
     pub dead: Option<Arc<Vec<DeadEvent>>>,
     pub credits: Arc<BTreeMap<String, CommitCredit>>,
@@ -63,6 +67,28 @@ pub struct Lasting {
     pub surveys: u32,
 }
 
+/// What the last polls of the branch found.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum RepositoryState {
+    #[default]
+    Unpolled,
+    /// Also with a refusal, which a report tells.
+    Answers,
+    Away {
+        why: String,
+        lasting: Lasting,
+    },
+}
+
+/// What a node said of itself in one boot.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeSystem {
+    pub boot_id: String,
+    /// "Debian GNU/Linux 13 (trixie)".
+    pub name: String,
+    pub booted: Timestamp,
+}
+
 #[derive(Debug, Clone, Default)]
 pub struct MemberSurvey {
     pub standings: Vec<Standing>,
@@ -93,11 +119,25 @@ impl Lasting {
     ) -> BTreeMap<SurveyFault, Self> {
         let lasting = faults.into_iter().map(|fault| {
             let known = before.and_then(|before| before.get(&fault));
-            let since = known.map_or(now, |known| known.since);
-            let surveys = known.map_or(1, |known| known.surveys.saturating_add(1));
-            (fault, Self { since, surveys })
+            (fault, Self::after(known, now))
         });
         lasting.collect()
+    }
+
+    fn after(known: Option<&Self>, now: Timestamp) -> Self {
+        Self {
+            since: known.map_or(now, |known| known.since),
+            surveys: known.map_or(1, |known| known.surveys.saturating_add(1)),
+        }
+    }
+
+    /// For a fault that was not asked about again: an old answer makes it no surer.
+    pub(crate) fn keep(
+        before: &BTreeMap<SurveyFault, Self>,
+        fault: &SurveyFault,
+        faults: &mut BTreeMap<SurveyFault, Self>,
+    ) {
+        faults.extend(before.get(fault).map(|own| (fault.clone(), *own)));
     }
 
     pub fn is_sure(&self) -> bool {
@@ -119,6 +159,22 @@ impl SurveyCache {
         let survey = all.entry(cluster.clone()).or_default();
         change(survey);
         survey.version += 1;
+    }
+
+    /// After a poll of the branch. `away`: why the Git server did not answer.
+    pub(crate) fn put_poll(&self, cluster: &ClusterName, away: Option<String>, now: Timestamp) {
+        let before = self.get(cluster).repository;
+        let known = match &before {
+            RepositoryState::Away { lasting, .. } => Some(lasting),
+            RepositoryState::Unpolled | RepositoryState::Answers => None,
+        };
+        let state = away.map_or(RepositoryState::Answers, |why| RepositoryState::Away {
+            why,
+            lasting: Lasting::after(known, now),
+        });
+        if state != before {
+            self.change(cluster, |survey| survey.repository = state);
+        }
     }
 
     /// After a look.

@@ -2,6 +2,7 @@
 //! this is what a person is shown before.
 
 use windlass_core::ids::{ClusterName, NodeName};
+use windlass_core::observed::{AttemptPhase, NodeState};
 use windlass_core::outcome::Outcome;
 
 use super::reports::Report;
@@ -26,6 +27,21 @@ impl Report {
     /// The rollback was refused, and not its commit, which the nodes still hold.
     pub fn is_refused_rollback(&self) -> bool {
         self.trigger == ROLLBACK && matches!(self.outcome, Outcome::Refused { .. })
+    }
+}
+
+impl LatestRoll {
+    /// Whether the node is amid a turn that began from what this roll left: that of a later roll,
+    /// which has no report here.
+    pub(crate) fn is_overlaid(&self, state: &NodeState) -> bool {
+        use AttemptPhase::{Activated, Activating, RollingBack, Stuck};
+        let Some((turn, current)) = state.attempt.as_ref().zip(state.current.as_ref()) else {
+            return false;
+        };
+        !matches!(self.report.outcome, Outcome::Stuck { .. })
+            && matches!(turn.phase, Activating | Activated | RollingBack | Stuck)
+            && current.commit == self.report.commit
+            && turn.base == Some(current.digest)
     }
 }
 

@@ -105,15 +105,25 @@ impl Store {
         limit: u32,
     ) -> Result<Vec<Report>, StoreError> {
         let name = cluster.map(ToString::to_string);
+        // One statement for both would use no index.
+        let query = match name {
+            Some(_) => {
+                "SELECT id, body FROM report WHERE cluster = ?1 ORDER BY at DESC, id DESC LIMIT ?2"
+            }
+            None => {
+                "SELECT id, body FROM report WHERE ?1 IS NULL ORDER BY at DESC, id DESC LIMIT ?2"
+            }
+        };
         self.call(move |connection| -> Result<Vec<Report>, StoreError> {
-            let mut statement = connection.prepare_cached(
-                "SELECT id, body FROM report WHERE ?1 IS NULL OR cluster = ?1 ORDER BY at DESC, id DESC LIMIT ?2",
-            )?;
+            let mut statement = connection.prepare_cached(query)?;
             let rows = statement.query_map(params![name, limit], |row| {
                 Ok((row.get::<_, i64>(0)?, row.get::<_, String>(1)?))
             })?;
-            rows.map(|row| row.map_err(StoreError::from).and_then(|(id, body)| read(id, &body)))
-                .collect()
+            rows.map(|row| {
+                row.map_err(StoreError::from)
+                    .and_then(|(id, body)| read(id, &body))
+            })
+            .collect()
         })
         .await
     }

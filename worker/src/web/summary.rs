@@ -36,7 +36,7 @@ pub enum SummaryState {
     /// Something else needs a person.
     Attention,
     Rolling,
-    /// Nothing is rolled out or known yet.
+    /// Nothing is rolled out or known yet, or the latest roll was taken back.
     Waiting,
     Ok,
 }

@@ -154,6 +154,13 @@ fn a_hold_and_the_cookie_survive_a_restart() {
     let _worker = world.start();
     let (status, page) = curl(&world, &hold, &[]);
     assert!(status == 409 && page.contains("the move"), "{page}");
+    let (_, now) = curl(&world, "/", &[]);
+    assert!(now.contains("<q>the move</q>"), "{now}");
+    let (commit, _) = world.push("first");
+    press(&world, "look", "");
+    world.wait_for_report_of(&commit);
+    let (status, page) = curl(&world, &format!("{CONFIRM}/retry"), &[]);
+    assert!(status == 409 && page.contains("Release it first"), "{page}");
     press(&world, "release", "");
     ask(&world, "hold");
 }
@@ -183,4 +190,31 @@ async fn dead_events_are_replayed_or_forgotten() {
     });
     press(&world, "forget?event=gone", "");
     assert!(queue.dead_letters(9).await.unwrap().is_empty());
+}
+
+#[tokio::test]
+async fn waiting_lists_the_open_requests_with_their_verdicts_as_text() {
+    use windlass::store::requests::{PullRequestRecord, RequestPhase};
+
+    let world = world();
+    fs::create_dir(world.path("state")).unwrap();
+    let store = Store::open(&world.path("state/windlass.db")).unwrap();
+    let status = json!({ "state": "failure", "description": "<b>would be refused", "context": "" });
+    let status = serde_json::from_value(status).unwrap();
+    for (number, stage, status) in [
+        (16, RequestPhase::Open, Some((String::new(), status))),
+        (17, RequestPhase::Open, None),
+        (18, RequestPhase::Over, None),
+    ] {
+        let mut request = PullRequestRecord::new(number);
+        (request.stage, request.status) = (stage, status);
+        let cluster = "example".parse().unwrap();
+        store.remember_request(&cluster, &request).await.unwrap();
+    }
+    let _worker = world.start();
+    let (_, page) = curl(&world, "/clusters/example/waiting", &[]);
+    let row = |number: &str| page.lines().find(|line| line.contains(number));
+    assert!(row(">#16").unwrap().contains("&lt;b&gt;would be refused"));
+    assert!(row(">#17").unwrap().contains("not looked at yet"));
+    assert_eq!(row(">#18"), None);
 }

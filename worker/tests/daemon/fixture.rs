@@ -137,10 +137,19 @@ clusters:
     }
 
     pub(super) fn get(&self, path: &str) -> Option<(u16, String)> {
+        self.get_from("worker", path)
+    }
+
+    /// Without a token the page answers only under this name.
+    pub(super) fn start_page(&self) -> String {
+        self.get_from("localhost", "/").unwrap().1
+    }
+
+    fn get_from(&self, host: &str, path: &str) -> Option<(u16, String)> {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).ok()?;
         write!(
             stream,
-            "GET {path} HTTP/1.1\r\nHost: worker\r\nConnection: close\r\n\r\n"
+            "GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n"
         )
         .ok()?;
         let mut answer = String::new();

@@ -167,6 +167,15 @@ fn one_worker_watches_several_clusters() {
     let other = world.json("/api/v1/rolls?cluster=other");
     assert_eq!(other.as_array().map(Vec::len), Some(1), "{other}");
     assert_eq!(other[0]["commit"], first);
+
+    let start = world.start_page();
+    assert!(start.contains("2 of 2 clusters need you"), "{start}");
+    for (cluster, commit) in [("example", &second), ("other", &first)] {
+        let (_, own) = start
+            .split_once(&format!("id=\"cluster-{cluster}\""))
+            .unwrap();
+        assert!(own.lines().next().unwrap().contains(&commit[..7]), "{own}");
+    }
 }
 
 #[test]

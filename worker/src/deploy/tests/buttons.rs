@@ -107,6 +107,27 @@ async fn a_rollback_never_takes_a_later_roll_back() {
 }
 
 #[tokio::test]
+async fn a_node_that_a_roll_by_hand_left_stuck_puts_no_good_commit_in_quarantine() {
+    let world = DeployFixture::new();
+    let (store, cluster) = (&world.deploy.store, &world.deploy.cluster);
+    roll(&world, "a").await;
+    let good = roll(&world, "b").await;
+    world.fleet.leave_stuck("two");
+    let refused = report(&world, &rollback(&world, &good, Some("two"))).await;
+    let told = crate::overview::known::taken_back(&refused, &refused.outcome);
+    let headline = told.headline.plain();
+    assert!(
+        headline.ends_with("was not taken back: another roll came after it."),
+        "{headline}"
+    );
+    assert!(store.quarantined(cluster).await.unwrap().is_empty());
+    assert_eq!(
+        store.cluster(cluster).await.unwrap().rolled,
+        Some(good.commit)
+    );
+}
+
+#[tokio::test]
 async fn another_worker_takes_over_a_rollback_and_none_rolls_it_again() {
     let mut pair = Pair::new();
     pair.publish(EventKind::Moved).await;

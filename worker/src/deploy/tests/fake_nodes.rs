@@ -109,6 +109,15 @@ impl Memory {
         }
     }
 
+    /// As if a roll by hand had left the node half way.
+    pub(super) fn leave_stuck(&self, node: &str) {
+        let mut inside = self.inside();
+        let node = inside.nodes.get_mut(node).unwrap();
+        node.base = node.current.clone();
+        let attempt = node.attempt.as_mut().unwrap();
+        (attempt.base, attempt.phase) = (Some(attempt.target), AttemptPhase::Stuck);
+    }
+
     /// Restores earlier holders at the same fence.
     pub(super) fn take_again(&self, holders: &[String]) {
         for (node, holder) in self.inside().nodes.values_mut().zip(holders) {

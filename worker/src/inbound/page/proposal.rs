@@ -4,18 +4,21 @@
 use serde::Deserialize;
 use windlass_core::ids::{ClusterName, NodeName};
 use windlass_core::model::names::Label;
+use windlass_core::observed::Observed;
 use windlass_core::outcome::Outcome;
 use windlass_core::report::message::Text;
 use windlass_core::report::rollback::TakenCommit;
 
 use super::deed::Deed;
 use crate::queue::{EventQueue as _, QueueEntry, RollbackRequest};
-use crate::store::latest_roll::LatestRoll;
+use crate::store::latest_roll::{LatestRoll, ROLLBACK};
 use crate::store::reports::Report;
 use crate::web::api::Api;
 
 /// As many as the API lists.
 const MOST_DEAD: u32 = 1000;
+/// More reports of rollbacks than follow one another.
+const LOOK_BACK: u32 = 50;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -95,7 +98,13 @@ impl Button {
                 Err("A roll is under way. It can be taken back when it has ended.".into())
             }
             Self::RollBack => match api.store.latest_roll(cluster).await? {
-                Some(latest) => roll_back(latest, target.node.as_ref()),
+                Some(latest) => {
+                    let survey = api.live.surveys().get(cluster).nodes;
+                    let observed = survey.as_ref().map(|it| &it.facts.observed);
+                    let node = target.node.as_ref();
+                    let obstacle = observed.and_then(|it| overlaid(&latest, it, node));
+                    obstacle.map_or_else(|| roll_back(latest, node), Err)
+                }
                 None => Err("This worker knows of no roll to take back.".into()),
             },
             Self::Hold => hold(api, cluster).await?,
@@ -120,15 +129,18 @@ async fn retry(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> 
     let Some(newest) = newest(api, cluster).await? else {
         return Ok(Err("The worker has not seen a commit yet.".into()));
     };
+    // The nodes' own memory of a rollback is lifted for one attempt, which the hold would use up.
+    if let Some(hold) = api.store.hold(cluster).await?
+        && api.store.cluster(cluster).await?.rolled.as_ref() != Some(&newest.commit)
+    {
+        let words = "{} holds the branch. Release it first, then retry.";
+        return Ok(Err(Text::fill(words, [hold.by])));
+    }
     let quarantined = api.store.quarantined(cluster).await?;
     let lifted = quarantined.iter().map(|it| &it.reason);
     let lifted = lifted.map(|why| Text::fill("The quarantine ends of what went back: {}.", [why]));
     let mut effects: Vec<Text> = lifted.collect();
     effects.push("The newest commit of the branch is rolled, with all checks and gates.".into());
-    if let Some(hold) = api.store.hold(cluster).await? {
-        let words = "A new commit still waits, because {} holds the branch.";
-        effects.push(Text::fill(words, [hold.by]));
-    }
     let times = quarantined.iter().map(|it| (it.bundle, it.times));
     Ok(Ok(Proposal {
         question: Text::from("Retry ")
@@ -194,6 +206,21 @@ fn dead_event(button: Button, entry: &QueueEntry) -> ButtonOffer {
         state: entry.attempts.to_string(),
         deed,
     })
+}
+
+/// A turn of a roll by hand has no report here, so the worker cannot say what it would take back.
+fn overlaid(latest: &LatestRoll, observed: &Observed, only: Option<&NodeName>) -> Option<Text> {
+    let nodes = observed.nodes.keys();
+    let mut nodes = nodes.filter(|node| only.is_none_or(|only| only == *node));
+    let node = nodes.find(|node| {
+        observed
+            .state(node)
+            .is_some_and(|it| latest.is_overlaid(it))
+    })?;
+    let words = format!(
+        "{node} is amid a roll that this worker did not begin. Take that back in a checkout: {{}}"
+    );
+    Some(Text::fill(&words, [format!("windlass rollback {node}")]))
 }
 
 fn roll_back(latest: LatestRoll, node: Option<&NodeName>) -> ButtonOffer {
@@ -276,6 +303,7 @@ async fn release(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer
 
 /// The latest report that names a commit. `seen` would miss what another worker has fetched.
 async fn newest(api: &Api, cluster: &ClusterName) -> anyhow::Result<Option<Report>> {
-    let latest = api.store.reports(Some(cluster), 1).await?.pop();
+    let recent = api.store.reports(Some(cluster), LOOK_BACK).await?;
+    let latest = recent.into_iter().find(|report| report.trigger != ROLLBACK);
     Ok(latest.filter(|report| !report.commit.is_empty()))
 }

@@ -4,7 +4,7 @@ use windlass_core::report::message::{Level, Message, Step, Text};
 use super::fixture::Watched;
 use crate::notify::claims::NotificationClaims;
 use crate::overview::concern::ConcernKind::{
-    Certificate, Drift, NodeAway, Refused, RolledBack, SiteDown, Stuck,
+    Certificate, DeadEvents, Drift, NodeAway, Refused, RolledBack, SiteDown, Stuck,
 };
 
 const DAY: i64 = 24 * 60;
@@ -208,4 +208,52 @@ fn of_two_workers_the_first_sends_each_change() {
         // The third: the first worker crashed before it had stored the notification.
         assert_eq!([sent(first), sent(second), sent(first)], [1, 0, 1]);
     }
+}
+
+#[test]
+fn a_further_site_or_event_is_announced_once_it_has_lasted() {
+    for (kind, when_fewer) in [(SiteDown, "StillOpen all"), (DeadEvents, "")] {
+        let mut cluster = Watched::new();
+        cluster.open(kind, "all");
+        let mut after = |minutes, parts: &[&str]| {
+            let parts = parts.iter().map(|own| (*own).to_owned());
+            cluster.parts.insert(kind, parts.collect());
+            cluster.pass(minutes);
+            cluster.changes()
+        };
+        assert_eq!(after(0, &["staging"]), "Opened all");
+        assert_eq!(after(60, &["staging", "blink"]), "");
+        assert_eq!(after(1, &["staging"]), "");
+        assert_eq!(after(60, &["staging", "shop"]), "");
+        assert_eq!(after(3, &["staging", "shop"]), "StillOpen all");
+        assert_eq!(after(60, &["staging"]), "");
+        assert_eq!(after(3, &["staging"]), when_fewer);
+    }
+}
+
+#[test]
+fn a_node_that_goes_away_does_not_resolve_what_was_wrong_with_it() {
+    for kind in [Drift, Stuck] {
+        let mut cluster = Watched::new();
+        cluster.open(kind, "vps1");
+        cluster.open(kind, "vps2");
+        assert_eq!(cluster.changes(), "Opened vps1, Opened vps2");
+        cluster.concerns.open.clear();
+        cluster.open(NodeAway, "vps1").silenced = true;
+        assert_eq!(cluster.changes(), "Resolved vps2");
+        assert!(cluster.state.is_open());
+        cluster.concerns.open.clear();
+        assert_eq!(cluster.changes(), "Resolved vps1");
+        assert!(!cluster.state.is_open());
+    }
+}
+
+#[test]
+fn a_rollback_is_no_roll_of_its_commit() {
+    let mut cluster = Watched::new();
+    cluster.report("refused", "a").trigger = "rollback".to_owned();
+    assert_eq!(cluster.changes(), "");
+    cluster.report("stuck", "a").trigger = "rollback".to_owned();
+    let title = cluster.poll().remove(0).notification.title;
+    assert!(title.ends_with("did not go back."), "{title}");
 }

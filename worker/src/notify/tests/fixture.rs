@@ -5,12 +5,13 @@ use serde_json::json;
 use windlass_core::report::message::{Level, Message};
 
 use crate::notify::changes::{AnnouncedState, Announcement, ClusterPoll};
-use crate::overview::concern::{Concern, ConcernKind, Concerns};
+use crate::overview::concern::{Concern, ConcernKind, ConcernParts, Concerns};
 use crate::store::reports::Report;
 
 pub(super) struct Watched {
     pub(super) state: AnnouncedState,
     pub(super) concerns: Concerns,
+    pub(super) parts: ConcernParts,
     pub(super) reports: Vec<Report>,
     pub(super) now: Timestamp,
     pub(super) success: bool,
@@ -22,6 +23,7 @@ impl Watched {
         Self {
             state: AnnouncedState::new(now),
             concerns: Concerns::default(),
+            parts: ConcernParts::new(),
             reports: Vec::new(),
             now,
             success: false,
@@ -64,6 +66,7 @@ impl Watched {
         self.state.advance(&ClusterPoll {
             cluster: "demo",
             concerns: Some(&self.concerns),
+            parts: &self.parts,
             reports: &std::mem::take(&mut self.reports),
             now: self.now,
             public_url: Some("https://windlass.example.org/"),

@@ -9,7 +9,7 @@ use crate::overview::concerns;
 use crate::web::api::Api;
 
 /// Each is there also while nothing of it is open.
-const KINDS: [(ConcernKind, &str); 10] = [
+const KINDS: [(ConcernKind, &str); 11] = [
     (ConcernKind::Stuck, "stuck"),
     (ConcernKind::SiteDown, "site-down"),
     (ConcernKind::Members, "members"),
@@ -20,6 +20,7 @@ const KINDS: [(ConcernKind, &str); 10] = [
     (ConcernKind::Refused, "refused"),
     (ConcernKind::Certificate, "certificate"),
     (ConcernKind::DeadEvents, "dead-events"),
+    (ConcernKind::RepositoryAway, "repository-away"),
 ];
 
 pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
@@ -55,9 +56,11 @@ pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
 
 pub(super) fn of_concerns(family: &mut Family<'_>, cluster: &ClusterName, concerns: &Concerns) {
     for (kind, word) in KINDS {
-        let open = concerns.open.iter();
-        let count = open.filter(|it| it.kind == kind && !it.silenced).count();
-        if count > 0 || !concerns.unknown.contains(&kind) {
+        let mut open = concerns.open.iter().filter(|it| it.kind == kind);
+        let count = open.clone().filter(|it| !it.silenced).count();
+        // Members are not judged during a roll or just after a start; a 0 would end their alert.
+        let is_pending = kind == ConcernKind::Members && open.next().is_some();
+        if count > 0 || !(is_pending || concerns.unknown.contains(&kind)) {
             family.sample(&[("cluster", cluster.as_str()), ("kind", word)], count);
         }
     }

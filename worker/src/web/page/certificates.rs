@@ -77,8 +77,10 @@ fn main(view: &PageView, status: &CertificateStatus) -> anyhow::Result<String> {
             )
         }
     };
+    let in_use = status.certificates.iter().flat_map(|own| &own.in_use);
+    let renewed = in_use.map(|own| own.from).max();
     top.shape = format!(
-        "{} {}",
+        "{} {} {renewed:?}",
         top::shape(concerns.iter().copied()),
         status.certificates.len()
     );

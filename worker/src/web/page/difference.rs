@@ -1,7 +1,7 @@
 //! What the nodes hold differently after two rolls. Both commits are rendered again, with today's
 //! secrets and certificates, so that only what the repository changed is shown.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use anyhow::Context as _;
@@ -31,11 +31,28 @@ use crate::store::reports::Report;
 /// Rendering takes a core, which rolls need too.
 static RENDERING: Semaphore = Semaphore::const_new(1);
 /// Of all differences together; further files are counted.
-const MOST_BYTES: usize = 60_000;
+const MOST_BYTES: usize = 120_000;
+/// About what a line's row, numbers and marks add to it.
+const ROW_BYTES: usize = 80;
+/// A page that is open is read again with every event.
+const KEPT: usize = 4;
 
 /// Where each cluster's commits are read; an extension of each request. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct CommitSources(Arc<Mutex<BTreeMap<ClusterName, (GitSource, Directories)>>>);
+pub struct CommitSources {
+    sources: Arc<Mutex<BTreeMap<ClusterName, (GitSource, Directories)>>>,
+    /// The latest first.
+    kept: Arc<Mutex<VecDeque<Arc<Comparison>>>>,
+}
+
+#[derive(Debug)]
+struct Comparison {
+    /// The ids of the two reports.
+    of: (i64, i64),
+    all: usize,
+    shown: usize,
+    html: String,
+}
 
 /// Ids of reports. Without `from`: the last one before `to` that ended well.
 #[derive(Debug, Deserialize)]
@@ -46,12 +63,45 @@ pub(super) struct Compared {
 
 impl CommitSources {
     pub fn add(&self, cluster: &ClusterName, source: GitSource, directories: Directories) {
-        self.0.lock().insert(cluster.clone(), (source, directories));
+        self.sources
+            .lock()
+            .insert(cluster.clone(), (source, directories));
+    }
+
+    /// `None` where a commit cannot be rendered.
+    async fn compare(&self, from: &Report, to: &Report) -> anyhow::Result<Option<Arc<Comparison>>> {
+        let of = (from.id, to.id);
+        if let Some(kept) = self.kept.lock().iter().find(|own| own.of == of) {
+            return Ok(Some(Arc::clone(kept)));
+        }
+        let (Some(old), Some(new)) = (self.render(from).await?, self.render(to).await?) else {
+            return Ok(None);
+        };
+        let mut diffs = differences(&old, &new);
+        let (all, mut room) = (diffs.len(), MOST_BYTES);
+        diffs.retain(|own| {
+            let diff = own.file.diff.as_deref().unwrap_or_default();
+            let left = room.checked_sub(diff.len() + (diff.lines().count() + 2) * ROW_BYTES);
+            room = left.unwrap_or(room);
+            left.is_some()
+        });
+        diffs.truncate(MOST_ROWS);
+        let groups = alike::groups(&diffs, &alike::addresses(&new.model));
+        let comparison = Arc::new(Comparison {
+            of,
+            all,
+            shown: diffs.len(),
+            html: folded(&diffs, &groups, &[]),
+        });
+        let mut kept = self.kept.lock();
+        kept.push_front(Arc::clone(&comparison));
+        kept.truncate(KEPT);
+        Ok(Some(comparison))
     }
 
     /// No trial with limits, as for a new commit: one with a bundle in its report has passed it.
     async fn render(&self, report: &Report) -> anyhow::Result<Option<RenderedCommit>> {
-        let known = self.0.lock().get(&report.cluster).cloned();
+        let known = self.sources.lock().get(&report.cluster).cloned();
         let (source, directories) = known.context("the worker is starting")?;
         let permit = RENDERING.acquire().await?;
         let Ok(snapshot) = source.snapshot(&report.commit).await else {
@@ -114,30 +164,21 @@ async fn main(
     let Some(from) = from else {
         return said("The history has no earlier commit to compare it with").render();
     };
-    let (Some(old), Some(new)) = (sources.render(from).await?, sources.render(to).await?) else {
+    let Some(comparison) = sources.compare(from, to).await? else {
         return said("One of the two commits cannot be rendered any more").render();
     };
-    let mut diffs = differences(&old, &new);
-    let (all, [before, after]) = (diffs.len(), [from, to].map(|own| digits(&own.commit)));
+    let (all, [before, after]) = (comparison.all, [from, to].map(|own| digits(&own.commit)));
     let mut top = said(&match all {
         0 => format!("`{before}` and `{after}` give the nodes the same files"),
         _ => format!("What `{after}` gives the nodes otherwise than `{before}`"),
     });
     let [before, after] = [from, to].map(|own| view.credited(&own.commit, &own.subject));
     top.add(&format!("From {before} to {after}."));
-    let mut room = MOST_BYTES;
-    diffs.retain(|own| {
-        let left = room.checked_sub(own.file.diff.as_ref().map_or(0, String::len));
-        room = left.unwrap_or(room);
-        left.is_some()
-    });
-    diffs.truncate(MOST_ROWS);
-    if diffs.len() < all {
-        let left_out = all - diffs.len();
+    if comparison.shown < all {
+        let left_out = all - comparison.shown;
         top.add(&format!("There is no room for {left_out} of {all} differences: <code>windlass diff</code> shows all."));
     }
-    let groups = alike::groups(&diffs, &alike::addresses(&new.model));
-    Ok(top.render()? + &folded(&diffs, &groups, &[]))
+    Ok(top.render()? + &comparison.html)
 }
 
 fn differences(old: &RenderedCommit, new: &RenderedCommit) -> Vec<SharedDiff> {

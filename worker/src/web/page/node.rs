@@ -2,6 +2,7 @@
 
 use axum::response::Response;
 use serde_json::{Value, json};
+use windlass_core::gate::Probe;
 use windlass_core::ids::NodeName;
 use windlass_core::observed::DriftKind;
 use windlass_core::release::FileMeta;
@@ -24,7 +25,7 @@ use crate::store::reports::Report;
 static NODE: Template = Template::new(include_str!("node.html"));
 
 const MOST_RELEASES: usize = 5;
-/// Of files changed by hand, of the lines of each, and of sites that fail.
+/// Of files changed by hand, of the lines of each, of sites that fail, and of gates.
 const MOST_SHOWN: usize = 20;
 /// Characters of a changed line.
 const LONGEST_LINE: usize = 200;
@@ -99,6 +100,11 @@ fn main(
         addresses.chain(node.roles.iter().map(|role| role.to_string()))
     });
     let state = survey.facts.observed.state(name);
+    let system = view.known().survey.systems.get(name).into_iter();
+    let system = system.flat_map(|own| {
+        let up = state.map(|_| format!("up since {}", view.moment(own.booted)));
+        std::iter::once(clean(&own.name)).chain(up)
+    });
     let release = state.and_then(|own| own.current.as_ref());
     let mut files: Vec<_> = release.iter().flat_map(|own| &own.files).collect();
     files.sort_by_key(|(_, file)| &file.component);
@@ -111,7 +117,14 @@ fn main(
     });
     let changes = survey.changes.iter().filter(|own| own.node == *name);
     let failing = survey.facts.sites.failing.get(name).into_iter().flatten();
-    let asked: Vec<_> = release.iter().flat_map(|own| &own.gates).collect();
+    let gates = release.iter().flat_map(|own| &own.gates);
+    let (asked, others): (Vec<_>, Vec<_>) =
+        gates.partition(|gate| matches!(gate.probe, Probe::Http(_)));
+    let labels = others.iter().take(MOST_SHOWN);
+    let labels = labels.map(|gate| {
+        let own = gate.label.strip_suffix(&format!(" on {name}"));
+        sentence(&Text::told(own.unwrap_or(&gate.label)))
+    });
     let down = survey.facts.sites.down.iter().filter(|_| !asked.is_empty());
     let failing = down.chain(failing).take(MOST_SHOWN);
     let failing = failing.map(|own| sentence(&Text::fill("{}: {}", [&own.url, &own.seen])));
@@ -126,9 +139,11 @@ fn main(
             "outcome": own.outcome.word(),
         })
     });
+    let mut top = top(view, survey, name);
+    top.shape = format!("{} {:?}", top.shape, survey.changed.get(name));
     NODE.render(&json!({
-        "top_html": top(view, survey, name).render()?,
-        "facts": facts.collect::<Vec<_>>().join(" · "),
+        "top_html": top.render()?,
+        "facts": facts.chain(system).collect::<Vec<_>>().join(" · "),
         "login": survey.facts.logins.get(name).map(|own| clean(own)),
         "changes": changes.take(MOST_SHOWN).map(change).collect::<Vec<_>>(),
         "has_release": release.is_some(),
@@ -137,6 +152,8 @@ fn main(
         "sites": asked.len(),
         "unasked": survey.facts.sites.unasked,
         "failing": failing.collect::<Vec<_>>(),
+        "gates": labels.collect::<Vec<_>>(),
+        "more_gates": others.len().saturating_sub(MOST_SHOWN),
         "releases": releases.collect::<Vec<_>>(),
     }))
 }

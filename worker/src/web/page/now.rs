@@ -52,7 +52,7 @@ pub(super) async fn start(
         }
     }
     if let [only] = views.as_slice() {
-        return respond(only);
+        return respond(only).await;
     }
     views.sort_by_key(|view| headline(&view.overview).mark);
     let rows = views.iter().map(|view| {
@@ -79,15 +79,16 @@ pub(super) async fn start(
 }
 
 pub(super) async fn show(view: PageView) -> Response {
-    respond(&view)
+    respond(&view).await
 }
 
-fn respond(view: &PageView) -> Response {
+async fn respond(view: &PageView) -> Response {
     let title = headline(&view.overview).message.headline;
-    view.respond("now", &title, main(view))
+    let hold = waiting::hold(view).await;
+    view.respond("now", &title, hold.and_then(|hold| main(view, hold)))
 }
 
-fn main(view: &PageView) -> anyhow::Result<String> {
+fn main(view: &PageView, hold: Option<String>) -> anyhow::Result<String> {
     let (known, first) = (view.known(), headline(&view.overview));
     let mut top = match first.concern {
         Some(concern) => Top::of_concern(view, concern),
@@ -121,8 +122,24 @@ fn main(view: &PageView) -> anyhow::Result<String> {
         }
         _ => {}
     }
-    let nodes = nodes(view);
-    top.shape = format!("{} {}", top::shape(view.overview.needs()), nodes.len());
+    if let Some(report) = &known.refused_rollback {
+        let refusal = sentence(&known.told(report, &report.outcome).headline);
+        let why = link(&known.roll_path(report), "Why");
+        top.add(&format!("<b>{refusal}</b> {why}"));
+    }
+    if let Some(hold) = hold {
+        top.add(&format!(
+            "{hold}. {}",
+            link(&known.path("waiting"), "Waiting")
+        ));
+    }
+    let is_back =
+        first.concern.is_none() && known.rolling.is_none() && known.taken_back().is_some();
+    if is_back {
+        top.buttons_html = view.button("Retry", "retry", None);
+    }
+    let (nodes, needs) = (nodes(view), top::shape(view.overview.needs()));
+    top.shape = format!("{needs} {} {is_back}", nodes.len());
     NOW.render(&json!({
         "top_html": top.render()?,
         "others_html": top::articles(view, &others)?,

@@ -17,6 +17,7 @@ use super::view::{PageView, digits, missing};
 use crate::overview::headline::{StateMark, rolling};
 use crate::roll::StoreJournal;
 use crate::roll::trace::{NodeTrace, RollTrace, TraceStand};
+use crate::store::latest_roll::ROLLBACK;
 use crate::store::reports::Report;
 
 static ROLL: Template = Template::new(include_str!("roll.html"));
@@ -91,6 +92,14 @@ async fn find(view: &PageView) -> anyhow::Result<(Option<Report>, Option<Arc<Rol
     let Some(report) = report.filter(|own| own.cluster == known.cluster) else {
         return Ok((None, None));
     };
+    // The search for a roll that does not exist would read all of them.
+    let is_idle = matches!(
+        report.outcome,
+        Outcome::Refused { .. } | Outcome::Unchanged { .. }
+    );
+    if is_idle || report.trigger == ROLLBACK {
+        return Ok((Some(report), None));
+    }
     let time = (report.started, report.ended);
     let journal = StoreJournal::new(api.store.clone());
     let trace = match journal.begun_between(&known.cluster, time).await? {

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::response::Response;
 use serde_json::{Value, json};
 use windlass_core::gate::Probe;
+use windlass_core::members::Machines;
 use windlass_core::model::names::Label;
 use windlass_core::model::{Model, Site, SitesByHost, zone_of};
 use windlass_core::release::Audience;
@@ -127,13 +128,15 @@ fn healths(survey: &NodeSurvey) -> Healths<'_> {
         let host = host.split_once(':').map_or(host, |(host, _)| host);
         Some(by_host.site_at(host, path)?.0)
     };
-    let releases = survey.facts.observed.states().flat_map(|own| &own.current);
-    let urls = releases
-        .flat_map(|own| &own.gates)
-        .filter_map(|gate| match &gate.probe {
-            Probe::Http(http) => Some(http.url.as_str()),
-            _ => None,
-        });
+    let (observed, machines) = (&survey.facts.observed, Machines::from_model(&survey.model));
+    let releases = observed.nodes.keys();
+    let releases =
+        releases.filter_map(|node| Some((node, observed.state(node)?.current.as_ref()?)));
+    let gates = releases.flat_map(|(node, own)| own.gates.iter().map(move |gate| (node, gate)));
+    let urls = gates.filter_map(|(node, gate)| match &gate.probe {
+        Probe::Http(http) if machines.may_probe(node, gate) => Some(http.url.as_str()),
+        _ => None,
+    });
     // Which sites there was no time for is not kept.
     let well = match health.unasked {
         0 => (StateMark::Ok, "answers"),

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use serde_json::{Value, json};
 use windlass_core::model::freeze::{Freeze, Window};
-use windlass_core::preview::{CommitState, waits};
+use windlass_core::preview::CommitState;
 use windlass_core::report::escape::clean;
 use windlass_core::report::message::Text;
 use windlass_core::report::times::moment;
@@ -58,15 +58,20 @@ async fn main(view: &PageView) -> anyhow::Result<String> {
         open.filter(|own| matches!(own.kind, ConcernKind::RolledBack | ConcernKind::Refused));
     let commits: Vec<_> = commits.collect();
     let hold = hold(view).await?;
-    let is_held = hold.is_some() || known.latest.as_ref().is_some_and(|own| waits(&own.outcome));
-    let mut top = top(commits.len().max(usize::from(hold.is_some())) + dead.len());
+    let is_held = hold.is_some();
+    let taken_back = known.taken_back().map(|own| {
+        let what = view.credited(&own.commit, &own.subject);
+        json!({ "html": what, "retry_html": view.button("Retry", "retry", None) })
+    });
+    let waiting = commits.len() + usize::from(taken_back.is_some());
+    let mut top = top(waiting.max(usize::from(is_held)) + dead.len());
     let requests = api.store.requests(cluster).await?;
     let requests = requests
         .iter()
         .filter(|own| own.stage == RequestPhase::Open);
     let requests: Vec<_> = requests.take(MOST_ROWS).map(request).collect();
     top.shape = format!(
-        "{} {} {is_held} {}",
+        "{} {waiting} {} {is_held} {}",
         top::shape(commits.iter().copied()),
         dead.len(),
         requests.len()
@@ -77,6 +82,7 @@ async fn main(view: &PageView) -> anyhow::Result<String> {
     WAITING.render(&json!({
         "top_html": top.render()?,
         "commits_html": top::articles(view, &commits)?,
+        "taken_back": taken_back,
         "hold_html": hold,
         "release_html": is_held.then(|| view.button("Release", "release", None)),
         "holding_html": (!is_held).then(|| view.button("Hold the branch", "hold", None)),
@@ -88,7 +94,7 @@ async fn main(view: &PageView) -> anyhow::Result<String> {
     }))
 }
 
-async fn hold(view: &PageView) -> anyhow::Result<Option<String>> {
+pub(super) async fn hold(view: &PageView) -> anyhow::Result<Option<String>> {
     let hold = view.api.store.hold(&view.known().cluster).await?;
     Ok(hold.map(|own| {
         let (by, since) = (escaped(&own.by), view.moment(own.since));

@@ -230,3 +230,26 @@ fn of_two_workers_at_one_broker_only_one_sends() {
         );
     }
 }
+
+#[test]
+fn a_git_server_that_is_away_is_announced_and_so_is_its_return() {
+    let (world, server) = (DaemonFixture::new(), Receiver::accepting());
+    world.notify(&[webhook("hook", &server)], "");
+    let config = fs::read_to_string(world.path("worker.yaml")).unwrap();
+    world.write("worker.yaml", &config.replace("poll: 1h", "poll: 1s"));
+    let (repository, aside) = (world.path("cluster.git"), world.path("aside"));
+    fs::rename(&repository, &aside).unwrap();
+    let _worker = world.start();
+    let changes = || {
+        let bodies = server.requests().into_iter().map(|own| own.json());
+        let bodies = bodies.filter(|body| body["kind"] == "repository-away");
+        bodies
+            .map(|body| body["change"].clone())
+            .collect::<Vec<_>>()
+    };
+    wait("the notification", || changes() == ["opened"]);
+    let page = world.start_page();
+    assert!(page.contains("The Git server is away since"), "{page}");
+    fs::rename(aside, repository).unwrap();
+    wait("its end", || changes() == ["opened", "resolved"]);
+}
