@@ -150,18 +150,9 @@ impl Surveyor {
         // Another worker has a turn there: what the sites answer now says little.
         let is_changing = observed.states().any(NodeState::is_changing);
         let reused = before.nodes.as_ref().filter(|_| is_changing);
-        let (prober, machines) = (
-            &*reconciler.roller.fleet.prober,
-            Machines::from_model(model),
-        );
-        // What was only planned is not expected to answer.
-        let rendered = match self.history.is_settled() {
-            true => &defined.site_gates,
-            false => &BTreeMap::new(),
-        };
         let sites = match reused {
             Some(before) => before.facts.sites.clone(),
-            None => own_site_health(prober, &observed, &machines, rendered).await,
+            None => self.sites(defined, &observed).await,
         };
         let systems = node_system::of_all(&defined.nodes, &observed, &before.systems).await;
         let drifted = observed.nodes.keys().filter_map(|node| {
@@ -208,6 +199,22 @@ impl Surveyor {
             own.first_asked.get_or_insert(at);
         });
         is_unsure
+    }
+
+    async fn sites(&self, defined: &Definitions, observed: &Observed) -> SiteHealth {
+        let prober = &*self.deployer.reconciler.roller.fleet.prober;
+        // What was only planned is not expected to answer.
+        let rendered = match self.history.is_settled() {
+            true => &defined.site_gates,
+            false => &BTreeMap::new(),
+        };
+        own_site_health(
+            prober,
+            observed,
+            &Machines::from_model(&defined.model),
+            rendered,
+        )
+        .await
     }
 
     async fn define(&mut self) {

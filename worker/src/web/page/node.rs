@@ -94,17 +94,7 @@ fn main(
     name: &NodeName,
     reports: &[Report],
 ) -> anyhow::Result<String> {
-    let defined = survey.model.nodes.get(name).into_iter();
-    let facts = defined.flat_map(|node| {
-        let addresses = node.addresses.values().map(|own| own.value.to_string());
-        addresses.chain(node.roles.iter().map(|role| role.to_string()))
-    });
     let state = survey.facts.observed.state(name);
-    let system = view.known().survey.systems.get(name).into_iter();
-    let system = system.flat_map(|own| {
-        let up = state.map(|_| format!("up since {}", view.moment(own.booted)));
-        std::iter::once(clean(&own.name)).chain(up)
-    });
     let release = state.and_then(|own| own.current.as_ref());
     let mut files: Vec<_> = release.iter().flat_map(|own| &own.files).collect();
     files.sort_by_key(|(_, file)| &file.component);
@@ -143,7 +133,7 @@ fn main(
     top.shape = format!("{} {:?}", top.shape, survey.changed.get(name));
     NODE.render(&json!({
         "top_html": top.render()?,
-        "facts": facts.chain(system).collect::<Vec<_>>().join(" · "),
+        "facts": facts(view, survey, name).join(" · "),
         "login": survey.facts.logins.get(name).map(|own| clean(own)),
         "changes": changes.take(MOST_SHOWN).map(change).collect::<Vec<_>>(),
         "has_release": release.is_some(),
@@ -156,6 +146,22 @@ fn main(
         "more_gates": others.len().saturating_sub(MOST_SHOWN),
         "releases": releases.collect::<Vec<_>>(),
     }))
+}
+
+/// Addresses, roles, system and boot time.
+fn facts(view: &PageView, survey: &NodeSurvey, name: &NodeName) -> Vec<String> {
+    let mut facts = Vec::new();
+    if let Some(node) = survey.model.nodes.get(name) {
+        facts.extend(node.addresses.values().map(|own| own.value.to_string()));
+        facts.extend(node.roles.iter().map(|role| role.to_string()));
+    }
+    if let Some(system) = view.known().survey.systems.get(name) {
+        facts.push(clean(&system.name));
+        if survey.facts.observed.state(name).is_some() {
+            facts.push(format!("up since {}", view.moment(system.booted)));
+        }
+    }
+    facts
 }
 
 fn why(file: &FileMeta) -> String {

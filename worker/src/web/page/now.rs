@@ -122,17 +122,7 @@ fn main(view: &PageView, hold: Option<String>) -> anyhow::Result<String> {
         }
         _ => {}
     }
-    if let Some(report) = &known.refused_rollback {
-        let refusal = sentence(&known.told(report, &report.outcome).headline);
-        let why = link(&known.roll_path(report), "Why");
-        top.add(&format!("<b>{refusal}</b> {why}"));
-    }
-    if let Some(hold) = hold {
-        top.add(&format!(
-            "{hold}. {}",
-            link(&known.path("waiting"), "Waiting")
-        ));
-    }
+    add_deeds(view, &mut top, hold);
     let is_back =
         first.concern.is_none() && known.rolling.is_none() && known.taken_back().is_some();
     if is_back {
@@ -151,6 +141,22 @@ fn main(view: &PageView, hold: Option<String>) -> anyhow::Result<String> {
         "freezes": waiting::freezes(view),
         "certificate_html": certificates::first_to_end(view),
     }))
+}
+
+/// What came of a button, and needs nobody.
+fn add_deeds(view: &PageView, top: &mut Top, hold: Option<String>) {
+    let known = view.known();
+    if let Some(report) = &known.refused_rollback {
+        let refusal = sentence(&known.told(report, &report.outcome).headline);
+        let why = link(&known.roll_path(report), "Why");
+        top.add(&format!("<b>{refusal}</b> {why}"));
+    }
+    if let Some(hold) = hold {
+        top.add(&format!(
+            "{hold}. {}",
+            link(&known.path("waiting"), "Waiting")
+        ));
+    }
 }
 
 /// In the order of their turns.

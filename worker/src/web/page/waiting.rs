@@ -1,5 +1,7 @@
 //! The view "Waiting": commits that are not rolled, dead events, open requests, locks and freezes.
 
+use std::sync::Arc;
+
 use axum::response::Response;
 use serde_json::{Value, json};
 use windlass_core::model::freeze::{Freeze, Window};
@@ -15,6 +17,7 @@ use super::view::{MOST_ROWS, PageView, digits};
 use crate::overview::concern::ConcernKind;
 use crate::overview::dead_events;
 use crate::overview::headline::StateMark;
+use crate::roll::cluster_survey::DeadEvent;
 use crate::store::requests::{PullRequestRecord, RequestPhase};
 
 static WAITING: Template = Template::new(include_str!("waiting.html"));
@@ -29,18 +32,7 @@ pub(super) async fn show(view: PageView) -> Response {
 
 async fn main(view: &PageView) -> anyhow::Result<String> {
     let (api, known) = (&view.api, view.known());
-    let (cluster, surveys) = (&known.cluster, api.live.surveys());
-    // One may just have been replayed.
-    if known
-        .survey
-        .dead
-        .as_ref()
-        .is_some_and(|own| !own.is_empty())
-        && !api.queue.is_away()
-    {
-        drop(dead_events::refresh(&api.queue, surveys, cluster).await);
-    }
-    let dead = surveys.get(cluster).dead.unwrap_or_default();
+    let (cluster, dead) = (&known.cluster, dead(view).await);
     let events = dead.iter().take(MOST_SHOWN).map(|own| {
         let of = Some(("event", own.id.as_str()));
         let buttons = [
@@ -92,6 +84,22 @@ async fn main(view: &PageView) -> anyhow::Result<String> {
         "lock": lock.map(|own| clean(&own.reason)),
         "freezes": freezes(view),
     }))
+}
+
+async fn dead(view: &PageView) -> Arc<Vec<DeadEvent>> {
+    let (api, known) = (&view.api, view.known());
+    let (cluster, surveys) = (&known.cluster, api.live.surveys());
+    // One may just have been replayed.
+    if known
+        .survey
+        .dead
+        .as_ref()
+        .is_some_and(|own| !own.is_empty())
+        && !api.queue.is_away()
+    {
+        drop(dead_events::refresh(&api.queue, surveys, cluster).await);
+    }
+    surveys.get(cluster).dead.unwrap_or_default()
 }
 
 pub(super) async fn hold(view: &PageView) -> anyhow::Result<Option<String>> {
