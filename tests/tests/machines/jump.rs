@@ -56,7 +56,8 @@ fn a_node_behind_a_jump_node_is_rolled_probed_and_taken_back() -> Result<()> {
     add_record(&cluster, "first")?;
     roll(&cluster)?;
     assert_eq!(dig(&lab, vps1.ip(), "first", "A")?, "192.0.2.7");
-    cluster.says(&["status"])?.ended(0);
+    let status = cluster.says(&["status"])?;
+    status.ended(0).names(&["No site is down."]);
 
     // A gate behind the jump node can fail.
     let gate = "gates:\n  - { tcp: { port: 7001 }, deadline: 2s }\n";

@@ -22,7 +22,7 @@ use crate::node::Nodes;
 use crate::pipeline::plan::{self, PlanOptions};
 use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
 use crate::probe::{self, NetProber};
-use crate::roll::observe;
+use crate::roll::{Probes, observe};
 
 /// What is rolled unless another revision is named.
 pub(super) const HEAD: &str = "HEAD";
@@ -181,7 +181,14 @@ impl Candidate {
         let asking = Box::pin(async {
             let observed = session.observe(&self.nodes, &self.rendered.model).await;
             let machines = Machines::from_model(&self.rendered.model);
-            probe::own_site_health(prober, &observed, &machines, &BTreeMap::new()).await
+            let nodes = &*self.nodes;
+            probe::own_site_health(
+                &Probes { nodes, prober },
+                &observed,
+                &machines,
+                &BTreeMap::new(),
+            )
+            .await
         });
         session.cancel.run_until_cancelled(asking).await
     }

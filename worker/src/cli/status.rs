@@ -21,7 +21,7 @@ use crate::json_output::ClusterStatus;
 use crate::members;
 use crate::node::SshTarget;
 use crate::overview::latest;
-use crate::probe::{NetProber, own_site_health};
+use crate::probe::{SiteProber, own_site_health};
 use crate::roll::Probes;
 
 pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
@@ -58,7 +58,7 @@ pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
         report_findings(session.output, findings);
         String::new()
     } else {
-        let mut facts = facts(session, &model, &prober, &status).await;
+        let mut facts = facts(session, &model, &probes, &status).await;
         if !matches!(best, Exit::Done) {
             let check = Step::new("Correct the definitions:").command("windlass check");
             facts.steps.insert(0, check);
@@ -92,13 +92,13 @@ fn is_stuck(state: &NodeState) -> bool {
 async fn facts(
     session: &Checkout<'_>,
     model: &Model,
-    prober: &NetProber,
+    probes: &impl SiteProber,
     status: &ClusterStatus,
 ) -> ClusterFacts {
     let (observed, report) = (&status.observed, status.latest.as_ref());
     let (machines, rendered) = (Machines::from_model(model), BTreeMap::new());
     let (sites, held) = tokio::join!(
-        own_site_health(prober, observed, &machines, &rendered),
+        own_site_health(probes, observed, &machines, &rendered),
         held_commit(session, observed, report),
     );
     let targets = SshTarget::all(model);

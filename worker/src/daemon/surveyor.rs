@@ -22,9 +22,10 @@ use super::history_digest::HistoryDigest;
 use crate::deploy::fleet::{Fleet as _, SshFleet};
 use crate::node::{Nodes, SshTarget};
 use crate::overview::{hand_changes, node_system};
+use crate::ports::NodeWriter as _;
 use crate::probe::own_site_health;
 use crate::roll::cluster_survey::{CommitCredit, Lasting, NodeSurvey, SurveyCache, SurveyFault};
-use crate::roll::observe;
+use crate::roll::{Probes, observe};
 
 /// Between two surveys, unless `sweep` is shorter.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
@@ -202,19 +203,17 @@ impl Surveyor {
     }
 
     async fn sites(&self, defined: &Definitions, observed: &Observed) -> SiteHealth {
-        let prober = &*self.deployer.reconciler.roller.fleet.prober;
+        let probes = Probes {
+            nodes: &*defined.nodes,
+            prober: &*self.deployer.reconciler.roller.fleet.prober,
+        };
         // What was only planned is not expected to answer.
         let rendered = match self.history.is_settled() {
             true => &defined.site_gates,
             false => &BTreeMap::new(),
         };
-        own_site_health(
-            prober,
-            observed,
-            &Machines::from_model(&defined.model),
-            rendered,
-        )
-        .await
+        let machines = Machines::from_model(&defined.model);
+        own_site_health(&probes, observed, &machines, rendered).await
     }
 
     async fn define(&mut self) {
@@ -259,7 +258,14 @@ impl Surveyor {
         let releases = bundle.iter().flat_map(|own| &own.releases);
         let gates = releases.map(|(node, release)| {
             let gates = release.meta.gates.iter();
-            let gates = gates.filter(|gate| matches!(gate.probe, Probe::Http(_)));
+            // What only the node itself can reach says nothing while it does not answer.
+            let gates = gates.filter(|gate| {
+                let Probe::Http(http) = &gate.probe else {
+                    return false;
+                };
+                let jumped = defined.nodes.jumped(http.connect.ip());
+                jumped.is_none_or(|own| own.is_published)
+            });
             (node.clone(), gates.cloned().collect())
         });
         defined.site_gates = gates.collect();

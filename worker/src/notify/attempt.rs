@@ -141,5 +141,6 @@ fn read(file: &Path) -> Result<String, String> {
     File::open(file)
         .and_then(|opened| opened.take(LONGEST_SECRET).read_to_string(&mut text))
         .map_err(|error| format!("cannot read {}: {error}", file.display()))?;
-    Ok(text.trim().to_owned())
+    // Editors on Windows begin a file with a byte order mark.
+    Ok(text.trim_start_matches('\u{feff}').trim().to_owned())
 }

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
+use windlass_core::ids::Digest;
 use windlass_core::outcome::Outcome;
 use windlass_core::preview::repeats;
 use windlass_core::report::escape::clean;
@@ -221,7 +222,8 @@ impl OpenConcern {
     fn announce(&mut self, concern: &Concern, poll: &ClusterPoll<'_>) -> Option<Announcement> {
         let is_due = poll.now >= self.due;
         let became_urgent = self.announced && concern.urgent && !self.urgent;
-        let parts = poll.parts.get(&self.kind).cloned().unwrap_or_default();
+        let parts = poll.parts.get(&(self.kind, self.subject.clone()));
+        let parts = parts.cloned().unwrap_or_default();
         let has_changed = self.has_changed(&parts, poll.now);
         if concern.silenced || !(is_due || became_urgent || has_changed) {
             return None;
@@ -248,6 +250,12 @@ impl OpenConcern {
         message.about.insert(0, since.into());
         let mut reminder = self.announcement(NotificationChange::StillOpen, &message, poll);
         reminder.notification.urgent = concern.urgent;
+        if has_changed {
+            // Else another worker's claim of an earlier change would pass for this one's.
+            let parts: Vec<&str> = self.parts.iter().map(String::as_str).collect();
+            let parts = Digest::of(parts.join(" ").as_bytes());
+            reminder.key = format!("{}/{parts}", reminder.key);
+        }
         Some(reminder)
     }
 

@@ -39,8 +39,8 @@ pub struct Concern {
     pub silenced: bool,
 }
 
-/// Of the kinds of which one concern stands for several things.
-pub(crate) type ConcernParts = BTreeMap<ConcernKind, BTreeSet<String>>;
+/// By kind and subject, of the concerns that stand for several things.
+pub(crate) type ConcernParts = BTreeMap<(ConcernKind, String), BTreeSet<String>>;
 
 /// All of one cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

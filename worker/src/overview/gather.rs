@@ -1,13 +1,13 @@
 //! Finds a cluster's concerns, and which of them only follow from another.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use windlass_core::ids::ClusterName;
 
 use super::concern::{Concern, ConcernKind, ConcernParts, Concerns};
 use super::known::KnownCluster;
 use super::{of_nodes, of_reports, of_services};
-use crate::roll::cluster_survey::RepositoryState;
+use crate::roll::cluster_survey::{RepositoryState, SurveyFault};
 use crate::web::api::Api;
 
 #[derive(Debug, Clone)]
@@ -26,7 +26,8 @@ impl Overview {
         Ok(Self::new(KnownCluster::read(api, cluster).await?))
     }
 
-    pub fn new(known: KnownCluster) -> Self {
+    pub fn new(mut known: KnownCluster) -> Self {
+        known.finish_rollback();
         let mut open = of_nodes::concerns(&known);
         open.extend(of_reports::concern(&known, &open));
         open.extend(of_services::concerns(&known, &open));
@@ -36,21 +37,29 @@ impl Overview {
         Self { known, concerns }
     }
 
-    /// The sites and the events, for each of which one concern stands.
+    /// The sites that are down, also with the node that is their cause, and the dead events.
     pub(crate) fn parts(&self) -> ConcernParts {
-        let sites = self.known.nodes().into_iter();
-        let sites = sites.flat_map(|own| &own.facts.sites.down);
-        let dead = self.known.survey.dead.iter().flat_map(|own| own.iter());
-        BTreeMap::from([
-            (
-                ConcernKind::SiteDown,
-                sites.map(|own| own.url.clone()).collect(),
-            ),
-            (
-                ConcernKind::DeadEvents,
-                dead.map(|own| own.id.clone()).collect(),
-            ),
-        ])
+        let survey = self.known.nodes();
+        let cause = survey.and_then(|survey| of_nodes::cause_of_sites(&self.known, survey));
+        let cause = match cause {
+            Some(SurveyFault::Stuck(node)) => Some((ConcernKind::Stuck, node.as_str())),
+            Some(SurveyFault::Away(node)) => Some((ConcernKind::NodeAway, node.as_str())),
+            _ => None,
+        };
+        let all = self.concerns.open.iter().filter_map(|own| {
+            let is_cause = cause == Some((own.kind, own.subject.as_str()));
+            let parts = if is_cause || own.kind == ConcernKind::SiteDown {
+                let down = survey?.facts.sites.down.iter();
+                down.map(|site| site.url.clone()).collect()
+            } else if own.kind == ConcernKind::DeadEvents {
+                let dead = self.known.survey.dead.as_ref()?.iter();
+                dead.map(|event| event.id.clone()).collect()
+            } else {
+                return None;
+            };
+            Some(((own.kind, own.subject.clone()), parts))
+        });
+        all.collect()
     }
 
     /// What needs a person, each cause once; the worst first.

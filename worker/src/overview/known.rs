@@ -12,6 +12,7 @@ use windlass_core::report::roll::{self, RollSubject};
 use windlass_core::report::rollback::TakenCommit;
 use windlass_core::report::status::RolledBy;
 
+use super::latest::went_back;
 use crate::certificates::CertificateStatus;
 use crate::roll::cluster_survey::{ClusterSurvey, NodeSurvey};
 use crate::roll::trace::RollTrace;
@@ -77,6 +78,23 @@ impl KnownCluster {
             rolling,
             certificates: api.status_cache.get(cluster),
         })
+    }
+
+    /// A rollback that got half way counts as done once a person has taken the rest back.
+    pub(super) fn finish_rollback(&mut self) {
+        let latest = self.latest.as_ref().filter(|own| own.trigger == ROLLBACK);
+        let (Some(Outcome::Stuck { nodes, .. }), Some(survey)) =
+            (latest.map(|own| &own.outcome), self.fresh_nodes())
+        else {
+            return;
+        };
+        let nodes: Vec<_> = nodes.iter().map(|own| own.node.clone()).collect();
+        let is_back = |node| survey.facts.observed.state(node).is_some_and(went_back);
+        if nodes.iter().all(is_back)
+            && let Some(report) = &mut self.latest
+        {
+            report.outcome = Outcome::TakenBack { nodes };
+        }
     }
 
     /// The latest report, if its roll was taken back by a person.

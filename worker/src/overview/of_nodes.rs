@@ -45,7 +45,10 @@ pub(super) fn concerns(known: &KnownCluster) -> Vec<Concern> {
 }
 
 /// The node whose fault came with that of the sites.
-fn cause_of_sites<'a>(known: &KnownCluster, survey: &'a NodeSurvey) -> Option<&'a SurveyFault> {
+pub(super) fn cause_of_sites<'a>(
+    known: &KnownCluster,
+    survey: &'a NodeSurvey,
+) -> Option<&'a SurveyFault> {
     let sites = survey.faults.get(&SurveyFault::SitesDown);
     let sites = sites.filter(|own| Some(own.since) != known.survey.first_asked)?;
     let mut faults = survey.faults.iter();

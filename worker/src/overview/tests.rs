@@ -156,6 +156,17 @@ fn sites_are_the_effect_of_a_node_only_if_they_went_with_it() {
         .plain();
     assert_eq!(told, "http://www.example.org/ is down: refused.");
     assert_eq!(needs(both(3600)), [(SiteDown, true), (NodeAway, false)]);
+    // Another site that goes down later is announced with the node, which silences the sites.
+    let parts = |away| {
+        Overview::new(both(away))
+            .parts()
+            .remove(&(NodeAway, "vps1".to_owned()))
+    };
+    assert_eq!(
+        parts(25),
+        Some(["http://www.example.org/".to_owned()].into())
+    );
+    assert_eq!(parts(3600), None);
     let mut restarted = both(20);
     let faults = &restarted.nodes().unwrap().faults;
     restarted.survey.first_asked = Some(faults[&SurveyFault::SitesDown].since);
@@ -227,10 +238,11 @@ fn a_node_that_a_rollback_did_not_reach_needs_a_person_until_it_went_back() {
         let survey = Arc::make_mut(known.survey.nodes.as_mut().unwrap());
         let state = serde_json::from_value(state).unwrap();
         survey.facts.observed.nodes.insert(vps1(), state);
-        needs(known)
+        let overview = Overview::new(known);
+        (overview.known.taken_back().is_some(), needs(overview.known))
     };
-    assert_eq!(with("confirmed"), [(Stuck, true)]);
-    assert_eq!(with("rolled-back"), []);
+    assert_eq!(with("confirmed"), (false, vec![(Stuck, true)]));
+    assert_eq!(with("rolled-back"), (true, vec![]));
 }
 
 /// `is_in`: of vps1 and vps2.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures_util::future::{FutureExt as _, join_all};
+use futures_util::future::{BoxFuture, FutureExt as _, OptionFuture, join_all};
 use futures_util::stream::{self, StreamExt as _};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -21,6 +21,11 @@ const TIME: Duration = Duration::from_secs(10);
 /// Few for each node, so that one that never answers keeps no other from being asked.
 const AT_ONCE_PER_NODE: usize = 8;
 const AT_ONCE: usize = 64;
+
+/// Reaches a site the way a roll does, also behind a jump node.
+pub(crate) trait SiteProber: Sync {
+    fn probe_site(&self, gate: &Gate) -> impl Future<Output = ProbeResult> + Send;
+}
 
 /// A gate that asks a node for a site, with the site's URL.
 struct SiteGate<'a> {
@@ -44,18 +49,19 @@ type SiteGates<'a> = Vec<(&'a NodeName, Vec<SiteGate<'a>>)>;
 
 /// Connects wherever the nodes' gates say.
 pub async fn site_health<P: Prober>(prober: &P, observed: &Observed) -> SiteHealth {
-    ask(prober, observed, site_gates(observed, |_, _| true)).await
+    let probe = |_, gate| async move { Some(prober.probe(&gate).await) }.boxed();
+    ask(observed, site_gates(observed), &probe).await
 }
 
 /// A node tells its own gates, and is not to choose which machine is connected to. `rendered` stands
 /// in for nodes that do not tell theirs.
-pub(crate) async fn own_site_health<P: Prober>(
-    prober: &P,
+pub(crate) async fn own_site_health(
+    prober: &impl SiteProber,
     observed: &Observed,
     machines: &Machines,
     rendered: &BTreeMap<NodeName, Vec<Gate>>,
 ) -> SiteHealth {
-    let mut nodes = site_gates(observed, |node, gate| machines.may_probe(node, gate));
+    let mut nodes = site_gates(observed);
     let told = nodes.iter().flat_map(|(_, gates)| gates);
     let told: BTreeSet<&str> = told.map(|site| site.url).collect();
     let silent = rendered
@@ -67,18 +73,29 @@ pub(crate) async fn own_site_health<P: Prober>(
         let alone = alone.filter(|site| !told.contains(site.url));
         (node, alone.take(AT_ONCE_PER_NODE).collect())
     }));
-    ask(prober, observed, nodes).await
+    let probe = |node, gate| {
+        let is_own = machines.may_probe(node, &gate);
+        let probing = async move { prober.probe_site(&gate).await };
+        OptionFuture::from(is_own.then_some(probing)).boxed()
+    };
+    ask(observed, nodes, &probe).await
 }
 
-async fn ask<P: Prober>(prober: &P, observed: &Observed, nodes: SiteGates<'_>) -> SiteHealth {
+/// `probe` gives `None` for a gate that it does not ask.
+async fn ask<'a>(
+    observed: &Observed,
+    nodes: SiteGates<'a>,
+    probe: &(impl Fn(&'a NodeName, Gate) -> BoxFuture<'a, Option<ProbeResult>> + Sync),
+) -> SiteHealth {
     let permits = Semaphore::new(AT_ONCE);
     let results: Mutex<BTreeMap<(&NodeName, &str), ProbeResult>> = Mutex::default();
     let asking = nodes.iter().map(|(node, gates)| {
         let (permits, results) = (&permits, &results);
         stream::iter(gates)
             .for_each_concurrent(AT_ONCE_PER_NODE, move |site| async move {
-                if let Ok(_permit) = permits.acquire().await {
-                    let result = prober.probe(&strict(site.gate)).await;
+                if let Ok(_permit) = permits.acquire().await
+                    && let Some(result) = probe(node, strict(site.gate)).await
+                {
                     let key = (*node, site.gate.label.as_str());
                     results.lock().insert(key, result);
                 }
@@ -111,14 +128,13 @@ fn strict(gate: &Gate) -> Gate {
 }
 
 /// Each node begins with other sites, so that soon every site has been asked for somewhere.
-fn site_gates(observed: &Observed, is_asked: impl Fn(&NodeName, &Gate) -> bool) -> SiteGates<'_> {
+fn site_gates(observed: &Observed) -> SiteGates<'_> {
     let nodes = observed.nodes.iter().filter_map(|(node, seen)| match seen {
         NodeObservation::State(state) => Some((node, state.current.as_ref()?)),
         NodeObservation::Unreachable(_) | NodeObservation::Refused(_) => None,
     });
     let sites = nodes.map(|(node, release)| {
-        let gates = release.gates.iter().filter(|gate| is_asked(node, gate));
-        let gates = gates.filter_map(SiteGate::of);
+        let gates = release.gates.iter().filter_map(SiteGate::of);
         (node, gates.collect::<Vec<_>>())
     });
     let mut sites: Vec<_> = sites.filter(|(_, gates)| !gates.is_empty()).collect();
@@ -157,6 +173,12 @@ mod tests {
                 ok: !is_dead,
                 seen: if is_dead { "no answer" } else { "200 OK" }.to_owned(),
             }
+        }
+    }
+
+    impl SiteProber for FakeProber {
+        async fn probe_site(&self, gate: &Gate) -> ProbeResult {
+            self.probe(gate).await
         }
     }
 
@@ -215,7 +237,7 @@ mod tests {
         };
         let (prober, rendered) = (FakeProber::default(), BTreeMap::new());
         let health = own_site_health(&prober, &observed, &machines, &rendered).await;
-        assert_eq!((health.answered, health.unasked), (2, 0));
+        assert_eq!((health.answered, health.unasked), (2, 1));
         assert!(health.failing.is_empty() && health.down.is_empty());
     }
 
@@ -223,7 +245,8 @@ mod tests {
     async fn sites_that_only_a_dead_node_has_are_down() {
         let nodes = json!({ "a": node("a", 2), "dead": { "unreachable": "no route" } });
         let observed = serde_json::from_value(json!({ "nodes": nodes })).unwrap();
-        let own = [("a".parse().unwrap(), ["192.0.2.1".parse().unwrap()].into())];
+        let own = ["a", "dead"]
+            .map(|node| (node.parse().unwrap(), ["192.0.2.1".parse().unwrap()].into()));
         let machines = Machines {
             addresses_by_node: own.into(),
             ..Machines::default()

@@ -13,6 +13,7 @@ use windlass_core::gate::{DnsExpect, Gate, NO_ANSWER, Probe, ProbeResult, REFUSE
 use windlass_core::model::JumpedAddress;
 
 use crate::ports::{NodeWriter, Prober};
+use crate::probe::SiteProber;
 
 /// Includes a login over both hops.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
@@ -81,6 +82,12 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         relays.spawn(pass_on(tcp, stream));
         relays.spawn(send_to_tcp(udp));
         Ok(local)
+    }
+}
+
+impl<N: NodeWriter, P: Prober> SiteProber for Probes<'_, N, P> {
+    async fn probe_site(&self, gate: &Gate) -> ProbeResult {
+        self.probe_network(gate).await
     }
 }
 

@@ -20,7 +20,7 @@ pub struct SiteHealth {
     pub failing: BTreeMap<NodeName, Vec<DownSite>>,
     /// Some nodes did not say what they serve, which may be further sites.
     pub incomplete: bool,
-    /// How many there was no time to ask for.
+    /// How many were not asked for: there was no time, or no address to ask at.
     pub unasked: usize,
 }
 
@@ -36,7 +36,7 @@ pub struct DownSite {
 pub struct SiteAnswer {
     pub node: NodeName,
     pub url: String,
-    /// `None` where there was no time to ask.
+    /// `None` where it was not asked.
     pub result: Option<ProbeResult>,
 }
 
@@ -91,7 +91,8 @@ impl SiteHealth {
         };
         Some(match self.unasked {
             0 => text,
-            more => text.words(format!(" There was no time to ask for {more} more.")),
+            1 => text.words(" 1 more was not asked for."),
+            more => text.words(format!(" {more} more were not asked for.")),
         })
     }
 

@@ -217,7 +217,9 @@ fn a_further_site_or_event_is_announced_once_it_has_lasted() {
         cluster.open(kind, "all");
         let mut after = |minutes, parts: &[&str]| {
             let parts = parts.iter().map(|own| (*own).to_owned());
-            cluster.parts.insert(kind, parts.collect());
+            cluster
+                .parts
+                .insert((kind, "all".to_owned()), parts.collect());
             cluster.pass(minutes);
             cluster.changes()
         };

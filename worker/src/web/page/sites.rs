@@ -137,7 +137,7 @@ fn healths(survey: &NodeSurvey) -> Healths<'_> {
         Probe::Http(http) if machines.may_probe(node, gate) => Some(http.url.as_str()),
         _ => None,
     });
-    // Which sites there was no time for is not kept.
+    // Which sites were not asked for is not kept.
     let well = match health.unasked {
         0 => (StateMark::Ok, "answers"),
         _ => (StateMark::Wait, "no fault seen"),

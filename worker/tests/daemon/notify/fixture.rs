@@ -24,7 +24,8 @@ impl DaemonFixture {
             "worker.yaml",
             &format!("{config}public_url: {PAGE}\n{notify}"),
         );
-        self.write("token", SECRET);
+        // As an editor on Windows saves it.
+        self.write("token", &format!("\u{feff}{SECRET}\r"));
     }
 
     /// The exit code and the output of `windlass notify test`, on one line.
