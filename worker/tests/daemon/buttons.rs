@@ -160,7 +160,10 @@ fn a_hold_and_the_cookie_survive_a_restart() {
     press(&world, "look", "");
     world.wait_for_report_of(&commit);
     let (status, page) = curl(&world, &format!("{CONFIRM}/retry"), &[]);
-    assert!(status == 409 && page.contains("Release it first"), "{page}");
+    assert!(
+        status == 200 && page.contains("again after the release"),
+        "{page}"
+    );
     press(&world, "release", "");
     ask(&world, "hold");
 }

@@ -129,18 +129,16 @@ async fn retry(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> 
     let Some(newest) = newest(api, cluster).await? else {
         return Ok(Err("The worker has not seen a commit yet.".into()));
     };
-    // The nodes' own memory of a rollback is lifted for one attempt, which the hold would use up.
-    if let Some(hold) = api.store.hold(cluster).await?
-        && api.store.cluster(cluster).await?.rolled.as_ref() != Some(&newest.commit)
-    {
-        let words = "{} holds the branch. Release it first, then retry.";
-        return Ok(Err(Text::fill(words, [hold.by])));
-    }
     let quarantined = api.store.quarantined(cluster).await?;
     let lifted = quarantined.iter().map(|it| &it.reason);
     let lifted = lifted.map(|why| Text::fill("The quarantine ends of what went back: {}.", [why]));
     let mut effects: Vec<Text> = lifted.collect();
     effects.push("The newest commit of the branch is rolled, with all checks and gates.".into());
+    if let Some(hold) = api.store.hold(cluster).await? {
+        // The nodes' own memory of a rollback is lifted for one attempt, which the hold uses up.
+        let words = "A new commit still waits, because {} holds the branch. One that went back must be retried again after the release.";
+        effects.push(Text::fill(words, [hold.by]));
+    }
     let times = quarantined.iter().map(|it| (it.bundle, it.times));
     Ok(Ok(Proposal {
         question: Text::from("Retry ")
