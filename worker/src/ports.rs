@@ -248,3 +248,8 @@ pub trait Prober: Send + Sync {
         std::future::ready(None)
     }
 }
+
+/// Reaches a site the way a roll does, also behind a jump node.
+pub(crate) trait SiteProber: Sync {
+    fn probe_site(&self, gate: &Gate) -> impl Future<Output = ProbeResult> + Send;
+}

@@ -21,7 +21,8 @@ use crate::json_output::ClusterStatus;
 use crate::members;
 use crate::node::SshTarget;
 use crate::overview::latest;
-use crate::probe::{SiteProber, own_site_health};
+use crate::ports::SiteProber;
+use crate::probe::own_site_health;
 use crate::roll::Probes;
 
 pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {

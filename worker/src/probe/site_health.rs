@@ -14,18 +14,13 @@ use windlass_core::members::Machines;
 use windlass_core::observed::{NodeObservation, Observed};
 use windlass_core::report::site_health::{SiteAnswer, SiteHealth};
 
-use crate::ports::Prober;
+use crate::ports::{Prober, SiteProber};
 
 /// For all sites together.
 const TIME: Duration = Duration::from_secs(10);
 /// Few for each node, so that one that never answers keeps no other from being asked.
 const AT_ONCE_PER_NODE: usize = 8;
 const AT_ONCE: usize = 64;
-
-/// Reaches a site the way a roll does, also behind a jump node.
-pub(crate) trait SiteProber: Sync {
-    fn probe_site(&self, gate: &Gate) -> impl Future<Output = ProbeResult> + Send;
-}
 
 /// A gate that asks a node for a site, with the site's URL.
 struct SiteGate<'a> {

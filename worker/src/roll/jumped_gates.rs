@@ -12,8 +12,7 @@ use tokio::time::{Duration, timeout};
 use windlass_core::gate::{DnsExpect, Gate, NO_ANSWER, Probe, ProbeResult, REFUSED};
 use windlass_core::model::JumpedAddress;
 
-use crate::ports::{NodeWriter, Prober};
-use crate::probe::SiteProber;
+use crate::ports::{NodeWriter, Prober, SiteProber};
 
 /// Includes a login over both hops.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
