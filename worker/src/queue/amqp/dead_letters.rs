@@ -1,21 +1,28 @@
 //! Reads the dead letters. RabbitMQ cannot show what is in a queue, so messages are fetched and not
-//! acknowledged: they go back when the channel is closed. Another reader at the same moment may
-//! miss some.
+//! acknowledged: they go back when the channel is closed. The readers of one process take turns;
+//! another process that reads at the same moment may miss some.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use lapin::Channel;
 use lapin::message::{BasicGetMessage, Delivery};
 use lapin::options::BasicGetOptions;
+use tokio::sync::OwnedMutexGuard;
 
 use super::message::{self, Count};
-use super::session::{BrokerSession, SendError, acknowledge};
+use super::session::{BrokerSession, SendError, acknowledge, within};
 use super::topology;
 use crate::queue::{
     BulkResult, Content, Event, QueueEntry, QueueError, QueueState, RejectedEvent, Selection,
     Unreadable,
 };
+
+/// Before a letter that was named is looked for again: another reader may have had it, and the broker
+/// needs a moment to take it back.
+const PAUSES: [Duration; 2] = [Duration::from_millis(200), Duration::from_millis(800)];
 
 /// Reads one queue of dead letters after the other. It keeps the letters that it returned until it
 /// is closed.
@@ -28,6 +35,7 @@ struct Letters {
     /// How many of the letters that the queue had at first are still to come. Later ones do not
     /// count, or a replayed letter that fails at once would be read again for ever.
     left: Option<u32>,
+    _turn: OwnedMutexGuard<()>,
 }
 
 struct Letter {
@@ -47,6 +55,7 @@ impl Letters {
     ) -> Result<Self, QueueError> {
         queues.reverse();
         Ok(Self {
+            _turn: Arc::clone(&session.reading).lock_owned().await,
             channel: session.aside().await.map_err(QueueError::Backend)?,
             queues,
             most,
@@ -60,7 +69,7 @@ impl Letters {
                 let getting = self
                     .channel
                     .basic_get(queue.as_str().into(), BasicGetOptions::default());
-                if let Some(got) = getting.await.map_err(failed)? {
+                if let Some(got) = within(getting).await.map_err(QueueError::Backend)? {
                     let BasicGetMessage {
                         delivery,
                         message_count,
@@ -82,7 +91,7 @@ impl Letters {
 
     async fn close(self) {
         // Closed or not, the broker takes back what was not acknowledged.
-        let _ = self.channel.close(200, "looked".into()).await;
+        let _ = within(self.channel.close(200, "looked".into())).await;
     }
 }
 
@@ -219,13 +228,19 @@ async fn for_each(
     which: &Selection,
     deed: Deed,
 ) -> Result<BulkResult, QueueError> {
-    let mut letters = Letters::open(session, u32::MAX).await?;
-    let done = match which {
-        Selection::All => all(session, &mut letters, deed).await,
-        Selection::These(ids) => these(session, &mut letters, ids, deed).await,
-    };
-    letters.close().await;
-    done
+    let mut pauses = PAUSES.into_iter();
+    loop {
+        let mut letters = Letters::open(session, u32::MAX).await?;
+        let done = match which {
+            Selection::All => all(session, &mut letters, deed).await,
+            Selection::These(ids) => these(session, &mut letters, ids, deed).await,
+        };
+        letters.close().await;
+        match (&done, pauses.next()) {
+            (Err(QueueError::Unknown(_)), Some(pause)) => tokio::time::sleep(pause).await,
+            _ => return done,
+        }
+    }
 }
 
 /// One after the other as they are read, so that their number does not matter.
@@ -283,8 +298,4 @@ async fn answer(
         Some(why) => answered.left.push(RejectedEvent { id, why }),
     }
     Ok(())
-}
-
-fn failed(error: impl std::fmt::Display) -> QueueError {
-    QueueError::Backend(error.to_string())
 }

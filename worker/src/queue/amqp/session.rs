@@ -4,7 +4,7 @@
 //! everything again.
 
 use std::collections::BTreeSet;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use lapin::message::Delivery;
@@ -52,6 +52,8 @@ pub(super) struct BrokerSession {
     consumer: Channel,
     sharer: Channel,
     declared: Mutex<BTreeSet<ClusterName>>,
+    /// Held by whoever reads the dead letters, which hides them from others.
+    pub(super) reading: Arc<Mutex<()>>,
     broken: CancellationToken,
     why_broken: OnceLock<String>,
 }
@@ -79,6 +81,7 @@ impl BrokerSession {
             consumer,
             sharer,
             declared: Mutex::default(),
+            reading: Arc::default(),
             broken: CancellationToken::new(),
             why_broken: OnceLock::new(),
         })
@@ -255,7 +258,7 @@ async fn channel(connection: &Connection) -> Result<Channel, String> {
     within(connection.create_channel()).await
 }
 
-async fn within<T>(answer: impl Future<Output = lapin::Result<T>>) -> Result<T, String> {
+pub(super) async fn within<T>(answer: impl Future<Output = lapin::Result<T>>) -> Result<T, String> {
     match tokio::time::timeout(ANSWER, answer).await {
         Ok(answered) => answered.map_err(|error| error.to_string()),
         Err(_) => Err("the broker does not answer".to_owned()),
