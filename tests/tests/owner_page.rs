@@ -115,13 +115,11 @@ impl Owner {
         self.browser.examine(&self.pictures, name)
     }
 
-    /// Requires that this is the next notification.
+    /// Passes over others: whether a sweep is refused between two steps is a matter of timing.
     fn hears(&self, wanted: &str) -> Result<()> {
-        let next = self.notified.recv_timeout(Duration::from_secs(180));
-        ensure!(
-            next.as_deref() == Ok(wanted),
-            "{next:?} in place of {wanted}"
-        );
+        let next = || self.notified.recv_timeout(Duration::from_secs(180)).ok();
+        let is_heard = std::iter::from_fn(next).any(|own| own == wanted);
+        ensure!(is_heard, "no notification: {wanted}");
         Ok(())
     }
 

@@ -18,6 +18,7 @@ use windlass_core::report::roll::{self, RollSubject};
 use super::notification::{Notification, NotificationChange};
 use crate::overview::concern::{Concern, ConcernKind, ConcernParts, Concerns};
 use crate::overview::known::taken_back;
+use crate::overview::of_reports::is_about_nodes;
 use crate::store::latest_roll::ROLLBACK;
 use crate::store::reports::Report;
 
@@ -336,13 +337,18 @@ fn report_message(report: &Report, change: NotificationChange) -> Message {
     message
 }
 
-/// A refusal that only repeats a rollback, or that a node's concern explains.
+/// A refusal that only repeats a rollback, or that a node's concern explains. That concern may be
+/// over by now, if a later report has come.
 fn is_effect(report: &Report, poll: &ClusterPoll<'_>) -> bool {
     let mut concerns = poll.concerns.iter().flat_map(|concerns| &concerns.open);
     let is_silenced = concerns.any(|own| {
         own.silenced && own.kind == ConcernKind::Refused && own.subject == report.commit
     });
-    repeats(&report.outcome) || (is_silenced && matches!(report.outcome, Outcome::Refused { .. }))
+    let Outcome::Refused { findings } = &report.outcome else {
+        return false;
+    };
+    let is_followed = poll.reports.iter().any(|own| own.id > report.id);
+    repeats(&report.outcome) || is_silenced || (is_followed && is_about_nodes(findings))
 }
 
 fn is_of_roll(kind: ConcernKind) -> bool {

@@ -10,7 +10,7 @@ pub(crate) mod known;
 pub(crate) mod latest;
 pub(crate) mod node_system;
 mod of_nodes;
-mod of_reports;
+pub(crate) mod of_reports;
 mod of_services;
 
 pub use gather::{Overview, concerns};

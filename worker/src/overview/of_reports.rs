@@ -47,7 +47,7 @@ pub(super) fn concern(known: &KnownCluster, causes: &[Concern]) -> Option<Concer
     })
 }
 
-fn is_about_nodes(findings: &Findings) -> bool {
+pub(crate) fn is_about_nodes(findings: &Findings) -> bool {
     let mut errors = findings.iter().filter(|it| it.severity == Severity::Error);
     errors.all(|error| OF_NODES.contains(&error.code) || error.code == plan::QUARANTINED)
 }

@@ -1,4 +1,7 @@
 use jiff::SignedDuration;
+use windlass_core::codes::plan;
+use windlass_core::finding::Finding;
+use windlass_core::outcome::Outcome;
 use windlass_core::report::message::{Level, Message, Step, Text};
 
 use super::fixture::Watched;
@@ -258,4 +261,15 @@ fn a_rollback_is_no_roll_of_its_commit() {
     cluster.report("stuck", "a").trigger = "rollback".to_owned();
     let title = cluster.poll().remove(0).notification.title;
     assert!(title.ends_with("did not go back."), "{title}");
+}
+
+#[test]
+fn a_refusal_for_a_node_is_no_news_once_another_report_has_followed() {
+    for (code, sent) in [(plan::STUCK, ""), (plan::FROZEN, "Opened a, Resolved b")] {
+        let mut cluster = Watched::new();
+        let findings = [Finding::error(code, "it cannot be")].into_iter().collect();
+        cluster.report("refused", "a").outcome = Outcome::Refused { findings };
+        cluster.report("rolled-out", "b").id += 1;
+        assert_eq!(cluster.changes(), sent);
+    }
 }
