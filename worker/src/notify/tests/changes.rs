@@ -273,3 +273,26 @@ fn a_refusal_for_a_node_is_no_news_once_another_report_has_followed() {
         assert_eq!(cluster.changes(), sent);
     }
 }
+
+#[test]
+fn a_state_that_was_stored_without_parts_announces_nothing_again() {
+    let mut cluster = Watched::new();
+    let stored = serde_json::json!({
+        "since": cluster.now, "report": 0, "failed": null, "awaited": null,
+        "open": { "site-down/sites": {
+            "kind": "site-down", "subject": "sites", "headline": "shop is down.", "path": "/",
+            "since": cluster.now, "due": "2026-03-03T12:00:00Z",
+            "announced": true, "urgent": true, "ends_by_report": false,
+        }},
+    });
+    cluster.state = serde_json::from_value(stored).unwrap();
+    cluster.open(SiteDown, "sites");
+    let key = (SiteDown, "sites".to_owned());
+    cluster.parts.insert(key, ["shop".to_owned()].into());
+    for _ in 0..2 {
+        assert_eq!(cluster.changes(), "");
+        cluster.pass(10);
+    }
+    cluster.concerns.open.clear();
+    assert_eq!(cluster.changes(), "Resolved sites");
+}
