@@ -22,6 +22,8 @@ pub(super) struct HttpCall {
     /// A later one replaces an earlier one of the same name.
     pub(super) headers: Vec<(String, String)>,
     pub(super) body: String,
+    /// A status by which this kind of target says that further attempts are of no use.
+    pub(super) refusing: Option<StatusCode>,
 }
 
 impl HttpCall {
@@ -31,6 +33,7 @@ impl HttpCall {
             url,
             headers: Vec::new(),
             body: String::new(),
+            refusing: None,
         }
     }
 
@@ -69,7 +72,7 @@ pub(super) async fn send(attempt: &SendAttempt, call: HttpCall) -> Result<Status
     })?;
     match response.status() {
         status if status.is_success() => Ok(status),
-        _ => Err(refusal(response).await),
+        _ => Err(refusal(response, call.refusing).await),
     }
 }
 
@@ -92,7 +95,7 @@ fn client(attempt: &SendAttempt, url: &Url) -> Result<Client, String> {
     client.map_err(|error| format!("cannot set up HTTPS: {error}"))
 }
 
-async fn refusal(mut response: Response) -> NotifyError {
+async fn refusal(mut response: Response, refusing: Option<StatusCode>) -> NotifyError {
     let status = response.status();
     let header = response.headers().get("retry-after");
     let asked = header.and_then(|value| retry_after(value.to_str().ok()?));
@@ -120,8 +123,8 @@ async fn refusal(mut response: Response) -> NotifyError {
     };
     let retry = match (asked, status.as_u16()) {
         (Some(pause), _) => SendRetry::After(pause),
-        // 424: one of Apprise's services failed, and the others would get it with every attempt.
-        (None, 400 | 413 | 422 | 424) => SendRetry::Refused,
+        (None, 400 | 413 | 422) => SendRetry::Refused,
+        (None, _) if refusing == Some(status) => SendRetry::Refused,
         (None, _) => SendRetry::Later,
     };
     NotifyError { why, retry }

@@ -61,8 +61,13 @@ impl TargetKind for AppriseTarget {
             }
             let url = self.url.as_ref().map(|url| url.as_str());
             let url = attempt.url(url, self.url_file.as_deref())?;
+            let call = HttpCall {
+                // One of its services failed, and the others would get it with every attempt.
+                refusing: Some(StatusCode::FAILED_DEPENDENCY),
+                ..HttpCall::json(Method::POST, url, &body)
+            };
             // Apprise answers 204 where it has nothing to send to.
-            match http::send(attempt, HttpCall::json(Method::POST, url, &body)).await? {
+            match http::send(attempt, call).await? {
                 StatusCode::NO_CONTENT => {
                     let why = "Apprise has no service to notify; check the key, or `urls_file`";
                     Err(why.to_owned().into())

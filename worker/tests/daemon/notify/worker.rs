@@ -104,6 +104,25 @@ fn a_refused_commit_reaches_each_target_whatever_the_others_do() {
 }
 
 #[test]
+fn only_apprise_is_given_up_for_a_failed_dependency() {
+    let world = DaemonFixture::new();
+    let [apprise, other] = [(); 2].map(|()| {
+        Receiver::start(None, |earlier, _| match earlier {
+            0..3 => answer("424 Failed Dependency", ""),
+            _ => answer("200 OK", ""),
+        })
+    });
+    let target = format!("apprise: {{ url: '{}/notify/ops' }}", apprise.url);
+    world.notify(&[target, webhook("other", &other)], "");
+    world.push("first");
+    let _worker = world.start();
+    wait("the counters", || {
+        count(&world, "other", "sent") == 1 && count(&world, "apprise", "dropped") == 1
+    });
+    assert_eq!([apprise.requests().len(), other.requests().len()], [3, 4]);
+}
+
+#[test]
 fn a_crash_between_outbox_and_target_neither_loses_nor_repeats() {
     let world = DaemonFixture::new();
     let is_back = Arc::new(AtomicBool::new(false));
