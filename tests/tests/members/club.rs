@@ -189,6 +189,36 @@ fn members_go_back_one_at_a_time_or_not_at_all() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
+fn a_rollback_takes_no_member_down_once_another_has_fallen_silent() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::only(&THREE))?;
+    let cluster = written(&lab)?;
+    roll(&cluster, "Add a club")?.ended(0);
+    cluster.replace(CLUB, "motto: hello", "motto: hi")?;
+    roll(&cluster, "Say hi")?.ended(0);
+    // The first to go back waits in its start.
+    let (vps1, vps3) = (lab.node("vps1"), lab.node("vps3"));
+    let unit = "[Service]\nExecStartPre=/bin/sh -c \"touch /run/waits; until test -e /run/go; do sleep 0.2; done\"";
+    vps3.sh(&format!(
+        "mkdir /etc/systemd/system/club.service.d && cd /etc/systemd/system/club.service.d
+        echo '{unit}' >own.conf && systemctl daemon-reload"
+    ))?;
+    let by_hand = std::thread::scope(|scope| {
+        let rollback = scope.spawn(|| cluster.says(&["rollback", "--yes"]));
+        wait_until(PATIENCE, || vps3.sh("test -e /run/waits").is_ok())?;
+        vps1.kill()?;
+        vps3.sh("touch /run/go")?;
+        rollback.join().unwrap()
+    })?;
+    by_hand
+        .ended(3)
+        .names(&["while another member is not in (vps1)"]);
+    assert_eq!(vps3.sh("cat /etc/club/motto")?.trim(), "hello");
+    assert_eq!(lab.node("vps2").sh("cat /etc/club/motto")?.trim(), "hi");
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
 fn a_founding_outlives_its_worker_and_is_never_repeated() -> Result<()> {
     let lab = Lab::boot(&LabSpec::default())?;
     let cluster = written(&lab)?;

@@ -74,7 +74,7 @@ pub(super) async fn run(
             let back = TakeBack {
                 nodes: &*nodes,
                 fence,
-                members: take_back::members(&observed, &order, &wanted),
+                members: take_back::members(&observed, &wanted),
                 done: taking.back,
                 stuck: Vec::new(),
             };

@@ -105,7 +105,7 @@ impl<F: Fleet> Rollback<'_, F> {
                 number: next_generation(observed.highest_fence()),
                 holder: self.roller.holder.clone(),
             },
-            members: take_back::members(&observed, &order, &wanted),
+            members: take_back::members(&observed, &wanted),
             done: taking.back,
             stuck: Vec::new(),
         };

@@ -1,9 +1,9 @@
 //! Takes turns back because a person asked for it, at the command line or on the page. A node that
 //! fails does not keep the next ones from going back, unless it is a member that does not come in.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use windlass_core::ids::NodeName;
+use windlass_core::ids::{ComponentName, NodeName};
 use windlass_core::members::AnswerWord;
 use windlass_core::observed::{Attempt, Observed};
 use windlass_core::outcome::{KEPT_FOR_MEMBERS, Outcome, StuckNode};
@@ -12,28 +12,28 @@ use windlass_core::report::status::BY_A_PERSON;
 use super::observe;
 use crate::ports::{Fence, NodeError, NodeWriter};
 
+/// Nodes, each with its components that have members.
+type Members = BTreeMap<NodeName, BTreeSet<ComponentName>>;
+
 /// A rollback under way.
 pub(crate) struct TakeBack<'a, N> {
     pub(crate) nodes: &'a N,
     pub(crate) fence: Fence,
-    /// The nodes that `members` returns.
-    pub(crate) members: Vec<NodeName>,
+    pub(crate) members: Members,
     pub(crate) done: Vec<NodeName>,
     pub(crate) stuck: Vec<StuckNode>,
 }
 
 /// The nodes to ask before each one goes back. Who names the nodes has decided, so none is asked.
-pub(crate) fn members(
-    observed: &Observed,
-    order: &[NodeName],
-    wanted: &BTreeSet<NodeName>,
-) -> Vec<NodeName> {
-    let is_member = |node: &&NodeName| {
-        let held = observed.state(node).and_then(|own| own.current.as_ref());
-        let mut held = held.iter().flat_map(|own| &own.components);
-        wanted.is_empty() && held.any(|own| own.members.is_some())
-    };
-    order.iter().filter(is_member).cloned().collect()
+pub(crate) fn members(observed: &Observed, wanted: &BTreeSet<NodeName>) -> Members {
+    let nodes = observed.nodes.keys().filter(|_| wanted.is_empty());
+    let members = nodes.filter_map(|node| {
+        let held = &observed.state(node)?.current.as_ref()?.components;
+        let systems = held.iter().filter(|own| own.members.is_some());
+        let systems: BTreeSet<_> = systems.map(|own| own.name.clone()).collect();
+        (!systems.is_empty()).then(|| (node.clone(), systems))
+    });
+    members.collect()
 }
 
 impl<N: NodeWriter> TakeBack<'_, N> {
@@ -88,13 +88,14 @@ fn reason(error: &NodeError) -> String {
     }
 }
 
-/// A member that is not in, of a system in which this node is. `among`: the nodes to ask.
+/// A member that is not in or no longer answers, of a system in which this node is.
 async fn absent_fellow<N: NodeWriter>(
     nodes: &N,
-    among: &[NodeName],
+    among: &Members,
     node: &NodeName,
 ) -> Option<NodeName> {
-    let observed = observe::glance(nodes, among).await;
+    let names: Vec<NodeName> = among.keys().cloned().collect();
+    let observed = observe::glance(nodes, &names).await;
     let says_in = |node: &NodeName, name| {
         let reply = observed.state(node)?.components.get(name)?.reply.as_ref()?;
         Some(reply.said.as_deref().is_ok_and(AnswerWord::is_in))
@@ -104,7 +105,10 @@ async fn absent_fellow<N: NodeWriter>(
     let absent = systems.find_map(|name| {
         among
             .iter()
-            .find(|other| says_in(other, name) == Some(false))
+            .find(|(other, held)| match observed.state(other) {
+                Some(_) => says_in(other, name) == Some(false),
+                None => held.contains(name),
+            })
     });
-    absent.cloned()
+    absent.map(|(other, _)| other.clone())
 }
