@@ -1,6 +1,7 @@
 //! Checks which certificates the nodes serve, for API, metrics and log: after every roll and at
 //! intervals. It only reports: the renewer and the rolls check for themselves.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -54,6 +55,14 @@ impl CertificateMonitor {
         };
         let now = Timestamp::now();
         let mut views = self.manager.views(&picture, now).await?;
+        let mut failures = BTreeMap::new();
+        let failing = views.iter().filter(|view| view.failure.is_some());
+        for wanted in failing.filter_map(|view| picture.ordered.get(&view.name)) {
+            let known = self.manager.history(wanted).await?;
+            failures.insert(wanted.name.clone(), known.failures.len());
+        }
+        self.status_cache
+            .put_failures(&self.manager.cluster, failures);
         let seen = certificates::survey(&self.prober, places(&picture.model)).await;
         certificates::judged(&mut views, &seen, picture.alert_days(), now);
         let status = CertificateStatus {

@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use schemars::JsonSchema;
 use serde::Serialize;
 use windlass_core::ids::ClusterName;
+use windlass_core::model::names::Label;
 
 use super::view::CertificateView;
 
@@ -23,7 +24,11 @@ pub struct CertificateStatus {
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct StatusCache(Arc<Mutex<BTreeMap<ClusterName, CertificateStatus>>>);
+pub struct StatusCache {
+    statuses: Arc<Mutex<BTreeMap<ClusterName, CertificateStatus>>>,
+    /// How many attempts to order each certificate have failed since one went well.
+    failures: Arc<Mutex<BTreeMap<ClusterName, BTreeMap<Label, usize>>>>,
+}
 
 impl StatusCache {
     /// Stores the new status and returns the previous one.
@@ -32,19 +37,27 @@ impl StatusCache {
         cluster: &ClusterName,
         status: CertificateStatus,
     ) -> Option<CertificateStatus> {
-        self.0.lock().insert(cluster.clone(), status)
+        self.statuses.lock().insert(cluster.clone(), status)
     }
 
     pub fn get(&self, cluster: &ClusterName) -> Option<CertificateStatus> {
-        self.0.lock().get(cluster).cloned()
+        self.statuses.lock().get(cluster).cloned()
     }
 
     /// When this cluster's certificates were checked last.
     pub fn time(&self, cluster: &ClusterName) -> Option<Timestamp> {
-        Some(self.0.lock().get(cluster)?.at)
+        Some(self.statuses.lock().get(cluster)?.at)
+    }
+
+    pub(super) fn put_failures(&self, cluster: &ClusterName, failures: BTreeMap<Label, usize>) {
+        self.failures.lock().insert(cluster.clone(), failures);
+    }
+
+    pub(crate) fn failures(&self, cluster: &ClusterName, certificate: &Label) -> Option<usize> {
+        self.failures.lock().get(cluster)?.get(certificate).copied()
     }
 
     pub fn all(&self) -> BTreeMap<ClusterName, CertificateStatus> {
-        self.0.lock().clone()
+        self.statuses.lock().clone()
     }
 }

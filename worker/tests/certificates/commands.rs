@@ -150,7 +150,7 @@ fn one_with_fewer_days_left_than_people_want_is_told() {
 fn a_way_that_is_broken_is_a_finding_that_names_the_node() {
     let place = CertificatesFixture::new();
     place.answer_at_port(81);
-    let _worker = place.start();
+    let worker = place.start();
     let failed = || {
         place
             .show("blog")
@@ -167,6 +167,20 @@ fn a_way_that_is_broken_is_a_finding_that_names_the_node() {
             .contains("put off")
     );
     assert_eq!(place.pebble.orders(), 0, "no authority was asked");
+
+    let failure = || place.show("blog").map(|view| view["failure"]["at"].clone());
+    let first = failure();
+    place.said(0, &["renew", "blog", "--force"]);
+    place.wait("another failure", || {
+        failure().is_some_and(|at| Some(at) != first)
+    });
+    // A worker that starts checks the certificates at once.
+    drop(worker);
+    let _worker = place.start();
+    place.wait("the page to count the failures", || {
+        let page = place.get("/clusters/example/certificates");
+        page.is_some_and(|page| page.contains(" times, last: "))
+    });
 }
 
 /// A self-signed certificate for one name, with its key.

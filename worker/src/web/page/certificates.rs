@@ -104,7 +104,15 @@ fn row(view: &PageView, own: &CertificateView) -> Value {
     let (mark, left) = left(view, own);
     let failure = own.failure.as_ref().map(|failed| {
         let why: String = failed.why.chars().take(LONGEST_FAILURE).collect();
-        clean(&format!("failed last: {}, {why}", view.moment(failed.at)))
+        let cluster = &view.known().cluster;
+        let times = match view.api.status_cache.failures(cluster, &own.name) {
+            Some(times @ 2..) => format!(" {times} times,"),
+            _ => String::new(),
+        };
+        clean(&format!(
+            "failed{times} last: {}, {why}",
+            view.moment(failed.at)
+        ))
     });
     let renew = view.button("Renew", "renew", Some(("certificate", own.name.as_str())));
     json!({
