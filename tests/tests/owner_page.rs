@@ -115,11 +115,13 @@ impl Owner {
         self.browser.examine(&self.pictures, name)
     }
 
-    /// Passes over others: whether a sweep is refused between two steps is a matter of timing.
+    /// Requires that it is the next one, but for refusals and their ends: whether a sweep is refused
+    /// between two steps is a matter of timing.
     fn hears(&self, wanted: &str) -> Result<()> {
         let next = || self.notified.recv_timeout(Duration::from_secs(180)).ok();
-        let is_heard = std::iter::from_fn(next).any(|own| own == wanted);
-        ensure!(is_heard, "no notification: {wanted}");
+        let by_chance = |own: &str| own.ends_with(" refused") || own == "resolved roll";
+        let heard = std::iter::from_fn(next).find(|own| own == wanted || !by_chance(own));
+        ensure!(heard.as_deref() == Some(wanted), "{heard:?}, not {wanted}");
         Ok(())
     }
 
@@ -308,7 +310,15 @@ fn stuck(owner: &mut Owner) -> Result<()> {
 fn taken_back(owner: &mut Owner) -> Result<()> {
     owner.open("/clusters/demo/history")?;
     owner.browser.press(" back…")?;
+    owner.lab.node("homelab").sh("touch /root/wait")?;
     owner.confirm()?;
+    let turn = "is being taken back; homelab has its turn";
+    owner.browser.until("h1", turn)?;
+    owner
+        .browser
+        .until("#state-vps1", "its old release again")?;
+    owner.look("now-taking-back")?;
+    owner.lab.node("homelab").sh("rm /root/wait")?;
     owner.browser.until("h1", "Taken back: 2 of 2 nodes hold")?;
     owner.cluster.notes(&owner.lab, "third")?;
     owner.browser.press("Waiting")?;

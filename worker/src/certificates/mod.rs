@@ -2,6 +2,8 @@
 //! machine with its database and folders. Guards against two costly mistakes: an order repeated
 //! because a command did not know of the worker's, and a private key that leaks on the way.
 
+#[cfg(test)]
+pub(crate) mod fixture;
 pub mod issued_event;
 mod manager;
 pub mod monitor;

@@ -1,51 +1,20 @@
 use windlass_core::codes::checks::CERTIFICATE_ALERT;
-use windlass_core::finding::{Finding, Findings};
+use windlass_core::finding::Finding;
 
 use super::*;
-use crate::certificates::InUse;
+use crate::certificates::fixture::{defined, in_use, served_by};
 
 fn now() -> Zoned {
     "2026-12-18T17:19:00+00:00[UTC]".parse().unwrap()
 }
 
-fn served_by(node: &str, stand: ServedStatus) -> Served {
-    Served {
-        node: node.parse().unwrap(),
-        stand,
-        connect: "192.0.2.11:443".parse().unwrap(),
-        host: "shop.example.org".to_owned(),
-        serial: None,
-        until: None,
-        days_left: None,
-        problem: None,
-    }
-}
-
 fn given(name: &str, until: &str) -> CertificateView {
-    let until: Timestamp = until.parse().unwrap();
     CertificateView {
-        name: name.parse().unwrap(),
-        names: vec![format!("{name}.example.org")],
-        sites: Vec::new(),
-        origin: CertificateSource::File,
-        authority: None,
-        in_use: Some(InUse {
-            serial: "0a".to_owned(),
-            from: until,
-            until,
-            days_left: 0,
-            issuer: "an authority".to_owned(),
-            directory: None,
-        }),
-        due: None,
-        order: None,
-        failure: None,
-        unusable: None,
-        rolled_back: None,
+        in_use: Some(in_use(until.parse().unwrap(), 0)),
         served: ["vps1", "vps2"]
             .map(|node| served_by(node, ServedStatus::Current))
             .to_vec(),
-        findings: Findings::default(),
+        ..defined(name, CertificateSource::File)
     }
 }
 

@@ -147,7 +147,7 @@ impl Surveyor {
         };
         let reconciler = &self.deployer.reconciler;
         let (cluster, model) = (&reconciler.cluster, &defined.model);
-        let before = self.surveys.get(cluster);
+        let (before, details) = self.surveys.with_details(cluster);
         // Another worker has a turn there: what the sites answer now says little.
         let is_changing = observed.states().any(NodeState::is_changing);
         let reused = before.nodes.as_ref().filter(|_| is_changing);
@@ -155,7 +155,7 @@ impl Surveyor {
             Some(before) => before.facts.sites.clone(),
             None => self.sites(defined, &observed).await,
         };
-        let systems = node_system::of_all(&defined.nodes, &observed, &before.systems).await;
+        let systems = node_system::of_all(&defined.nodes, &observed, &details.systems).await;
         let drifted = observed.nodes.keys().filter_map(|node| {
             let state = observed.state(node).filter(|own| !own.drift.is_empty())?;
             Some(hand_changes::of_node(&defined.nodes, node, state))
@@ -195,9 +195,9 @@ impl Surveyor {
             faults,
             changed: self.history.changed.clone(),
         };
-        self.surveys.change(cluster, |own| {
-            (own.nodes, own.systems) = (Some(Arc::new(survey)), Arc::new(systems));
-            own.first_asked.get_or_insert(at);
+        self.surveys.change_with_details(cluster, |own, details| {
+            (own.nodes, details.systems) = (Some(Arc::new(survey)), Arc::new(systems));
+            details.first_asked.get_or_insert(at);
         });
         is_unsure
     }

@@ -22,6 +22,7 @@ use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::EventError;
 use crate::ports::Fence;
 use crate::queue::{Event, OperatorRequest, RollbackRequest};
+use crate::roll::survey_details::{RollbackTurn, ShownRollback};
 use crate::roll::take_back::{self, TakeBack};
 use crate::roll::{RollPermit, observe};
 use crate::store::latest_roll::{LatestRoll, ROLLBACK};
@@ -51,6 +52,10 @@ impl<F: Fleet> Rollback<'_, F> {
         if self.reports.store.report_of(&name).await?.is_some() {
             return Ok(EventResult::default());
         }
+        let shown = ShownRollback {
+            surveys: self.roller.live.surveys(),
+            cluster: self.reports.cluster,
+        };
         let ended = ReportDraft {
             roll: Some(name),
             number: None,
@@ -58,7 +63,7 @@ impl<F: Fleet> Rollback<'_, F> {
             subject: request.subject.clone(),
             bundle: None,
             reviewed: None,
-            outcome: self.take_back(request).await?,
+            outcome: self.take_back(request, &shown).await?,
         };
         let report = self.reports.remember(ended, (ROLLBACK, true), started);
         Ok(EventResult {
@@ -67,7 +72,11 @@ impl<F: Fleet> Rollback<'_, F> {
         })
     }
 
-    async fn take_back(&self, request: &RollbackRequest) -> Result<Outcome, EventError> {
+    async fn take_back(
+        &self,
+        request: &RollbackRequest,
+        shown: &ShownRollback<'_>,
+    ) -> Result<Outcome, EventError> {
         let Reports { cluster, store } = self.reports;
         let latest = store.latest_roll(cluster).await?;
         let latest = latest.filter(|it| it.report.roll.as_ref() == Some(&request.roll));
@@ -114,6 +123,11 @@ impl<F: Fleet> Rollback<'_, F> {
                 let why = "the worker stopped before all nodes went back";
                 return Err(EventError::Retry(why.to_owned()));
             }
+            shown.show(Some(RollbackTurn {
+                commit: request.commit.clone(),
+                node: node.clone(),
+                back: back.done.clone(),
+            }));
             if back.turn(node, attempt).await {
                 tracing::info!(%cluster, %node, by = request.by, "the node went back");
             }

@@ -17,7 +17,7 @@ use windlass_core::report::roll::{self, RollSubject};
 
 use super::notification::{Notification, NotificationChange};
 use crate::overview::concern::{Concern, ConcernKind, ConcernParts, Concerns};
-use crate::overview::known::taken_back;
+use crate::overview::known::rollback_message;
 use crate::overview::of_reports::is_about_nodes;
 use crate::store::latest_roll::ROLLBACK;
 use crate::store::reports::Report;
@@ -36,6 +36,8 @@ pub(super) struct ClusterPoll<'a> {
     /// `None`: they could not be read.
     pub(super) concerns: Option<&'a Concerns>,
     pub(super) parts: &'a ConcernParts,
+    /// Those of which nothing is known at the moment.
+    pub(super) silent_parts: &'a ConcernParts,
     /// Those stored since the last poll, the oldest first.
     pub(super) reports: &'a [Report],
     pub(super) now: Timestamp,
@@ -79,7 +81,7 @@ struct OpenConcern {
     urgent: bool,
     /// A report announces its end.
     ends_by_report: bool,
-    /// As announced last.
+    /// As announced last; of a certificate, as seen last.
     #[serde(default)]
     parts: BTreeSet<String>,
     /// Since when there are others.
@@ -122,7 +124,7 @@ impl AnnouncedState {
             self.open.insert(key, open);
         }
         for (key, open) in gone {
-            if open.is_unknown(concerns) {
+            if open.is_unknown(concerns) || !open.silent_parts(poll).is_empty() {
                 self.open.insert(key, open);
             } else if open.announced && !open.ends_by_report {
                 found.push(open.resolved(poll));
@@ -224,7 +226,8 @@ impl OpenConcern {
         let is_due = poll.now >= self.due;
         let became_urgent = self.announced && concern.urgent && !self.urgent;
         let parts = poll.parts.get(&(self.kind, self.subject.clone()));
-        let parts = parts.cloned().unwrap_or_default();
+        let mut parts = parts.cloned().unwrap_or_default();
+        parts.extend(self.silent_parts(poll));
         let has_changed = self.has_changed(&parts, poll.now);
         if concern.silenced || !(is_due || became_urgent || has_changed) {
             return None;
@@ -260,14 +263,20 @@ impl OpenConcern {
         Some(reminder)
     }
 
+    /// Those of its parts that may be as they were, for all that is known.
+    fn silent_parts(&self, poll: &ClusterPoll<'_>) -> BTreeSet<String> {
+        let silent = poll.silent_parts.get(&(self.kind, self.subject.clone()));
+        silent.map(|own| own & &self.parts).unwrap_or_default()
+    }
+
     /// Whether it has been about other parts for a while. That events are fewer is a person's doing.
     fn has_changed(&mut self, parts: &BTreeSet<String>, now: Timestamp) -> bool {
         let differs = match self.kind {
             ConcernKind::DeadEvents => !parts.is_subset(&self.parts),
             _ => *parts != self.parts,
         };
-        // Earlier versions stored no parts.
-        if self.parts.is_empty() {
+        // Earlier versions stored no parts. The nodes that lack a certificate change with every roll.
+        if self.parts.is_empty() || self.kind == ConcernKind::Certificate {
             self.parts.clone_from(parts);
             return false;
         }
@@ -328,7 +337,7 @@ fn report_message(report: &Report, change: NotificationChange) -> Message {
         ..RollSubject::default()
     };
     let mut message = match report.trigger == ROLLBACK {
-        true => taken_back(report, &report.outcome),
+        true => rollback_message(report, &report.outcome),
         false => roll::message(&report.outcome, &of),
     };
     if change == NotificationChange::Resolved {

@@ -144,6 +144,7 @@ impl Notifier {
         let overview = Overview::read(&self.api, cluster).await;
         let overview = overview.inspect_err(|error| self.log_once(error)).ok();
         let parts = overview.as_ref().map(Overview::parts).unwrap_or_default();
+        let silent = overview.as_ref().map(Overview::silent_parts);
         let concerns = overview.map(|own| own.concerns);
         let verdict = match &concerns {
             Some(concerns) if concerns.open.iter().all(|own| own.silenced) => PollVerdict::Well,
@@ -161,6 +162,7 @@ impl Notifier {
             cluster: cluster.as_str(),
             concerns: concerns.as_ref(),
             parts: &parts,
+            silent_parts: &silent.unwrap_or_default(),
             reports: &reports,
             now,
             public_url: self.rules.public_url.as_deref(),

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use windlass_core::acme::served::ServedStatus;
 use windlass_core::ids::ClusterName;
 
 use super::concern::{Concern, ConcernKind, ConcernParts, Concerns};
 use super::known::KnownCluster;
 use super::{of_nodes, of_reports, of_services};
-use crate::roll::cluster_survey::{RepositoryState, SurveyFault};
+use crate::roll::cluster_survey::SurveyFault;
+use crate::roll::survey_details::RepositoryState;
 use crate::web::api::Api;
 
 #[derive(Debug, Clone)]
@@ -37,7 +39,8 @@ impl Overview {
         Self { known, concerns }
     }
 
-    /// The sites that are down, also with the node that is their cause, and the dead events.
+    /// The sites that are down, also with the node that is their cause, the dead events, and the nodes
+    /// that serve another certificate.
     pub(crate) fn parts(&self) -> ConcernParts {
         let survey = self.known.nodes();
         let cause = survey.and_then(|survey| of_nodes::cause_of_sites(&self.known, survey));
@@ -59,7 +62,27 @@ impl Overview {
             };
             Some(((own.kind, own.subject.clone()), parts))
         });
-        all.collect()
+        all.chain(self.serving(ServedStatus::Behind)).collect()
+    }
+
+    /// The parts of which nothing is known at the moment.
+    pub(crate) fn silent_parts(&self) -> ConcernParts {
+        self.serving(ServedStatus::Silent)
+    }
+
+    fn serving(&self, stand: ServedStatus) -> ConcernParts {
+        let all = self.known.certificates.iter();
+        let mut parts = ConcernParts::new();
+        for view in all.flat_map(|own| &own.certificates) {
+            for served in view.served.iter().filter(|own| own.stand == stand) {
+                let key = (ConcernKind::Certificate, view.name.to_string());
+                parts
+                    .entry(key)
+                    .or_default()
+                    .insert(served.node.to_string());
+            }
+        }
+        parts
     }
 
     /// What needs a person, each cause once; the worst first.
@@ -89,7 +112,7 @@ fn unknown(known: &KnownCluster) -> BTreeSet<ConcernKind> {
             &[ConcernKind::BrokerAway],
         ),
         (
-            survey.repository == RepositoryState::Unpolled,
+            known.details.repository == RepositoryState::Unpolled,
             &[ConcernKind::RepositoryAway],
         ),
     ];

@@ -8,6 +8,7 @@ use windlass_core::report::status;
 use super::concern::{Concern, ConcernKind};
 use super::gather::Overview;
 use super::known::KnownCluster;
+use crate::roll::survey_details::RollbackTurn;
 use crate::roll::trace::{RollTrace, TraceStand};
 
 /// Each has a shape and a colour on the page; the worst first.
@@ -67,12 +68,15 @@ pub(crate) fn headline(overview: &Overview) -> ClusterHeadline<'_> {
         .min_by_key(|own| StateMark::of_concern(own));
     // A roll may be what mends the rest.
     let is_first =
-        |own: &&Concern| known.rolling.is_none() || StateMark::of_concern(own) == StateMark::Stop;
+        |own: &&Concern| !known.is_busy() || StateMark::of_concern(own) == StateMark::Stop;
     let concern = worst.filter(is_first);
     let (mark, message) = match (concern, &known.rolling) {
         (Some(own), _) => (StateMark::of_concern(own), own.message.clone()),
         (None, Some(trace)) => rolling(trace),
-        (None, None) => at_rest(known),
+        (None, None) => match &known.details.rollback {
+            Some(turn) => (StateMark::Busy, taking_back(turn)),
+            None => at_rest(known),
+        },
     };
     ClusterHeadline {
         mark,
@@ -115,6 +119,11 @@ pub(crate) fn rolling(trace: &RollTrace) -> (StateMark, Message) {
     let awaited = awaited.map(|(node, words)| Text::told(&format!("{node} {words}")).ended());
     message.about.extend(awaited);
     (mark, message)
+}
+
+fn taking_back(turn: &RollbackTurn) -> Message {
+    let words = format!(" is being taken back; {} has its turn.", turn.node);
+    Message::new(Level::Fine, Text::commit(&turn.commit, "").words(words))
 }
 
 fn at_rest(known: &KnownCluster) -> (StateMark, Message) {

@@ -15,6 +15,7 @@ use windlass_core::report::status::RolledBy;
 use super::latest::went_back;
 use crate::certificates::CertificateStatus;
 use crate::roll::cluster_survey::{ClusterSurvey, NodeSurvey};
+use crate::roll::survey_details::SurveyDetails;
 use crate::roll::trace::RollTrace;
 use crate::store::StoreError;
 use crate::store::clusters::ClusterRecord;
@@ -38,6 +39,7 @@ pub struct KnownCluster {
     /// The id of the report that was stored last.
     pub stored_last: Option<i64>,
     pub survey: ClusterSurvey,
+    pub(crate) details: SurveyDetails,
     pub rolling: Option<Arc<RollTrace>>,
     pub certificates: Option<CertificateStatus>,
 }
@@ -66,15 +68,21 @@ impl KnownCluster {
             });
             latest = cause.or(latest);
         }
+        let (record, stored_last) = (
+            store.cluster(cluster).await?,
+            store.report_stored_last(cluster).await?,
+        );
+        let (survey, details) = api.live.surveys().with_details(cluster);
         Ok(Self {
             cluster: cluster.clone(),
             refused_rollback: refused_rollback
                 .filter(|own| now.timestamp().duration_since(own.ended) < RECENT),
             now,
-            record: store.cluster(cluster).await?,
+            record,
             latest,
-            stored_last: store.report_stored_last(cluster).await?,
-            survey: api.live.surveys().get(cluster),
+            stored_last,
+            survey,
+            details,
             rolling,
             certificates: api.status_cache.get(cluster),
         })
@@ -101,6 +109,11 @@ impl KnownCluster {
     pub fn taken_back(&self) -> Option<&Report> {
         let latest = self.latest.as_ref();
         latest.filter(|own| matches!(own.outcome, Outcome::TakenBack { .. }))
+    }
+
+    /// A roll or a rollback is under way at this worker.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.rolling.is_some() || self.details.rollback.is_some()
     }
 
     pub fn nodes(&self) -> Option<&NodeSurvey> {
@@ -140,7 +153,7 @@ impl KnownCluster {
     /// An outcome of this report's commit in the words of the terminal.
     pub fn told(&self, report: &Report, outcome: &Outcome) -> Message {
         if report.trigger == ROLLBACK {
-            return taken_back(report, outcome);
+            return rollback_message(report, outcome);
         }
         let of = RollSubject {
             commit: &report.commit,
@@ -155,7 +168,7 @@ impl KnownCluster {
 }
 
 /// How a rollback ended that was asked for on the page.
-pub(crate) fn taken_back(report: &Report, outcome: &Outcome) -> Message {
+pub(crate) fn rollback_message(report: &Report, outcome: &Outcome) -> Message {
     // Only a worker refuses one for another reason than a node.
     if let Outcome::Refused { findings } = outcome
         && let Some(finding) = findings.iter().find(|own| own.node.is_none())

@@ -10,7 +10,7 @@ use windlass_core::release::{Command, Question, Questions};
 
 use crate::node::Nodes;
 use crate::ports::NodeWriter as _;
-use crate::roll::cluster_survey::NodeSystem;
+use crate::roll::survey_details::NodeSystem;
 
 /// Prints the whole seconds since the boot, and the system's name.
 const SYSTEM: &str =

@@ -50,7 +50,7 @@ pub(super) fn cause_of_sites<'a>(
     survey: &'a NodeSurvey,
 ) -> Option<&'a SurveyFault> {
     let sites = survey.faults.get(&SurveyFault::SitesDown);
-    let sites = sites.filter(|own| Some(own.since) != known.survey.first_asked)?;
+    let sites = sites.filter(|own| Some(own.since) != known.details.first_asked)?;
     let mut faults = survey.faults.iter();
     let found = faults.find(|(fault, lasting)| {
         matches!(fault, SurveyFault::Stuck(_) | SurveyFault::Away(_))

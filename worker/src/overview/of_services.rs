@@ -13,7 +13,7 @@ use super::concern::{Concern, ConcernKind};
 use super::dead_events;
 use super::known::KnownCluster;
 use crate::certificates::CertificateView;
-use crate::roll::cluster_survey::RepositoryState;
+use crate::roll::survey_details::RepositoryState;
 
 /// A member that restarts, or a connection that is made again, needs nobody.
 const PATIENCE: SignedDuration = SignedDuration::from_secs(30);
@@ -52,7 +52,7 @@ fn members(known: &KnownCluster, causes: &[Concern]) -> Vec<Concern> {
             message: report::members::message(standing, &known.now),
             path: known.path(""),
             urgent: standing.is_down(),
-            silenced: is_new || known.rolling.is_some() || only_lacks_absent(standing, causes),
+            silenced: is_new || known.is_busy() || only_lacks_absent(standing, causes),
         })
     });
     unwell.collect()
@@ -90,7 +90,7 @@ fn certificate(
         .chain(view.in_use.as_ref().map(|own| own.days_left))
         .min();
     // A renewal reaches the nodes by a roll.
-    let waits = known.rolling.is_some() || !causes.is_empty();
+    let waits = known.is_busy() || !causes.is_empty();
     let is_behind = first.code == CERTIFICATE_BEHIND;
     Some(Concern {
         kind: ConcernKind::Certificate,
@@ -121,7 +121,7 @@ fn broker(known: &KnownCluster) -> Option<Concern> {
 }
 
 fn repository(known: &KnownCluster) -> Option<Concern> {
-    let RepositoryState::Away { why, lasting } = &known.survey.repository else {
+    let RepositoryState::Away { why, lasting } = &known.details.repository else {
         return None;
     };
     let since = moment(lasting.since, &known.now);

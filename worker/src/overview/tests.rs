@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp, Zoned};
 use serde_json::json;
+use windlass_core::acme::served::ServedStatus;
 use windlass_core::codes::{Code, checks, plan};
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::ids::NodeName;
@@ -21,8 +22,10 @@ use super::concern::ConcernKind::{
     self, BrokerAway, Certificate, Members, NodeAway, Refused, RepositoryAway, SiteDown, Stuck,
 };
 use super::known::KnownCluster;
-use crate::certificates::{CertificateSource, CertificateStatus, CertificateView, InUse};
+use crate::certificates::fixture::{defined, in_use, served_by};
+use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
 use crate::roll::cluster_survey::{ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyFault};
+use crate::roll::survey_details::{RollbackTurn, SurveyDetails};
 use crate::store::reports::Report;
 
 fn vps1() -> NodeName {
@@ -96,6 +99,7 @@ fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
             nodes: Some(Arc::new(nodes)),
             ..ClusterSurvey::default()
         },
+        details: SurveyDetails::default(),
         rolling: None,
         certificates: None,
     }
@@ -169,7 +173,7 @@ fn sites_are_the_effect_of_a_node_only_if_they_went_with_it() {
     assert_eq!(parts(3600), None);
     let mut restarted = both(20);
     let faults = &restarted.nodes().unwrap().faults;
-    restarted.survey.first_asked = Some(faults[&SurveyFault::SitesDown].since);
+    restarted.details.first_asked = Some(faults[&SurveyFault::SitesDown].since);
     assert_eq!(needs(restarted), [(SiteDown, true), (NodeAway, false)]);
 }
 
@@ -299,26 +303,9 @@ fn members_need_a_person_unless_it_is_new_or_only_an_absent_node_is_missing() {
 fn with_certificate(mut known: KnownCluster, code: Code, days_left: Option<i64>) -> KnownCluster {
     let at = known.now.timestamp();
     let view = CertificateView {
-        name: "shop".parse().unwrap(),
-        names: Vec::new(),
-        sites: Vec::new(),
-        origin: CertificateSource::Ordered,
-        authority: None,
-        in_use: days_left.map(|days_left| InUse {
-            serial: "0a".to_owned(),
-            from: at,
-            until: at,
-            days_left,
-            issuer: String::new(),
-            directory: None,
-        }),
-        due: None,
-        order: None,
-        failure: None,
-        unusable: None,
-        rolled_back: None,
-        served: Vec::new(),
+        in_use: days_left.map(|days_left| in_use(at, days_left)),
         findings: Findings::from_iter([Finding::warning(code, "it is in danger")]),
+        ..defined("shop", CertificateSource::Ordered)
     };
     let certificates = vec![view];
     known.certificates = Some(CertificateStatus { at, certificates });
@@ -347,7 +334,7 @@ fn the_broker_and_the_git_server_are_not_called_well_before_they_were_asked() {
     let (cache, now) = (SurveyCache::default(), known.now.timestamp());
     let mut after = |seconds, why: Option<&str>| {
         cache.put_poll(&known.cluster, why.map(str::to_owned), now);
-        known.survey.repository = cache.get(&known.cluster).repository;
+        known.details = cache.with_details(&known.cluster).1;
         known.survey.broker_away = Some(now - SignedDuration::from_secs(seconds));
         needs(known.clone())
     };
@@ -356,4 +343,36 @@ fn the_broker_and_the_git_server_are_not_called_well_before_they_were_asked() {
     assert_eq!(after(5, Some("refused")), [(RepositoryAway, false)]);
     assert_eq!(after(5, None), []);
     assert_eq!(after(5, Some("refused")), []);
+}
+
+#[test]
+fn a_rollback_under_way_comes_before_what_it_may_mend() {
+    let mut known = refused(known(&[]), plan::FROZEN, "push");
+    known.details.rollback = Some(RollbackTurn {
+        commit: "b".repeat(40),
+        node: vps1(),
+        back: Vec::new(),
+    });
+    let overview = Overview::new(known);
+    assert_eq!(overview.needs().count(), 1);
+    assert_eq!(
+        super::headline::headline(&overview)
+            .message
+            .headline
+            .plain(),
+        "bbbbbbb is being taken back; vps1 has its turn."
+    );
+}
+
+#[test]
+fn the_nodes_that_a_certificate_is_about_are_told_from_those_that_do_not_answer() {
+    let mut known = with_certificate(known(&[]), checks::CERTIFICATE_BEHIND, Some(80));
+    known.certificates.as_mut().unwrap().certificates[0].served = vec![
+        served_by("vps1", ServedStatus::Behind),
+        served_by("vps2", ServedStatus::Silent),
+        served_by("vps3", ServedStatus::Current),
+    ];
+    let (overview, key) = (Overview::new(known), (Certificate, "shop".to_owned()));
+    assert_eq!(json!(overview.parts()[&key]), json!(["vps1"]));
+    assert_eq!(json!(overview.silent_parts()[&key]), json!(["vps2"]));
 }

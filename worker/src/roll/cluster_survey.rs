@@ -14,6 +14,8 @@ use windlass_core::report::drift::HandChange;
 use windlass_core::report::message::Step;
 use windlass_core::report::status::ClusterFacts;
 
+use super::survey_details::SurveyDetails;
+
 /// So many surveys in a row must find a fault before it counts: one may be chance.
 const SURE_AFTER: u32 = 3;
 
@@ -24,13 +26,9 @@ pub struct ClusterSurvey {
     pub version: u64,
     /// `None` until the nodes were asked, for which a commit must have been planned.
     pub nodes: Option<Arc<NodeSurvey>>,
-    /// What was found then may have begun at any time before.
-    pub first_asked: Option<Timestamp>,
     /// `None` until the first look.
     pub members: Option<Arc<MemberSurvey>>,
     pub broker_away: Option<Timestamp>,
-    pub repository: RepositoryState,
-    pub systems: Arc<BTreeMap<NodeName, NodeSystem>>,
     /// `None` while they cannot be read.
     pub dead: Option<Arc<Vec<DeadEvent>>>,
     pub credits: Arc<BTreeMap<String, CommitCredit>>,
@@ -65,28 +63,6 @@ pub struct Lasting {
     pub since: Timestamp,
     /// How many surveys in a row found it.
     pub surveys: u32,
-}
-
-/// What the last polls of the branch found.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum RepositoryState {
-    #[default]
-    Unpolled,
-    /// Also with a refusal, which a report tells.
-    Answers,
-    Away {
-        why: String,
-        lasting: Lasting,
-    },
-}
-
-/// What a node said of itself in one boot.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NodeSystem {
-    pub boot_id: String,
-    /// "Debian GNU/Linux 13 (trixie)".
-    pub name: String,
-    pub booted: Timestamp,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -124,7 +100,7 @@ impl Lasting {
         lasting.collect()
     }
 
-    fn after(known: Option<&Self>, now: Timestamp) -> Self {
+    pub(super) fn after(known: Option<&Self>, now: Timestamp) -> Self {
         Self {
             since: known.map_or(now, |known| known.since),
             surveys: known.map_or(1, |known| known.surveys.saturating_add(1)),
@@ -147,34 +123,30 @@ impl Lasting {
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct SurveyCache(Arc<Mutex<BTreeMap<ClusterName, ClusterSurvey>>>);
+pub struct SurveyCache(Arc<Mutex<BTreeMap<ClusterName, (ClusterSurvey, SurveyDetails)>>>);
 
 impl SurveyCache {
     pub fn get(&self, cluster: &ClusterName) -> ClusterSurvey {
+        self.with_details(cluster).0
+    }
+
+    pub(crate) fn with_details(&self, cluster: &ClusterName) -> (ClusterSurvey, SurveyDetails) {
         self.0.lock().get(cluster).cloned().unwrap_or_default()
     }
 
     pub fn change(&self, cluster: &ClusterName, change: impl FnOnce(&mut ClusterSurvey)) {
-        let mut all = self.0.lock();
-        let survey = all.entry(cluster.clone()).or_default();
-        change(survey);
-        survey.version += 1;
+        self.change_with_details(cluster, |survey, _| change(survey));
     }
 
-    /// After a poll of the branch. `away`: why the Git server did not answer.
-    pub(crate) fn put_poll(&self, cluster: &ClusterName, away: Option<String>, now: Timestamp) {
-        let before = self.get(cluster).repository;
-        let known = match &before {
-            RepositoryState::Away { lasting, .. } => Some(lasting),
-            RepositoryState::Unpolled | RepositoryState::Answers => None,
-        };
-        let state = away.map_or(RepositoryState::Answers, |why| RepositoryState::Away {
-            why,
-            lasting: Lasting::after(known, now),
-        });
-        if state != before {
-            self.change(cluster, |survey| survey.repository = state);
-        }
+    pub(crate) fn change_with_details(
+        &self,
+        cluster: &ClusterName,
+        change: impl FnOnce(&mut ClusterSurvey, &mut SurveyDetails),
+    ) {
+        let mut all = self.0.lock();
+        let (survey, details) = all.entry(cluster.clone()).or_default();
+        change(survey, details);
+        survey.version += 1;
     }
 
     /// After a look.

@@ -17,6 +17,7 @@ pub mod permit;
 mod run;
 mod signals;
 mod survey;
+pub(crate) mod survey_details;
 pub(crate) mod take_back;
 pub mod trace;
 pub mod turns;

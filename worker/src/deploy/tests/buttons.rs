@@ -114,7 +114,7 @@ async fn a_node_that_a_roll_by_hand_left_stuck_puts_no_good_commit_in_quarantine
     let good = roll(&world, "b").await;
     world.fleet.leave_stuck("two");
     let refused = report(&world, &rollback(&world, &good, Some("two"))).await;
-    let told = crate::overview::known::taken_back(&refused, &refused.outcome);
+    let told = crate::overview::known::rollback_message(&refused, &refused.outcome);
     let headline = told.headline.plain();
     assert!(
         headline.ends_with("was not taken back: another roll came after it."),

@@ -6,11 +6,11 @@ use jiff::Timestamp;
 use serde_json::json;
 use uuid::Uuid;
 use windlass_core::acme::DueReason;
-use windlass_core::finding::Findings;
 use windlass_core::ids::ClusterName;
 
 use super::deed::Consent;
 use super::proposal::Button;
+use crate::certificates::fixture::defined;
 use crate::certificates::{CertificateSource, CertificateStatus, CertificateView, DueView};
 use crate::queue::{EventKind, EventQueue as _, QueueBackend};
 use crate::store::Store;
@@ -18,9 +18,6 @@ use crate::web::api::Api;
 
 fn certificate(name: &str, origin: CertificateSource) -> CertificateView {
     CertificateView {
-        name: name.parse().unwrap(),
-        names: vec![format!("{name}.example.org")],
-        sites: Vec::new(),
         due: matches!(origin, CertificateSource::Ordered).then(|| DueView {
             at: Timestamp::now(),
             now: true,
@@ -30,15 +27,7 @@ fn certificate(name: &str, origin: CertificateSource) -> CertificateView {
             put_off: false,
             explanation: None,
         }),
-        origin,
-        authority: None,
-        in_use: None,
-        order: None,
-        failure: None,
-        unusable: None,
-        rolled_back: None,
-        served: Vec::new(),
-        findings: Findings::default(),
+        ..defined(name, origin)
     }
 }
 

@@ -296,3 +296,53 @@ fn a_state_that_was_stored_without_parts_announces_nothing_again() {
     cluster.concerns.open.clear();
     assert_eq!(cluster.changes(), "Resolved sites");
 }
+
+#[test]
+fn a_certificate_is_not_resolved_by_the_silence_of_a_node_that_lacked_it() {
+    let mut cluster = Watched::new();
+    let of_shop = |nodes: &[&str]| {
+        let nodes = nodes.iter().map(|node| (*node).to_owned()).collect();
+        [((Certificate, "shop".to_owned()), nodes)].into()
+    };
+    cluster.open(Certificate, "shop");
+    cluster.parts = of_shop(&["vps1", "vps2"]);
+    assert_eq!(cluster.changes(), "Opened shop");
+    cluster.parts = of_shop(&["vps2"]);
+    cluster.silent_parts = of_shop(&["vps1", "vps3"]);
+    for _ in 0..2 {
+        assert_eq!(cluster.changes(), "");
+        cluster.pass(10);
+    }
+    cluster.concerns.open.clear();
+    cluster.parts.clear();
+    assert_eq!(cluster.changes(), "");
+    cluster.silent_parts = of_shop(&["vps3"]);
+    assert_eq!(cluster.changes(), "Resolved shop");
+}
+
+#[test]
+fn what_a_command_printed_is_in_no_notification() {
+    for (step, ended) in [
+        ("gates", "exit status 1"),
+        ("soak", "no end within 10 s"),
+        ("activate", "reload: exit status 127"),
+        ("activate", "reload: not done within 30 seconds"),
+    ] {
+        for outcome in ["rolled-back", "stuck"] {
+            let mut cluster = Watched::new();
+            let (Outcome::RolledBack { failure, .. }
+            | Outcome::Stuck {
+                failure: Some(failure),
+                ..
+            }) = &mut cluster.report(outcome, "a").outcome
+            else {
+                panic!("{outcome} has no failure");
+            };
+            failure.step = step.to_owned();
+            failure.message = format!("{ended}: denied with hunter2. Try\rhunter2");
+            let sent = serde_json::to_string(&cluster.poll()[0].notification).unwrap();
+            assert!(sent.contains(&format!("{ended}.")), "{sent}");
+            assert!(!sent.contains("hunter2"), "{sent}");
+        }
+    }
+}

@@ -22,6 +22,7 @@ use super::top::{self, Top, link};
 use super::view::{PageView, digits, menu};
 use super::{certificates, node, roll, waiting};
 use crate::overview::headline::{StateMark, headline};
+use crate::roll::survey_details::RollbackTurn;
 use crate::web::api::Api;
 
 static NOW: Template = Template::new(include_str!("now.html"));
@@ -37,6 +38,20 @@ struct NodeRow {
     state: String,
     holds: String,
     changed: String,
+}
+
+impl NodeRow {
+    fn follow(&mut self, rollback: &RollbackTurn) {
+        let (mark, state) = if self.name == rollback.node {
+            (StateMark::Busy, "goes back")
+        } else if rollback.back.contains(&self.name) {
+            self.holds.clear();
+            (StateMark::Back, "holds its old release again")
+        } else {
+            return;
+        };
+        (self.mark, self.state) = (mark.class(), state.to_owned());
+    }
 }
 
 /// The only cluster's view, or the sentence of each, the worst first.
@@ -123,8 +138,7 @@ fn main(view: &PageView, hold: Option<String>) -> anyhow::Result<String> {
         _ => {}
     }
     add_deeds(view, &mut top, hold);
-    let is_back =
-        first.concern.is_none() && known.rolling.is_none() && known.taken_back().is_some();
+    let is_back = first.concern.is_none() && !known.is_busy() && known.taken_back().is_some();
     if is_back {
         top.buttons_html = view.button("Retry", "retry", None);
     }
@@ -175,6 +189,9 @@ fn nodes(view: &PageView) -> Vec<NodeRow> {
                 changed: changed.unwrap_or_default(),
             });
         }
+    }
+    if let Some(turn) = &known.details.rollback {
+        rows.iter_mut().for_each(|row| row.follow(turn));
     }
     let Some(trace) = &known.rolling else {
         return rows;

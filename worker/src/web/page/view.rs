@@ -119,7 +119,7 @@ impl PageView {
             menu: Some(Menu {
                 current,
                 needs: self.overview.needs().count(),
-                refresh: known.rolling.is_some(),
+                refresh: known.is_busy(),
                 has_more_clusters: self.api.clusters.len() > 1,
                 ..menu(&known.now)
             }),

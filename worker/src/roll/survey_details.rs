@@ -1,0 +1,87 @@
+//! The part of a cluster's survey that is not in the library's interface, and so is free to grow.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use windlass_core::ids::{ClusterName, NodeName};
+
+use super::cluster_survey::{Lasting, SurveyCache};
+
+/// Cheap to clone.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct SurveyDetails {
+    /// What was found then may have begun at any time before.
+    pub(crate) first_asked: Option<Timestamp>,
+    pub(crate) repository: RepositoryState,
+    pub(crate) systems: Arc<BTreeMap<NodeName, NodeSystem>>,
+    pub(crate) rollback: Option<RollbackTurn>,
+}
+
+/// What the last polls of the branch found.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) enum RepositoryState {
+    #[default]
+    Unpolled,
+    /// Also with a refusal, which a report tells.
+    Answers,
+    Away {
+        why: String,
+        lasting: Lasting,
+    },
+}
+
+/// What a node said of itself in one boot.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct NodeSystem {
+    pub(crate) boot_id: String,
+    /// "Debian GNU/Linux 13 (trixie)".
+    pub(crate) name: String,
+    pub(crate) booted: Timestamp,
+}
+
+/// How far a rollback has come that a person asked for on the page.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct RollbackTurn {
+    pub(crate) commit: String,
+    /// The one that goes back now.
+    pub(crate) node: NodeName,
+    pub(crate) back: Vec<NodeName>,
+}
+
+/// Shows a rollback until it is dropped, however that ends.
+pub(crate) struct ShownRollback<'a> {
+    pub(crate) surveys: &'a SurveyCache,
+    pub(crate) cluster: &'a ClusterName,
+}
+
+impl ShownRollback<'_> {
+    pub(crate) fn show(&self, turn: Option<RollbackTurn>) {
+        self.surveys
+            .change_with_details(self.cluster, |_, details| details.rollback = turn);
+    }
+}
+
+impl Drop for ShownRollback<'_> {
+    fn drop(&mut self) {
+        self.show(None);
+    }
+}
+
+impl SurveyCache {
+    /// After a poll of the branch. `away`: why the Git server did not answer.
+    pub(crate) fn put_poll(&self, cluster: &ClusterName, away: Option<String>, now: Timestamp) {
+        let before = self.with_details(cluster).1.repository;
+        let known = match &before {
+            RepositoryState::Away { lasting, .. } => Some(lasting),
+            RepositoryState::Unpolled | RepositoryState::Answers => None,
+        };
+        let state = away.map_or(RepositoryState::Answers, |why| RepositoryState::Away {
+            why,
+            lasting: Lasting::after(known, now),
+        });
+        if state != before {
+            self.change_with_details(cluster, |_, details| details.repository = state);
+        }
+    }
+}
