@@ -47,6 +47,7 @@ pub use order_journal::{OpenOrder, OrderJournal};
 pub use order_runner::{OrderResult, OrderRunner, PublishError, PublishIssued};
 pub use renewal_info::{NoRenewalInfo, RenewalInfo};
 pub use renewal_request::RenewalRequest;
+pub(crate) use resolver::DnsLookup;
 pub use resolver::Resolver;
 pub use roots::named as named_roots;
 pub use shared_orders::{OrderLock, SharedOrders};

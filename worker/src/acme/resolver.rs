@@ -39,7 +39,7 @@ pub struct Resolver {
 
 /// The answer of public DNS.
 #[derive(Debug)]
-pub(super) enum DnsLookup<T> {
+pub(crate) enum DnsLookup<T> {
     /// Never empty.
     These(Vec<T>),
     /// There is no such record.
@@ -54,7 +54,7 @@ impl Resolver {
     }
 
     /// The addresses of a name.
-    pub(super) async fn addresses(&self, name: &str) -> DnsLookup<IpAddr> {
+    pub(crate) async fn addresses(&self, name: &str) -> DnsLookup<IpAddr> {
         let address = |data: &RData| match data {
             RData::A(own) => Some(IpAddr::V4(own.0)),
             RData::AAAA(own) => Some(IpAddr::V6(own.0)),

@@ -44,6 +44,11 @@ pub fn open(config: &Config, cluster: Option<&str>) -> anyhow::Result<Certificat
     manager_for(config, cluster, &open_store(config)?)
 }
 
+pub(super) fn resolver(config: &Config) -> Resolver {
+    let resolvers = config.acme.iter().flat_map(|acme| &acme.value.resolvers);
+    Resolver::asking(resolvers.map(|own| own.value.0).collect())
+}
+
 /// For the worker itself.
 pub(super) fn manager_for(
     config: &Config,
@@ -115,8 +120,7 @@ pub(super) fn start_renewals(
         tracing::error!(cluster = %cluster.name, why, "cannot encrypt the stored certificates; they stay unencrypted");
     }
     let at_rest = manager.directories.at_rest.clone();
-    let resolvers = config.acme.iter().flat_map(|acme| &acme.value.resolvers);
-    let resolver = Resolver::asking(resolvers.map(|own| own.value.0).collect());
+    let resolver = resolver(config);
     let renewer = Renewer {
         cluster: cluster.name.clone(),
         source: deploy.pipeline.source.clone(),

@@ -3,6 +3,7 @@
 
 pub mod certificates;
 mod deploy_handler;
+mod dns_survey;
 pub mod forge_setup;
 pub mod health;
 mod history_digest;

@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::deploy_handler::{DeployHandler, DriftHandler};
+use super::dns_survey::DnsSurvey;
 use super::lookout::Lookout;
 use super::operator_requests::DATABASE;
 use super::surveyor::Surveyor;
@@ -122,7 +123,7 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
     run_until_stopped(&mut tasks, &stop).await
 }
 
-/// What asks certificates, members, nodes and sites between rolls.
+/// What asks certificates, members, nodes, sites and public DNS between rolls.
 fn start_monitors(
     (config, cluster): (&Config, &ClusterConfig),
     api: &Api,
@@ -141,6 +142,15 @@ fn start_monitors(
     let sweep = Duration::from_secs(config.sweep.get().max(1).into());
     let surveyor = Surveyor::new(Arc::clone(deployer), sweep);
     tasks.spawn(end(surveyor.run(stop.clone())));
+    // A worker that orders no certificates has no resolvers that are known to see public DNS.
+    if config.acme.is_some() {
+        let survey = DnsSurvey {
+            cluster: cluster.name.clone(),
+            resolver: certificates::resolver(config),
+            surveys: api.live.surveys().clone(),
+        };
+        tasks.spawn(end(survey.run(stop.clone())));
+    }
     Ok(())
 }
 

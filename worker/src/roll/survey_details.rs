@@ -1,10 +1,12 @@
 //! The part of a cluster's survey that is not in the library's interface, and so is free to grow.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_core::ids::{ClusterName, NodeName};
+use windlass_core::model::names::{HostName, Label};
 
 use super::cluster_survey::{Lasting, SurveyCache};
 
@@ -16,6 +18,16 @@ pub(crate) struct SurveyDetails {
     pub(crate) repository: RepositoryState,
     pub(crate) systems: Arc<BTreeMap<NodeName, NodeSystem>>,
     pub(crate) rollback: Option<RollbackTurn>,
+    /// By site; without those that were not looked up, or got no answer.
+    pub(crate) dns: Arc<BTreeMap<Label, SiteDns>>,
+}
+
+/// Where a site's names lead in public DNS; the worst first.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum SiteDns {
+    Nowhere(HostName),
+    Elsewhere(HostName, IpAddr),
+    Here,
 }
 
 /// What the last polls of the branch found.

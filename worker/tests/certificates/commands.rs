@@ -227,3 +227,25 @@ fn a_certificate_from_elsewhere_is_taken_if_it_is_right() {
     assert_ne!(place.serial("blog").unwrap(), first);
     assert_eq!(place.pebble.orders(), 1);
 }
+
+#[test]
+#[ignore = "lab: needs root"]
+fn the_page_says_where_public_dns_leads_each_site() {
+    let place = CertificatesFixture::new();
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    runtime.block_on(place.pebble.lead("mail.example.org", "192.0.2.77"));
+    fs::write(place.path("pem/mail.pem"), made("mail.example.org")).unwrap();
+    let _worker = place.start();
+    let mut page = String::new();
+    place.wait("the lookups", || {
+        page = place.get("/clusters/example/sites").unwrap_or_default();
+        page.contains("In public DNS mail.example.org leads to 192.0.2.77.")
+    });
+    let rows: Vec<_> = page.lines().filter(|own| own.contains("\"DNS\"")).collect();
+    assert!(
+        rows[0].contains("\"warn\">mail.example.org leads"),
+        "{page}"
+    );
+    assert!(rows[1].contains(">blog.example.org<"), "{page}");
+    assert!(rows[1].contains("leads here"), "{page}");
+}

@@ -1,5 +1,5 @@
-//! The view "Sites": whether each answers, its zone and certificate, where it runs; and the ports in
-//! use.
+//! The view "Sites": whether each answers, where its names lead, its certificate, where it runs; and
+//! the ports in use.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,6 +15,7 @@ use windlass_core::report::message::Text;
 use windlass_core::report::node_list::node_list;
 
 use super::certificates;
+use super::html::escaped;
 use super::layout::Template;
 use super::top::Top;
 use super::view::{MOST_ROWS, PageView};
@@ -22,6 +23,7 @@ use crate::certificates::CertificateView;
 use crate::overview::concern::ConcernKind;
 use crate::overview::headline::StateMark;
 use crate::roll::cluster_survey::NodeSurvey;
+use crate::roll::survey_details::SiteDns;
 
 static SITES: Template = Template::new(include_str!("sites.html"));
 
@@ -54,7 +56,14 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
         let is_ending = certificates
             .get(name)
             .is_some_and(|own| !own.findings.is_empty());
-        (health(name).0.min(StateMark::Wait), !is_ending)
+        let is_astray = view
+            .known()
+            .details
+            .dns
+            .get(*name)
+            .and_then(astray)
+            .is_some();
+        (health(name).0.min(StateMark::Wait), !is_astray, !is_ending)
     });
     let found = sites.into_iter().filter(|(name, site)| {
         view.search.finds(|| {
@@ -74,7 +83,6 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
     });
     let rows = view.search.rows(found, |(name, site)| {
         let (mark, words) = health(name);
-        let zone = site.main_host().and_then(|host| zone_of(model, host));
         let certificate = certificates
             .get(name)
             .map(|own| certificates::left(view, own));
@@ -82,7 +90,7 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
             "name": names(site),
             "mark": mark.class(),
             "health": words,
-            "zone": zone.map(|(name, _)| name.to_string()),
+            "dns": dns(view, model, name, site),
             "certificate": certificate.map(|(mark, words)| json!({ "mark": mark, "left": words })),
             "on": runs_on(model, site),
             "port": port(site),
@@ -93,6 +101,27 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
         "rows": rows,
         "ports": ports(view, model),
     }))
+}
+
+/// What is wrong with it in public DNS.
+fn astray(dns: &SiteDns) -> Option<String> {
+    match dns {
+        SiteDns::Nowhere(host) => Some(format!("{host} has no address")),
+        SiteDns::Elsewhere(host, address) => Some(format!("{host} leads to {address}")),
+        SiteDns::Here => None,
+    }
+}
+
+/// Without an answer of public DNS, what the definitions say.
+fn dns(view: &PageView, model: &Model, name: &Label, site: &Site) -> Value {
+    let zone = site.main_host().and_then(|host| zone_of(model, host));
+    let (mark, words) = match (view.known().details.dns.get(name).map(astray), zone) {
+        (Some(Some(words)), _) => (StateMark::Warn.class(), words),
+        (Some(None), _) => ("", "leads here".to_owned()),
+        (None, Some((zone, _))) => ("", format!("in {zone}")),
+        (None, None) => ("", "kept elsewhere".to_owned()),
+    };
+    json!({ "mark": mark, "words": words })
 }
 
 fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
@@ -111,7 +140,14 @@ fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
         }
     };
     let unwell = healths.values().filter(|(mark, _)| *mark < StateMark::Wait);
-    top.shape = format!("{} {}", survey.model.sites.len(), unwell.count());
+    let dns = &view.known().details.dns;
+    let astray: Vec<String> = dns.values().filter_map(astray).collect();
+    let sites = survey.model.sites.len();
+    top.shape = format!("{sites} {} {} {}", unwell.count(), dns.len(), astray.len());
+    if !astray.is_empty() {
+        let astray = Text::list(astray, MOST_NAMES).plain();
+        top.add(&format!("<b>In public DNS {}.</b>", escaped(&astray)));
+    }
     top.add(&format!(
         "Last asked: {}, at each node's own address.",
         view.moment(survey.at)
