@@ -1,6 +1,7 @@
 //! The small system of docs/members.md, as it stands there.
 
 use anyhow::Result;
+use windlass_tests::broker::Broker;
 use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::{Lab, LabSpec, wait_until};
 
@@ -21,6 +22,16 @@ apply:
     label: print the news
     run: test -e /run/paper || exit 75; cat /etc/news >>/var/tmp/printed
 gates: [{ command: test -s /var/lib/club/id }]
+";
+
+/// In the place of a mesh: its gates between the members fail where a file says so.
+const WIRE: &str = "name: wire
+on: { role: club }
+files: [{ path: /etc/wire, content: laid }]
+gates:
+  - each: other in members
+    when: other.name != node.name
+    command: 'test ! -e /etc/cut # to {{ other.name }}'
 ";
 
 /// Would have two members stopped, and filled anew.
@@ -273,5 +284,45 @@ fn a_founding_outlives_its_worker_and_is_never_repeated() -> Result<()> {
         cluster.says(&["status", "--format", "json"])?.json()?["components"]
     );
     assert_eq!(again[0]["machines"][2]["is_in"], true, "{again}");
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn whole_life_under_two_workers_that_wait_for_the_network_and_begin_once() -> Result<()> {
+    let (broker, lab) = (Broker::start()?, Lab::boot(&LabSpec::only(&THREE))?);
+    let cluster = written(&lab)?;
+    let counted = "  bootstrap:\n    - run: echo >>/var/tmp/begun; sync\n";
+    cluster.replace(CLUB, "  bootstrap:\n", counted)?;
+    cluster.append(CLUB, "after: [wire]\n")?;
+    cluster.write("components/wire/component.yaml", WIRE)?;
+    cluster.commit("Add a club")?;
+    cluster.push()?;
+    let one = cluster.one_of_several(&broker, "v0", 0)?;
+    let workers = [one, cluster.one_of_several(&broker, "v0", 1)?];
+    let both_log = |words| workers.iter().try_for_each(|own| logs(own, 0, words));
+    let begun = || {
+        let ask = "cat /var/tmp/begun 2>/dev/null | wc -l";
+        let counts = THREE.map(|name| Ok(lab.node(name).sh(ask)?.trim().to_owned()));
+        counts.into_iter().collect::<Result<Vec<_>>>()
+    };
+    both_log("club is in on vps1, vps2 and vps3.")?;
+    assert_eq!(begun()?, ["1", "0", "0"]);
+    let id = ids(&lab, &THREE)?;
+    assert_eq!(id.len(), 1);
+
+    lab.node("vps2")
+        .sh("seq 3 >/var/lib/club/book; touch /etc/cut")?;
+    for node in lab.nodes() {
+        node.sh("systemctl disable club; sync")?;
+    }
+    lab.nodes().iter().try_for_each(|node| node.kill())?;
+    lab.nodes().iter().try_for_each(|node| node.start())?;
+    both_log("and waits for the network on vps2.")?;
+    assert_eq!(begun()?, ["1", "0", "0"]);
+    lab.node("vps2").sh("rm /etc/cut")?;
+    status_says(&cluster, "club is in on vps1, vps2 and vps3.")?;
+    assert_eq!(begun()?, ["1", "1", "0"]);
+    assert_eq!(ids(&lab, &THREE)?, id);
     Ok(())
 }

@@ -3,9 +3,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use jiff::{Timestamp, Zoned};
 use tokio::sync::watch;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use windlass_core::ids::{ClusterName, ComponentName};
 use windlass_core::members::{Machines, Standing};
@@ -18,6 +20,9 @@ use crate::deploy::fleet::Fleet;
 use crate::deploy::report::short;
 use crate::members::{Keeper, Listener, Memory, Wanted};
 use crate::roll::Probes;
+
+/// How often a worker with nothing to look after checks what others have rolled.
+const IDLE_PAUSE: Duration = Duration::from_secs(5);
 
 pub(super) struct Lookout<F> {
     deployer: Arc<DeployHandler<F>>,
@@ -44,10 +49,8 @@ impl<F: Fleet> Lookout<F> {
     }
 
     async fn look_for_ever(&mut self) {
-        let deployer = Arc::clone(&self.deployer);
-        let reconciler = &deployer.reconciler;
-        let record = reconciler.store.cluster(&reconciler.cluster).await;
-        let mut commit = record.ok().and_then(|record| record.rolled);
+        let mut recorded = self.recorded().await;
+        let mut commit = recorded.clone();
         let mut known = self.read(&mut commit).await;
         loop {
             match &known {
@@ -56,7 +59,11 @@ impl<F: Fleet> Lookout<F> {
                     if commit.is_some() {
                         self.publish(&[]);
                     }
-                    drop(self.rolled_out.changed().await);
+                    if let Some(other) = self.rolled_elsewhere(recorded.as_ref()).await {
+                        (recorded, commit) = (Some(other.clone()), Some(other));
+                        known = self.read(&mut commit).await;
+                        continue;
+                    }
                 }
             }
             let Some(rolled) = self.rolled_out.borrow_and_update().clone() else {
@@ -64,11 +71,31 @@ impl<F: Fleet> Lookout<F> {
             };
             if commit.as_ref() != Some(&rolled.commit) {
                 self.memory.forget_failures();
-                commit = Some(rolled.commit);
+                (recorded, commit) = (self.recorded().await, Some(rolled.commit));
                 known = self.read(&mut commit).await;
             }
             if let Some((_, wanted)) = &mut known {
                 wanted.rolled_out = rolled.ended;
+            }
+        }
+    }
+
+    async fn recorded(&self) -> Option<String> {
+        let reconciler = &self.deployer.reconciler;
+        let record = reconciler.store.cluster(&reconciler.cluster).await;
+        record.ok()?.rolled
+    }
+
+    /// Waits until the database has another commit as rolled out: the worker that rolled it may be lost
+    /// together with the members. `None`: this one has ended a roll first.
+    async fn rolled_elsewhere(&mut self, known: Option<&String>) -> Option<String> {
+        loop {
+            if timeout(IDLE_PAUSE, self.rolled_out.changed()).await.is_ok() {
+                return None;
+            }
+            let recorded = self.recorded().await;
+            if recorded.is_some() && recorded.as_ref() != known {
+                return recorded;
             }
         }
     }
@@ -128,7 +155,7 @@ impl<F: Fleet> Lookout<F> {
                 .standings
                 .iter()
                 .for_each(|standing| self.tell(standing));
-            if tokio::time::timeout(round.pause, self.rolled_out.changed())
+            if timeout(round.pause, self.rolled_out.changed())
                 .await
                 .is_ok()
             {
