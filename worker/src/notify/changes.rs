@@ -16,6 +16,7 @@ use windlass_core::report::message::{Level, Message, Text};
 use windlass_core::report::roll::{self, RollSubject};
 
 use super::notification::{Notification, NotificationChange};
+use super::printed::unquote;
 use crate::overview::concern::{Concern, ConcernKind, ConcernParts, Concerns};
 use crate::overview::known::rollback_message;
 use crate::overview::of_reports::is_about_nodes;
@@ -87,6 +88,9 @@ struct OpenConcern {
     /// Since when there are others.
     #[serde(default)]
     differs: Option<Timestamp>,
+    /// It is kept only because some of its parts do not answer.
+    #[serde(default)]
+    unheard: bool,
 }
 
 impl AnnouncedState {
@@ -123,7 +127,8 @@ impl AnnouncedState {
             found.extend(open.announce(concern, poll));
             self.open.insert(key, open);
         }
-        for (key, open) in gone {
+        for (key, mut open) in gone {
+            open.unheard |= !open.silent_parts(poll).is_empty();
             if open.is_unknown(concerns) || !open.silent_parts(poll).is_empty() {
                 self.open.insert(key, open);
             } else if open.announced && !open.ends_by_report {
@@ -154,13 +159,18 @@ impl AnnouncedState {
             ends_by_report: false,
             parts: BTreeSet::new(),
             differs: None,
+            unheard: false,
         };
         if self.awaited == Some(concern.kind) {
             (new.announced, new.ends_by_report) = (true, true);
             new.due = later(now, DAY);
             return Some(new);
         }
+        // What has come up meanwhile is no reminder of that.
+        let is_other =
+            |own: &OpenConcern| own.unheard && own.headline != concern.message.headline.plain();
         match known {
+            Some(known) if is_other(&known) && !concern.silenced => Some(new),
             Some(known) if known.announced || !concern.silenced => Some(known),
             _ if !concern.silenced => Some(new),
             known if concern.kind == ConcernKind::Refused => {
@@ -229,6 +239,7 @@ impl OpenConcern {
         let mut parts = parts.cloned().unwrap_or_default();
         parts.extend(self.silent_parts(poll));
         let has_changed = self.has_changed(&parts, poll.now);
+        self.unheard &= concern.silenced;
         if concern.silenced || !(is_due || became_urgent || has_changed) {
             return None;
         }
@@ -336,9 +347,11 @@ fn report_message(report: &Report, change: NotificationChange) -> Message {
         retry: &format!("windlass retry {}", report.cluster),
         ..RollSubject::default()
     };
+    let mut outcome = report.outcome.clone();
+    unquote(&mut outcome);
     let mut message = match report.trigger == ROLLBACK {
-        true => rollback_message(report, &report.outcome),
-        false => roll::message(&report.outcome, &of),
+        true => rollback_message(report, &outcome),
+        false => roll::message(&outcome, &of),
     };
     if change == NotificationChange::Resolved {
         message.headline = Text::from("Resolved. ").join(message.headline);

@@ -15,6 +15,7 @@ mod http;
 pub(crate) mod notification;
 pub(crate) mod notifier;
 mod pacing;
+mod printed;
 pub mod quiet_hours;
 pub(crate) mod sender;
 pub(crate) mod target;

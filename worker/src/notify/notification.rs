@@ -1,5 +1,5 @@
-//! One notification as plain text. It leaves out the evidence of a message and what commands printed:
-//! these may hold secrets, and a target is another party's server.
+//! One notification as plain text. It leaves out the evidence of a message: lines of logs may hold
+//! secrets, and a target is another party's server.
 
 use std::fmt::Write as _;
 
@@ -7,18 +7,13 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 use windlass_core::report::escape::{clean, clean_lines};
-use windlass_core::report::message::{Level, Message, Text};
+use windlass_core::report::message::{Level, Message};
+
+use super::printed::without_output;
 
 /// In bytes. With title and link, a text stays below the 4096 of ntfy and Telegram.
 const LONGEST_TITLE: usize = 200;
 const LONGEST_TEXT: usize = 3000;
-/// How nodes and gates say that a command ended, before and after a number. After a colon its output
-/// follows. Reports store the two as one text.
-const ENDINGS: [(&str, &str); 3] = [
-    ("exit status ", ""),
-    ("no end within ", " s"),
-    ("not done within ", " seconds"),
-];
 
 /// Also the webhook's JSON, and what its template sees. Texts that do not apply are empty.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -142,23 +137,6 @@ impl Notification {
         }
         whole
     }
-}
-
-/// The sentence up to where it says how a command ended.
-fn without_output(sentence: &Text) -> String {
-    let text = &sentence.plain();
-    let ends = ENDINGS.iter().flat_map(|(before, after)| {
-        text.match_indices(before).filter_map(move |(at, _)| {
-            let number = text.get(at + before.len()..)?;
-            let rest = number.trim_start_matches(|c: char| c == '-' || c.is_ascii_digit());
-            let output = rest
-                .strip_prefix(after)
-                .filter(|own| own.starts_with(':'))?;
-            Some(text.len() - output.len())
-        })
-    });
-    let kept = ends.min().and_then(|end| text.get(..end));
-    kept.map_or_else(|| text.clone(), |kept| format!("{kept}."))
 }
 
 /// At most `most` bytes, with a mark where something is missing.

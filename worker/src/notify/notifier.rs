@@ -15,8 +15,10 @@ use windlass_core::ids::ClusterName;
 use super::changes::{AnnouncedState, Announcement, ClusterPoll};
 use super::claims::claim_at_broker;
 use super::pacing::{PacingRules, PacingState};
+use super::printed::unquote;
 use crate::config::NotifyConfig;
 use crate::overview::Overview;
+use crate::overview::known::KnownCluster;
 use crate::ports::SharedStore;
 use crate::store::notifications::NotificationBatch;
 use crate::web::api::Api;
@@ -134,6 +136,15 @@ impl Notifier {
         Ok(verdict)
     }
 
+    /// Reminders of a refusal are made from its concern.
+    async fn overview(&self, cluster: &ClusterName) -> anyhow::Result<Overview> {
+        let mut known = KnownCluster::read(&self.api, cluster).await?;
+        if let Some(report) = &mut known.latest {
+            unquote(&mut report.outcome);
+        }
+        Ok(Overview::new(known))
+    }
+
     async fn poll_cluster(
         &self,
         cluster: &ClusterName,
@@ -141,7 +152,7 @@ impl Notifier {
     ) -> anyhow::Result<(Vec<Announcement>, PollVerdict)> {
         let store = &self.api.store;
         let newest = store.report_stored_last(cluster).await?.unwrap_or(0);
-        let overview = Overview::read(&self.api, cluster).await;
+        let overview = self.overview(cluster).await;
         let overview = overview.inspect_err(|error| self.log_once(error)).ok();
         let parts = overview.as_ref().map(Overview::parts).unwrap_or_default();
         let silent = overview.as_ref().map(Overview::silent_parts);

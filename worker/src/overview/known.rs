@@ -45,7 +45,7 @@ pub struct KnownCluster {
 }
 
 impl KnownCluster {
-    pub(super) async fn read(api: &Api, cluster: &ClusterName) -> Result<Self, StoreError> {
+    pub(crate) async fn read(api: &Api, cluster: &ClusterName) -> Result<Self, StoreError> {
         let store = &api.store;
         let rolling = api.live.trace(cluster);
         let mut latest = store.reports(Some(cluster), 1).await?.pop();

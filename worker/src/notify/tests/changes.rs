@@ -1,5 +1,5 @@
 use jiff::SignedDuration;
-use windlass_core::codes::plan;
+use windlass_core::codes::{checks, plan};
 use windlass_core::finding::Finding;
 use windlass_core::outcome::Outcome;
 use windlass_core::report::message::{Level, Message, Step, Text};
@@ -316,6 +316,13 @@ fn a_certificate_is_not_resolved_by_the_silence_of_a_node_that_lacked_it() {
     cluster.concerns.open.clear();
     cluster.parts.clear();
     assert_eq!(cluster.changes(), "");
+    for (headline, sent) in [("shop is unwell.", ""), ("It ends soon.", "Opened shop")] {
+        cluster.open(Certificate, "shop").message.headline = headline.into();
+        cluster.parts = of_shop(&["vps1"]);
+        assert_eq!(cluster.changes(), sent);
+        cluster.concerns.open.clear();
+        assert_eq!(cluster.changes(), "");
+    }
     cluster.silent_parts = of_shop(&["vps3"]);
     assert_eq!(cluster.changes(), "Resolved shop");
 }
@@ -345,4 +352,36 @@ fn what_a_command_printed_is_in_no_notification() {
             assert!(!sent.contains("hunter2"), "{sent}");
         }
     }
+}
+
+#[test]
+fn the_claim_of_one_change_does_not_cover_the_next() {
+    let (mut cluster, mut claims) = (Watched::new(), NotificationClaims::default());
+    cluster.open(SiteDown, "sites");
+    for (worker, site) in [("a", "blog"), ("a", "shop"), ("b", "mail")] {
+        let key = (SiteDown, "sites".to_owned());
+        cluster.parts.insert(key, [site.to_owned()].into());
+        let mut found = cluster.poll();
+        cluster.pass(3);
+        found.extend(cluster.poll());
+        assert_eq!(claims.claim(worker, &found, cluster.now).len(), 1, "{site}");
+    }
+}
+
+#[test]
+fn a_refusal_is_announced_without_what_checks_printed() {
+    let mut cluster = Watched::new();
+    let printed = "nginx -t failed with exit status 1\n  wrong password hunter2";
+    let findings = [
+        Finding::error(checks::CHECK_REFUSED, printed).on(&"vps1".parse().unwrap()),
+        Finding::error(plan::FROZEN, "it is Friday"),
+        Finding::warning(plan::BESIDE, "vps1: hunter2"),
+    ];
+    let findings = findings.into_iter().collect();
+    cluster.report("refused", "a").outcome = Outcome::Refused { findings };
+    let sent = cluster.poll()[0].notification.whole(4000);
+    for words in ["refused the rendered configuration", "WL301", "is Friday"] {
+        assert!(sent.contains(words), "{words}: {sent}");
+    }
+    assert!(!sent.contains("hunter2"), "{sent}");
 }

@@ -180,6 +180,7 @@ fn a_cause_counts_once_and_what_is_not_known_is_not_called_well() {
             concern(ConcernKind::NodeAway, false),
             concern(ConcernKind::NodeAway, false),
             concern(ConcernKind::Certificate, true),
+            concern(ConcernKind::Members, true),
         ],
         unknown: [ConcernKind::NodeAway, ConcernKind::SiteDown].into(),
     };
@@ -189,5 +190,7 @@ fn a_cause_counts_once_and_what_is_not_known_is_not_called_well() {
     for sample in ["\"node-away\"} 2", "\"certificate\"} 0", "\"stuck\"} 0"] {
         assert!(text.contains(sample), "{sample}: {text}");
     }
-    assert!(!text.contains("site-down"), "{text}");
+    for absent in ["site-down", "members"] {
+        assert!(!text.contains(absent), "{text}");
+    }
 }

@@ -1,0 +1,65 @@
+//! Takes what programs printed out of what is announced. It may hold secrets that no rule can tell from
+//! other words, and a target is another party's server.
+
+use windlass_core::codes::{self, Code, checks, nodes, plan};
+use windlass_core::finding::{Finding, Severity};
+use windlass_core::outcome::Outcome;
+use windlass_core::report::message::Text;
+
+/// How nodes and gates say that a command ended, before and after a number. After a colon its output
+/// follows. Reports store the two as one text.
+const ENDINGS: [(&str, &str); 3] = [
+    ("exit status ", ""),
+    ("no end within ", " s"),
+    ("not done within ", " seconds"),
+];
+/// Their messages quote a check, a step, or what a component asks a new machine.
+const QUOTING: [Code; 8] = [
+    checks::CHECK_REFUSED,
+    checks::CHECK_WARNED,
+    checks::CHECK_TIMED_OUT,
+    checks::CHECK_KILLED,
+    nodes::STEP_FAILED,
+    plan::ENDS,
+    plan::BLOCKED,
+    plan::NOT_ASKED,
+];
+
+/// Leaves a refusal its errors, and of those that quote a program only what their codes stand for.
+pub(super) fn unquote(outcome: &mut Outcome) {
+    if let Outcome::Refused { findings } = outcome {
+        let all = std::mem::take(findings).into_iter();
+        let errors = all.filter(|own| own.severity == Severity::Error);
+        *findings = errors.map(unquoted).collect();
+    }
+}
+
+fn unquoted(finding: Finding) -> Finding {
+    let entry = codes::all().find(|own| own.code == finding.code);
+    let Some(entry) = entry.filter(|own| QUOTING.contains(&own.code)) else {
+        return finding;
+    };
+    let of = finding.component.as_ref().map(|own| format!(" ({own})"));
+    Finding {
+        at: finding.at,
+        node: finding.node,
+        ..Finding::error(entry.code, entry.title.to_owned() + &of.unwrap_or_default())
+    }
+}
+
+/// The sentence up to where it says how a command ended.
+pub(super) fn without_output(sentence: &Text) -> String {
+    let text = &sentence.plain();
+    let ends = ENDINGS.iter().flat_map(|(before, after)| {
+        text.match_indices(before).filter_map(move |(at, _)| {
+            let number = text.get(at + before.len()..)?;
+            let rest = number.trim_start_matches(|c: char| c == '-' || c.is_ascii_digit());
+            let output = rest
+                .strip_prefix(after)
+                .filter(|own| own.starts_with(':'))?;
+            Some(text.len() - output.len())
+        })
+    });
+    let kept = ends.min().and_then(|end| text.get(..end));
+    kept.map_or_else(|| text.clone(), |kept| format!("{kept}."))
+}
