@@ -11,15 +11,16 @@ use tokio_util::sync::CancellationToken;
 use windlass_core::ids::ClusterName;
 use windlass_core::model::http_routing::{Routing, reach};
 use windlass_core::model::names::{HostName, Label};
-use windlass_core::model::{Model, Site, derive};
+use windlass_core::model::{Model, Placement, Site, derive};
 
 use crate::acme::{DnsLookup, Resolver};
 use crate::roll::cluster_survey::SurveyCache;
-use crate::roll::survey_details::SiteDns;
+use crate::roll::survey_details::SiteLookup;
 
 const TICK: Duration = Duration::from_secs(2);
-/// Until all names are looked up again; new ones are at once.
 const EVERY: Duration = Duration::from_secs(600);
+/// For the sites that are not known to lead here.
+const UNWELL_EVERY: Duration = Duration::from_secs(60);
 /// Public resolvers limit the questions of one client.
 const AT_ONCE: usize = 4;
 
@@ -38,30 +39,34 @@ impl DnsSurvey {
     }
 
     async fn survey_for_ever(&self) {
-        let (mut due, mut surveyed, mut lookups) = (Instant::now(), None, Lookups::new());
+        let (mut all_due, mut due) = (Instant::now(), Instant::now());
+        let (mut surveyed, mut lookups) = (None, Lookups::new());
         loop {
             sleep(TICK).await;
             let nodes = self.surveys.get(&self.cluster).nodes;
             let Some(model) = nodes.map(|own| Arc::clone(&own.model)) else {
                 continue;
             };
-            if Instant::now() >= due {
-                lookups.clear();
-                due = Instant::now() + EVERY;
-            } else if surveyed
+            let is_known = surveyed
                 .as_ref()
-                .is_some_and(|own| Arc::ptr_eq(own, &model))
-            {
+                .is_some_and(|own| Arc::ptr_eq(own, &model));
+            if is_known && Instant::now() < due {
                 continue;
             }
-            let names = model.sites.values().flat_map(|site| hosts(site));
-            let new: BTreeSet<_> = names.filter(|own| !lookups.contains_key(own)).collect();
-            let asked = stream::iter(new).map(|host| self.look_up(host));
+            if Instant::now() >= all_due {
+                lookups.clear();
+                all_due = Instant::now() + EVERY;
+            }
+            let sites = judged(&model, &lookups);
+            let unwell = model.sites.iter();
+            let unwell = unwell.filter(|(name, _)| sites.get(*name) != Some(&SiteLookup::Here));
+            let names: BTreeSet<_> = unwell.flat_map(|(_, site)| hosts(site)).collect();
+            let asked = stream::iter(names).map(|host| self.look_up(host));
             lookups.extend(asked.buffer_unordered(AT_ONCE).collect::<Vec<_>>().await);
             let sites = Arc::new(judged(&model, &lookups));
             self.surveys
                 .change_with_details(&self.cluster, |_, details| details.dns = sites);
-            surveyed = Some(model);
+            (surveyed, due) = (Some(model), Instant::now() + UNWELL_EVERY);
         }
     }
 
@@ -77,15 +82,20 @@ fn hosts(site: &Site) -> impl Iterator<Item = HostName> {
     names.filter_map(|own| own.as_str().parse().ok())
 }
 
-/// Each site by the worst of its names. A name without an answer says nothing.
-fn judged(model: &Model, lookups: &Lookups) -> BTreeMap<Label, SiteDns> {
+/// Each site by the worst of its names. It leads here only if all of them do.
+fn judged(model: &Model, lookups: &Lookups) -> BTreeMap<Label, SiteLookup> {
     let zones = derive::zones(model);
-    let of_nodes = model.nodes.values().flat_map(|own| own.addresses.values());
-    let of_nodes: BTreeSet<IpAddr> = of_nodes.map(|own| own.value).collect();
+    let edge = Placement::Role(model.cluster.edge.role.clone());
+    let nodes = model
+        .nodes_of(&edge)
+        .into_iter()
+        .filter_map(|name| model.nodes.get(name));
+    let of_edge = nodes.flat_map(|own| own.addresses.values());
+    let of_edge: BTreeSet<IpAddr> = of_edge.map(|own| own.value).collect();
     let judge = |host: HostName| {
         let found = match lookups.get(&host)? {
             DnsLookup::These(found) => found,
-            DnsLookup::Nothing => return Some(SiteDns::Nowhere(host)),
+            DnsLookup::Nothing => return Some(SiteLookup::Nowhere(host)),
             DnsLookup::Unknown(_) => return None,
         };
         // A zone may name a router's address, behind which a node stands.
@@ -94,13 +104,16 @@ fn judged(model: &Model, lookups: &Lookups) -> BTreeMap<Label, SiteDns> {
             Routing::Elsewhere | Routing::Nowhere => Vec::new(),
         };
         let is_ours =
-            |own: &IpAddr| of_nodes.contains(own) || ways.iter().any(|way| way.address == *own);
+            |own: &IpAddr| of_edge.contains(own) || ways.iter().any(|way| way.address == *own);
         let foreign = found.iter().filter(|own| !is_ours(own)).min();
-        Some(foreign.map_or(SiteDns::Here, |own| SiteDns::Elsewhere(host, *own)))
+        Some(foreign.map_or(SiteLookup::Here, |own| SiteLookup::Elsewhere(host, *own)))
     };
-    let sites = model.sites.iter();
-    let sites =
-        sites.filter_map(|(name, site)| Some((name.clone(), hosts(site).filter_map(judge).min()?)));
+    let sites = model.sites.iter().filter_map(|(name, site)| {
+        let all: Vec<_> = hosts(site).map(judge).collect();
+        let is_unsure = all.contains(&None);
+        let worst = all.into_iter().flatten().min()?;
+        (worst != SiteLookup::Here || !is_unsure).then(|| (name.clone(), worst))
+    });
     sites.collect()
 }
 
@@ -136,15 +149,15 @@ mod tests {
             ["192.0.2.1", "2001:db8::7"].map(|own| own.parse().unwrap());
         let here = || DnsLookup::These(vec![own]);
         let silent = || DnsLookup::Unknown(String::new());
-        assert_eq!(of(here(), here()), Some(SiteDns::Here));
+        assert_eq!(of(here(), here()), Some(SiteLookup::Here));
         assert_eq!(
             of(here(), DnsLookup::These(vec![own, foreign])),
-            Some(SiteDns::Elsewhere(b.clone(), foreign))
+            Some(SiteLookup::Elsewhere(b.clone(), foreign))
         );
         assert_eq!(
             of(DnsLookup::Nothing, silent()),
-            Some(SiteDns::Nowhere(a.clone()))
+            Some(SiteLookup::Nowhere(a.clone()))
         );
-        assert_eq!(of(silent(), silent()), None);
+        assert_eq!(of(here(), silent()), None);
     }
 }

@@ -86,7 +86,7 @@ impl Surveyor {
             commits.extend(rolling.as_ref().map(|trace| trace.commit.clone()));
             self.credit(commits).await;
             let is_news = surveyed != Some(self.history.stored_last);
-            if rolling.is_some() || !(is_news || Instant::now() >= due) {
+            if self.is_busy() || !(is_news || Instant::now() >= due) {
                 continue;
             }
             surveyed = Some(self.history.stored_last);
@@ -102,6 +102,13 @@ impl Surveyor {
                 self.render().await;
             }
         }
+    }
+
+    /// While this worker changes nodes, their answers say little.
+    fn is_busy(&self) -> bool {
+        let reconciler = &self.deployer.reconciler;
+        let (_, details) = self.surveys.with_details(&reconciler.cluster);
+        details.rollback.is_some() || reconciler.roller.live.trace(&reconciler.cluster).is_some()
     }
 
     async fn credit(&self, mut commits: BTreeSet<String>) {
@@ -161,7 +168,7 @@ impl Surveyor {
             Some(hand_changes::of_node(&defined.nodes, node, state))
         });
         let changes = join_all(drifted).await.into_iter().flatten().collect();
-        if reconciler.roller.live.trace(cluster).is_some() {
+        if self.is_busy() {
             return true;
         }
         let known = before.nodes.as_ref().map(|own| &own.faults);

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use windlass_core::codes::plan::CANCELLED;
 use windlass_core::fence::next_generation;
 use windlass_core::finding::Finding;
-use windlass_core::ids::{NodeName, short_commit};
+use windlass_core::ids::{ClusterName, NodeName, short_commit};
 use windlass_core::observed::{AttemptPhase, Observed};
 use windlass_core::outcome::Outcome;
 use windlass_core::plan::{TakingBack, taken_back};
@@ -22,7 +22,8 @@ use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::EventError;
 use crate::ports::Fence;
 use crate::queue::{Event, OperatorRequest, RollbackRequest};
-use crate::roll::survey_details::{RollbackTurn, ShownRollback};
+use crate::roll::cluster_survey::SurveyCache;
+use crate::roll::survey_details::RollbackTurn;
 use crate::roll::take_back::{self, TakeBack};
 use crate::roll::{RollPermit, observe};
 use crate::store::latest_roll::{LatestRoll, ROLLBACK};
@@ -32,6 +33,25 @@ pub(super) struct Rollback<'a, F> {
     pub(super) pipeline: &'a Pipeline,
     pub(super) sharing: &'a SharedRolls,
     pub(super) reports: Reports<'a>,
+}
+
+/// Shows a rollback until it is dropped, however that ends.
+struct ShownRollback<'a> {
+    surveys: &'a SurveyCache,
+    cluster: &'a ClusterName,
+}
+
+impl ShownRollback<'_> {
+    fn show(&self, turn: Option<RollbackTurn>) {
+        self.surveys
+            .change_with_details(self.cluster, |_, details| details.rollback = turn);
+    }
+}
+
+impl Drop for ShownRollback<'_> {
+    fn drop(&mut self) {
+        self.show(None);
+    }
 }
 
 pub(super) fn requested(event: &Event) -> Option<RollbackRequest> {

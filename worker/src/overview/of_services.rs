@@ -13,6 +13,7 @@ use super::concern::{Concern, ConcernKind};
 use super::dead_events;
 use super::known::KnownCluster;
 use crate::certificates::CertificateView;
+use crate::roll::cluster_survey::SURE_AFTER;
 use crate::roll::survey_details::RepositoryState;
 
 /// A member that restarts, or a connection that is made again, needs nobody.
@@ -121,10 +122,10 @@ fn broker(known: &KnownCluster) -> Option<Concern> {
 }
 
 fn repository(known: &KnownCluster) -> Option<Concern> {
-    let RepositoryState::Away { why, lasting } = &known.details.repository else {
+    let RepositoryState::Away { why, since, polls } = &known.details.repository else {
         return None;
     };
-    let since = moment(lasting.since, &known.now);
+    let since = moment(*since, &known.now);
     let message = Message::new(
         Level::Attention,
         format!("The Git server is away since {since}."),
@@ -140,6 +141,6 @@ fn repository(known: &KnownCluster) -> Option<Concern> {
         message,
         path: known.path(""),
         urgent: false,
-        silenced: !lasting.is_sure(),
+        silenced: *polls < SURE_AFTER,
     })
 }

@@ -14,10 +14,10 @@ use windlass_core::report::drift::HandChange;
 use windlass_core::report::message::Step;
 use windlass_core::report::status::ClusterFacts;
 
-use super::survey_details::SurveyDetails;
+use super::survey_details::{RepositoryState, SurveyDetails};
 
 /// So many surveys in a row must find a fault before it counts: one may be chance.
-const SURE_AFTER: u32 = 3;
+pub(crate) const SURE_AFTER: u32 = 3;
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -100,7 +100,7 @@ impl Lasting {
         lasting.collect()
     }
 
-    pub(super) fn after(known: Option<&Self>, now: Timestamp) -> Self {
+    fn after(known: Option<&Self>, now: Timestamp) -> Self {
         Self {
             since: known.map_or(now, |known| known.since),
             surveys: known.map_or(1, |known| known.surveys.saturating_add(1)),
@@ -147,6 +147,23 @@ impl SurveyCache {
         let (survey, details) = all.entry(cluster.clone()).or_default();
         change(survey, details);
         survey.version += 1;
+    }
+
+    /// After a poll of the branch. `away`: why the Git server did not answer.
+    pub(crate) fn put_poll(&self, cluster: &ClusterName, away: Option<String>, now: Timestamp) {
+        let before = self.with_details(cluster).1.repository;
+        let (since, polls) = match &before {
+            RepositoryState::Away { since, polls, .. } => (*since, polls.saturating_add(1)),
+            RepositoryState::Unpolled | RepositoryState::Answers => (now, 1),
+        };
+        let state = away.map_or(RepositoryState::Answers, |why| RepositoryState::Away {
+            why,
+            since,
+            polls,
+        });
+        if state != before {
+            self.change_with_details(cluster, |_, details| details.repository = state);
+        }
     }
 
     /// After a look.

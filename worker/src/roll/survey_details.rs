@@ -5,10 +5,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use windlass_core::ids::{ClusterName, NodeName};
+use windlass_core::ids::NodeName;
 use windlass_core::model::names::{HostName, Label};
-
-use super::cluster_survey::{Lasting, SurveyCache};
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -19,12 +17,12 @@ pub(crate) struct SurveyDetails {
     pub(crate) systems: Arc<BTreeMap<NodeName, NodeSystem>>,
     pub(crate) rollback: Option<RollbackTurn>,
     /// By site; without those that were not looked up, or got no answer.
-    pub(crate) dns: Arc<BTreeMap<Label, SiteDns>>,
+    pub(crate) dns: Arc<BTreeMap<Label, SiteLookup>>,
 }
 
 /// Where a site's names lead in public DNS; the worst first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum SiteDns {
+pub(crate) enum SiteLookup {
     Nowhere(HostName),
     Elsewhere(HostName, IpAddr),
     Here,
@@ -39,7 +37,9 @@ pub(crate) enum RepositoryState {
     Answers,
     Away {
         why: String,
-        lasting: Lasting,
+        since: Timestamp,
+        /// How many in a row failed.
+        polls: u32,
     },
 }
 
@@ -59,41 +59,4 @@ pub(crate) struct RollbackTurn {
     /// The one that goes back now.
     pub(crate) node: NodeName,
     pub(crate) back: Vec<NodeName>,
-}
-
-/// Shows a rollback until it is dropped, however that ends.
-pub(crate) struct ShownRollback<'a> {
-    pub(crate) surveys: &'a SurveyCache,
-    pub(crate) cluster: &'a ClusterName,
-}
-
-impl ShownRollback<'_> {
-    pub(crate) fn show(&self, turn: Option<RollbackTurn>) {
-        self.surveys
-            .change_with_details(self.cluster, |_, details| details.rollback = turn);
-    }
-}
-
-impl Drop for ShownRollback<'_> {
-    fn drop(&mut self) {
-        self.show(None);
-    }
-}
-
-impl SurveyCache {
-    /// After a poll of the branch. `away`: why the Git server did not answer.
-    pub(crate) fn put_poll(&self, cluster: &ClusterName, away: Option<String>, now: Timestamp) {
-        let before = self.with_details(cluster).1.repository;
-        let known = match &before {
-            RepositoryState::Away { lasting, .. } => Some(lasting),
-            RepositoryState::Unpolled | RepositoryState::Answers => None,
-        };
-        let state = away.map_or(RepositoryState::Answers, |why| RepositoryState::Away {
-            why,
-            lasting: Lasting::after(known, now),
-        });
-        if state != before {
-            self.change_with_details(cluster, |_, details| details.repository = state);
-        }
-    }
 }

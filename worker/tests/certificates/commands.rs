@@ -172,7 +172,7 @@ fn a_way_that_is_broken_is_a_finding_that_names_the_node() {
     let first = failure();
     place.said(0, &["renew", "blog", "--force"]);
     place.wait("another failure", || {
-        failure().is_some_and(|at| Some(at) != first)
+        failure().is_some_and(|at| at.is_string() && Some(at) != first)
     });
     // A worker that starts checks the certificates at once.
     drop(worker);

@@ -23,7 +23,7 @@ use crate::certificates::CertificateView;
 use crate::overview::concern::ConcernKind;
 use crate::overview::headline::StateMark;
 use crate::roll::cluster_survey::NodeSurvey;
-use crate::roll::survey_details::SiteDns;
+use crate::roll::survey_details::SiteLookup;
 
 static SITES: Template = Template::new(include_str!("sites.html"));
 
@@ -104,11 +104,11 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
 }
 
 /// What is wrong with it in public DNS.
-fn astray(dns: &SiteDns) -> Option<String> {
+fn astray(dns: &SiteLookup) -> Option<String> {
     match dns {
-        SiteDns::Nowhere(host) => Some(format!("{host} has no address")),
-        SiteDns::Elsewhere(host, address) => Some(format!("{host} leads to {address}")),
-        SiteDns::Here => None,
+        SiteLookup::Nowhere(host) => Some(format!("{host} has no address")),
+        SiteLookup::Elsewhere(host, address) => Some(format!("{host} leads to {address}")),
+        SiteLookup::Here => None,
     }
 }
 
