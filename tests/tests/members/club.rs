@@ -34,6 +34,12 @@ gates:
     command: 'test ! -e /etc/cut # to {{ other.name }}'
 ";
 
+const LAMP: &str = "name: lamp
+on: { role: club }
+files: [{ path: /etc/lamp, content: dark }]
+watch: [{ label: it is lit, command: grep -q lit /etc/lamp }]
+";
+
 /// Would have two members stopped, and filled anew.
 const FORGED: &str = r#"{
 "wanted": {"at": "2999-01-01T00:00:00Z", "value": ["vps1"]},
@@ -296,11 +302,17 @@ fn whole_life_under_two_workers_that_wait_for_the_network_and_begin_once() -> Re
     cluster.replace(CLUB, "  bootstrap:\n", counted)?;
     cluster.append(CLUB, "after: [wire]\n")?;
     cluster.write("components/wire/component.yaml", WIRE)?;
-    cluster.commit("Add a club")?;
+    // Both are looking after something else when the club comes.
+    cluster.write("components/lamp/component.yaml", LAMP)?;
+    cluster.git(&["add", "--all", ":!components/club", ":!components/wire"])?;
+    cluster.git(&["commit", "--quiet", "--message", "Add a lamp"])?;
     cluster.push()?;
     let one = cluster.one_of_several(&broker, "v0", 0)?;
     let workers = [one, cluster.one_of_several(&broker, "v0", 1)?];
     let both_log = |words| workers.iter().try_for_each(|own| logs(own, 0, words));
+    both_log("lamp is not as it should be.")?;
+    cluster.commit("Add a club")?;
+    cluster.push()?;
     let begun = || {
         let ask = "cat /var/tmp/begun 2>/dev/null | wc -l";
         let counts = THREE.map(|name| Ok(lab.node(name).sh(ask)?.trim().to_owned()));

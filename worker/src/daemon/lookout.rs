@@ -30,6 +30,14 @@ pub(super) struct Lookout<F> {
     memory: Memory,
     /// The sentences that were logged last.
     told: BTreeMap<ComponentName, String>,
+    /// The commit that was last logged as unreadable.
+    unreadable: Option<String>,
+}
+
+struct RolledCommit {
+    id: String,
+    /// `None` where nothing needs looks.
+    looks: Option<(Arc<Model>, Wanted)>,
 }
 
 impl<F: Fleet> Lookout<F> {
@@ -39,6 +47,7 @@ impl<F: Fleet> Lookout<F> {
             deployer,
             memory: Memory::of_worker(),
             told: BTreeMap::new(),
+            unreadable: None,
         }
     }
 
@@ -49,79 +58,76 @@ impl<F: Fleet> Lookout<F> {
     }
 
     async fn look_for_ever(&mut self) {
-        let mut recorded = self.recorded().await;
-        let mut commit = recorded.clone();
-        let mut known = self.read(&mut commit).await;
+        let mut known: Option<RolledCommit> = None;
         loop {
+            let own = self.rolled_out.borrow_and_update().clone();
+            if let Some(other) = self.other_commit(known.as_ref()).await {
+                known = self.read(other).await.or(known);
+            }
+            if let (Some(known), Some(own)) = (&mut known, own)
+                && let Some((_, wanted)) = known.looks.as_mut().filter(|_| known.id == own.commit)
+            {
+                wanted.rolled_out = own.ended;
+            }
             match &known {
-                Some((model, wanted)) => self.look_until_a_roll(model, wanted).await,
-                None => {
-                    if commit.is_some() {
+                Some(
+                    commit @ RolledCommit {
+                        looks: Some((model, wanted)),
+                        ..
+                    },
+                ) => {
+                    self.look_until_a_roll(commit, model, wanted).await;
+                }
+                _ => {
+                    if known.is_some() {
                         self.publish(&[]);
                     }
-                    if let Some(other) = self.rolled_elsewhere(recorded.as_ref()).await {
-                        (recorded, commit) = (Some(other.clone()), Some(other));
-                        known = self.read(&mut commit).await;
-                        continue;
-                    }
+                    while !self.has_rolled(known.as_ref(), IDLE_PAUSE).await {}
                 }
             }
-            let Some(rolled) = self.rolled_out.borrow_and_update().clone() else {
-                continue;
-            };
-            if commit.as_ref() != Some(&rolled.commit) {
-                self.memory.forget_failures();
-                (recorded, commit) = (self.recorded().await, Some(rolled.commit));
-                known = self.read(&mut commit).await;
-            }
-            if let Some((_, wanted)) = &mut known {
-                wanted.rolled_out = rolled.ended;
-            }
         }
     }
 
-    async fn recorded(&self) -> Option<String> {
+    /// The commit that is rolled out, if it is not the known one. Any worker may have rolled it, and that
+    /// one may be lost together with the members.
+    async fn other_commit(&self, known: Option<&RolledCommit>) -> Option<String> {
         let reconciler = &self.deployer.reconciler;
         let record = reconciler.store.cluster(&reconciler.cluster).await;
-        record.ok()?.rolled
+        let rolled = record.ok()?.rolled;
+        rolled.filter(|id| known.is_none_or(|known| known.id != *id))
     }
 
-    /// Waits until the database has another commit as rolled out: the worker that rolled it may be lost
-    /// together with the members. `None`: this one has ended a roll first.
-    async fn rolled_elsewhere(&mut self, known: Option<&String>) -> Option<String> {
-        loop {
-            if timeout(IDLE_PAUSE, self.rolled_out.changed()).await.is_ok() {
-                return None;
-            }
-            let recorded = self.recorded().await;
-            if recorded.is_some() && recorded.as_ref() != known {
-                return recorded;
-            }
-        }
+    /// Waits for `pause`, or until this worker has ended a roll.
+    async fn has_rolled(&mut self, known: Option<&RolledCommit>, pause: Duration) -> bool {
+        timeout(pause, self.rolled_out.changed()).await.is_ok()
+            || self.other_commit(known).await.is_some()
     }
 
-    /// `None` where nothing needs looks. Until this worker has seen the commit rolled out, who is wanted
-    /// in it does not count: another worker may have rolled a later one.
-    async fn read(&self, commit: &mut Option<String>) -> Option<(Arc<Model>, Wanted)> {
-        let source = &self.deployer.reconciler.pipeline.source;
-        let snapshot = match source.snapshot(commit.as_ref()?).await {
+    /// Until this worker has seen the commit rolled out, who is wanted in it does not count: another
+    /// worker may have rolled a later one.
+    async fn read(&mut self, id: String) -> Option<RolledCommit> {
+        let reconciler = &self.deployer.reconciler;
+        let snapshot = match reconciler.pipeline.source.snapshot(&id).await {
             Ok(snapshot) => snapshot,
             Err(error) => {
-                let cluster = &self.deployer.reconciler.cluster;
-                tracing::warn!(%cluster, %error, "cannot read the commit that was rolled out; no looks until the next sweep");
-                *commit = None;
+                if self.unreadable.replace(id.clone()) != Some(id) {
+                    let cluster = &reconciler.cluster;
+                    tracing::warn!(%cluster, %error, "cannot read the commit that was rolled out yet; looks go by the one before, if any");
+                }
                 return None;
             }
         };
+        self.memory.forget_failures();
         let loading = tokio::task::spawn_blocking(move || {
             let model = model::load(&snapshot).model?;
             let wanted = Wanted::new(&model, &component::load(&snapshot).0, Timestamp::UNIX_EPOCH)?;
             Some((model, wanted))
         });
-        loading.await.ok()?
+        let looks = loading.await.ok().flatten();
+        Some(RolledCommit { id, looks })
     }
 
-    async fn look_until_a_roll(&mut self, model: &Model, wanted: &Wanted) {
+    async fn look_until_a_roll(&mut self, commit: &RolledCommit, model: &Model, wanted: &Wanted) {
         let deployer = Arc::clone(&self.deployer);
         let (cluster, fleet) = (
             &deployer.reconciler.cluster,
@@ -155,10 +161,7 @@ impl<F: Fleet> Lookout<F> {
                 .standings
                 .iter()
                 .for_each(|standing| self.tell(standing));
-            if timeout(round.pause, self.rolled_out.changed())
-                .await
-                .is_ok()
-            {
+            if self.has_rolled(Some(commit), round.pause).await {
                 return;
             }
         }
