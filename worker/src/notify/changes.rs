@@ -170,7 +170,10 @@ impl AnnouncedState {
         let is_other =
             |own: &OpenConcern| own.unheard && own.headline != concern.message.headline.plain();
         match known {
-            Some(known) if is_other(&known) && !concern.silenced => Some(new),
+            Some(known) if is_other(&known) && !concern.silenced => Some(OpenConcern {
+                parts: known.parts,
+                ..new
+            }),
             Some(known) if known.announced || !concern.silenced => Some(known),
             _ if !concern.silenced => Some(new),
             known if concern.kind == ConcernKind::Refused => {
@@ -235,6 +238,7 @@ impl OpenConcern {
     fn announce(&mut self, concern: &Concern, poll: &ClusterPoll<'_>) -> Option<Announcement> {
         let is_due = poll.now >= self.due;
         let became_urgent = self.announced && concern.urgent && !self.urgent;
+        let is_kept = !self.parts.is_empty();
         let parts = poll.parts.get(&(self.kind, self.subject.clone()));
         let mut parts = parts.cloned().unwrap_or_default();
         parts.extend(self.silent_parts(poll));
@@ -250,7 +254,12 @@ impl OpenConcern {
         self.urgent |= concern.urgent;
         if !std::mem::replace(&mut self.announced, true) {
             self.due = later(poll.now, DAY);
-            return Some(self.announcement(NotificationChange::Opened, &message, poll));
+            let mut opened = self.announcement(NotificationChange::Opened, &message, poll);
+            if is_kept {
+                // It was never resolved, so another worker's claim of its first opening stands.
+                opened.key = format!("{}/{}", opened.key, Digest::of(self.headline.as_bytes()));
+            }
+            return Some(opened);
         }
         let opening = if is_due {
             self.due = later(poll.now, WEEK);

@@ -13,13 +13,12 @@ const ENDINGS: [(&str, &str); 3] = [
     ("no end within ", " s"),
     ("not done within ", " seconds"),
 ];
-/// Their messages quote a check, a step, or what a component asks a new machine.
-const QUOTING: [Code; 8] = [
+/// Their messages quote a check, or what a component asks a new machine.
+const QUOTING: [Code; 7] = [
     checks::CHECK_REFUSED,
     checks::CHECK_WARNED,
     checks::CHECK_TIMED_OUT,
     checks::CHECK_KILLED,
-    nodes::STEP_FAILED,
     plan::ENDS,
     plan::BLOCKED,
     plan::NOT_ASKED,
@@ -34,7 +33,9 @@ pub(super) fn unquote(outcome: &mut Outcome) {
     }
 }
 
-fn unquoted(finding: Finding) -> Finding {
+fn unquoted(mut finding: Finding) -> Finding {
+    // Its hint is the last line of the node's log.
+    finding.hint.take_if(|_| finding.code == nodes::STEP_FAILED);
     let entry = codes::all().find(|own| own.code == finding.code);
     let Some(entry) = entry.filter(|own| QUOTING.contains(&own.code)) else {
         return finding;

@@ -1,5 +1,5 @@
 use jiff::SignedDuration;
-use windlass_core::codes::{checks, plan};
+use windlass_core::codes::{checks, nodes, plan};
 use windlass_core::finding::Finding;
 use windlass_core::outcome::Outcome;
 use windlass_core::report::message::{Level, Message, Step, Text};
@@ -306,7 +306,8 @@ fn a_certificate_is_not_resolved_by_the_silence_of_a_node_that_lacked_it() {
     };
     cluster.open(Certificate, "shop");
     cluster.parts = of_shop(&["vps1", "vps2"]);
-    assert_eq!(cluster.changes(), "Opened shop");
+    let mut claims = NotificationClaims::default();
+    assert_eq!(claims.claim("a", &cluster.poll(), cluster.now).len(), 1);
     cluster.parts = of_shop(&["vps2"]);
     cluster.silent_parts = of_shop(&["vps1", "vps3"]);
     for _ in 0..2 {
@@ -316,10 +317,10 @@ fn a_certificate_is_not_resolved_by_the_silence_of_a_node_that_lacked_it() {
     cluster.concerns.open.clear();
     cluster.parts.clear();
     assert_eq!(cluster.changes(), "");
-    for (headline, sent) in [("shop is unwell.", ""), ("It ends soon.", "Opened shop")] {
+    for (headline, sent) in [("shop is unwell.", 0), ("It ends soon.", 1)] {
         cluster.open(Certificate, "shop").message.headline = headline.into();
-        cluster.parts = of_shop(&["vps1"]);
-        assert_eq!(cluster.changes(), sent);
+        let found = cluster.poll();
+        assert_eq!(claims.claim("b", &found, cluster.now).len(), sent);
         cluster.concerns.open.clear();
         assert_eq!(cluster.changes(), "");
     }
@@ -374,13 +375,13 @@ fn a_refusal_is_announced_without_what_checks_printed() {
     let printed = "nginx -t failed with exit status 1\n  wrong password hunter2";
     let findings = [
         Finding::error(checks::CHECK_REFUSED, printed).on(&"vps1".parse().unwrap()),
-        Finding::error(plan::FROZEN, "it is Friday"),
+        Finding::error(nodes::STEP_FAILED, "the disk is full").hint("check hunter2"),
         Finding::warning(plan::BESIDE, "vps1: hunter2"),
     ];
     let findings = findings.into_iter().collect();
     cluster.report("refused", "a").outcome = Outcome::Refused { findings };
     let sent = cluster.poll()[0].notification.whole(4000);
-    for words in ["refused the rendered configuration", "WL301", "is Friday"] {
+    for words in ["refused the rendered configuration", "WL301", "is full"] {
         assert!(sent.contains(words), "{words}: {sent}");
     }
     assert!(!sent.contains("hunter2"), "{sent}");
