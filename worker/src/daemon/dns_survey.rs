@@ -62,7 +62,11 @@ impl DnsSurvey {
             let unwell = unwell.filter(|(name, _)| sites.get(*name) != Some(&SiteLookup::Here));
             let names: BTreeSet<_> = unwell.flat_map(|(_, site)| hosts(site)).collect();
             let asked = stream::iter(names).map(|host| self.look_up(host));
-            lookups.extend(asked.buffer_unordered(AT_ONCE).collect::<Vec<_>>().await);
+            for (host, found) in asked.buffer_unordered(AT_ONCE).collect::<Vec<_>>().await {
+                if !matches!(found, DnsLookup::Unknown(_)) {
+                    lookups.insert(host, found);
+                }
+            }
             let sites = Arc::new(judged(&model, &lookups));
             self.surveys
                 .change_with_details(&self.cluster, |_, details| details.dns = sites);
