@@ -49,11 +49,14 @@ use crate::web::api::Api;
 use crate::web::page::CommitSources;
 use crate::{acme, git};
 
+const LOCK_ATTEMPTS: u32 = 50;
+const LOCK_PAUSE: Duration = Duration::from_millis(100);
+
 /// Runs until SIGTERM or SIGINT, then until the active turn has ended.
 pub async fn run(config: Config) -> anyhow::Result<()> {
     keys::examine(&config);
     make_private(&config.state)?;
-    let _lock = lock_state(&config.state)?;
+    let _lock = lock_state(&config.state).await?;
     let store = Store::open(&config.state.join(DATABASE))?;
     let queue = queues::open(&config, &store)?;
     if let QueueBackend::Embedded(queue) = &queue {
@@ -208,20 +211,26 @@ fn make_private(dir: &Path) -> anyhow::Result<()> {
     created.with_context(|| format!("cannot create the state directory {}", dir.display()))
 }
 
-/// Keeps a second worker out of the state directory. The lock ends with the process.
-fn lock_state(state: &Path) -> anyhow::Result<fs::File> {
+/// Keeps a second worker out of the state directory. The lock ends with the process; if that was
+/// killed while it started a program, only once the child has got as far as `exec`.
+async fn lock_state(state: &Path) -> anyhow::Result<fs::File> {
     let path = state.join("worker.lock");
     let lock =
         fs::File::create(&path).with_context(|| format!("cannot create {}", path.display()))?;
-    match lock.try_lock() {
-        Ok(()) => Ok(lock),
-        Err(fs::TryLockError::WouldBlock) => {
-            bail!("another worker uses {}", state.display())
+    for attempt in 0..LOCK_ATTEMPTS {
+        match lock.try_lock() {
+            Ok(()) => return Ok(lock),
+            Err(fs::TryLockError::WouldBlock) if attempt == 0 => {
+                tracing::info!("waiting for the lock of the state directory");
+            }
+            Err(fs::TryLockError::WouldBlock) => {}
+            Err(fs::TryLockError::Error(error)) => {
+                return Err(error).with_context(|| format!("cannot lock {}", path.display()));
+            }
         }
-        Err(fs::TryLockError::Error(error)) => {
-            Err(error).with_context(|| format!("cannot lock {}", path.display()))
-        }
+        tokio::time::sleep(LOCK_PAUSE).await;
     }
+    bail!("another worker uses {}", state.display())
 }
 
 fn api(config: &Config, store: &Store, queue: &QueueBackend) -> Api {

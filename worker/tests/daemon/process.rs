@@ -190,6 +190,25 @@ fn one_worker_for_each_state_directory() {
 }
 
 #[test]
+fn a_lock_that_outlives_its_worker_for_a_moment_is_waited_for() {
+    let world = DaemonFixture::new();
+    world.push("name: [");
+    fs::create_dir(world.path("state")).unwrap();
+    let lock = fs::File::create(world.path("state/worker.lock")).unwrap();
+    lock.lock().unwrap();
+    let log = fs::File::create(world.path("log")).unwrap();
+    let _worker = Worker(world.command().stderr(log).spawn().unwrap());
+    let has_logged = |words| {
+        fs::read_to_string(world.path("log"))
+            .unwrap()
+            .contains(words)
+    };
+    wait("it to find the lock", || has_logged("waiting for the lock"));
+    drop(lock);
+    wait("it to start", || has_logged("the worker is ready"));
+}
+
+#[test]
 fn systemd_is_told_of_readiness_life_and_end() {
     let world = DaemonFixture::new();
     world.push("name: [");
