@@ -97,7 +97,7 @@ impl<F: Fleet> Lookout<F> {
         rolled.filter(|id| known.is_none_or(|known| known.id != *id))
     }
 
-    /// Waits for `pause`, or until this worker has ended a roll.
+    /// Whether this worker ends a roll within `pause`, or another commit is rolled out by then.
     async fn has_rolled(&mut self, known: Option<&RolledCommit>, pause: Duration) -> bool {
         timeout(pause, self.rolled_out.changed()).await.is_ok()
             || self.other_commit(known).await.is_some()
