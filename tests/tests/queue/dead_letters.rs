@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use futures_util::StreamExt as _;
+use futures_util::future::try_join_all;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::FieldTable;
 use lapin::{BasicProperties, Channel, Connection, ConnectionProperties};
@@ -17,6 +18,7 @@ use super::fixture::{BrokerFixture, SOON, cluster, event, on_each_broker, take};
 on_each_broker!(
     what_this_version_cannot_read_is_put_aside,
     what_nobody_ever_answers_is_given_up_by_the_broker,
+    programs_that_read_at_once_each_see_all_letters,
 );
 
 const LONG: Duration = Duration::from_secs(60);
@@ -234,5 +236,39 @@ async fn what_nobody_ever_answers_is_given_up_by_the_broker(version: Version) ->
     queue.replay(&Selection::one("poison")).await?;
     ensure!(take(&queue).await?.attempt == 1);
     queue.close().await;
+    Ok(())
+}
+
+async fn programs_that_read_at_once_each_see_all_letters(version: Version) -> Result<()> {
+    let place = BrokerFixture::start(version)?;
+    let url = place.broker.url("v0");
+    let first = place.queue(&url, "first", LONG)?;
+    dead(&first, 0).await?;
+    let stranger = Stranger::at(&url).await?;
+    for (id, kind) in [("a", "moved"), ("b", "moved"), ("c", "sweep")] {
+        let (key, body) = (format!("cluster.example.{kind}"), event(id));
+        let body = serde_json::to_string(&body)?;
+        stranger.send_to("windlass.v1.dead", &key, &body).await?;
+    }
+    let others = [place.queue(&url, "2", LONG)?, place.queue(&url, "3", LONG)?];
+    let readers = others.iter().chain([&first]).map(|queue| async move {
+        for round in 0..20 {
+            let listed = queue.dead_letters(100).await?;
+            let mut ids: Vec<&str> = listed.iter().map(QueueEntry::id).collect();
+            ids.sort_unstable();
+            ensure!(ids == ["a", "b", "c"], "round {round}: {ids:?}");
+            ensure!(queue.show("b").await?.is_some(), "round {round}");
+        }
+        Ok(())
+    });
+    try_join_all(readers).await?;
+
+    // A reader that gives up, as metrics do after a while, keeps neither its turn nor a letter.
+    for millis in 0..30 {
+        let reading = others[0].dead_letters(100);
+        drop(tokio::time::timeout(Duration::from_millis(millis * 2), reading).await);
+    }
+    ensure!(first.discard(&Selection::All).await?.done.len() == 3);
+    ensure!(others[0].dead_letters(100).await?.is_empty());
     Ok(())
 }

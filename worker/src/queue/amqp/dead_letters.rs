@@ -1,28 +1,32 @@
 //! Reads the dead letters. RabbitMQ cannot show what is in a queue, so messages are fetched and not
-//! acknowledged: they go back when the channel is closed. The readers of one process take turns;
-//! another process that reads at the same moment may miss some.
+//! acknowledged: they go back when the channel is closed. Readers take turns (`reader_lock`).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use lapin::Channel;
 use lapin::message::{BasicGetMessage, Delivery};
 use lapin::options::BasicGetOptions;
-use tokio::sync::OwnedMutexGuard;
+use lapin::{Acker, Channel};
 
 use super::message::{self, Count};
-use super::session::{BrokerSession, SendError, acknowledge, within};
+use super::reader_lock::holding;
+use super::session::{BrokerSession, SendError, acknowledge, inspect, within};
 use super::topology;
 use crate::queue::{
     BulkResult, Content, Event, QueueEntry, QueueError, QueueState, RejectedEvent, Selection,
     Unreadable,
 };
 
-/// Before a letter that was named is looked for again: another reader may have had it, and the broker
-/// needs a moment to take it back.
+/// Before a letter that was named is looked for again: an older worker, which takes no lock, may
+/// have had it.
 const PAUSES: [Duration; 2] = [Duration::from_millis(200), Duration::from_millis(800)];
+/// The longest wait for the broker to take fetched letters back, and the pause between two counts.
+const TAKING_BACK: Duration = Duration::from_secs(5);
+const COUNT_AGAIN: Duration = Duration::from_millis(10);
+/// Short, because the task that counts also notices when the broker is away.
+const COUNTING: Duration = Duration::from_secs(3);
 
 /// Reads one queue of dead letters after the other. It keeps the letters that it returned until it
 /// is closed.
@@ -35,7 +39,23 @@ struct Letters {
     /// How many of the letters that the queue had at first are still to come. Later ones do not
     /// count, or a replayed letter that fails at once would be read again for ever.
     left: Option<u32>,
-    _turn: OwnedMutexGuard<()>,
+    fetched: BTreeMap<String, Fetched>,
+}
+
+/// What was fetched from one queue.
+#[derive(Default)]
+struct Fetched {
+    ackers: Vec<Acker>,
+    /// How many letters stayed in the queue.
+    behind: u32,
+}
+
+impl Fetched {
+    /// How many letters the queue has once those that were not acknowledged are back.
+    fn expected(&self) -> u32 {
+        let held = self.ackers.iter().filter(|acker| acker.usable());
+        held.fold(self.behind, |count, _| count.saturating_add(1))
+    }
 }
 
 struct Letter {
@@ -55,11 +75,11 @@ impl Letters {
     ) -> Result<Self, QueueError> {
         queues.reverse();
         Ok(Self {
-            _turn: Arc::clone(&session.reading).lock_owned().await,
             channel: session.aside().await.map_err(QueueError::Backend)?,
             queues,
             most,
             left: None,
+            fetched: BTreeMap::new(),
         })
     }
 
@@ -79,6 +99,9 @@ impl Letters {
                         Some(_) => left,
                         None => left.min(message_count),
                     });
+                    let fetched = self.fetched.entry(queue.clone()).or_default();
+                    fetched.ackers.push(delivery.acker.clone());
+                    fetched.behind = message_count;
                     let queue = queue.clone();
                     return Ok(Some(Letter { queue, delivery }));
                 }
@@ -89,9 +112,30 @@ impl Letters {
         Ok(None)
     }
 
-    async fn close(self) {
+    /// The broker takes the letters back only after it has confirmed the channel's end. This waits
+    /// until they are counted again, or the next reader would miss them.
+    async fn close(self, session: &BrokerSession) {
+        let fetched = self.fetched.iter();
+        let expected: Vec<_> = fetched.map(|(name, own)| (name, own.expected())).collect();
         // Closed or not, the broker takes back what was not acknowledged.
         let _ = within(self.channel.close(200, "looked".into())).await;
+        if expected.is_empty() {
+            return;
+        }
+        let Ok(channel) = session.aside().await else {
+            return;
+        };
+        // Somebody may have purged the queue.
+        let deadline = Instant::now() + TAKING_BACK;
+        for (queue, expected) in expected {
+            while let Ok(found) = inspect(&channel, queue).await
+                && found.message_count() < expected
+                && Instant::now() < deadline
+            {
+                tokio::time::sleep(COUNT_AGAIN).await;
+            }
+        }
+        let _ = within(channel.close(200, "counted".into())).await;
     }
 }
 
@@ -147,74 +191,98 @@ impl Letter {
     }
 }
 
+/// The number of letters in each queue; `None` if the broker does not say in time.
+pub(super) async fn count(session: Arc<BrokerSession>) -> Option<Vec<u32>> {
+    let counting = holding(session, |session| async move {
+        let channel = session.aside().await.map_err(QueueError::Backend)?;
+        let mut counts = Vec::new();
+        for name in topology::dead_queues() {
+            let queue = inspect(&channel, &name).await;
+            counts.push(queue.map_err(QueueError::Backend)?.message_count());
+        }
+        let _ = within(channel.close(200, "counted".into())).await;
+        Ok(counts)
+    });
+    tokio::time::timeout(COUNTING, counting).await.ok()?.ok()
+}
+
 /// At most `most` letters of each queue, oldest first.
 pub(super) async fn list(
-    session: &BrokerSession,
+    session: Arc<BrokerSession>,
     most: u32,
 ) -> Result<Vec<QueueEntry>, QueueError> {
-    let mut letters = Letters::open(session, most).await?;
-    let listed = async {
-        let mut all = Vec::new();
-        while let Some(letter) = letters.next().await? {
-            all.push(letter.to_entry());
+    holding(session, move |session| async move {
+        let mut letters = Letters::open(&session, most).await?;
+        let listed = async {
+            let mut all = Vec::new();
+            while let Some(letter) = letters.next().await? {
+                all.push(letter.to_entry());
+            }
+            Ok(all)
         }
-        Ok(all)
-    }
-    .await;
-    letters.close().await;
-    listed
+        .await;
+        letters.close(&session).await;
+        listed
+    })
+    .await
 }
 
 pub(super) async fn find(
-    session: &BrokerSession,
-    id: &str,
+    session: Arc<BrokerSession>,
+    id: String,
 ) -> Result<Option<QueueEntry>, QueueError> {
-    let mut letters = Letters::open(session, u32::MAX).await?;
-    let found = async {
-        while let Some(letter) = letters.next().await? {
-            if letter.id() == id {
-                return Ok(Some(letter.to_entry()));
+    holding(session, |session| async move {
+        let mut letters = Letters::open(&session, u32::MAX).await?;
+        let found = async {
+            while let Some(letter) = letters.next().await? {
+                if letter.id() == id {
+                    return Ok(Some(letter.to_entry()));
+                }
             }
+            Ok(None)
         }
-        Ok(None)
-    }
-    .await;
-    letters.close().await;
-    found
+        .await;
+        letters.close(&session).await;
+        found
+    })
+    .await
 }
 
 /// When the oldest letter of each of these queues was published, if its body says so.
 pub(super) async fn oldest(
-    session: &BrokerSession,
+    session: Arc<BrokerSession>,
     queues: Vec<String>,
 ) -> Result<Vec<(String, Timestamp)>, QueueError> {
-    let mut letters = Letters::of(session, queues, 1).await?;
-    let found = async {
-        let mut all = Vec::new();
-        while let Some(Letter { queue, delivery }) = letters.next().await? {
-            all.extend(message::published(&delivery).map(|published| (queue, published)));
+    holding(session, |session| async move {
+        let mut letters = Letters::of(&session, queues, 1).await?;
+        let found = async {
+            let mut all = Vec::new();
+            while let Some(Letter { queue, delivery }) = letters.next().await? {
+                all.extend(message::published(&delivery).map(|published| (queue, published)));
+            }
+            Ok(all)
         }
-        Ok(all)
-    }
-    .await;
-    letters.close().await;
-    found
+        .await;
+        letters.close(&session).await;
+        found
+    })
+    .await
 }
 
 /// Sends the selected letters to their queues again.
 pub(super) async fn replay(
-    session: &BrokerSession,
-    which: &Selection,
+    session: Arc<BrokerSession>,
+    which: Selection,
 ) -> Result<BulkResult, QueueError> {
-    for_each(session, which, Deed::Replay).await
+    holding(session, |session| for_each(session, which, Deed::Replay)).await
 }
 
 /// Deletes the selected letters.
 pub(super) async fn discard(
-    session: &BrokerSession,
-    which: &Selection,
+    session: Arc<BrokerSession>,
+    which: Selection,
 ) -> Result<BulkResult, QueueError> {
-    for_each(session, which, Deed::Forget).await
+    holding(session, |session| for_each(session, which, Deed::Forget)).await
 }
 
 #[derive(Clone, Copy)]
@@ -224,18 +292,18 @@ enum Deed {
 }
 
 async fn for_each(
-    session: &BrokerSession,
-    which: &Selection,
+    session: Arc<BrokerSession>,
+    which: Selection,
     deed: Deed,
 ) -> Result<BulkResult, QueueError> {
     let mut pauses = PAUSES.into_iter();
     loop {
-        let mut letters = Letters::open(session, u32::MAX).await?;
-        let done = match which {
-            Selection::All => all(session, &mut letters, deed).await,
-            Selection::These(ids) => these(session, &mut letters, ids, deed).await,
+        let mut letters = Letters::open(&session, u32::MAX).await?;
+        let done = match &which {
+            Selection::All => all(&session, &mut letters, deed).await,
+            Selection::These(ids) => these(&session, &mut letters, ids, deed).await,
         };
-        letters.close().await;
+        letters.close(&session).await;
         match (&done, pauses.next()) {
             (Err(QueueError::Unknown(_)), Some(pause)) => tokio::time::sleep(pause).await,
             _ => return done,

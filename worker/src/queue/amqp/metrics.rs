@@ -2,14 +2,12 @@
 //! block the other metrics.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use lapin::Channel;
-use lapin::options::QueueDeclareOptions;
-use lapin::types::FieldTable;
 
-use super::session::BrokerSession;
+use super::session::{BrokerSession, inspect};
 use super::state::{AmqpState, DeadLetterScan};
 use super::{dead_letters, topology};
 use crate::queue::{Content, EventKind, QueueError, QueueFigures};
@@ -41,30 +39,6 @@ pub(super) async fn queue_figures(inner: &AmqpState) -> QueueFigures {
     // If the broker does not answer in time, its figures are missing.
     let _ = tokio::time::timeout(LONGEST, add_broker_figures(inner, &session, &mut figures)).await;
     figures
-}
-
-/// The messages in each queue of dead letters; `None` if the broker does not say in time.
-pub(super) async fn count_dead(session: &BrokerSession) -> Option<Vec<u32>> {
-    let counting = async {
-        let channel = session.aside().await.ok()?;
-        let mut counts = Vec::new();
-        for name in topology::dead_queues() {
-            counts.push(count(&channel, &name).await.ok()?);
-        }
-        let _ = channel.close(200, "counted".into()).await;
-        Some(counts)
-    };
-    tokio::time::timeout(LONGEST, counting).await.ok()?
-}
-
-async fn count(channel: &Channel, queue: &str) -> Result<u32, String> {
-    let options = QueueDeclareOptions {
-        passive: true,
-        ..QueueDeclareOptions::default()
-    };
-    let found = channel.queue_declare(queue.into(), options, FieldTable::default());
-    let found = found.await.map_err(|error| error.to_string())?;
-    Ok(found.message_count())
 }
 
 /// Counts the retries that this worker asked for; unreadable events are left out.
@@ -108,7 +82,7 @@ async fn add_outbox_figures(
 /// Adds how many messages wait in each queue, and how old the dead letters are.
 async fn add_broker_figures(
     inner: &AmqpState,
-    session: &BrokerSession,
+    session: &Arc<BrokerSession>,
     figures: &mut QueueFigures,
 ) -> Result<(), String> {
     let channel = session.aside().await?;
@@ -124,7 +98,7 @@ async fn add_broker_figures(
         // closes the channel.
         .chain([replication])
     {
-        let ready = u64::from(count(&channel, &name).await?);
+        let ready = u64::from(inspect(&channel, &name).await?.message_count());
         figures.queues.entry(name).or_default().ready = Some(ready);
     }
     // Closed or not, it ends with the connection.
@@ -140,7 +114,7 @@ async fn add_broker_figures(
 /// is scanned only if its count has changed, or after `LOOK_AGAIN`.
 async fn oldest_dead_letters(
     inner: &AmqpState,
-    session: &BrokerSession,
+    session: &Arc<BrokerSession>,
     figures: &QueueFigures,
 ) -> Result<BTreeMap<String, Timestamp>, QueueError> {
     let count = |name: &String| figures.queues.get(name).and_then(|queue| queue.ready);
@@ -159,7 +133,7 @@ async fn oldest_dead_letters(
     if unknown.is_empty() {
         return Ok(known);
     }
-    let found = dead_letters::oldest(session, unknown.clone()).await?;
+    let found = dead_letters::oldest(Arc::clone(session), unknown.clone()).await?;
     let found: BTreeMap<_, _> = found.into_iter().collect();
     let mut scans = inner.dead_letter_scans.lock();
     for name in unknown {

@@ -14,6 +14,7 @@ mod metrics;
 mod outbox_sender;
 mod outbox_table;
 mod queue;
+mod reader_lock;
 mod reconnect;
 mod replication;
 mod session;

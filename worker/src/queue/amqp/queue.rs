@@ -46,7 +46,7 @@ impl AmqpQueue {
     }
 
     pub(crate) async fn count_dead(&self) -> Option<Vec<u32>> {
-        metrics::count_dead(&*self.state.session_now()?).await
+        dead_letters::count(self.state.session_now()?).await
     }
 
     /// Connects in the background, and reconnects for as long as the queue exists. `store` is this
@@ -254,20 +254,20 @@ impl EventQueue for AmqpQueue {
             return Ok(found);
         }
         let session = self.state.session().await?;
-        let dead = dead_letters::find(&session, id).await?;
+        let dead = dead_letters::find(session, id.to_owned()).await?;
         Ok(dead.or(found))
     }
 
     async fn dead_letters(&self, limit: u32) -> Result<Vec<QueueEntry>, QueueError> {
-        dead_letters::list(&*self.state.session().await?, limit).await
+        dead_letters::list(self.state.session().await?, limit).await
     }
 
     async fn replay(&self, which: &Selection) -> Result<BulkResult, QueueError> {
-        dead_letters::replay(&*self.state.session().await?, which).await
+        dead_letters::replay(self.state.session().await?, which.clone()).await
     }
 
     async fn discard(&self, which: &Selection) -> Result<BulkResult, QueueError> {
-        dead_letters::discard(&*self.state.session().await?, which).await
+        dead_letters::discard(self.state.session().await?, which.clone()).await
     }
 }
 

@@ -12,13 +12,12 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use lapin::options::{
     BasicConsumeOptions, BasicPublishOptions, BasicQosOptions, ConfirmSelectOptions,
-    QueueDeclareOptions,
 };
 use lapin::types::FieldTable;
 use lapin::{Channel, Confirmation, Connection, Consumer};
 
 use super::outbox_sender::LOOK_AGAIN;
-use super::session::{BrokerSession, acknowledge, dead_letter};
+use super::session::{BrokerSession, acknowledge, dead_letter, inspect};
 use super::state::AmqpState;
 use super::{message, topology};
 use crate::queue::ReplicationEvent;
@@ -66,7 +65,7 @@ impl ReplicationLink {
         let queue = topology::replication_queue(&worker);
         let connection = inner.settings.connect("telling").await?;
         let probing = connection.create_channel().await.map_err(error_text)?;
-        let is_new = !is_there(&probing, &queue).await;
+        let is_new = inspect(&probing, &queue).await.is_err();
         let receiving = connection.create_channel().await.map_err(error_text)?;
         topology::declare_replication_queue(&receiving, &queue).await?;
         let limit = receiving.basic_qos(PREFETCH, BasicQosOptions::default());
@@ -166,16 +165,6 @@ impl ReplicationLink {
             Err(_) => Err("the broker does not confirm".to_owned()),
         }
     }
-}
-
-/// Whether the queue exists. If it does not, the broker closes the channel.
-async fn is_there(channel: &Channel, queue: &str) -> bool {
-    let options = QueueDeclareOptions {
-        passive: true,
-        ..QueueDeclareOptions::default()
-    };
-    let found = channel.queue_declare(queue.into(), options, FieldTable::default());
-    found.await.is_ok()
 }
 
 async fn consume_rows(

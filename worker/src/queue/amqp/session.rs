@@ -10,10 +10,10 @@ use std::time::Duration;
 use lapin::message::Delivery;
 use lapin::options::{
     BasicAckOptions, BasicConsumeOptions, BasicPublishOptions, BasicQosOptions, BasicRejectOptions,
-    ConfirmSelectOptions,
+    ConfirmSelectOptions, QueueDeclareOptions,
 };
 use lapin::types::FieldTable;
-use lapin::{Channel, Confirmation, Connection, Consumer, PublisherConfirm};
+use lapin::{Channel, Confirmation, Connection, Consumer, PublisherConfirm, Queue};
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 use windlass_core::ids::ClusterName;
@@ -52,7 +52,7 @@ pub(super) struct BrokerSession {
     consumer: Channel,
     sharer: Channel,
     declared: Mutex<BTreeSet<ClusterName>>,
-    /// Held by whoever reads the dead letters, which hides them from others.
+    /// Queues this program's readers of the dead letters for the `reader_lock`.
     pub(super) reading: Arc<Mutex<()>>,
     broken: CancellationToken,
     why_broken: OnceLock<String>,
@@ -263,6 +263,15 @@ pub(super) async fn within<T>(answer: impl Future<Output = lapin::Result<T>>) ->
         Ok(answered) => answered.map_err(|error| error.to_string()),
         Err(_) => Err("the broker does not answer".to_owned()),
     }
+}
+
+/// A queue's figures. Asking for one that does not exist closes the channel.
+pub(super) async fn inspect(channel: &Channel, queue: &str) -> Result<Queue, String> {
+    let options = QueueDeclareOptions {
+        passive: true,
+        ..QueueDeclareOptions::default()
+    };
+    within(channel.queue_declare(queue.into(), options, FieldTable::default())).await
 }
 
 /// `false`: the broker had taken the delivery back before.

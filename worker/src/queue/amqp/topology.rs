@@ -26,6 +26,8 @@ pub(super) const EVENTS: &str = "windlass.v1";
 pub(super) const DEAD: &str = "windlass.v1.dead";
 /// For dead letters of a kind that this version does not know.
 const DEAD_UNKNOWN: &str = "windlass.v1.dead.unknown";
+/// Stays empty; its only consumer may read the dead letters.
+pub(super) const DEAD_READERS: &str = "windlass.v1.readers";
 /// Takes the place of the kind in the routing key of an unreadable event.
 pub(super) const UNKNOWN: &str = ".unknown";
 
@@ -142,6 +144,7 @@ pub(super) async fn declare(channel: &Channel) -> Result<(), String> {
     }
     queue(channel, DEAD_UNKNOWN, []).await?;
     bind(channel, DEAD_UNKNOWN, DEAD_UNKNOWN, "").await?;
+    queue(channel, DEAD_READERS, []).await?;
     for seconds in DELAYS {
         let name = delay_name(seconds);
         exchange(channel, &name, ExchangeKind::Fanout, FieldTable::default()).await?;
