@@ -57,6 +57,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     keys::examine(&config);
     make_private(&config.state)?;
     let _lock = lock_state(&config.state).await?;
+    git::stale_locks::remove_in(&config.state);
     let store = Store::open(&config.state.join(DATABASE))?;
     let queue = queues::open(&config, &store)?;
     if let QueueBackend::Embedded(queue) = &queue {
@@ -120,10 +121,12 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
     tasks.spawn(end(jobs));
     tasks.spawn(end(queue_survey::run(Arc::clone(&api), stop.clone())));
     tokio::spawn(watchdog(store));
-    api.ready.store(true, Ordering::Release);
-    notify(&[NotifyState::Ready, NotifyState::Status("watching")]);
-    tracing::info!(clusters = config.clusters.len(), "the worker is ready");
-    run_until_stopped(&mut tasks, &stop).await
+    let ready = || {
+        api.ready.store(true, Ordering::Release);
+        notify(&[NotifyState::Ready, NotifyState::Status("watching")]);
+        tracing::info!(clusters = config.clusters.len(), "the worker is ready");
+    };
+    run_until_stopped(&mut tasks, &stop, ready).await
 }
 
 /// What asks certificates, members, nodes, sites and public DNS between rolls.
@@ -168,12 +171,15 @@ fn prober(config: &Config) -> anyhow::Result<NetProber> {
 }
 
 /// Waits for a signal, or for a task that ends too early; then stops all tasks and waits for them.
+/// It calls `ready` once a signal no longer kills the process.
 async fn run_until_stopped(
     tasks: &mut JoinSet<anyhow::Result<()>>,
     stop: &CancellationToken,
+    ready: impl FnOnce(),
 ) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
+    ready();
     let mut result = Ok(());
     tokio::select! {
         _ = terminate.recv() => {}

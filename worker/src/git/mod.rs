@@ -12,6 +12,7 @@ mod private_ca;
 pub mod remote;
 mod signature;
 pub mod source;
+pub(crate) mod stale_locks;
 pub mod tree;
 
 use git2::{ErrorClass, ErrorCode};

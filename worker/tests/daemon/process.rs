@@ -102,6 +102,22 @@ fn killed_and_started_again_it_remembers() {
 }
 
 #[test]
+fn locks_that_a_crash_left_in_the_mirror_block_no_fetch() {
+    let world = DaemonFixture::new();
+    let (first, _) = world.push("name: [");
+    let mut worker = world.start();
+    world.wait_for_report_of(&first);
+    worker.signal("-KILL");
+    worker.ended();
+    for lock in ["FETCH_HEAD.lock", "refs/windlass/watched.lock"] {
+        fs::write(world.path("state/example.git").join(lock), "").unwrap();
+    }
+    let (second, _) = world.push("name: ]");
+    let _again = world.start();
+    world.wait_for_report_of(&second);
+}
+
+#[test]
 fn templates_without_end_are_refused() {
     let world = DaemonFixture::new();
     let (work, starter) = (world.path("work"), world.path("starter"));
