@@ -18,11 +18,13 @@ use windlass_core::{component, report};
 use super::deploy_handler::{DeployHandler, RolledOut};
 use crate::deploy::fleet::Fleet;
 use crate::deploy::report::short;
-use crate::members::{Keeper, Listener, Memory, Wanted};
+use crate::members::{Keeper, Listener, Memory, Round, Wanted};
 use crate::roll::Probes;
 
 /// How often a worker with nothing to look after checks what others have rolled.
 const IDLE_PAUSE: Duration = Duration::from_secs(5);
+/// Until ssh is set up again.
+const AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 pub(super) struct Lookout<F> {
     deployer: Arc<DeployHandler<F>>,
@@ -80,7 +82,7 @@ impl<F: Fleet> Lookout<F> {
                 }
                 _ => {
                     if known.is_some() {
-                        self.publish(&[]);
+                        self.publish(&Round::default());
                     }
                     while !self.has_rolled(known.as_ref(), IDLE_PAUSE).await {}
                 }
@@ -136,8 +138,9 @@ impl<F: Fleet> Lookout<F> {
         let nodes = match fleet.nodes(model) {
             Ok(nodes) => nodes,
             Err(error) => {
-                tracing::error!(%cluster, %error, "cannot look at the members until the next sweep");
-                return drop(self.rolled_out.changed().await);
+                tracing::error!(%cluster, %error, "cannot look at the members; trying again in a minute");
+                self.has_rolled(Some(commit), AFTER_FAILURE).await;
+                return;
             }
         };
         let keeper = Keeper {
@@ -156,7 +159,7 @@ impl<F: Fleet> Lookout<F> {
                 // Turns may have waited for it.
                 deployer.behind.notify_one();
             }
-            self.publish(&round.standings);
+            self.publish(&round);
             round
                 .standings
                 .iter()
@@ -168,10 +171,17 @@ impl<F: Fleet> Lookout<F> {
     }
 
     /// For the page and for notifications.
-    fn publish(&self, standings: &[Standing]) {
+    fn publish(&self, round: &Round) {
         let reconciler = &self.deployer.reconciler;
         let surveys = reconciler.roller.live.surveys();
-        surveys.put_standings(&reconciler.cluster, standings, Timestamp::now());
+        let (cluster, now) = (&reconciler.cluster, Timestamp::now());
+        match round.is_busy {
+            true => surveys.put_some_standings(cluster, &round.standings, now),
+            false => surveys.put_standings(cluster, &round.standings, now),
+        }
+        if let Some(roll) = reconciler.roller.live.trace(cluster) {
+            surveys.excuse_members(cluster, roll.began, now);
+        }
     }
 
     /// Once for each change.

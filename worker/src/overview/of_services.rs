@@ -16,8 +16,10 @@ use crate::certificates::CertificateView;
 use crate::roll::cluster_survey::SURE_AFTER;
 use crate::roll::survey_details::RepositoryState;
 
-/// A member that restarts, or a connection that is made again, needs nobody.
-const PATIENCE: SignedDuration = SignedDuration::from_secs(30);
+/// A connection that is made again needs nobody.
+const BROKER_PATIENCE: SignedDuration = SignedDuration::from_secs(30);
+/// Nor does a member that restarts. Looks are up to 30 s apart, and one alone may fail by chance.
+const MEMBER_PATIENCE: SignedDuration = SignedDuration::from_secs(60);
 /// A certificate with fewer days cannot wait for the morning.
 const URGENT_DAYS: i64 = 3;
 
@@ -46,7 +48,7 @@ fn members(known: &KnownCluster, causes: &[Concern]) -> Vec<Concern> {
     };
     let unwell = members.standings.iter().filter_map(|standing| {
         let since = members.unwell.get(&standing.component)?;
-        let is_new = known.now.timestamp().duration_since(*since) < PATIENCE;
+        let is_new = known.now.timestamp().duration_since(*since) < MEMBER_PATIENCE;
         Some(Concern {
             kind: ConcernKind::Members,
             subject: standing.component.to_string(),
@@ -117,7 +119,7 @@ fn broker(known: &KnownCluster) -> Option<Concern> {
         message,
         path: known.path(""),
         urgent: false,
-        silenced: known.now.timestamp().duration_since(since) < PATIENCE,
+        silenced: known.now.timestamp().duration_since(since) < BROKER_PATIENCE,
     })
 }
 

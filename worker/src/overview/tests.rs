@@ -291,12 +291,46 @@ fn members_need_a_person_unless_it_is_new_or_only_an_absent_node_is_missing() {
     let away = || known(&[(SurveyFault::Away(vps1()), 60, 3)]);
     let of = |known, is_in, watched, seconds| needs(with_members(known, is_in, watched, seconds));
     assert_eq!(of(known(&[]), [true, true], false, 60), []);
-    assert_eq!(of(known(&[]), [true, true], true, 5), []);
+    assert_eq!(of(known(&[]), [true, true], true, 45), []);
     assert_eq!(of(known(&[]), [true, true], true, 60), [(Members, false)]);
     assert_eq!(of(known(&[]), [false, true], false, 60), [(Members, false)]);
     assert_eq!(of(away(), [false, true], false, 60), [(NodeAway, false)]);
     let down = [(Members, true), (NodeAway, false)];
     assert_eq!(of(away(), [false, false], false, 60), down);
+}
+
+#[test]
+fn a_step_does_not_make_members_well() {
+    let mut known = with_members(known(&[]), [false, true], false, 90);
+    let (cache, now) = (SurveyCache::default(), known.now.timestamp());
+    cache.put_some_standings(&known.cluster, &[], now);
+    assert!(cache.get(&known.cluster).members.is_none());
+
+    let members = known.survey.members.take().unwrap();
+    let mut other = members.standings[0].clone();
+    other.component = "other".parse().unwrap();
+    other.machines[0].is_in = true;
+    cache.change(&known.cluster, |own| own.members = Some(members));
+    cache.put_some_standings(&known.cluster, &[], now);
+    cache.put_some_standings(&known.cluster, &[other], now);
+    known.survey.members = cache.get(&known.cluster).members;
+    assert_eq!(known.survey.members.as_ref().unwrap().standings.len(), 2);
+    assert_eq!(needs(known), [(Members, false)]);
+}
+
+#[test]
+fn members_get_time_after_a_roll_unless_they_were_unwell_before_it() {
+    let after_roll_of = |seconds| {
+        let mut known = with_members(known(&[]), [false, true], false, 90);
+        let (cache, now) = (SurveyCache::default(), known.now.timestamp());
+        cache.change(&known.cluster, |own| *own = known.survey.clone());
+        let began = now - SignedDuration::from_secs(seconds);
+        cache.excuse_members(&known.cluster, began, now);
+        known.survey = cache.get(&known.cluster);
+        needs(known)
+    };
+    assert_eq!(after_roll_of(100), []);
+    assert_eq!(after_roll_of(80), [(Members, false)]);
 }
 
 /// `days_left`: `None` before its first order.

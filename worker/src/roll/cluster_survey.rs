@@ -166,6 +166,35 @@ impl SurveyCache {
         }
     }
 
+    /// A roll founds and restarts members, so trouble that is younger than the roll counts from its end.
+    pub(crate) fn excuse_members(&self, cluster: &ClusterName, began: Timestamp, now: Timestamp) {
+        self.change(cluster, |survey| {
+            if let Some(members) = &mut survey.members {
+                let unwell = Arc::make_mut(members).unwell.values_mut();
+                unwell
+                    .filter(|since| **since >= began)
+                    .for_each(|since| *since = now);
+            }
+        });
+    }
+
+    /// After a look that left out components whose state is changing. They stay as they were found
+    /// last, because a step that was tried has not made them well.
+    pub(crate) fn put_some_standings(
+        &self,
+        cluster: &ClusterName,
+        standings: &[Standing],
+        now: Timestamp,
+    ) {
+        if standings.is_empty() {
+            return;
+        }
+        let before = self.get(cluster).members.unwrap_or_default();
+        let all = before.standings.iter().chain(standings);
+        let all: BTreeMap<_, _> = all.map(|own| (&own.component, own.clone())).collect();
+        self.put_standings(cluster, &all.into_values().collect::<Vec<_>>(), now);
+    }
+
     /// After a look.
     pub fn put_standings(&self, cluster: &ClusterName, standings: &[Standing], now: Timestamp) {
         self.change(cluster, |survey| {
