@@ -53,14 +53,18 @@ impl DnsSurvey {
             if is_known && Instant::now() < due {
                 continue;
             }
-            if Instant::now() >= all_due {
-                lookups.clear();
+            let is_all_due = Instant::now() >= all_due;
+            let mut sites = judged(&model, &lookups);
+            if is_all_due {
+                sites.clear();
                 all_due = Instant::now() + EVERY;
             }
-            let sites = judged(&model, &lookups);
             let unwell = model.sites.iter();
             let unwell = unwell.filter(|(name, _)| sites.get(*name) != Some(&SiteLookup::Here));
             let names: BTreeSet<_> = unwell.flat_map(|(_, site)| hosts(site)).collect();
+            if is_all_due {
+                lookups.retain(|host, _| names.contains(host));
+            }
             let asked = stream::iter(names).map(|host| self.look_up(host));
             for (host, found) in asked.buffer_unordered(AT_ONCE).collect::<Vec<_>>().await {
                 if !matches!(found, DnsLookup::Unknown(_)) {
