@@ -97,9 +97,11 @@ clusters: [{{ name: example, poll: 1h, repository: {{ url: {} }} }}]
             .create(true)
             .append(true)
             .open(self.dir.path().join("log"))?;
+        let starts = |worker: &Self| worker.log().matches("the worker is ready").count();
+        let before = starts(self);
         let started = self.windlass(&["worker"]).stderr(log).spawn();
         self.process = Some(started?);
-        let ready = wait_until(SOON, || self.log().contains("the worker is ready"));
+        let ready = wait_until(SOON, || starts(self) > before);
         ready.with_context(|| self.log())
     }
 

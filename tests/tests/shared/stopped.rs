@@ -26,9 +26,9 @@ fn a_worker_that_wakes_in_mid_turn_is_refused_by_the_node() -> Result<()> {
     .with_context(|| workers[0].log())?;
 
     place.lab.node("vps1").sh("touch /run/hold")?;
+    let before = place.times("vps1", "activated").len();
     let commit = place.push("two")?;
     ensure!(workers[0].hook("two")? == 202);
-    let before = place.times("vps1", "activated").len();
     wait_until(SOON, || place.times("vps1", "activated").len() > before)
         .context("the first node's turn")?;
     let stopped = workers.iter().position(Worker::rolls).context("nobody")?;

@@ -98,11 +98,8 @@ fn check_reported(place: &CertificatesFixture, serial: &str) {
     let seen: Value = serde_json::from_str(&seen).unwrap();
     fits("certificates-seen", &seen);
     assert_eq!(seen["certificates"][0]["in_use"]["serial"], serial);
-    assert!(
-        place.log().contains("vps1 serves another certificate"),
-        "{}",
-        place.log()
-    );
+    let warning = "vps1 serves another certificate";
+    place.wait("the warning", || place.log().contains(warning));
     let status = place.status();
     fits("status", &status);
     assert_eq!(status["certificates"][0]["served"][0]["stand"], "current");
@@ -240,6 +237,7 @@ fn the_page_says_where_public_dns_leads_each_site() {
     place.wait("the lookups", || {
         page = place.get("/clusters/example/sites").unwrap_or_default();
         page.contains("In public DNS mail.example.org leads to 192.0.2.77.")
+            && page.contains("leads here")
     });
     let rows: Vec<_> = page.lines().filter(|own| own.contains("\"DNS\"")).collect();
     assert!(

@@ -211,8 +211,8 @@ fn rules_and_dashboards_ask_for_what_workers_serve() {
     let (_prometheus, address) = prometheus([&alone, &cut_off]);
     let ask = |query: &str| promtool(|it| it.args(["query", "instant", &address, query]));
     wait("both to be scraped", || ask("sum(up)").1.contains("=> 2 @"));
-    let rolls = ask("sum(windlass_rolls_total) == sum(windlass_rolls) > 0").1;
-    assert!(rolls.contains("=>"), "{rolls}");
+    let rolls = "sum(windlass_rolls_total) == sum(windlass_rolls) > 0";
+    wait("the rolls to be counted", || ask(rolls).1.contains("=>"));
     for query in queries() {
         let (is_good, said) = ask(&query);
         assert!(is_good, "{query}: {said}");

@@ -6,7 +6,7 @@ use super::fake_nodes::Memory;
 use super::fixture::{DeployFixture, commit};
 use crate::deploy::reconciler::{EventResult, Reconciler};
 use crate::queue::embedded::EmbeddedQueue;
-use crate::queue::{Event, EventKind, EventQueue as _, Lease};
+use crate::queue::{Event, EventKind, EventQueue as _, Lane, Lease, QueueEntry, QueueState};
 use crate::store::Store;
 use crate::store::reports::Report;
 
@@ -41,9 +41,13 @@ impl Pair {
     }
 
     pub(super) async fn take(&self) -> Option<Lease> {
+        let all = self.queue.list(u32::MAX).await.unwrap();
+        let ready = all.iter().filter(|entry| entry.state == QueueState::Ready);
+        let mut events = ready.filter_map(QueueEntry::readable);
+        events.find(|event| event.kind.lane() == Lane::Cluster)?;
         let next = self.queue.next(&self.world.deploy.cluster);
-        let taken = tokio::time::timeout(Duration::from_secs(2), next).await;
-        taken.ok().map(Result::unwrap)
+        let taken = tokio::time::timeout(Duration::from_secs(60), next).await;
+        Some(taken.expect("the event that waits is given out").unwrap())
     }
 
     /// The next worker handles the next event. Returns the event's kind.
