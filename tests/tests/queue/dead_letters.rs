@@ -19,6 +19,7 @@ on_each_broker!(
     what_this_version_cannot_read_is_put_aside,
     what_nobody_ever_answers_is_given_up_by_the_broker,
     programs_that_read_at_once_each_see_all_letters,
+    letters_are_read_and_dropped_without_the_lock_queue_and_on_a_full_disk,
 );
 
 const LONG: Duration = Duration::from_secs(60);
@@ -239,17 +240,23 @@ async fn what_nobody_ever_answers_is_given_up_by_the_broker(version: Version) ->
     Ok(())
 }
 
-async fn programs_that_read_at_once_each_see_all_letters(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
-    let url = place.broker.url("v0");
-    let first = place.queue(&url, "first", LONG)?;
-    dead(&first, 0).await?;
-    let stranger = Stranger::at(&url).await?;
+async fn leave_three_letters(queue: &AmqpQueue, url: &str) -> Result<()> {
+    // Once it answers, it has declared the queues.
+    dead(queue, 0).await?;
+    let stranger = Stranger::at(url).await?;
     for (id, kind) in [("a", "moved"), ("b", "moved"), ("c", "sweep")] {
         let (key, body) = (format!("cluster.example.{kind}"), event(id));
         let body = serde_json::to_string(&body)?;
         stranger.send_to("windlass.v1.dead", &key, &body).await?;
     }
+    Ok(())
+}
+
+async fn programs_that_read_at_once_each_see_all_letters(version: Version) -> Result<()> {
+    let place = BrokerFixture::start(version)?;
+    let url = place.broker.url("v0");
+    let first = place.queue(&url, "first", LONG)?;
+    leave_three_letters(&first, &url).await?;
     let others = [place.queue(&url, "2", LONG)?, place.queue(&url, "3", LONG)?];
     let readers = others.iter().chain([&first]).map(|queue| async move {
         for round in 0..20 {
@@ -270,5 +277,23 @@ async fn programs_that_read_at_once_each_see_all_letters(version: Version) -> Re
     }
     ensure!(first.discard(&Selection::All).await?.done.len() == 3);
     ensure!(others[0].dead_letters(100).await?.is_empty());
+    Ok(())
+}
+
+async fn letters_are_read_and_dropped_without_the_lock_queue_and_on_a_full_disk(
+    version: Version,
+) -> Result<()> {
+    let place = BrokerFixture::start(version)?;
+    let (url, node) = (place.broker.url("v0"), place.broker.node(0));
+    let queue = place.queue(&url, "w", LONG)?;
+    leave_three_letters(&queue, &url).await?;
+    node.ctl(&["delete_queue", "--vhost", "v0", "windlass.v1.readers"])?;
+    ensure!(queue.dead_letters(100).await?.len() == 3);
+
+    node.fill_disk(true)?;
+    let replayed = queue.replay(&Selection::All).await;
+    let is_told = |error: &QueueError| error.to_string().contains("short of disk");
+    ensure!(replayed.as_ref().is_err_and(is_told), "{replayed:?}");
+    ensure!(queue.discard(&Selection::All).await?.done.len() == 3);
     Ok(())
 }

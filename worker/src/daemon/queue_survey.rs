@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use windlass_core::ids::ClusterName;
 
@@ -18,15 +18,15 @@ const TICK: Duration = Duration::from_secs(2);
 const AT_THE_BROKER: Duration = Duration::from_secs(30);
 
 pub(super) async fn run(api: Arc<Api>, stop: CancellationToken) {
-    stop.run_until_cancelled(Box::pin(survey_for_ever(&api)))
-        .await;
+    // Side by side, because reading dead letters may wait for another reader.
+    let both = async { tokio::join!(watch_broker(&api), watch_dead(&api)) };
+    stop.run_until_cancelled(Box::pin(both)).await;
 }
 
-async fn survey_for_ever(api: &Api) {
-    let (queue, surveys) = (&api.queue, api.live.surveys());
-    let (mut due, mut counted) = (Instant::now(), None);
+async fn watch_broker(api: &Api) {
+    let surveys = api.live.surveys();
     loop {
-        let is_away = queue.is_away();
+        let is_away = api.queue.is_away();
         for cluster in &api.clusters {
             if surveys.get(cluster).broker_away.is_some() != is_away {
                 surveys.change(cluster, |own| {
@@ -34,22 +34,34 @@ async fn survey_for_ever(api: &Api) {
                 });
             }
         }
-        if !is_away && Instant::now() >= due {
-            // The broker counts reading a dead letter as a delivery, and hides it from other readers
-            // meanwhile: they are read only when their number has changed.
-            let count = queue.dead_at_the_broker().await;
-            if !queue.is_shared() || (count.is_some() && count != counted) {
-                let mut is_read = true;
-                for cluster in &api.clusters {
-                    is_read &= read_dead(queue, surveys, cluster).await;
-                }
-                counted = count.filter(|_| is_read);
-            }
-            if queue.is_shared() {
-                due = Instant::now() + AT_THE_BROKER;
-            }
-        }
         sleep(TICK).await;
+    }
+}
+
+async fn watch_dead(api: &Api) {
+    let (queue, surveys) = (&api.queue, api.live.surveys());
+    let mut counted = None;
+    loop {
+        if queue.is_away() {
+            sleep(TICK).await;
+            continue;
+        }
+        // The broker counts reading a dead letter as a delivery: they are read only when their number
+        // has changed.
+        let count = queue.dead_at_the_broker().await;
+        if !queue.is_shared() || (count.is_some() && count != counted) {
+            let mut is_read = true;
+            for cluster in &api.clusters {
+                is_read &= read_dead(queue, surveys, cluster).await;
+            }
+            counted = count.filter(|_| is_read);
+        }
+        sleep(if queue.is_shared() {
+            AT_THE_BROKER
+        } else {
+            TICK
+        })
+        .await;
     }
 }
 

@@ -4,7 +4,8 @@
 use std::fs::{self, DirEntry};
 use std::path::Path;
 
-/// Only for whoever has just locked the state directory, and has not fetched yet.
+/// Only for a worker that has just locked the state directory. A command beside it that fetches in that
+/// very moment may lose its lock, and fail.
 pub(crate) fn remove_in(state: &Path) {
     let mirrors = entries(state).filter(|own| is_dir(own) && has_extension(own, "git"));
     let mut folders: Vec<_> = mirrors.map(|own| own.path()).collect();

@@ -25,8 +25,6 @@ const PAUSES: [Duration; 2] = [Duration::from_millis(200), Duration::from_millis
 /// The longest wait for the broker to take fetched letters back, and the pause between two counts.
 const TAKING_BACK: Duration = Duration::from_secs(5);
 const COUNT_AGAIN: Duration = Duration::from_millis(10);
-/// Short, because the task that counts also notices when the broker is away.
-const COUNTING: Duration = Duration::from_secs(3);
 
 /// Reads one queue of dead letters after the other. It keeps the letters that it returned until it
 /// is closed.
@@ -177,6 +175,8 @@ impl Letter {
         let copy = message::again(letter, Count::default(), "");
         match session.offer(topology::EVENTS, &key, copy).await {
             Ok(()) => self.acknowledge().await.map(|()| None),
+            // Each further letter would wait as long for its confirm, under the lock.
+            Err(SendError::Refused(why)) if session.is_blocked() => Err(QueueError::Backend(why)),
             Err(SendError::Refused(why)) => Ok(Some(why)),
             Err(SendError::Broken(why)) => Err(QueueError::Backend(why)),
         }
@@ -191,7 +191,7 @@ impl Letter {
     }
 }
 
-/// The number of letters in each queue; `None` if the broker does not say in time.
+/// The number of letters in each queue; `None` if the broker does not say.
 pub(super) async fn count(session: Arc<BrokerSession>) -> Option<Vec<u32>> {
     let counting = holding(session, |session| async move {
         let channel = session.aside().await.map_err(QueueError::Backend)?;
@@ -203,7 +203,7 @@ pub(super) async fn count(session: Arc<BrokerSession>) -> Option<Vec<u32>> {
         let _ = within(channel.close(200, "counted".into())).await;
         Ok(counts)
     });
-    tokio::time::timeout(COUNTING, counting).await.ok()?.ok()
+    counting.await.ok()
 }
 
 /// At most `most` letters of each queue, oldest first.

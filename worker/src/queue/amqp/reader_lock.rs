@@ -13,7 +13,7 @@ use lapin::{Channel, Consumer};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::session::{BrokerSession, inspect, within};
-use super::topology::DEAD_READERS;
+use super::topology::{DEAD_READERS, declare_readers};
 use crate::queue::QueueError;
 
 /// Longer than the broker needs to give up the connection of a holder that hangs.
@@ -53,6 +53,9 @@ where
 
 /// Each subscribes before it counts, so of two that come at once at least one sees the other.
 async fn consume_alone(channel: &Channel, deadline: Instant) -> Result<Consumer, String> {
+    // A queue that is always empty may have been tidied away.
+    let declared = timeout_at(deadline, declare_readers(channel)).await;
+    declared.map_err(|_| "the broker does not answer")??;
     let mut pauses = ExponentialBuilder::default()
         .with_min_delay(FIRST_PAUSE)
         .with_max_delay(LONGEST_PAUSE)

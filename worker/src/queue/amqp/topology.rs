@@ -144,7 +144,7 @@ pub(super) async fn declare(channel: &Channel) -> Result<(), String> {
     }
     queue(channel, DEAD_UNKNOWN, []).await?;
     bind(channel, DEAD_UNKNOWN, DEAD_UNKNOWN, "").await?;
-    queue(channel, DEAD_READERS, []).await?;
+    declare_readers(channel).await?;
     for seconds in DELAYS {
         let name = delay_name(seconds);
         exchange(channel, &name, ExchangeKind::Fanout, FieldTable::default()).await?;
@@ -159,6 +159,10 @@ pub(super) async fn declare(channel: &Channel) -> Result<(), String> {
         bind(channel, &name, &name, "").await?;
     }
     Ok(())
+}
+
+pub(super) async fn declare_readers(channel: &Channel) -> Result<(), String> {
+    queue(channel, DEAD_READERS, []).await
 }
 
 /// Declares one cluster's queues of both lanes.

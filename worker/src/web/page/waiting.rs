@@ -1,6 +1,7 @@
 //! The view "Waiting": commits that are not rolled, dead events, open requests, locks and freezes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::response::Response;
 use serde_json::{Value, json};
@@ -24,6 +25,8 @@ static WAITING: Template = Template::new(include_str!("waiting.html"));
 
 /// Of dead events, and of freezes.
 const MOST_SHOWN: usize = 20;
+/// After that the view shows the dead events that were read last.
+const LONGEST_REFRESH: Duration = Duration::from_secs(3);
 
 pub(super) async fn show(view: PageView) -> Response {
     let main = main(&view).await;
@@ -97,7 +100,8 @@ async fn dead(view: &PageView) -> Arc<Vec<DeadEvent>> {
         .is_some_and(|own| !own.is_empty())
         && !api.queue.is_away()
     {
-        drop(dead_events::refresh(&api.queue, surveys, cluster).await);
+        let refresh = dead_events::refresh(&api.queue, surveys, cluster);
+        drop(tokio::time::timeout(LONGEST_REFRESH, refresh).await);
     }
     surveys.get(cluster).dead.unwrap_or_default()
 }
