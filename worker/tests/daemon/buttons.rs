@@ -48,11 +48,15 @@ fn ask(world: &DaemonFixture, action: &str) -> (String, String) {
     let path = format!("{CONFIRM}/{action}");
     let (status, page) = curl(world, &path, &[]);
     assert_eq!(status, 200, "{page}");
+    (path, hidden_fields(&page))
+}
+
+pub(super) fn hidden_fields(page: &str) -> String {
     let fields = ["shown", "id"].map(|name| {
         let (_, rest) = page.split_once(&format!("\"{name}\" value=\"")).unwrap();
         format!("{name}={}", rest.split('"').next().unwrap())
     });
-    (path, fields.join("&"))
+    fields.join("&")
 }
 
 fn press(world: &DaemonFixture, action: &str, more: &str) {

@@ -19,6 +19,8 @@ mod notify;
 #[cfg(test)]
 mod process;
 #[cfg(test)]
+mod proxy;
+#[cfg(test)]
 #[path = "../surface/record.rs"]
 #[expect(dead_code, reason = "the tests of commands and schemas use more of it")]
 mod record;
