@@ -107,3 +107,32 @@ fn a_worker_killed_on_the_way_back_is_followed_by_one_that_goes_all_the_way() ->
     }
     Ok(())
 }
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_stop_while_a_roll_is_resumed_takes_it_back_first() -> anyhow::Result<()> {
+    let (lab, cluster, mut worker) = begin()?;
+    lab.node("vps1").sh("touch /root/bad")?;
+    // The gate keeps the resumed roll, and with it the start, waiting.
+    let patient = slow().replace("deadline: 5s", "deadline: 200s");
+    let commit = cluster.noted(&patient, "resumed", 2)?;
+    cluster.push()?;
+    worker.until("vps1", "is probed")?;
+    worker.kill()?;
+    worker.respawn()?;
+    wait_until(Duration::from_secs(60), || {
+        worker.log().is_ok_and(|log| log.contains("resuming an"))
+    })?;
+    assert!(worker.get("/readyz").is_err(), "{}", worker.log_tail(30));
+    assert!(worker.terminate()?.success(), "{}", worker.log_tail(30));
+    cluster.notes(&lab, "slow")?;
+    cluster.is_whole(&lab)?;
+
+    lab.node("vps1").sh("rm /root/bad")?;
+    worker.restart()?;
+    wait_until(Duration::from_secs(90), || {
+        let report = worker.report(&commit);
+        report.is_ok_and(|own| own.is_some_and(|own| own.outcome == "rolled-out"))
+    })?;
+    cluster.notes(&lab, "resumed")
+}

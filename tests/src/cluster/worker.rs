@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -146,8 +146,24 @@ impl Worker {
 
     /// Starts it again with the state that it had on disk.
     pub fn restart(&mut self) -> anyhow::Result<()> {
-        self.child = spawn(&self.program, &self.config, &self.log)?;
+        self.respawn()?;
         self.wait_ready()
+    }
+
+    /// Like `restart`, without waiting until it is ready.
+    pub fn respawn(&mut self) -> anyhow::Result<()> {
+        self.child = spawn(&self.program, &self.config, &self.log)?;
+        Ok(())
+    }
+
+    /// Sends SIGTERM and waits for its end.
+    pub fn terminate(&mut self) -> anyhow::Result<ExitStatus> {
+        run(Command::new("kill").args(["-TERM", &self.pid().to_string()]))?;
+        let ended = wait_until(Duration::from_secs(90), || {
+            self.child.try_wait().is_ok_and(|ended| ended.is_some())
+        });
+        ended.with_context(|| format!("the worker goes on:\n{}", self.log_tail(30)))?;
+        Ok(self.child.wait()?)
     }
 
     pub fn pid(&self) -> u32 {

@@ -16,6 +16,7 @@ pub mod queue_admin;
 mod queue_survey;
 mod queues;
 mod run;
+mod shutdown;
 mod surveyor;
 mod systemd;
 mod watcher;

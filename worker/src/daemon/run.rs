@@ -13,7 +13,6 @@ use anyhow::{Context as _, bail};
 use axum::Extension;
 use sd_notify::NotifyState;
 use tokio::net::TcpListener;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
@@ -25,7 +24,7 @@ use super::operator_requests::DATABASE;
 use super::surveyor::Surveyor;
 use super::systemd::{notify, watchdog};
 use super::watcher::{Pace, Watcher};
-use super::{certificates, keys, pull_requests, queue_survey, queues, webhooks};
+use super::{certificates, keys, pull_requests, queue_survey, queues, shutdown, webhooks};
 use crate::certificates::StatusCache;
 use crate::certificates::monitor::CertificateMonitor;
 use crate::check::{Checker, Sandbox, SandboxLimits};
@@ -69,7 +68,8 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
 }
 
 async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow::Result<()> {
-    let stop = CancellationToken::new();
+    // Before a roll is resumed, so that a signal does not cut its turn short.
+    let stop = shutdown::on_signal()?;
     let prober = Arc::new(prober(&config)?);
     let api = Arc::new(api(&config, &store, queue));
     let mut tasks = JoinSet::new();
@@ -93,6 +93,9 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
     for (_, deployer) in &deployers {
         // An unfinished roll comes before new events. If this fails, the first event retries it.
         deployer.recover().await;
+    }
+    if stop.is_cancelled() {
+        return shutdown::join(&mut tasks, &stop).await;
     }
     let mut handlers = HandlerRegistry::default();
     for (cluster, deployer) in deployers {
@@ -121,12 +124,10 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
     tasks.spawn(end(jobs));
     tasks.spawn(end(queue_survey::run(Arc::clone(&api), stop.clone())));
     tokio::spawn(watchdog(store));
-    let ready = || {
-        api.ready.store(true, Ordering::Release);
-        notify(&[NotifyState::Ready, NotifyState::Status("watching")]);
-        tracing::info!(clusters = config.clusters.len(), "the worker is ready");
-    };
-    run_until_stopped(&mut tasks, &stop, ready).await
+    api.ready.store(true, Ordering::Release);
+    notify(&[NotifyState::Ready, NotifyState::Status("watching")]);
+    tracing::info!(clusters = config.clusters.len(), "the worker is ready");
+    shutdown::join(&mut tasks, &stop).await
 }
 
 /// What asks certificates, members, nodes, sites and public DNS between rolls.
@@ -168,41 +169,6 @@ fn prober(config: &Config) -> anyhow::Result<NetProber> {
         git::trust_also(file);
     }
     Ok(prober)
-}
-
-/// Waits for a signal, or for a task that ends too early; then stops all tasks and waits for them.
-/// It calls `ready` once a signal no longer kills the process.
-async fn run_until_stopped(
-    tasks: &mut JoinSet<anyhow::Result<()>>,
-    stop: &CancellationToken,
-    ready: impl FnOnce(),
-) -> anyhow::Result<()> {
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    ready();
-    let mut result = Ok(());
-    tokio::select! {
-        _ = terminate.recv() => {}
-        _ = interrupt.recv() => {}
-        ended = tasks.join_next() => {
-            let ended = ended.context("the worker has no tasks")?;
-            let ended = ended.context("a worker task crashed").flatten();
-            result = ended.and_then(|()| Err(anyhow::anyhow!("a worker task ended too early")));
-        }
-    }
-    // The handlers stay installed, so that a second signal does not interrupt a node's turn.
-    tracing::info!("stopping; the active turn ends or is taken back first");
-    notify(&[
-        NotifyState::Stopping,
-        NotifyState::Status("ending the turn under way"),
-    ]);
-    stop.cancel();
-    while let Some(ended) = tasks.join_next().await {
-        let ended = ended.context("a worker task crashed").flatten();
-        result = result.and(ended);
-    }
-    tracing::info!("stopped");
-    result
 }
 
 async fn end(task: impl Future<Output = ()>) -> anyhow::Result<()> {
