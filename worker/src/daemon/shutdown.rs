@@ -32,9 +32,10 @@ pub(super) async fn join(
 ) -> anyhow::Result<()> {
     let mut result = Ok(());
     while let Some(ended) = tasks.join_next().await {
-        result = result.and(ended.context("a worker task crashed").flatten());
+        let ended = ended.context("a worker task crashed").flatten();
+        result = result.and(ended);
         if !stop.is_cancelled() {
-            result = result.and(Err(anyhow::anyhow!("a worker task ended too early")));
+            result = result.and_then(|()| Err(anyhow::anyhow!("a worker task ended too early")));
             begin(stop);
         }
     }
