@@ -1,9 +1,11 @@
 //! What earlier releases offered still works: commands, keys of definitions and worker.yaml, fields
-//! of JSON, and copies of their components. `tests/compat` has a folder for each release;
-//! CONTRIBUTING.md says how to add one.
+//! of JSON, public Rust items, and copies of their components. `tests/compat` has a folder for each
+//! release; CONTRIBUTING.md says how to add one.
 
 #[cfg(test)]
 mod commands;
+#[cfg(test)]
+mod library;
 #[cfg(test)]
 mod record;
 #[cfg(test)]

@@ -19,10 +19,23 @@ fn folder() -> PathBuf {
 /// The file of this name from every release, with the release's name; the current one is written
 /// first where `RELEASE` names a release.
 pub(crate) fn releases(file: &str, today: &[u8]) -> Vec<(String, Vec<u8>)> {
+    let found = recorded(file, today);
+    assert!(
+        found.len() >= 3,
+        "tests/compat lacks {file} of the releases"
+    );
+    found
+}
+
+/// The same for a file that the first releases do not have.
+pub(crate) fn recorded(file: &str, today: &[u8]) -> Vec<(String, Vec<u8>)> {
     if let Some(release) = std::env::var_os(RELEASE) {
         let own = folder().join(release);
         fs::create_dir_all(&own).unwrap();
-        fs::write(own.join(file), today).unwrap();
+        // What a release offered never changes.
+        if !own.join(file).exists() {
+            fs::write(own.join(file), today).unwrap();
+        }
     }
     let mut found = Vec::new();
     for entry in fs::read_dir(folder()).unwrap() {
@@ -31,10 +44,9 @@ pub(crate) fn releases(file: &str, today: &[u8]) -> Vec<(String, Vec<u8>)> {
             found.push((entry.file_name().to_string_lossy().into_owned(), bytes));
         }
     }
-    assert!(
-        found.len() >= 2,
-        "tests/compat lacks {file} of the releases"
-    );
+    assert!(!found.is_empty(), "tests/compat has no {file}");
+    // Callers pair the files of one release by position.
+    found.sort();
     found
 }
 
