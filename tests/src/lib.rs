@@ -15,8 +15,7 @@
 //! }
 //! ```
 //!
-//! `make test` asks for them when it runs as root, so that as root none is ignored and without
-//! root each is reported by name.
+//! Its suite in `tests/suites.yaml` runs it as root, and reports it as skipped otherwise.
 
 #[cfg(feature = "bench")]
 pub mod bench;
@@ -26,6 +25,7 @@ pub mod cluster;
 pub mod demo;
 pub mod forge;
 pub mod lab;
+pub mod manual;
 pub mod port;
 pub mod series;
 pub mod terminal;

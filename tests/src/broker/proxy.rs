@@ -1,7 +1,7 @@
 //! A connection between a client and the broker that the test can cut, silence and restore.
 
 use std::io::{Read, Write};
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -13,7 +13,7 @@ const TICK: Duration = Duration::from_millis(20);
 
 /// Passes bytes between each client of `port` and the target. Dropping it cuts every connection.
 pub struct Proxy {
-    port: u16,
+    address: SocketAddr,
     wire: Arc<Wire>,
 }
 
@@ -31,8 +31,13 @@ struct Wire {
 
 impl Proxy {
     pub fn to(target: SocketAddr) -> Result<Self> {
-        let listener = TcpListener::bind("127.0.0.1:0")?;
-        let port = listener.local_addr()?.port();
+        Self::at(Ipv4Addr::LOCALHOST, target)
+    }
+
+    /// Listens on another address of this machine, for clients in a lab's network.
+    pub fn at(ip: Ipv4Addr, target: SocketAddr) -> Result<Self> {
+        let listener = TcpListener::bind((ip, 0))?;
+        let address = listener.local_addr()?;
         let wire = Arc::new(Wire::default());
         let accepting = Arc::clone(&wire);
         thread::spawn(move || {
@@ -45,11 +50,11 @@ impl Proxy {
                 }
             }
         });
-        Ok(Self { port, wire })
+        Ok(Self { address, wire })
     }
 
     pub fn port(&self) -> u16 {
-        self.port
+        self.address.port()
     }
 
     /// Closes every connection; new ones are accepted again.
@@ -88,7 +93,7 @@ impl Drop for Proxy {
         self.wire.ended.store(true, Ordering::SeqCst);
         self.cut();
         // Wakes the thread that accepts, so that it sees the end.
-        drop(TcpStream::connect(("127.0.0.1", self.port)));
+        drop(TcpStream::connect(self.address));
     }
 }
 

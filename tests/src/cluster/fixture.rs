@@ -284,6 +284,18 @@ impl Cluster {
         fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))
     }
 
+    /// Writes each code block of a manual page that names its file after the language.
+    pub fn write_examples(&self, page: &str) -> anyhow::Result<()> {
+        let page = crate::manual::page(page);
+        let blocks = page.split("\n```");
+        for (info, text) in blocks.filter_map(|block| block.split_once('\n')) {
+            if let Some((_, path)) = info.split_once(' ') {
+                self.write(path, &format!("{text}\n"))?;
+            }
+        }
+        Ok(())
+    }
+
     /// Replaces a text that must be there once or more.
     pub fn replace(&self, path: &str, from: &str, to: &str) -> anyhow::Result<()> {
         let text =

@@ -4,6 +4,7 @@
 
 mod at_forge;
 mod authority;
+pub mod button;
 mod client;
 mod command_output;
 mod dns01;

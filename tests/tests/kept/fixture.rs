@@ -13,66 +13,60 @@ use tempfile::TempDir;
 use windlass_tests::cluster::{Said, program};
 use windlass_tests::lab::{Lab, LabSpec, Node, wait_until};
 
-const ARCHIVE: &str = concat!(
-    env!("CARGO_MANIFEST_DIR"),
-    "/compat/windlass-0.1.0-state.tar.gz"
-);
-const FOLDER: &str = "windlass-0.1.0-state";
+use super::archive::{Archive, run};
+
+/// Where the archive is unpacked.
+const FOLDER: &str = "archive";
 /// The commit that the machines hold at rest.
 pub(super) const ARCHIVED: &str = "d20d3e6b46729111811e1fc8547abee7ccacadc9";
 /// The machines' names with the last byte of the address that each had.
-const MACHINES: [(&str, u8); 4] = [("vps1", 11), ("vps2", 12), ("vps3", 13), ("homelab", 50)];
+pub(super) const MACHINES: [(&str, u8); 4] =
+    [("vps1", 11), ("vps2", 12), ("vps3", 13), ("homelab", 50)];
 /// Four turns, with ten seconds each in which every gate must hold.
 const ROLL: Duration = Duration::from_secs(300);
-/// What the machines run besides the releases' files: the application of the site `shop`.
-const SERVICES: &str = "systemctl daemon-reload
-    systemctl enable --quiet windlass-recover windlass-firewall named
-    if [ -e /etc/haproxy/hosts.map ]; then
-        systemctl enable --quiet hello haproxy
-        mkdir -p /srv/shop; echo shop >/srv/shop/health
-        systemd-run --quiet --unit=shop --working-directory=/srv/shop python3 -m http.server 8090
-        systemctl restart hello haproxy
-    fi
-    # As a boot does it: what was not confirmed goes back.
-    systemctl restart windlass-firewall named; systemctl start windlass-recover";
 
 pub(super) struct StoredClusterFixture {
     worker: Option<Child>,
     dir: TempDir,
     lab: Lab,
-}
-
-fn run(command: &mut Command) -> Result<String> {
-    let said = Said::of(command)?;
-    ensure!(said.code == Some(0), "{command:?}: {said}");
-    Ok(said.out)
+    /// The first three bytes of the archived addresses.
+    network: String,
 }
 
 impl StoredClusterFixture {
-    /// `at-rest` or `killed-in-a-roll`.
+    /// Of the first release: `at-rest` or `killed-in-a-roll`.
     pub(super) fn restore(snapshot: &str) -> Result<Self> {
+        let place = Self::restore_from(&Archive::first(), snapshot)?;
+        fs::rename(place.archived("cli-state"), place.path("cli-state"))?;
+        place.configure("example")?;
+        Ok(place)
+    }
+
+    /// The worker's configuration is still to be written.
+    pub(super) fn restore_from(archive: &Archive, snapshot: &str) -> Result<Self> {
         let dir = tempfile::Builder::new()
             .prefix("windlass-kept-")
             .tempdir()?;
-        run(Command::new("tar")
-            .args(["xzf", ARCHIVE, "-C"])
-            .arg(dir.path()))?;
+        let folder = dir.path().join(FOLDER);
+        archive.unpack(&folder)?;
         let place = Self {
             worker: None,
             lab: Lab::boot(&LabSpec::default())?,
+            network: Archive::network(&folder),
             dir,
         };
-        let own = ["address", "replace", "10.81.10.1/24", "dev", "br-lab"];
-        run(place.lab.run_in_net("ip").args(own))?;
+        let address = format!("{}.1/24", place.network);
+        let add = ["address", "replace", &address, "dev", "br-lab"];
+        run(place.lab.run_in_net("ip").args(add))?;
         for (name, host) in MACHINES {
-            let restored = place.machine(snapshot, place.lab.node(name), host);
+            let restored = place.machine(snapshot, place.lab.node(name), host, archive.services);
             restored.with_context(|| format!("{name} of {snapshot}"))?;
         }
         place.of_worker(snapshot)?;
         Ok(place)
     }
 
-    fn machine(&self, snapshot: &str, node: &Node, host: u8) -> Result<()> {
+    fn machine(&self, snapshot: &str, node: &Node, host: u8, services: &str) -> Result<()> {
         let archive = self.path(FOLDER);
         let name = node.name();
         let files = [
@@ -86,10 +80,11 @@ impl StoredClusterFixture {
         }
         let key = fs::read_to_string(archive.join("ssh.key.pub"))?;
         node.sh(&format!(
-            "ip address replace 10.81.10.{host}/24 dev host0
+            "ip address replace {}.{host}/24 dev host0
              echo '{}' >>/root/.ssh/authorized_keys
-             {SERVICES}
+             {services}
              systemctl restart ssh",
+            self.network,
             key.trim()
         ))?;
         Ok(())
@@ -103,7 +98,6 @@ impl StoredClusterFixture {
             .args(["x", "--no-same-owner", "-C"])
             .args([self.dir.path(), "-f".as_ref(), &state]))?;
         fs::rename(self.path("var/lib/windlass-worker"), self.path("state"))?;
-        fs::rename(archive.join("cli-state"), self.path("cli-state"))?;
         for key in ["ssh.key", "age.key", "ca.pem"] {
             fs::copy(archive.join(key), self.path(key))?;
             fs::set_permissions(self.path(key), PermissionsExt::from_mode(0o600))?;
@@ -112,15 +106,20 @@ impl StoredClusterFixture {
         run(Command::new("git")
             .args(["clone", "--quiet"])
             .args([&bare, &checkout]))?;
-        self.configure("example")
+        Ok(())
     }
 
     /// Writes worker.yaml as 0.1.0 read it.
     pub(super) fn configure(&self, cluster: &str) -> Result<()> {
+        self.configure_with(cluster, "")
+    }
+
+    pub(super) fn configure_with(&self, cluster: &str, more: &str) -> Result<()> {
         let text = format!(
-            "state: state\nlisten: 127.0.0.1:8320\nssh: {{ identity_file: ssh.key }}\nage_identities: [age.key]\n\
-             ca_file: ca.pem\nacme: {{ listen: \"127.0.0.1:8402\", resolvers: [\"10.81.10.1:5300\"] }}\n\
+            "{more}state: state\nlisten: 0.0.0.0:8320\nssh: {{ identity_file: ssh.key }}\nage_identities: [age.key]\n\
+             ca_file: ca.pem\nacme: {{ listen: \"127.0.0.1:8402\", resolvers: [\"{}.1:5300\"] }}\n\
              clusters:\n  - name: {cluster}\n    poll: 5s\n    repository: {{ url: {} }}\n",
+            self.network,
             self.path("srv/git/cluster.git").display()
         );
         fs::write(self.path("worker.yaml"), text).context("worker.yaml")
@@ -128,6 +127,19 @@ impl StoredClusterFixture {
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
+    }
+
+    /// A file of the unpacked archive.
+    pub(super) fn archived(&self, name: &str) -> PathBuf {
+        self.path(FOLDER).join(name)
+    }
+
+    pub(super) fn lab(&self) -> &Lab {
+        &self.lab
+    }
+
+    pub(super) fn get(&self, path: &str) -> Result<Value> {
+        get(&self.lab, path)
     }
 
     pub(super) fn node(&self, name: &str) -> &Node {
@@ -217,15 +229,25 @@ impl StoredClusterFixture {
 
     /// How the roll of a commit ended, once the worker reports it.
     pub(super) fn outcome(&self, cluster: &str, commit: &str) -> Result<Value> {
+        self.report(cluster, commit, |roll| roll["commit"] == commit)
+    }
+
+    /// Waits for a report of this kind.
+    pub(super) fn report(
+        &self,
+        cluster: &str,
+        what: &str,
+        is_wanted: impl Fn(&Value) -> bool,
+    ) -> Result<Value> {
         let path = format!("/api/v1/rolls?cluster={cluster}&limit=5");
         let mut found = None;
         let waited = wait_until(ROLL, || {
             let rolls: Value = get(&self.lab, &path).unwrap_or_default();
             let mut rolls = rolls.as_array().into_iter().flatten();
-            found = rolls.find(|roll| roll["commit"] == commit).cloned();
+            found = rolls.find(|roll| is_wanted(roll)).cloned();
             found.is_some()
         });
-        waited.with_context(|| format!("nothing is told of {commit}:\n{}", self.log()))?;
+        waited.with_context(|| format!("nothing is told of {what}:\n{}", self.log()))?;
         found.context("it was found")
     }
 }

@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context, Result};
 use serde_json::Value;
 use windlass_tests::broker::{PASSWORD, USER};
-use windlass_tests::cluster::program;
+use windlass_tests::cluster::{button, program};
 use windlass_tests::forge::SECRET;
 use windlass_tests::lab::wait_until;
 
@@ -151,34 +151,19 @@ clusters: [{cluster}]
 
     /// What a button says before it is pressed.
     pub fn confirm(&self, action: &str) -> Result<String> {
-        said(&mut self.at_button(action))
+        button::read(&self.button_url(action))
     }
 
     /// Presses a button and confirms; returns what it said.
     pub fn press(&self, action: &str, reason: &str) -> Result<String> {
-        let page = self.confirm(action)?;
-        let mut curl = self.at_button(action);
-        for name in ["shown", "id"] {
-            let (_, rest) = page
-                .split_once(&format!("\"{name}\" value=\""))
-                .context("a field")?;
-            let value = rest.split('"').next().unwrap_or_default();
-            curl.args(["-d", &format!("{name}={value}")]);
-        }
-        curl.args(["--data-urlencode", &format!("reason={reason}")]);
-        said(curl.args(["-H", "Sec-Fetch-Site: same-origin"]))?;
-        Ok(page)
+        button::press(&self.button_url(action), reason)
     }
 
-    fn at_button(&self, action: &str) -> Command {
-        let mut curl = Command::new("curl");
-        curl.args(["-s", "--fail-with-body", "--max-time", "30"]);
-        let url = format!(
+    fn button_url(&self, action: &str) -> String {
+        format!(
             "http://127.0.0.1:{}/clusters/example/confirm/{action}",
             self.port
-        );
-        curl.args(["-H", "Remote-User: alice", &url]);
-        curl
+        )
     }
 
     /// Whether it is carrying out a turn.

@@ -1,0 +1,81 @@
+//! The archives of stored state in `tests/compat`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+use windlass_tests::cluster::Said;
+
+/// What the first release's machines run besides their files: the application of the site `shop`.
+const FIRST_SERVICES: &str = "systemctl daemon-reload
+    systemctl enable --quiet windlass-recover windlass-firewall named
+    if [ -e /etc/haproxy/hosts.map ]; then
+        systemctl enable --quiet hello haproxy
+        mkdir -p /srv/shop; echo shop >/srv/shop/health
+        systemd-run --quiet --unit=shop --working-directory=/srv/shop python3 -m http.server 8090
+        systemctl restart hello haproxy
+    fi
+    # As a boot does it: what was not confirmed goes back.
+    systemctl restart windlass-firewall named; systemctl start windlass-recover";
+
+/// The recorder's archives include the links of enabled units.
+pub(super) const RECORDED_SERVICES: &str = "systemctl daemon-reload
+    systemctl restart windlass-firewall named
+    if [ -e /etc/club ]; then systemctl restart hello@www hello@shop haproxy club; fi
+    systemctl start windlass-recover";
+
+pub(super) struct Archive {
+    pub(super) file: PathBuf,
+    /// Starts what a boot would start on a restored machine.
+    pub(super) services: &'static str,
+}
+
+fn compat() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("compat")
+}
+
+impl Archive {
+    /// Commit 4309652, made by hand.
+    pub(super) fn first() -> Self {
+        Self {
+            file: compat().join("windlass-0.1.0-state.tar.gz"),
+            services: FIRST_SERVICES,
+        }
+    }
+
+    /// Made by `recorder`.
+    pub(super) fn of(release: &str) -> Self {
+        Self {
+            file: compat().join(release).join("state.tar.gz"),
+            services: RECORDED_SERVICES,
+        }
+    }
+
+    pub(super) fn all() -> Result<Vec<Self>> {
+        let mut all = vec![Self::first()];
+        for entry in fs::read_dir(compat())? {
+            all.push(Self::of(&entry?.file_name().to_string_lossy()));
+        }
+        all.retain(|archive| archive.file.exists());
+        Ok(all)
+    }
+
+    pub(super) fn unpack(&self, to: &Path) -> Result<()> {
+        fs::create_dir_all(to)?;
+        let mut tar = Command::new("tar");
+        tar.args(["xz", "--no-same-owner", "--strip-components=1", "-f"]);
+        run(tar.arg(&self.file).arg("-C").arg(to)).map(drop)
+    }
+
+    /// The first three bytes of the machines' addresses. The first archive does not state them.
+    pub(super) fn network(unpacked: &Path) -> String {
+        fs::read_to_string(unpacked.join("network")).unwrap_or_else(|_| "10.81.10".to_owned())
+    }
+}
+
+pub(super) fn run(command: &mut Command) -> Result<String> {
+    let said = Said::of(command)?;
+    ensure!(said.code == Some(0), "{command:?}: {said}");
+    Ok(said.out)
+}
