@@ -26,7 +26,8 @@ fn findings() -> Findings {
 #[test]
 fn sarif_names_rules_places_and_the_verdict() {
     let text = serde_json::to_string_pretty(&sarif::value(&findings(), VERDICT)).unwrap();
-    insta::assert_snapshot!(text);
+    let version = format!("\"version\": \"{}\"", env!("CARGO_PKG_VERSION"));
+    insta::assert_snapshot!(text.replace(&version, "\"version\": \"VERSION\""));
 }
 
 #[test]
