@@ -7,4 +7,5 @@ mod members {
     mod fetched;
     mod fixture;
     mod galera;
+    mod lifecycle;
 }

@@ -47,6 +47,16 @@ pub(super) fn mount(node: &Node, image: &Path) -> Result<()> {
     .map(drop)
 }
 
+/// Undoes [`mount`]: everything that the node wrote is gone.
+pub(super) fn discard(node: &Node) -> Result<()> {
+    let disk = dir(node);
+    run(&["umount", "--lazy", &node.root().to_string_lossy()])?;
+    if node.disk() != Disk::Host {
+        run(&["umount", "--lazy", &disk.to_string_lossy()])?;
+    }
+    fs::remove_dir_all(&disk).with_context(|| format!("cannot remove {}", disk.display()))
+}
+
 impl Node {
     /// Leaves no free byte on its disk. Needs [`Disk::Memory`].
     pub fn fill_disk(&self) -> Result<()> {

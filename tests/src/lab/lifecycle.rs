@@ -48,7 +48,6 @@ impl Lab {
             outlives_us: false,
         };
         let number = lab.number();
-        let dir = state_dir(number);
         let key = lab.ssh_key();
         run(&[
             "ssh-keygen",
@@ -66,12 +65,7 @@ impl Lab {
         for node in &spec.nodes {
             lab.nodes.push(Node::create(number, node, spec, &image)?);
         }
-        let known_hosts: String = lab.nodes.iter().map(Node::known_hosts_line).collect();
-        fs::write(lab.known_hosts(), known_hosts)?;
-        fs::write(
-            dir.join("lab.json"),
-            serde_json::to_string_pretty(&lab.nodes)?,
-        )?;
+        lab.write_inventory()?;
         for node in &lab.nodes {
             node.prepare(&lab.nodes)
                 .with_context(|| format!("cannot prepare {}", node.name()))?;
@@ -79,6 +73,23 @@ impl Lab {
         lab.each_node(boot::launch)?;
         lab.each_node(|node| node.wait_ssh(BOOT))?;
         Ok(lab)
+    }
+
+    fn write_inventory(&self) -> Result<()> {
+        let known_hosts: String = self.nodes.iter().map(Node::known_hosts_line).collect();
+        fs::write(self.known_hosts(), known_hosts)?;
+        let nodes = serde_json::to_string_pretty(&self.nodes)?;
+        Ok(fs::write(self.dir().join("lab.json"), nodes)?)
+    }
+
+    /// Destroys a machine and boots an empty one with its name and addresses, and a new host key.
+    pub fn reinstall(&mut self, name: &str) -> Result<()> {
+        let node = self.nodes.iter_mut().find(|node| node.name() == name);
+        node.with_context(|| format!("this lab has no node {name}"))?
+            .erase()?;
+        self.write_inventory()?;
+        self.node(name).prepare(&self.nodes)?;
+        self.node(name).start()
     }
 
     /// A lab that another process booted; dropping this leaves it alone.

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 
+use super::base::base_image;
 use super::boot;
 use super::cgroup::NodeCgroup;
 use super::command::{capture, finish, run};
@@ -62,6 +63,15 @@ impl Node {
         disk::mount(&created, image)?;
         created.host_key = identity::make_host_key(&created)?;
         Ok(created)
+    }
+
+    /// Cuts its power, and leaves it as [`Node::create`] does.
+    pub(super) fn erase(&mut self) -> Result<()> {
+        self.kill()?;
+        disk::discard(self)?;
+        disk::mount(self, &base_image(self.base)?)?;
+        self.host_key = identity::make_host_key(self)?;
+        Ok(())
     }
 
     /// Writes what makes it this machine: name, addresses, keys.

@@ -6,8 +6,8 @@ use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::{Lab, LabSpec, wait_until};
 
 use super::fixture::{PATIENCE, THREE, bare, give, logs, roll, runs, status_says, take, typing};
+use super::lifecycle::{self, Setting, System};
 
-const PAGE: &str = include_str!("../../../docs/members.md");
 const CLUB: &str = "components/club/component.yaml";
 
 /// Needs the club, and does something once that cannot be done at first.
@@ -48,14 +48,7 @@ const FORGED: &str = r#"{
 
 fn written(lab: &Lab) -> Result<Cluster> {
     let cluster = bare(lab, &[])?;
-    let blocks = PAGE
-        .split("\n```")
-        .filter_map(|block| block.split_once('\n'));
-    for (info, text) in blocks {
-        if let Some((_, path)) = info.split_once(' ') {
-            cluster.write(path, &format!("{text}\n"))?;
-        }
-    }
+    cluster.write_examples("members")?;
     cluster.replace(CLUB, "members:\n", "members:\n  settle: 4s\n")?;
     give(&cluster, "club", &THREE)?;
     Ok(cluster)
@@ -336,5 +329,33 @@ fn whole_life_under_two_workers_that_wait_for_the_network_and_begin_once() -> Re
     status_says(&cluster, "club is in on vps1, vps2 and vps3.")?;
     assert_eq!(begun()?, ["1", "1", "0"]);
     assert_eq!(ids(&lab, &THREE)?, id);
+    Ok(())
+}
+
+/// The club's book is not replicated.
+#[test]
+#[ignore = "lab: needs root"]
+fn the_lifecycle_fails_a_system_that_loses_writes() -> Result<()> {
+    let system = System {
+        component: "club",
+        unit: "club",
+        prepare: "true",
+        write: r#"echo "$1" >>/var/lib/club/book"#,
+        read: "cat /var/lib/club/book",
+        setting: Setting {
+            file: CLUB,
+            line: "motto: {}",
+            values: ["hello", "hi", "hey"],
+            in_effect: "cat /etc/club/motto",
+        },
+    };
+    let mut lab = Lab::boot(&LabSpec::only(&THREE))?;
+    let cluster = written(&lab)?;
+    let error = lifecycle::run(&mut lab, &cluster, &system).unwrap_err();
+    let error = format!("{error:#}");
+    assert!(
+        error.contains("bootstrap: vps1 lacks acknowledged writes"),
+        "{error}"
+    );
     Ok(())
 }

@@ -7,8 +7,12 @@ use anyhow::{Context, Result};
 use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::{Lab, wait_until};
 
-use super::fixture::{PATIENCE, THREE, connect, give, lab, private, roll, runs, status_says, take};
+use super::fixture::{
+    PATIENCE, THREE, bare, connect, give, lab, private, roll, runs, status_says, take,
+};
+use super::lifecycle::{self, Setting, System};
 
+const CONSUL: &str = "components/consul/component.yaml";
 const ALL_IN: &str = "consul is in on vps1, vps2 and vps3.";
 /// Where BIND and Unbound resolve, on homelab.
 const RESOLVERS: [&str; 2] = ["127.0.0.2", "127.0.0.3"];
@@ -71,11 +75,7 @@ fn defined(lab: &Lab, digest: &str) -> Result<Cluster> {
     let forward =
         "listen: 2222\non: { nodes: [vps2] }\nto: { node: homelab, network: mesh, port: 22 }\n";
     cluster.write("forwards/git.yaml", forward)?;
-    cluster.replace(
-        "components/consul/component.yaml",
-        "settle: 60s",
-        "settle: 20s",
-    )?;
+    cluster.replace(CONSUL, "settle: 60s", "settle: 20s")?;
     cluster.says(&["secret", "make"])?.ended(0);
     Ok(cluster)
 }
@@ -267,4 +267,47 @@ fn whole_life_with_restarts_a_replaced_machine_and_a_lost_majority() -> Result<(
     })?;
     assert_eq!(vps3.sh("consul kv get kept")?.trim(), "yes");
     Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn lifecycle() -> Result<()> {
+    let system = System {
+        component: "consul",
+        unit: "consul",
+        prepare: "true",
+        write: r#"curl -fsS --max-time 10 -X PUT "http://127.0.0.1:8500/v1/kv/$1" | grep -q true"#,
+        // `stale` makes this server answer from its own copy.
+        read: r"curl -fsS 'http://127.0.0.1:8500/v1/kv/?keys&stale' | grep -o '[0-9]\+'",
+        setting: Setting {
+            file: "components/consul/server.json.tera",
+            line: r#""retry_interval": "{}s""#,
+            values: ["2", "3", "4"],
+            in_effect: r#"curl -fsS http://127.0.0.1:8500/v1/agent/self | sed -n 's/.*"RetryJoinIntervalLAN": *"\([0-9]*\)s".*/\1/p'"#,
+        },
+    };
+    let mut lab = lab()?;
+    let homelab = lab.node("homelab");
+    let (digest, host) = (homelab.sh(HAND_OUT)?, homelab.ip());
+    let mut cluster = bare(
+        &lab,
+        &["base", "firewall", "netfilter", "wireguard", "consul"],
+    )?;
+    connect(&mut cluster, &lab)?;
+    give(&cluster, "consul", &THREE)?;
+    let download = format!(
+        "url: 'http://{host}:8099/consul.zip', sha256: '{}'",
+        digest.trim()
+    );
+    cluster.append(
+        "cluster.yaml",
+        &format!("components: {{ consul: {{ vars: {{ {download} }} }} }}\n"),
+    )?;
+    cluster.append(
+        "nodes/homelab.yaml",
+        "vars: { firewall: { open: [8099] } }\n",
+    )?;
+    cluster.replace(CONSUL, "settle: 60s", "settle: 20s")?;
+    cluster.says(&["secret", "make"])?.ended(0);
+    lifecycle::run(&mut lab, &cluster, &system)
 }

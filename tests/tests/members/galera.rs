@@ -9,6 +9,7 @@ use windlass_tests::lab::{Lab, Node, wait_until};
 use super::fixture::{
     PATIENCE, THREE, bare, connect, give, lab, logs, roll, runs, status_says, take,
 };
+use super::lifecycle::{self, Setting, System};
 
 const GALERA: &str = "components/galera/component.yaml";
 const ALL_IN: &str = "galera is in on vps1, vps2 and vps3.";
@@ -21,7 +22,7 @@ const WRITE: &str = r#"while :; do
         mariadb -NB --unbuffered >>/var/tmp/acknowledged || sleep 0.5
 done"#;
 
-fn founded(lab: &Lab) -> Result<Cluster> {
+fn defined(lab: &Lab) -> Result<Cluster> {
     let mut cluster = bare(
         lab,
         &["base", "firewall", "netfilter", "wireguard", "galera"],
@@ -36,6 +37,11 @@ fn founded(lab: &Lab) -> Result<Cluster> {
         "settings: { innodb_log_file_size: 8M }",
     )?;
     cluster.says(&["secret", "make"])?.ended(0);
+    Ok(cluster)
+}
+
+fn founded(lab: &Lab) -> Result<Cluster> {
+    let cluster = defined(lab)?;
     let said = roll(&cluster, "Add a database")?.ended(0);
     said.names(&[ALL_IN, "founded on vps1; vps2 joined; vps3 joined."]);
     sql(
@@ -250,4 +256,25 @@ fn whole_rolls_go_back_one_member_at_a_time_and_an_empty_machine_is_filled() -> 
     let filled = cluster.says(&["roll", "--yes"])?.ended(0);
     filled.names(&["Done now: vps1 joined.", ALL_IN]);
     nothing_is_missing(&lab, &["vps1"])
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn lifecycle() -> Result<()> {
+    let system = System {
+        component: "galera",
+        unit: "mariadb",
+        prepare: "mariadb -e 'CREATE DATABASE shop; CREATE TABLE shop.orders (id BIGINT PRIMARY KEY)'",
+        write: r#"mariadb -e "INSERT INTO shop.orders VALUES ($1)""#,
+        read: "mariadb -NBe 'SET wsrep_sync_wait = 1; SELECT id FROM shop.orders'",
+        setting: Setting {
+            file: GALERA,
+            line: "memory: {}M",
+            values: ["32", "48", "64"],
+            in_effect: "mariadb -NBe 'SELECT @@innodb_buffer_pool_size >> 20'",
+        },
+    };
+    let mut lab = lab()?;
+    let cluster = defined(&lab)?;
+    lifecycle::run(&mut lab, &cluster, &system)
 }
