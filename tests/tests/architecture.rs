@@ -166,6 +166,29 @@ fn the_name_of_a_public_type_stands_for_one_thing() {
     assert!(types.is_empty(), "{types:#?}");
 }
 
+/// Cargo rebuilds whatever embeds a file, and all that links it, when the file changes.
+#[test]
+fn only_the_program_embeds_the_starter_and_the_manual() {
+    let is_data = |line: &str| {
+        let named = ["repo-template", "docs/", ".md\""];
+        line.contains("include_") && named.iter().any(|name| line.contains(name))
+    };
+    let mut folders = vec![root().join("worker"), root().join("tests")];
+    let mut embedding = Vec::new();
+    while let Some(folder) = folders.pop() {
+        for entry in std::fs::read_dir(folder).expect("a folder") {
+            let path = entry.expect("an entry").path();
+            if path.is_dir() {
+                folders.push(path);
+            } else if path.extension().is_some_and(|extension| extension == "rs") {
+                let text = std::fs::read_to_string(&path).expect("a source file");
+                embedding.extend(text.lines().any(is_data).then_some(path));
+            }
+        }
+    }
+    assert_eq!(embedding, [root().join("worker/src/cli/embedded_files.rs")]);
+}
+
 #[test]
 fn the_core_depends_on_nothing_that_does_io() {
     let core = root().join("worker/core");

@@ -71,6 +71,23 @@ fn explanations_help_and_starter_point_only_to_what_the_program_has() -> Result<
 }
 
 #[test]
+fn init_writes_the_starter_of_this_checkout() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    printed(dir.path(), &["init", "."])?;
+    let starter = Path::new(env!("CARGO_MANIFEST_DIR")).join("repo-template/");
+    let compared = Command::new("diff")
+        .arg("-r")
+        .args([&starter, dir.path()])
+        .output()?;
+    assert!(
+        compared.status.success(),
+        "{}",
+        String::from_utf8_lossy(&compared.stdout)
+    );
+    Ok(())
+}
+
+#[test]
 fn every_command_for_people_has_a_man_page() -> Result<()> {
     let dir = tempfile::tempdir()?;
     printed(dir.path(), &["man", "--out", "."])?;

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
-use include_dir::{Dir, include_dir};
+use include_dir::Dir;
 use windlass_core::report::message::{Level, Message, Step, Text};
 use windlass_core::report::terminal::Layout;
 
@@ -14,12 +14,10 @@ use super::output::Output;
 use super::typed::quoted;
 use crate::git::checkout;
 
-/// Through a link, which `cargo package` follows.
-static TEMPLATE: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/repo-template");
 /// Git ignores a hook that is not executable, and the files in the program have no modes.
 const HOOK: &str = "hooks/post-receive";
 
-pub(super) fn run(output: &Output, dir: &Path) -> anyhow::Result<Exit> {
+pub(super) fn run(output: &Output, starter: &Dir<'_>, dir: &Path) -> anyhow::Result<Exit> {
     if dir.exists()
         && dir
             .read_dir()
@@ -29,20 +27,20 @@ pub(super) fn run(output: &Output, dir: &Path) -> anyhow::Result<Exit> {
     {
         bail!("{} is not empty; give a new or empty folder", dir.display());
     }
-    write(dir)?;
+    write(starter, dir)?;
     let layout = Layout {
         // The steps are typed in the new folder.
         given: "",
         ..output.layout()
     };
-    output.text(&layout.message(&next_steps(dir)));
+    output.text(&layout.message(&next_steps(starter, dir)));
     Ok(Exit::Done)
 }
 
 /// What a newcomer does with it, in this order.
-fn next_steps(dir: &Path) -> Message {
+fn next_steps(starter: &Dir<'_>, dir: &Path) -> Message {
     let count = |folder: &str, what: &str| {
-        let files = TEMPLATE.get_dir(folder).map(|folder| folder.files());
+        let files = starter.get_dir(folder).map(|folder| folder.files());
         let count = files.map_or(0, Iterator::count);
         format!("{count} {what}{}", if count == 1 { "" } else { "s" })
     };
@@ -70,9 +68,9 @@ fn next_steps(dir: &Path) -> Message {
 }
 
 /// Writes the template's files; creates `dir` if it is missing.
-pub(super) fn write(dir: &Path) -> anyhow::Result<()> {
+fn write(starter: &Dir<'_>, dir: &Path) -> anyhow::Result<()> {
     fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
-    TEMPLATE
+    starter
         .extract(dir)
         .with_context(|| format!("cannot write into {}", dir.display()))?;
     let hook = dir.join(HOOK);
@@ -83,16 +81,17 @@ pub(super) fn write(dir: &Path) -> anyhow::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::FILES;
 
     #[test]
     fn a_newcomer_is_told_the_next_steps() {
-        let text = Layout::default().message(&next_steps(Path::new("my cluster")));
+        let text = Layout::default().message(&next_steps(&FILES.starter, Path::new("my cluster")));
         assert!(
             text.starts_with("my cluster has a starter repository: 4 example nodes and 1 site.\n"),
             "{text}"
         );
         assert!(text.contains("cd 'my cluster'\n"), "{text}");
-        let here = Layout::default().message(&next_steps(Path::new(".")));
+        let here = Layout::default().message(&next_steps(&FILES.starter, Path::new(".")));
         assert!(!here.contains("cd "), "{here}");
     }
 
@@ -100,10 +99,10 @@ mod tests {
     fn within_a_repository_no_second_one_is_advised() {
         let root = tempfile::tempdir().unwrap();
         let dir = root.path().join("infra/edge");
-        write(&dir).unwrap();
+        write(&FILES.starter, &dir).unwrap();
         let advises_init = || {
             Layout::default()
-                .message(&next_steps(&dir))
+                .message(&next_steps(&FILES.starter, &dir))
                 .contains("git init")
         };
         assert!(advises_init());
@@ -117,7 +116,7 @@ mod tests {
     #[test]
     fn git_can_run_the_hook() {
         let dir = tempfile::tempdir().unwrap();
-        write(dir.path()).unwrap();
+        write(&FILES.starter, dir.path()).unwrap();
         let mode = fs::metadata(dir.path().join(HOOK)).unwrap().permissions();
         assert_eq!(mode.mode() & 0o777, 0o755);
     }

@@ -6,18 +6,13 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use clap::CommandFactory as _;
-use include_dir::{Dir, File, include_dir};
+use include_dir::{Dir, File};
 use windlass_core::report::message::{Level, Message, Step, Text};
 
 use super::Exit;
 use super::args::{Cli, TOPIC_COMMAND};
+use super::built_in::BuiltInFiles;
 use super::output::Output;
-
-static PAGES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/docs");
-static BESIDE: [File<'_>; 2] = [
-    File::new("changelog.md", include_bytes!("../../CHANGELOG.md")),
-    File::new("security.md", include_bytes!("../../SECURITY.md")),
-];
 
 /// The command line, with `help TOPIC` turned into a command: clap's `help` knows only commands.
 pub(super) fn with_topic(mut words: Vec<OsString>) -> Vec<OsString> {
@@ -37,12 +32,12 @@ pub(super) fn with_topic(mut words: Vec<OsString>) -> Vec<OsString> {
     words
 }
 
-pub(super) fn topic(output: &Output, topic: &str) -> Exit {
+pub(super) fn topic(output: &Output, files: &BuiltInFiles, topic: &str) -> Exit {
     if topic == "topics" {
-        output.text(&topics());
+        output.text(&topics(files));
         return Exit::Done;
     }
-    let Some(page) = page(topic) else {
+    let Some(page) = page(files, topic) else {
         let headline = Text::fill("There is no command or topic {}.", [topic]);
         let message = Message::new(Level::Attention, headline)
             .option(Step::new("See the commands:").command("windlass help"))
@@ -62,9 +57,9 @@ pub(super) fn man(output: &Output, out: &Path) -> anyhow::Result<Exit> {
     Ok(Exit::Done)
 }
 
-fn pages() -> impl Iterator<Item = &'static File<'static>> {
-    let below = PAGES.dirs().flat_map(Dir::files);
-    PAGES.files().chain(below).chain(&BESIDE)
+fn pages(files: &BuiltInFiles) -> impl Iterator<Item = &File<'_>> {
+    let below = files.manual.dirs().flat_map(Dir::files);
+    files.manual.files().chain(below).chain(&files.extra_pages)
 }
 
 /// A folder's README has the folder's name.
@@ -77,16 +72,16 @@ fn name(path: &Path) -> Option<&str> {
 }
 
 /// By its name, or as a link spells it: `../queue.md#dead-letters`.
-fn page(topic: &str) -> Option<&'static File<'static>> {
+fn page<'a>(files: &'a BuiltInFiles, topic: &str) -> Option<&'a File<'a>> {
     let path = topic.split_once('#').map_or(topic, |(path, _)| path);
     let wanted = name(Path::new(path))?;
-    pages().find(|page| name(page.path()).is_some_and(|own| own.eq_ignore_ascii_case(wanted)))
+    pages(files).find(|page| name(page.path()).is_some_and(|own| own.eq_ignore_ascii_case(wanted)))
 }
 
-fn topics() -> String {
+fn topics(files: &BuiltInFiles) -> String {
     let cli = Cli::command();
     let mut text = "`windlass help TOPIC` prints a page of the manual, in Markdown:\n\n".to_owned();
-    for page in pages().filter(|page| !page.path().starts_with("decisions")) {
+    for page in pages(files).filter(|page| !page.path().starts_with("decisions")) {
         let name = name(page.path()).unwrap_or_default();
         let name = match cli.find_subcommand(name) {
             Some(_) => format!("{name}.md"),
@@ -102,6 +97,7 @@ fn topics() -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::FILES;
 
     #[test]
     fn only_what_is_no_command_is_a_topic() {
@@ -124,7 +120,8 @@ mod tests {
 
     #[test]
     fn every_page_is_found_by_its_name_and_by_its_path() {
-        for own in pages() {
+        let page = |topic: &str| page(&FILES, topic);
+        for own in pages(&FILES) {
             let path = format!("docs/{}#top", own.path().display());
             for topic in [name(own.path()).unwrap(), &path] {
                 assert_eq!(page(topic).map(File::path), Some(own.path()), "{topic}");

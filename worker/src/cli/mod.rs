@@ -2,12 +2,17 @@
 
 mod adopt;
 pub mod args;
+mod built_in;
 mod candidate;
 pub mod cert;
 mod check;
+#[cfg(feature = "checkout-files")]
+mod checkout_files;
 mod diff;
 mod doctor;
 mod drift;
+#[cfg(not(feature = "checkout-files"))]
+mod embedded_files;
 mod event;
 mod event_list;
 mod examples;
@@ -39,6 +44,8 @@ mod taken_commit;
 mod typed;
 mod worker;
 
+#[doc(hidden)]
+pub use built_in::BuiltInFiles;
 pub use exit::Exit;
 
 use clap::{CommandFactory as _, Parser as _};
@@ -49,11 +56,20 @@ use crate::pipeline::render_guard;
 use crate::preview::sandbox_child;
 use adopt::Allowed;
 use args::{Cli, CliCommand};
+#[cfg(feature = "checkout-files")]
+use checkout_files::FILES;
+#[cfg(not(feature = "checkout-files"))]
+use embedded_files::FILES;
 use output::Output;
 use session::Checkout;
 
 /// Runs the program as the command line says.
 pub fn main() -> ExitCode {
+    main_with(&FILES)
+}
+
+#[doc(hidden)]
+pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     // One TLS provider for the whole program. An error only means that it is installed already.
     drop(rustls::crypto::ring::default_provider().install_default());
     let words = manual::with_topic(std::env::args_os().collect());
@@ -70,7 +86,7 @@ pub fn main() -> ExitCode {
         }
     };
     let output = Output::new(&cli.global);
-    match run(&cli, &output) {
+    match run(&cli, &output, files) {
         Ok(exit) => exit.into(),
         Err(error) => {
             // It may quote a node, a forge or a file.
@@ -80,12 +96,12 @@ pub fn main() -> ExitCode {
     }
 }
 
-fn run(cli: &Cli, output: &Output) -> anyhow::Result<Exit> {
+fn run(cli: &Cli, output: &Output, files: &BuiltInFiles) -> anyhow::Result<Exit> {
     match &cli.command {
-        CliCommand::Init { dir } => init::run(output, dir),
+        CliCommand::Init { dir } => init::run(output, &files.starter, dir),
         CliCommand::Schema { out, name } => schema::run(output, out.as_deref(), name.as_deref()),
         CliCommand::Explain { code } => explain::run(output, code.as_deref()),
-        CliCommand::HelpTopic { topic } => Ok(manual::topic(output, topic)),
+        CliCommand::HelpTopic { topic } => Ok(manual::topic(output, files, topic)),
         CliCommand::Man { out } => manual::man(output, out),
         CliCommand::Completions { shell } => {
             let mut script = Vec::new();

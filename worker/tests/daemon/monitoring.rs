@@ -96,7 +96,7 @@ fn family(name: &str) -> &str {
 
 /// The first cells of the manual's tables.
 fn documented() -> Labelled {
-    let manual = include_str!("../../../docs/monitoring.md");
+    let manual = windlass_tests::manual::page("monitoring");
     let cells = manual
         .lines()
         .filter_map(|line| line.strip_prefix("| `windlass_"));
@@ -178,7 +178,7 @@ fn every_alert_fires_when_it_should() {
         tested,
         BTreeSet::from_iter(texts(&read("rules.yml"), "alert"))
     );
-    let manual = include_str!("../../../docs/monitoring.md");
+    let manual = windlass_tests::manual::page("monitoring");
     for alert in tested {
         assert!(manual.contains(&format!("`{alert}`")), "{alert}");
     }

@@ -6,14 +6,14 @@ use std::process::Command;
 
 use super::fixture::{DaemonFixture, Worker, wait};
 
-const MANUAL: &str = include_str!("../../../docs/access.md");
 const HOLD: &str = "/clusters/example/confirm/hold";
 
 /// The block of the manual that has this text.
-fn example(with: &str) -> &'static str {
-    let mut blocks = MANUAL.split("```").skip(1).step_by(2);
+fn example(with: &str) -> String {
+    let manual = windlass_tests::manual::page("access");
+    let mut blocks = manual.split("```").skip(1).step_by(2);
     let block = blocks.find(|block| block.contains(with)).unwrap();
-    block.split_once('\n').unwrap().1
+    block.split_once('\n').unwrap().1.to_owned()
 }
 
 struct Proxied {
@@ -26,7 +26,7 @@ impl Proxied {
     fn start(frontend: &str) -> Self {
         let world = DaemonFixture::new();
         let config = fs::read_to_string(world.path("worker.yaml")).unwrap();
-        fs::write(world.path("worker.yaml"), config + example("user_header")).unwrap();
+        fs::write(world.path("worker.yaml"), config + &example("user_header")).unwrap();
         let worker = world.start();
         let address = format!("127.0.0.1:{}", windlass_tests::port::free().unwrap());
         let config = format!(
@@ -64,7 +64,7 @@ listen page\nbind {address}\n{frontend}server worker 127.0.0.1:{}\n",
 
 #[test]
 fn the_world_reaches_hooks_and_previews_and_nothing_else() {
-    let proxied = Proxied::start(example("path_beg"));
+    let proxied = Proxied::start(&example("path_beg"));
     assert_eq!(proxied.curl("/previews/style.css", &[]).0, 200);
     let (_, gone) = proxied.curl("/previews/0123", &[]);
     assert!(gone.contains("no such preview"), "{gone}");
@@ -83,7 +83,7 @@ fn the_world_reaches_hooks_and_previews_and_nothing_else() {
 
 #[test]
 fn a_button_is_pressed_in_the_name_that_the_proxy_has_checked() {
-    let proxied = Proxied::start(example("http_auth_user"));
+    let proxied = Proxied::start(&example("http_auth_user"));
     let claimed = ["-H", "Remote-User: bob"];
     assert_eq!(proxied.curl(HOLD, &claimed).0, 401);
 

@@ -13,7 +13,7 @@ pub(super) fn parsed(notify: &str) -> Result<Config, ConfigError> {
 
 #[test]
 fn the_examples_of_the_manual_are_valid_and_their_files_are_found() {
-    let manual = include_str!("../../../../docs/notifications.md");
+    let manual = windlass_tests::manual::page("notifications");
     let examples: Vec<_> = manual.split("```yaml\n").skip(1).collect();
     assert!(examples.len() >= 3);
     for example in examples {
