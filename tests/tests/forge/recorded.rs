@@ -36,14 +36,10 @@ struct Record {
     body: Value,
 }
 
-/// All recordings of a forge; none where there is no folder, which the test prints.
+/// All recordings of a forge. Without a folder there is nothing to compare, which must not pass.
 fn records(flavour: ForgeKind) -> Vec<Record> {
     let Some(folder) = std::env::var_os(FOLDER) else {
-        println!(
-            "{FOLDER} is not set, so nothing was compared. To compare:\n  \
-             {FOLDER}=FOLDER cargo nextest run -p windlass-tests --test forge recorded --run-ignored all"
-        );
-        return Vec::new();
+        panic!("set {FOLDER} to the folder of recordings, or skip this test as `make test` does");
     };
     let folder = PathBuf::from(folder).join(flavour.word());
     let index = read(&folder.join("index.json"));
