@@ -1,6 +1,6 @@
 # Every command that the README names. `make` alone lists them.
 .DEFAULT_GOAL := help
-.PHONY: help setup demo check test test-all lint bench package image lab-base lab-up lab-ssh lab-down
+.PHONY: help setup demo check test test-due test-all suites lint bench package image lab-base lab-up lab-ssh lab-down
 BASE ?= core
 NODE ?= vps1
 # DEBIAN=13: the lab's machines have that release.
@@ -18,16 +18,22 @@ demo: ## Watch a push reach four machines of a lab, and go wrong safely (QUEUE=a
 	@scripts/setup.sh demo
 	@tests/demo/run.sh
 
-# Searches, and what is fed with much, take minutes; `make test` has them.
+# Searches, and what is fed with much, take minutes; `make test` and its suites have them.
 LONG = members::search:: roll::tests::exhaustive:: roll::tests::random:: fuzz_tests hostile loading_ five_megabytes without_end
 check: ## Compile the core and run its quick unit tests: within half a minute of each change
 	@scripts/cargo.sh test --quiet -p windlass-core --lib -- $(addprefix --skip ,$(LONG))
 
-test: setup ## Run the tests, of each series one example; as root also those that boot the lab (FILTER=name: only these)
-	@scripts/test.sh $(FILTER)
+test: ## Run the quick tests, as root also in the lab (SUITE=name: that suite; FILTER=word: tests with that in their name)
+	@scripts/suites.sh test $(addprefix --suite ,$(SUITE)) $(FILTER)
 
-test-all: setup ## Run every series whole (PART=2/4: the second quarter of it)
-	@scripts/test.sh --all $(if $(PART),--part $(PART)) $(FILTER)
+test-due: ## Run the suites whose inputs changed since they last passed
+	@scripts/suites.sh due
+
+test-all: ## Run every suite; after an interruption or a failure it resumes (PART=2/4: the second quarter)
+	@WINDLASS_WHOLE_SERIES=1 scripts/suites.sh $(if $(FILTER),test $(FILTER),all $(addprefix --part ,$(PART)))
+
+suites: ## List the suites, with their times and whether they are due
+	@scripts/suites.sh list
 
 lint: ## Check format, lints, dependencies and shell scripts
 	@scripts/lint.sh

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Installs what building and testing Windlass needs on Debian 12; only what is missing.
-#   setup.sh         everything that `make test` runs
+#   setup.sh         everything that `make test-all` runs
+#   setup.sh test [GROUP...]   what most tests need, and these groups: `needs` in tests/suites.yaml
 #   setup.sh demo    what `make demo` needs of that: little, because a newcomer waits for it (QUEUE=amqp: RabbitMQ too)
 #   setup.sh lab     what the lab's machines need
 #   setup.sh bench   what `make bench` needs: also Python environments for the tools that it compares
@@ -19,10 +20,18 @@ cargo_tool() {
     "$cargo" install --locked --debug "cargo-$1${2:+@$2}"
 }
 
-everything="build check lab outside authority broker secrets clock mail page monitoring scripts"
+everything="build check lab outside authority broker secrets clock mail page monitoring scripts newer-pebble rabbitmq4"
 wanted=${1:-all}
 case $wanted in
 all) groups=$everything ;;
+test)
+    groups="build check secrets outside ${*:2}"
+    for name in "${@:2}"; do
+        [[ " $everything " == *" $name "* ]] || { echo "setup: there is no group $name; there are: $everything" >&2; exit 2; }
+    done
+    # Its root directory is made with the lab's mmdebstrap.
+    if [[ " $groups " == *" rabbitmq4 "* ]]; then groups+=" lab"; fi
+    ;;
 demo) groups="build libraries check lab outside authority" ;;
 lab) groups="build lab" ;;
 bench) groups="build check lab outside broker python" ;;
@@ -30,7 +39,7 @@ image) groups="$everything image" ;;
 package) groups="build lab package" ;;
 packers) cargo_tool deb 3.8.0; cargo_tool cyclonedx 0.5.10; exit ;;
 lint) cargo_tool deny; exit ;;
-*) echo "usage: setup.sh [demo|lab|bench|image|package|packers|lint]" >&2; exit 2 ;;
+*) echo "usage: setup.sh [test [GROUP...]|demo|lab|bench|image|package|packers|lint]" >&2; exit 2 ;;
 esac
 if [ "$wanted" = demo ] && [ "${QUEUE:-}" = amqp ]; then groups+=" broker"; fi
 
@@ -68,9 +77,9 @@ group package "to build the package and a repository for its trial" dpkg-dev
 group image "to build the image and to read the compose file" podman runc docker-compose
 
 newer_pebble=
-if [ "$wanted" = all ] && [ ! -x /usr/local/lib/windlass-tests/pebble ]; then newer_pebble=1; fi
+if [[ " $groups " == *" newer-pebble "* ]] && [ ! -x /usr/local/lib/windlass-tests/pebble ]; then newer_pebble=1; fi
 rabbitmq4=$(dirname "$0")/../tests/broker/rabbitmq4.sh
-if [ "$wanted" != all ] || [ -d "$("$rabbitmq4" --path)" ]; then rabbitmq4=; fi
+if [[ " $groups " != *" rabbitmq4 "* ]] || [ -d "$("$rabbitmq4" --path)" ]; then rabbitmq4=; fi
 if [ ${#missing[@]} = 0 ] && [ -z "$newer_pebble$rabbitmq4" ]; then exit 0; fi
 
 as_root=()

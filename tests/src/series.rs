@@ -1,6 +1,6 @@
 //! Tests that repeat one trial at many places, such as killing a program at each of its steps.
 
-/// Set by `make test-all`: every place is tried.
+/// Set when a whole suite runs: every place is tried.
 const WHOLE: &str = "WINDLASS_WHOLE_SERIES";
 
 /// The places of a series from 1 on: all of them, or each `every`th. Prints the first one, which

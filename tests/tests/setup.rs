@@ -201,6 +201,29 @@ fn only_what_was_asked_for_is_installed() -> anyhow::Result<()> {
     Ok(())
 }
 
+#[test]
+fn tests_install_only_the_groups_that_they_need() -> anyhow::Result<()> {
+    let new = Newcomer::new()?;
+    new.runs(nobody(), "scripts/setup.sh test broker")?.ended(0);
+    let calls = new.calls();
+    assert!(
+        calls.contains(" haproxy ") && calls.contains(" rabbitmq-server"),
+        "{calls}"
+    );
+    for unwanted in [
+        "chromium",
+        "prometheus",
+        "mmdebstrap",
+        "pebble",
+        "rabbitmq4",
+    ] {
+        assert!(!calls.contains(unwanted), "{unwanted}: {calls}");
+    }
+    let mistyped = new.runs(nobody(), "scripts/setup.sh test brokers")?;
+    mistyped.ended(2).names(&["there is no group brokers"]);
+    Ok(())
+}
+
 /// cargo, without nextest.
 const PLAIN_CARGO: &str = r#"[ "$1" != nextest ] || exit 101; echo "cargo $*" >>"$CALLS""#;
 

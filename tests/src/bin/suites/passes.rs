@@ -1,0 +1,103 @@
+//! A file that records on which sources each suite last passed, and how long it took.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::os::unix::fs::{MetadataExt as _, chown};
+use std::path::PathBuf;
+use std::time::Duration;
+use std::{fs, io};
+
+use anyhow::{Context as _, Result};
+
+/// Committed, so that a fresh clone knows which suites are due without a base commit.
+pub const LOCK: &str = "tests/suites.lock";
+const HEADER: &str =
+    "# Written by the test runner: suite, digest of its inputs at its last pass, seconds.\n";
+const FAILED: &str = "failed";
+
+pub struct Passes {
+    file: PathBuf,
+    suites: BTreeMap<String, (String, u64)>,
+}
+
+impl Passes {
+    pub fn read(file: PathBuf) -> Result<Self> {
+        let text = match fs::read_to_string(&file) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
+            text => text.with_context(|| format!("cannot read {}", file.display()))?,
+        };
+        let mut suites = BTreeMap::new();
+        for (number, line) in (1..)
+            .zip(text.lines())
+            .filter(|(_, line)| !line.starts_with('#'))
+        {
+            let entry = match line.split_whitespace().collect::<Vec<_>>()[..] {
+                [suite, digest, seconds] => {
+                    seconds.parse().ok().map(|seconds| (suite, digest, seconds))
+                }
+                _ => None,
+            };
+            let (suite, digest, seconds) = entry.with_context(|| {
+                format!(
+                    "{}:{number}: expected a suite, a digest and seconds; delete this line",
+                    file.display()
+                )
+            })?;
+            suites.insert(suite.to_owned(), (digest.to_owned(), seconds));
+        }
+        Ok(Self { file, suites })
+    }
+
+    pub fn has(&self, suite: &str, digest: &str) -> bool {
+        self.suites
+            .get(suite)
+            .is_some_and(|(recorded, _)| recorded == digest)
+    }
+
+    pub fn duration(&self, suite: &str) -> Option<Duration> {
+        self.suites
+            .get(suite)
+            .map(|(_, seconds)| Duration::from_secs(*seconds))
+    }
+
+    pub fn record(&mut self, suite: &str, digest: String, took: Duration) {
+        self.suites
+            .insert(suite.to_owned(), (digest, took.as_secs()));
+        self.save();
+    }
+
+    /// A failure cancels an earlier pass on the same sources. The duration stays.
+    pub fn revoke(&mut self, suite: &str) {
+        if let Some((digest, _)) = self.suites.get_mut(suite) {
+            FAILED.clone_into(digest);
+            self.save();
+        }
+    }
+
+    pub fn clear(&mut self) {
+        self.suites.clear();
+        self.save();
+    }
+
+    /// Tests also run in a checkout that is read-only.
+    fn save(&self) {
+        if let Err(error) = self.write() {
+            eprintln!(
+                "warning: cannot record the result in {}: {error}",
+                self.file.display()
+            );
+        }
+    }
+
+    fn write(&self) -> Result<()> {
+        let mut text = HEADER.to_owned();
+        for (suite, (digest, seconds)) in &self.suites {
+            writeln!(text, "{suite:<24} {digest:<16} {seconds:>4}")?;
+        }
+        fs::write(&self.file, text)?;
+        // Under sudo it must stay writable for the owner of the checkout. Other users cannot give it away.
+        let folder = fs::metadata(self.file.parent().context("it is in no folder")?)?;
+        _ = chown(&self.file, Some(folder.uid()), Some(folder.gid()));
+        Ok(())
+    }
+}

@@ -1,0 +1,472 @@
+# Every test belongs to exactly one suite. tests/README.md explains how they are run.
+#
+#   tests      `BINARY` or `BINARY PREFIX`, as cargo-nextest prints them. The longest match decides.
+#   inputs     prefixes of paths. A change to such a file makes the suite due.
+#   default    it is part of `make test`, and so runs after every change.
+#   needs      groups of scripts/setup.sh.
+#   image      the lab's base image. Its ignored tests boot machines, or need root otherwise.
+#   variable   it is skipped unless this environment variable is set.
+#   debian_13  it also runs on Debian 13, as the suite NAME-13.
+
+# Every file below these must be an input of some suite.
+guarded: [repo-template/, tests/tests/, worker/core/src/, worker/node/, worker/src/, worker/tests/]
+
+suites:
+  # make test
+
+  - name: quick
+    default: true
+    needs: [broker]
+    tests:
+      - windlass
+      - windlass-core
+      - windlass-core::components_doc
+      - windlass-core::schemas
+      - windlass-core::template
+      - windlass-tests
+      - windlass-tests::architecture
+      - windlass-tests::bin/suites
+      - windlass-tests::cli
+      - "windlass-tests::forge forge::clients::"
+      - "windlass-tests::forge forge::held::"
+      - "windlass-tests::forge forge::rights::"
+      - "windlass-tests::forge forge::setting_up::"
+      - "windlass-tests::kept kept::databases::"
+      - "windlass-tests::members members::lifecycle::"
+      - windlass-tests::queue conforms::rabbitmq_3::rabbitmq_keeps_
+      - windlass-tests::queue conforms::the_workers_own_
+      - windlass-tests::queue conforms::two_with_one_table_
+      - windlass-tests::secrets
+      - windlass-tests::setup only_
+      - windlass-tests::setup tests_
+      - windlass-tests::setup without_root_
+      - windlass-tests::setup without_nextest_the_
+      - windlass-tests::setup a_run_
+      - "windlass-tests::systems systems::reload::"
+      - "windlass::daemon routes::"
+      - windlass::definitions
+      - windlass::manual
+      - windlass::schemas
+      - windlass::starter_checks
+      - windlass::surface
+    inputs:
+      - CHANGELOG.md
+      - SECURITY.md
+      - docs/
+      - repo-template/.gitattributes
+      - repo-template/README.md
+      - repo-template/docs/
+      - tests/tests/architecture
+      - tests/tests/secrets.rs
+      - worker/core/tests/
+      - worker/tests/manual.rs
+      - worker/tests/schemas.rs
+      - worker/tests/starter_checks.rs
+      - worker/tests/surface/
+      - worker/core/src/codes/
+      - worker/core/src/finding.rs
+      - worker/core/src/ids.rs
+      - worker/core/src/lib.rs
+      - worker/core/src/schema.rs
+      - worker/core/src/snapshot
+      - worker/core/src/yaml
+      - worker/src/json_output.rs
+      - worker/src/lib.rs
+      - worker/src/main.rs
+      - worker/src/schema.rs
+
+  - name: smoke
+    default: true
+    image: core
+    needs: [broker]
+    tests:
+      - windlass-tests::kept
+      - windlass-tests::bad_input a_service_that_does_not_come_back_
+    inputs: []
+
+  - name: recorded-forges
+    default: true
+    variable: WINDLASS_RECORDED_ANSWERS
+    tests:
+      - "windlass-tests::forge forge::recorded::"
+    inputs: []
+
+  # Without machines
+
+  - name: model-checks
+    tests:
+      - "windlass-core members::search::"
+      - "windlass-core roll::tests::exhaustive::"
+      - "windlass-core roll::tests::random::"
+    inputs: [worker/core/src/fence.rs, worker/core/src/members/, worker/core/src/roll/]
+
+  - name: daemon
+    needs: [broker, mail, monitoring]
+    tests:
+      - windlass::daemon
+    inputs:
+      - docs/access.md
+      - docs/monitoring.md
+      - packaging/monitoring/
+      - repo-template/hooks/
+      - worker/src/config/
+      - worker/src/daemon/
+      - worker/src/git/
+      - worker/src/inbound/
+      - worker/src/notify/
+      - worker/src/telemetry.rs
+      - worker/src/web/
+      - worker/tests/daemon/
+
+  - name: previews
+    needs: [page]
+    tests:
+      - windlass::endless
+      - windlass::page
+      - windlass::untrusted
+    inputs:
+      - worker/core/src/check/
+      - worker/core/src/effects
+      - worker/core/src/preview/
+      - worker/src/check/
+      - worker/src/pipeline/
+      - worker/src/preview/
+      - worker/src/web/previews/
+      - worker/tests/endless.rs
+      - worker/tests/page.rs
+      - worker/tests/untrusted/
+
+  - name: queue-3
+    needs: [broker]
+    tests:
+      - windlass-tests::queue
+      - windlass-tests::broker
+    inputs:
+      - tests/broker/
+      - tests/src/broker/
+      - tests/tests/broker.rs
+      - tests/tests/queue
+      - worker/src/queue/
+      - worker/src/store/
+
+  - name: queue-4
+    needs: [broker, rabbitmq4]
+    tests:
+      - "windlass-tests::queue composed::"
+      - "windlass-tests::queue conforms::rabbitmq_4::"
+      - "windlass-tests::queue dead_letters::rabbitmq_4::"
+      - "windlass-tests::queue faults::rabbitmq_4::"
+      - "windlass-tests::queue outbox::rabbitmq_4::"
+      - "windlass-tests::queue refusals::rabbitmq_4::"
+      - "windlass-tests::queue shared_store::rabbitmq_4::"
+    inputs: [Cargo.lock, docker/rabbitmq.conf, tests/broker/, tests/tests/queue, worker/src/queue/]
+
+  # The engine
+
+  - name: tools
+    image: core
+    tests:
+      - windlass-tests::lab
+      - windlass-tests::setup
+      - windlass-tests::suites
+    inputs:
+      - Makefile
+      - scripts/
+      - tests/lab/
+      - tests/src/bin/suites/
+      - tests/src/lab/
+      - tests/tests/lab.rs
+      - tests/tests/setup.rs
+      - tests/tests/suites.rs
+
+  - name: agent
+    image: core
+    tests:
+      - windlass-tests::agent
+    inputs:
+      - tests/tests/agent
+      - worker/core/src/observed.rs
+      - worker/core/src/release
+      - worker/node/
+      - worker/src/node/
+      - worker/src/ports
+
+  - name: rolls
+    image: core
+    tests:
+      - windlass-tests::bad_input
+      - windlass-tests::bootstrap
+      - "windlass-tests::cli outcomes::"
+      - "windlass-tests::cli rollback::"
+      - windlass-tests::cli the_life_of_
+    inputs:
+      - tests/tests/bad_input.rs
+      - tests/tests/bootstrap.rs
+      - tests/tests/cli
+      - worker/core/src/gate
+      - worker/core/src/outcome.rs
+      - worker/core/src/plan/
+      - worker/core/src/report/
+      - worker/core/src/roll/
+      - worker/src/cli/
+      - worker/src/probe/
+      - worker/src/roll/
+
+  - name: crash
+    image: core
+    needs: [clock]
+    tests:
+      - windlass-tests::clock
+      - windlass-tests::crash
+    inputs: [tests/tests/clock.rs, tests/tests/crash.rs, worker/core/src/roll/, worker/node/, worker/src/roll/]
+
+  - name: crash-worker
+    image: core
+    tests:
+      - windlass-tests::crash_worker
+      - windlass-tests::installed
+    inputs:
+      - packaging/windlass.
+      - tests/tests/crash_worker.rs
+      - tests/tests/installed.rs
+      - worker/src/daemon/run.rs
+      - worker/src/daemon/shutdown.rs
+      - worker/src/daemon/systemd.rs
+      - worker/src/deploy/
+
+  - name: machines
+    image: core
+    tests:
+      - windlass-tests::machines
+    inputs:
+      - tests/tests/machines
+      - worker/core/src/model/
+      - worker/core/src/plan/
+      - worker/src/deploy/moved_nodes.rs
+      - worker/src/deploy/zone_serials.rs
+      - worker/src/node/
+
+  - name: recorder
+    image: core
+    needs: [authority, broker]
+    tests:
+      - "windlass-tests::kept kept::recorder::"
+    inputs: [tests/tests/kept]
+
+  - name: story
+    image: core
+    debian_13: true
+    needs: [authority]
+    tests:
+      - windlass-tests::story
+    inputs:
+      - Cargo.lock
+      - tests/demo/
+      - tests/src/cluster/
+      - tests/src/demo/
+      - tests/tests/story
+      - repo-template/cluster.yaml
+      - repo-template/nodes/
+      - repo-template/sites/
+      - repo-template/zones/
+      - repo-template/components/base/
+      - repo-template/components/hello/
+      - worker/core/src/component/
+      - worker/core/src/render/
+
+  - name: story-broker-ui
+    image: core
+    needs: [authority, broker, page]
+    tests:
+      - windlass-tests::story story::demo::every_step_does_so_
+      - windlass-tests::owner_page
+    inputs:
+      - tests/src/browser.rs
+      - tests/src/demo/
+      - tests/tests/owner_page.rs
+      - tests/tests/story
+      - worker/src/deploy/distributed_roll.rs
+      - worker/src/overview/
+      - worker/src/web/page/
+
+  - name: forge
+    image: core
+    tests:
+      - windlass-tests::forge
+    inputs:
+      - tests/src/forge/
+      - tests/tests/forge
+      - worker/src/deploy/review_gate.rs
+      - worker/src/forge/
+      - worker/src/preview/
+      - worker/src/pull_request/
+      - worker/src/tls_client.rs
+
+  - name: workers
+    image: core
+    needs: [authority, broker]
+    tests:
+      - windlass-tests::shared
+    inputs:
+      - tests/tests/shared
+      - worker/core/src/roll/turns.rs
+      - worker/src/deploy/
+      - worker/src/queue/
+      - worker/src/roll/turns.rs
+
+  # Certificates
+
+  - name: acme
+    image: core
+    needs: [authority, newer-pebble]
+    tests:
+      - "windlass acme::tests::"
+      - "windlass certificates::renewer::"
+      - windlass::certificates
+    inputs:
+      - worker/core/src/acme/
+      - worker/src/acme/
+      - worker/src/certificates/
+      - worker/src/dns_client.rs
+      - worker/src/http01_tokens.rs
+      - worker/src/secrets/
+      - worker/tests/certificates/
+
+  - name: https
+    image: core
+    needs: [authority, broker]
+    tests:
+      - windlass-tests::https
+    inputs: [tests/tests/https, worker/core/src/acme/, worker/src/acme/, worker/src/certificates/]
+
+  - name: https-renewal
+    image: core
+    needs: [authority]
+    tests:
+      - "windlass-tests::https by_itself::"
+      - "windlass-tests::https renewal::"
+      - "windlass-tests::https losses::"
+    inputs:
+      - tests/tests/https
+      - repo-template/components/haproxy/
+      - worker/core/src/acme/
+      - worker/src/acme/
+      - worker/src/certificates/
+
+  - name: https-reload
+    image: core
+    needs: [authority]
+    tests:
+      - "windlass-tests::https in_place::"
+    inputs: [tests/tests/https, repo-template/components/haproxy/, worker/src/certificates/]
+
+  # The starter's systems
+
+  - name: definitions
+    image: core
+    tests:
+      - "windlass::definitions traffic::"
+      - windlass::zones
+      - windlass check::runner::tests::hostile::many_processes_
+    inputs:
+      - repo-template/components/bind-
+      - repo-template/components/haproxy/
+      - worker/core/src/model/
+      - worker/src/check/
+      - worker/tests/definitions/
+      - worker/tests/zones/
+
+  - name: systems
+    image: core
+    debian_13: true
+    tests:
+      - windlass-tests::systems
+    inputs:
+      - tests/tests/systems
+      - repo-template/components/base/
+      - repo-template/components/bind-
+      - repo-template/components/haproxy/
+      - repo-template/components/sshd/
+      - worker/core/src/encrypted_secrets.rs
+      - worker/core/src/secrets.rs
+
+  - name: network
+    image: core
+    debian_13: true
+    tests:
+      - windlass-tests::systems systems::firewall
+      - "windlass-tests::systems systems::mesh::"
+      - "windlass-tests::systems systems::router::"
+    inputs:
+      - tests/tests/systems
+      - repo-template/components/firewall/
+      - repo-template/components/netfilter/
+      - repo-template/components/tinc/
+      - repo-template/components/wireguard/
+
+  - name: members
+    image: members
+    debian_13: true
+    needs: [broker]
+    tests:
+      - "windlass-tests::members members::club::"
+      - "windlass-tests::members members::fetched::"
+    inputs:
+      - docs/members.md
+      - tests/tests/members.rs
+      - tests/tests/members/club.rs
+      - tests/tests/members/fetched.rs
+      - tests/tests/members/lifecycle.rs
+      - worker/core/src/plan/members.rs
+      - worker/src/daemon/lookout.rs
+      - worker/core/src/members/
+      - worker/src/members/
+      - tests/tests/members/fixture.rs
+
+  - name: galera
+    image: members
+    debian_13: true
+    tests:
+      - "windlass-tests::members members::galera::"
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera.rs
+      - tests/tests/members/lifecycle.rs
+      - worker/core/src/members/
+      - worker/src/members/
+      - tests/tests/members/fixture.rs
+
+  - name: galera-faults
+    image: members
+    tests:
+      - windlass-tests::members members::galera::whole_
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera.rs
+      - tests/tests/members/fixture.rs
+      - worker/core/src/members/
+      - worker/src/members/
+
+  - name: consul
+    image: members
+    debian_13: true
+    tests:
+      - "windlass-tests::members members::consul::"
+    inputs:
+      - repo-template/components/consul
+      - tests/tests/members/consul.rs
+      - tests/tests/members/lifecycle.rs
+      - worker/core/src/members/
+      - worker/src/members/
+      - tests/tests/members/fixture.rs
+
+  - name: consul-faults
+    image: members
+    tests:
+      - windlass-tests::members members::consul::whole_
+    inputs:
+      - repo-template/components/consul
+      - tests/tests/members/consul.rs
+      - tests/tests/members/fixture.rs
+      - worker/core/src/members/
+      - worker/src/members/

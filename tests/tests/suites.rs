@@ -1,0 +1,281 @@
+//! The program that chooses the tests, with the real cargo on a small project of its own. Each test
+//! of that project logs that it ran; the scripts that would install or boot something log their
+//! arguments.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::Result;
+use tempfile::TempDir;
+use windlass_tests::cluster::Said;
+
+const MANIFEST: &str =
+    "[package]\nname = \"small\"\nversion = \"0.1.0\"\nedition = \"2024\"\n[workspace]\n";
+
+const TESTS: &str = r#"
+pub fn ran(name: &str) {
+    use std::io::Write as _;
+    let debian = std::env::var("WINDLASS_LAB_DEBIAN").unwrap_or_default();
+    let mut log = std::fs::File::options().append(true).open("ran.log").unwrap();
+    log.write_all(format!("{name}{debian}\n").as_bytes()).unwrap();
+    assert!(!std::path::Path::new(&format!("{name}.log")).exists(), "told to fail");
+}
+#[test] fn quick_one() { ran("quick") }
+#[test] fn quick_but_long() { ran("long") }
+#[test] #[ignore] fn lab_smoke() { ran("smoke") }
+#[test] #[ignore] fn lab_database() { ran("database") }
+#[test] #[ignore] fn recorded() { ran("recorded") }
+"#;
+
+const SUITES: &str = "guarded: [worker/]
+suites:
+  - { name: quick, default: true, tests: [small quick_], inputs: [worker/lib.rs] }
+  - { name: smoke, default: true, image: core, tests: [small lab_smoke], inputs: [] }
+  - { name: recorded, default: true, variable: ANSWERS, tests: [small recorded], inputs: [] }
+  - { name: long, needs: [broker], tests: [small quick_but], inputs: [worker/long] }
+  - { name: database, image: members, debian_13: true, tests: [small lab_], inputs: [worker/database/] }
+";
+
+const LOG_CALL: &str =
+    r#"echo "${0##*/} $*${WINDLASS_LAB_DEBIAN:+ on $WINDLASS_LAB_DEBIAN}" >>calls.log"#;
+
+struct Project {
+    dir: TempDir,
+}
+
+impl Project {
+    fn new() -> Result<Self> {
+        let project = Self {
+            dir: tempfile::tempdir()?,
+        };
+        project.write(
+            "Cargo.toml",
+            &format!("{MANIFEST}[lib]\npath = \"worker/lib.rs\"\n"),
+        )?;
+        project.write("worker/lib.rs", TESTS)?;
+        project.write("worker/long.txt", "1")?;
+        project.write("worker/database/component.yaml", "1")?;
+        project.write("tests/suites.yaml", SUITES)?;
+        project.script(
+            "scripts/cargo.sh",
+            r#"[ "$1" != --as-root ] || shift; exec cargo "$@""#,
+        )?;
+        project.script("scripts/setup.sh", LOG_CALL)?;
+        project.script("tests/lab/base/build.sh", LOG_CALL)?;
+        project.script("tests/lab/preflight.sh", "true")?;
+        let real = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/test.sh");
+        project.script("scripts/test.sh", &fs::read_to_string(real)?)?;
+        Ok(project)
+    }
+
+    fn write(&self, path: &str, text: &str) -> Result<()> {
+        let path = self.dir.path().join(path);
+        fs::create_dir_all(path.parent().expect("a folder"))?;
+        Ok(fs::write(path, text)?)
+    }
+
+    fn script(&self, path: &str, text: &str) -> Result<()> {
+        self.write(path, &format!("#!/bin/bash\n{text}\n"))?;
+        Ok(fs::set_permissions(
+            self.dir.path().join(path),
+            fs::Permissions::from_mode(0o755),
+        )?)
+    }
+
+    fn read(&self, path: &str) -> String {
+        fs::read_to_string(self.dir.path().join(path)).unwrap_or_default()
+    }
+
+    /// Runs a line of shell in which `suites` is the program, and requires that these tests ran.
+    #[track_caller]
+    fn runs(&self, line: &str, tests: &[&str]) -> Result<Said> {
+        self.write("ran.log", "")?;
+        self.write("calls.log", "")?;
+        let mut shell = Command::new("bash");
+        let line = format!("suites() {{ \"$0\" \"$@\"; }}; {line}");
+        shell
+            .args(["-c", &line, env!("CARGO_BIN_EXE_suites")])
+            .current_dir(self.dir.path());
+        for (name, _) in std::env::vars_os() {
+            let prefixes = ["NEXTEST", "WINDLASS_", "CARGO_TARGET_DIR", "CARGO_BUILD_"];
+            if prefixes
+                .iter()
+                .any(|prefix| name.to_string_lossy().starts_with(prefix))
+            {
+                shell.env_remove(name);
+            }
+        }
+        let said = Said::of(&mut shell)?;
+        let log = self.read("ran.log");
+        let mut ran: Vec<&str> = log.lines().collect();
+        ran.sort_unstable();
+        assert_eq!(ran, tests, "{said}");
+        Ok(said)
+    }
+}
+
+#[test]
+fn the_default_run_names_what_it_skipped_and_what_it_left_out() -> Result<()> {
+    let project = Project::new()?;
+    project
+        .runs("suites test", &["quick", "smoke"])?
+        .ended(0)
+        .names(&[
+            "SKIP small recorded (ANSWERS is not set)",
+            "Not run, and due (make test-due): long, database, database-13",
+        ]);
+    assert_eq!(
+        project.read("calls.log"),
+        "setup.sh test lab\nbuild.sh core\n"
+    );
+    assert_eq!(project.read("tests/suites.lock"), "");
+
+    project.script(
+        "tests/lab/preflight.sh",
+        "echo 'that needs root' >&2; exit 1",
+    )?;
+    let said = project.runs("ANSWERS=here suites test", &["quick", "recorded"])?;
+    said.ended(0).names(&[
+        "SKIP small lab_smoke",
+        "1 skipped without the lab",
+        "that needs root",
+    ]);
+    assert_eq!(project.read("calls.log"), "setup.sh test\n");
+    project
+        .runs("suites test --suite database", &[])?
+        .ended(1)
+        .names(&["not run"]);
+    assert_eq!(project.read("tests/suites.lock"), "");
+    project.runs("suites test recorded", &[])?.ended(1);
+    Ok(())
+}
+
+#[test]
+fn without_nextest_the_same_tests_run() -> Result<()> {
+    let project = Project::new()?;
+    let plain = r#"[ "$1" != --as-root ] || shift; [ "$1" != nextest ] && exec cargo "$@""#;
+    project.script("scripts/cargo.sh", plain)?;
+    project
+        .runs("suites test", &["quick", "smoke"])?
+        .ended(0)
+        .names(&["cargo-nextest is not installed"]);
+    Ok(())
+}
+
+#[test]
+fn a_suite_is_due_until_it_passes_on_its_current_inputs() -> Result<()> {
+    let project = Project::new()?;
+    project
+        .runs("suites due", &["database", "database13", "long"])?
+        .ended(0);
+    let calls = project.read("calls.log");
+    assert!(
+        calls.contains("build.sh members on 13") && calls.contains("setup.sh test broker\n"),
+        "{calls}"
+    );
+    project
+        .runs("suites due", &[])?
+        .ended(0)
+        .names(&["Not run: test, long, database, database-13"]);
+
+    project.write("worker/database/new.tera", "")?;
+    project
+        .runs("suites test database", &["database"])?
+        .ended(0);
+    project
+        .runs("suites ci 0", &["database", "database13"])?
+        .ended(0)
+        .names(&["Not run: long\n"]);
+    project
+        .runs("suites ci 600", &["database", "database13", "long"])?
+        .ended(0);
+
+    project.write("long.log", "")?;
+    project
+        .runs("suites test --suite long", &["long"])?
+        .ended(1)
+        .names(&["FAILED"]);
+    project.runs("suites ci 0", &["long"])?.ended(1);
+    Ok(())
+}
+
+#[test]
+fn ci_reports_a_due_suite_that_does_not_fit() -> Result<()> {
+    let project = Project::new()?;
+    project.write("tests/suites.lock", "long old 3000\n")?;
+    let said = project.runs("suites ci 1800", &["database", "database13"])?;
+    said.ended(0)
+        .names(&["Not run, and due (make test-due): long\n"]);
+    Ok(())
+}
+
+#[test]
+fn a_full_run_resumes_until_the_code_changes_or_everything_has_passed() -> Result<()> {
+    let project = Project::new()?;
+    let all = ["database", "database13", "long", "quick", "smoke"];
+    project.write("long.log", "")?;
+    project.runs("suites all", &all)?.ended(1);
+    project.write("docs/page.md", "")?;
+    project
+        .runs("suites all", &["long"])?
+        .ended(1)
+        .names(&["passed earlier"]);
+    project.write("scripts/other.sh", "")?;
+    project
+        .runs("suites all --part 1/2", &["database", "quick", "smoke"])?
+        .ended(0);
+    project
+        .runs("rm long.log; suites all", &["database13", "long"])?
+        .ended(0);
+    project.runs("suites all --part 2/4", &["long"])?.ended(0);
+    // A pass without the recordings does not stand for one with them.
+    project.runs("suites test", &["quick", "smoke"])?.ended(0);
+    project
+        .runs(
+            "ANSWERS=here suites all --part 1/4",
+            &["quick", "recorded", "smoke"],
+        )?
+        .ended(0);
+    Ok(())
+}
+
+#[test]
+fn nothing_runs_while_a_test_or_a_source_file_has_no_place() -> Result<()> {
+    let project = Project::new()?;
+    project.write(
+        "worker/lib.rs",
+        &format!("{TESTS}#[test] fn new() {{}} #[test] #[ignore] fn quick_root() {{}}"),
+    )?;
+    project.write("worker/new.rs", "")?;
+    let more = "  - { name: long, tests: [small recorded, small gone], inputs: [worker/gone] }\n";
+    project.write("tests/suites.yaml", &format!("{SUITES}{more}"))?;
+    project.runs("suites test", &[])?.ended(2).names(&[
+        "`small new` is in no suite",
+        "`small quick_root` is ignored, and its suite quick has no `image`",
+        "`small recorded` is listed twice",
+        "`small gone` selects no test",
+        "`long` must be a unique name",
+        "worker/new.rs is an input of no suite",
+        "no file begins with `worker/gone`",
+    ]);
+    Ok(())
+}
+
+#[test]
+fn a_mistyped_suite_or_filter_is_an_error() -> Result<()> {
+    let project = Project::new()?;
+    let said = project.runs("suites test --suite databse", &[])?;
+    said.ended(2)
+        .names(&["there is no suite databse; there are test, long, database"]);
+    project
+        .runs("suites test nothing", &[])?
+        .ended(2)
+        .names(&["no test's name contains nothing"]);
+    project
+        .runs("suites all --part 5/4", &[])?
+        .ended(2)
+        .names(&["no part 5 of 4"]);
+    Ok(())
+}
