@@ -57,7 +57,9 @@ pub(super) fn at_rest(archive: &Archive) -> Result<()> {
     on_members(&place, "mv /var/lib/club/id /var/tmp/id")?;
     place.start_worker()?;
     wait_until(PATIENCE, || {
-        place.log().contains("none of its machines has the data")
+        place
+            .log()
+            .contains("its data is gone on vps1, vps2 and vps3")
     })
     .with_context(|| place.log())?;
     on_members(
