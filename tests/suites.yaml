@@ -339,13 +339,26 @@ suites:
       - windlass-tests::https
     inputs: [tests/tests/https, worker/core/src/acme/, worker/src/acme/, worker/src/certificates/]
 
+  - name: https-wildcard
+    image: core
+    needs: [authority]
+    tests:
+      - "windlass-tests::https wildcard::"
+    inputs: [repo-template/components/bind-, tests/tests/https, worker/src/acme/, worker/src/dns_client.rs]
+
+  - name: https-losses
+    image: core
+    needs: [authority]
+    tests:
+      - "windlass-tests::https losses::"
+    inputs: [tests/tests/https, worker/src/certificates/, worker/src/deploy/restore_certificates.rs]
+
   - name: https-renewal
     image: core
     needs: [authority]
     tests:
       - "windlass-tests::https by_itself::"
       - "windlass-tests::https renewal::"
-      - "windlass-tests::https losses::"
     inputs:
       - tests/tests/https
       - repo-template/components/haproxy/
@@ -444,6 +457,16 @@ suites:
       - repo-template/components/galera/
       - tests/tests/members/galera.rs
       - tests/tests/members/fixture.rs
+      - worker/core/src/members/
+      - worker/src/members/
+
+  - name: galera-power-cuts
+    image: members
+    tests:
+      - windlass-tests::members members::galera::whole_series_
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera.rs
       - worker/core/src/members/
       - worker/src/members/
 

@@ -61,26 +61,29 @@ impl Passes {
     }
 
     pub fn record(&mut self, suite: &str, digest: String, took: Duration) {
-        self.suites
-            .insert(suite.to_owned(), (digest, took.as_secs()));
-        self.save();
+        self.update(|suites| _ = suites.insert(suite.to_owned(), (digest, took.as_secs())));
     }
 
     /// A failure cancels an earlier pass on the same sources. The duration stays.
     pub fn revoke(&mut self, suite: &str) {
-        if let Some((digest, _)) = self.suites.get_mut(suite) {
-            FAILED.clone_into(digest);
-            self.save();
-        }
+        self.update(|suites| {
+            if let Some((digest, _)) = suites.get_mut(suite) {
+                FAILED.clone_into(digest);
+            }
+        });
     }
 
     pub fn clear(&mut self) {
-        self.suites.clear();
-        self.save();
+        self.update(BTreeMap::clear);
     }
 
-    /// Tests also run in a checkout that is read-only.
-    fn save(&self) {
+    fn update(&mut self, change: impl FnOnce(&mut BTreeMap<String, (String, u64)>)) {
+        // Another run, such as another part of `make test-all`, may have recorded passes meanwhile.
+        if let Ok(current) = Self::read(self.file.clone()) {
+            *self = current;
+        }
+        change(&mut self.suites);
+        // Tests also run in a checkout that is read-only.
         if let Err(error) = self.write() {
             eprintln!(
                 "warning: cannot record the result in {}: {error}",
