@@ -178,7 +178,12 @@ impl Mirror {
 
     pub(super) fn open(&self) -> Result<Repository, GitError> {
         match Repository::open_bare(&self.dir) {
-            Ok(repository) => Ok(repository),
+            Ok(repository) => {
+                // Without this folder libgit2 writes what it fetches into the root directory.
+                let packs = std::fs::create_dir_all(self.dir.join("objects/pack"));
+                packs.map_err(|error| self.damaged(&git2::Error::from_str(&error.to_string())))?;
+                Ok(repository)
+            }
             Err(error) if error.code() == ErrorCode::NotFound && !self.dir.exists() => {
                 Repository::init_bare(&self.dir).map_err(|error| self.damaged(&error))
             }

@@ -248,6 +248,20 @@ fn a_damaged_mirror_is_cloned_again() {
 }
 
 #[test]
+fn a_mirror_without_its_pack_folder_fetches_into_a_new_one() {
+    let world = GitFixture::new();
+    world.write("cluster.yaml", "name: example\n");
+    world.commit("one");
+    let mirror = world.mirror.open().unwrap();
+    let packs = mirror.path().join("objects/pack");
+    fs::remove_dir(&packs).unwrap();
+    fs::write(mirror.path().join("marker"), "").unwrap();
+    world.mirror.fetch().unwrap();
+    assert_ne!(fs::read_dir(packs).unwrap().count(), 0);
+    assert!(mirror.path().join("marker").exists(), "it was cloned again");
+}
+
+#[test]
 fn a_checkout_is_read_as_git_would_add_it() {
     let world = GitFixture::new();
     world.write(".gitignore", "*.log\nout/\n");
