@@ -5,6 +5,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# Tests start named and haproxy, which Debian keeps out of an ordinary user's PATH.
+PATH=$PATH:/usr/sbin:/sbin
+
 list='' cargo=(scripts/cargo.sh) ignored_too=1
 if [ "${1:-}" = --list ]; then list=$2 && shift 2; fi
 if [ "$(id -u)" = 0 ]; then
