@@ -43,4 +43,10 @@ super::codes! {
         "Components are copies that belong to you, so a new key of the definitions may be unknown to an old one: what it says would have no effect there. `windlass init DIR` writes today's components. To keep your own changes, let Git merge: on a branch from the commit that added your copy, replace the folder by the new one and commit; then merge that branch.\n\nA component of your own sees every site and forward in `routes`, and says by `carries` which it serves. `sites` and `forwards` leave out those with `path`, `allow`, `auth` and other keys that they cannot say.";
     OWN_LINE = "WL226", "a line of your own that cannot stand there",
         "`vars` of a site, forward or zone puts lines into a component's files. `definition_vars` in its component.yaml says which variables there are, and which lines would harm other sites: one that begins a section swallows the lines after it, and a name that two files use may be joined into one. The real program judges all other lines.";
+    UNUSED_ROLE = "WL227", "a role that nothing uses",
+        "No component, site, forward, zone or quorum names this role, and no template or variable mentions it. Usually it is misspelt, or its component is missing from the repository. With a misspelt role the node loses what the right one gave it: a database member is removed from its cluster.";
+    OUTSIDE_MESH = "WL228", "a member lacks the mesh that it replicates in",
+        "The node has an address in the mesh and is a member of a clustered service there, but lacks the component that connects it. Rolling this out would cut the members off from each other. Give it the mesh's role again. To take a node out of the mesh, remove it from the clustered service first and roll that out.";
+    UNAUTHENTICATED = "WL229", "a port without authentication would be public",
+        "The component lists this port under `offers.unauthenticated`: whoever reaches it can use it without a password. A site on it needs `allow` or `auth`, and a forward needs `allow`.";
 }

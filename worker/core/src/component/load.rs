@@ -30,6 +30,11 @@ impl Components {
         self.ordered.iter().map(AsRef::as_ref)
     }
 
+    /// False where a test left some out.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.ordered.len() == self.names.len()
+    }
+
     pub fn get(&self, name: &str) -> Option<&Folder> {
         self.iter()
             .find(|folder| folder.definition.name.as_str() == name)

@@ -19,6 +19,7 @@ use super::node_values::unread_listen;
 use super::offered::Offered;
 use super::own_lines::own_lines;
 use super::release::NodeRelease;
+use super::roles::unused_roles;
 use super::secret_exposure::exposed;
 use super::sources::{Places, sources};
 use super::unread::{how_to_update, unread};
@@ -100,7 +101,11 @@ fn before_rendering(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Findings {
     findings.extend(unread(inputs));
     findings.extend(zone_values::unread::unread(inputs, how_to_update));
     findings.extend(unread_listen(inputs, how_to_update));
-    findings.extend(uncarried(inputs, engines));
+    // A component's test renders it alone, and what the others carry or use is not its business.
+    if inputs.components.is_complete() {
+        findings.extend(uncarried(inputs, engines));
+        findings.extend(unused_roles(inputs));
+    }
     findings.extend(own_lines(inputs));
     findings.extend(unusable_users(inputs));
     findings.extend(malformed(inputs));

@@ -35,6 +35,7 @@ mod keys;
 #[cfg(test)]
 mod members_tests;
 mod node_values;
+mod offer_rules;
 mod offered;
 mod offered_lists;
 mod offers;
@@ -46,6 +47,7 @@ mod own_lines;
 mod owner_lines;
 mod port_collisions;
 mod release;
+mod roles;
 mod route_values;
 mod scripts;
 mod secret_exposure;

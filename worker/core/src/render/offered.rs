@@ -11,6 +11,9 @@ use super::cache::Engines;
 use super::context::NodeScope;
 use super::inline_templates::{self, OfferTexts, split_each};
 use super::inputs::Inputs;
+use super::offer_rules::{
+    MESHES, UNAUTHENTICATED, members_outside_mesh, published_without_authentication,
+};
 use super::offers::{Offer, OfferMaker, Offering};
 use super::owner_lines::ReadOnce;
 use super::port_collisions::collisions;
@@ -72,6 +75,10 @@ impl Offered {
                 ports.extend(offer.port);
             }
         }
+        let entries = |name| lists.get(name).map_or(&[][..], |list| &list.values);
+        findings.extend(members_outside_mesh(inputs, &ports, entries(MESHES)));
+        let open = entries(UNAUTHENTICATED);
+        findings.extend(published_without_authentication(inputs, open));
         let values = values(inputs, engines, lists, &mut findings);
         (Self { ports, values }, findings)
     }

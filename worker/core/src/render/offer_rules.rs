@@ -1,0 +1,102 @@
+//! Rules between what components offer and the definitions: a member needs the mesh that it
+//! replicates in, and a port without authentication must not be published to everyone.
+
+use tera::Value;
+use tera::value::Key;
+
+use super::inputs::Inputs;
+use crate::codes::components as codes;
+use crate::finding::Finding;
+use crate::ids::NodeName;
+use crate::release::OfferedPort;
+
+/// Entries have `network`.
+pub(super) const MESHES: &str = "meshes";
+/// Entries have `port`.
+pub(super) const UNAUTHENTICATED: &str = "unauthenticated";
+
+/// A value of an offer's entry as text, since a template gives a port as one too.
+fn field(entry: &Value, key: &'static str) -> Option<String> {
+    Some(entry.as_map()?.get(&Key::Str(key))?.to_string())
+}
+
+fn is_on(entry: &Value, node: &NodeName) -> bool {
+    field(entry, "node").as_deref() == Some(node.as_str())
+}
+
+pub(super) fn members_outside_mesh(
+    inputs: &Inputs<'_>,
+    ports: &[OfferedPort],
+    meshes: &[Value],
+) -> Vec<Finding> {
+    let finding = |port: &OfferedPort| {
+        let folder = inputs.components.get(port.component.as_str())?;
+        folder.definition.members.as_ref()?;
+        let network = port.on.as_ref()?;
+        let mut carriers = meshes
+            .iter()
+            .filter(|entry| field(entry, "network").as_ref() == Some(network));
+        let carrier = field(carriers.clone().next()?, "component")?;
+        if carriers.any(|entry| is_on(entry, &port.node)) {
+            return None;
+        }
+        let (name, node) = (&port.node, inputs.model.nodes.get(&port.node)?);
+        let message = format!(
+            "{name} is a member of {} in the network `{network}`, but lacks {carrier}, which provides that network",
+            port.component
+        );
+        let hint = format!(
+            "give {name} the component {carrier} too; to take it out of the mesh, remove it from {} first",
+            port.component
+        );
+        let place = node.roles.first().map(|role| node.place(role));
+        Some(
+            Finding::error(codes::OUTSIDE_MESH, message)
+                .at(place.unwrap_or_else(|| node.whole()))
+                .hint(hint),
+        )
+    };
+    ports.iter().filter_map(finding).collect()
+}
+
+pub(super) fn published_without_authentication(
+    inputs: &Inputs<'_>,
+    offers: &[Value],
+) -> Vec<Finding> {
+    let model = inputs.model;
+    let offered: Vec<(u16, &Value)> = offers
+        .iter()
+        .filter_map(|entry| Some((field(entry, "port")?.parse().ok()?, entry)))
+        .collect();
+    let finding = |nodes: &[&NodeName], ports: std::ops::RangeInclusive<u16>| {
+        let (port, entry) = offered.iter().find(|(port, entry)| {
+            ports.contains(port) && nodes.iter().any(|node| is_on(entry, node))
+        })?;
+        let component = field(entry, "component")?;
+        let message = format!(
+            "port {port} of {component} has no authentication, and this would open it to everyone"
+        );
+        Some(Finding::error(codes::UNAUTHENTICATED, message))
+    };
+    let sites = model.sites.values().filter_map(|site| {
+        let port = site.port.as_ref().filter(|_| !site.is_guarded())?;
+        offered.iter().find(|(offered, _)| *offered == port.get())?;
+        let finding = finding(&model.instances(site), port.get()..=port.get())?;
+        let hint = "add `allow: [ADDRESS]` or `auth: { users: SECRET }` to the site";
+        Some(finding.at(site.place(port)).hint(hint))
+    });
+    let forwards = model.forwards.values().filter_map(|forward| {
+        let node = forward
+            .to
+            .node
+            .as_ref()
+            .filter(|_| forward.allow.is_none())?;
+        let finding = forward.listen.iter().find_map(|listen| {
+            let target = forward.to.port.map(|port| port.get()..=port.get());
+            finding(&[&node.value], target.unwrap_or(listen.first..=listen.last))
+        })?;
+        let hint = "add `allow: [ADDRESS]` to the forward";
+        Some(finding.at(forward.place(node)).hint(hint))
+    });
+    sites.chain(forwards).collect()
+}
