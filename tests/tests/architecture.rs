@@ -9,8 +9,9 @@ use sources::Sources;
 mod sources;
 
 /// In the core a module uses only modules of earlier rows (or of its own).
-const CORE_ORDER: [&[&str]; 21] = [
+const CORE_ORDER: [&[&str]; 22] = [
     &["ids"],
+    &["reason"],
     &["fence"],
     &["codes"],
     &["finding"],

@@ -5,6 +5,8 @@ mod machines {
     mod addresses;
     mod fixture;
     mod jump;
+    mod once;
+    mod placement;
     mod port;
     mod renamed;
     mod replaced;

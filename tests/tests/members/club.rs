@@ -68,6 +68,13 @@ fn printed(lab: &Lab) -> Result<Vec<String>> {
     THREE.iter().map(|name| lab.node(name).sh(ask)).collect()
 }
 
+fn a_dependant_waits_for_its_member(cluster: &Cluster) -> Result<()> {
+    cluster.replace("components/news/component.yaml", "issue: 2", "issue: 3")?;
+    let skipping = roll(cluster, "Print the third")?.ended(1);
+    skipping.names(&["vps2 is behind: its turn waits until club is in there"]);
+    Ok(())
+}
+
 fn a_fourth_comes_and_goes(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let homelab = lab.node("homelab");
     homelab.sh("touch /run/paper")?;
@@ -78,6 +85,9 @@ fn a_fourth_comes_and_goes(lab: &Lab, cluster: &Cluster) -> Result<()> {
         assert_eq!(ids(lab, &["homelab", "vps1"])?.len(), 1);
         take(cluster, "club", "homelab")?;
         cluster.commit("Take it out")?;
+        let plan = cluster.says(&["plan"])?;
+        let first = "Removes homelab from club: 4 members become 3.";
+        assert!(plan.out.starts_with(first), "{plan}");
         if is_declined {
             let half = typing(cluster, &["roll"], "y\nn\n")?.ended(1);
             half.names(&[
@@ -140,6 +150,7 @@ fn it_is_founded_once_and_members_come_and_go() -> Result<()> {
     assert_eq!(held["outcome"], "unchanged");
     let wait = serde_json::json!({ "why": "by-hand", "nodes": ["vps2"] });
     assert_eq!(held["components"][0]["wait"], wait, "{held}");
+    a_dependant_waits_for_its_member(&cluster)?;
     lab.node("vps2").sh("systemctl start club")?;
     let watched = cluster.says(&["status"])?.ended(1);
     watched.names(&["This does not hold: club: the book is short on vps2."]);
@@ -157,6 +168,14 @@ fn it_is_founded_once_and_members_come_and_go() -> Result<()> {
     Ok(())
 }
 
+fn another_component_must_leave_the_member_in(cluster: &Cluster) -> Result<()> {
+    let tidy = "name: tidy\non: { nodes: [vps2] }\napply: [{ stop: club }]\n";
+    cluster.write("components/tidy/component.yaml", tidy)?;
+    let back = roll(cluster, "Tidy up")?.ended(1);
+    back.names(&["Rolled back: the gate is in failed on vps2"]);
+    cluster.git(&["revert", "--no-edit", "HEAD"]).map(drop)
+}
+
 #[test]
 #[ignore = "lab: needs root"]
 fn members_go_back_one_at_a_time_or_not_at_all() -> Result<()> {
@@ -165,6 +184,7 @@ fn members_go_back_one_at_a_time_or_not_at_all() -> Result<()> {
     let gate = "gates: [{ label: the motto is liked, command: '! grep -qsxFf /etc/club/motto /etc/disliked', deadline: 2s }]\n";
     cluster.append(CLUB, gate)?;
     roll(&cluster, "Add a club")?.ended(0);
+    another_component_must_leave_the_member_in(&cluster)?;
     let (vps1, vps2) = (lab.node("vps1"), lab.node("vps2"));
     vps2.sh("printf 'hi\\nho\\n' >/etc/disliked")?;
     cluster.replace(CLUB, "motto: hello", "motto: hi")?;

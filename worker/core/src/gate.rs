@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::finding::Location;
 use crate::ids::{ComponentName, NodeName};
+use crate::reason::ProbeFailure;
+pub use crate::reason::{NO_ANSWER, NO_ROUTE, REFUSED, UNREACHABLE};
 
 /// For how many days a certificate must be valid if no gate says otherwise; fewer for one with a
 /// short lifetime.
@@ -260,17 +262,10 @@ pub struct ProbeResult {
     pub seen: String,
 }
 
-/// How the result of a probe begins that got no answer from any service.
-pub const REFUSED: &str = "refused";
-pub const NO_ANSWER: &str = "no answer";
-pub const UNREACHABLE: &str = "the host cannot be reached";
-pub const NO_ROUTE: &str = "no route from this machine";
-
 impl ProbeResult {
     /// Whether no service answered at all. An error response such as 503 is an answer.
     pub fn is_silent(&self) -> bool {
-        let prefixes = [REFUSED, NO_ANSWER, UNREACHABLE, NO_ROUTE];
-        !self.ok && prefixes.iter().any(|prefix| self.seen.starts_with(prefix))
+        !self.ok && ProbeFailure::parse(&self.seen).is_silent()
     }
 }
 

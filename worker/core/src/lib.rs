@@ -2,7 +2,7 @@
 //! arguments alone. Data flows one way, and a module uses only those before it:
 //!
 //! ```text
-//! ids ─ fence ─ finding ─ snapshot ─ (encrypted_secrets) ─ model ─ (acme) ─ gates ─ component
+//! ids ─ reason ─ fence ─ finding ─ snapshot ─ (encrypted_secrets) ─ model ─ (acme) ─ gates ─ component
 //!     ─ render ─► release ─ check ─ observed ─ members ─ plan ─ effects ─ roll ─ report ─ preview
 //! ```
 
@@ -23,6 +23,8 @@ pub mod observed;
 pub mod outcome;
 pub mod plan;
 pub mod preview;
+#[doc(hidden)]
+pub mod reason;
 pub mod release;
 pub mod render;
 pub mod report;

@@ -98,6 +98,12 @@ impl NodeState {
         self.current.as_ref()?.component(name)
     }
 
+    /// The fence of the turn that it confirmed last; `None` after that turn was rolled back.
+    pub(crate) fn confirmed_fence(&self) -> Option<u64> {
+        let attempt = self.standing.as_ref().or(self.attempt.as_ref())?;
+        (attempt.phase == AttemptPhase::Confirmed).then_some(attempt.fence)
+    }
+
     /// Whether a turn is changing its files and services right now.
     pub fn is_changing(&self) -> bool {
         use AttemptPhase::{Activated, Activating, RollingBack};

@@ -8,6 +8,8 @@ use crate::codes::plan::CANCELLED;
 use crate::finding::{Findings, Location};
 use crate::ids::NodeName;
 use crate::plan::Skipped;
+pub use crate::reason::KEPT_FOR_MEMBERS;
+use crate::reason::{RollbackReason, StuckReason};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "outcome", rename_all = "kebab-case")]
@@ -114,23 +116,37 @@ pub struct StuckNode {
     pub mend: String,
 }
 
-/// How `why` begins where a node is given up.
-pub(crate) const SILENT: &str = "it does not answer any more";
-/// How `why` begins where another roll has the node.
-pub(crate) const TAKEN_OVER: &str = "a newer roll took over";
+/// `RollFailure::step` of a roll that was stopped.
+const CANCEL: &str = "cancel";
+/// `RollFailure::what` of the kinds that no gate or command names.
+const DECLINED: &str = "the node refused";
+const ROLLED_BACK_ITSELF: &str = "went back by itself";
 
-/// How `why` begins where a member did not go back, because another one is not in.
-pub const KEPT_FOR_MEMBERS: &str = "it keeps the new release while another member is not in";
+/// What kind of event made a roll go back.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FailureKind {
+    /// It says nothing against the release.
+    Cancelled,
+    /// The node refused a step before it changed anything.
+    Declined,
+    /// The node's rollback timer or its recovery after a boot did it.
+    RolledBackItself,
+    GateOrStep,
+}
 
 impl StuckNode {
+    pub(crate) fn reason(&self) -> StuckReason<'_> {
+        StuckReason::parse(&self.why)
+    }
+
     /// Whether nobody knows what the node holds.
     pub fn is_silent(&self) -> bool {
-        self.why.starts_with(SILENT)
+        matches!(self.reason(), StuckReason::Unreachable(_))
     }
 
     /// Whether another roll has the node, and ends its turn.
     pub fn is_taken_over(&self) -> bool {
-        self.why.starts_with(TAKEN_OVER)
+        matches!(self.reason(), StuckReason::TakenOver(_))
     }
 }
 
@@ -146,6 +162,46 @@ impl RollFailure {
             attempts: Vec::new(),
             causes: Vec::new(),
         }
+    }
+
+    pub(crate) fn cancelled(node: &NodeName, message: &str) -> Self {
+        Self::new(node, CANCEL, "cancelled", message)
+    }
+
+    pub(crate) fn declined(node: &NodeName, step: &str, message: &str) -> Self {
+        Self::new(node, step, DECLINED, message)
+    }
+
+    pub(crate) fn rolled_back_itself(node: &NodeName, reason: &str) -> Self {
+        Self::new(node, "confirm", ROLLED_BACK_ITSELF, reason)
+    }
+
+    pub(crate) fn kind(&self) -> FailureKind {
+        match (self.step.as_str(), self.what.as_str()) {
+            (CANCEL, _) => FailureKind::Cancelled,
+            (_, DECLINED) => FailureKind::Declined,
+            (_, ROLLED_BACK_ITSELF) => FailureKind::RolledBackItself,
+            _ => FailureKind::GateOrStep,
+        }
+    }
+
+    pub(crate) fn is_cancelled(&self) -> bool {
+        self.kind() == FailureKind::Cancelled
+    }
+
+    /// What the nodes store when they roll back because of it.
+    pub(crate) fn rollback_reason(&self) -> String {
+        let (node, message) = (&self.node, self.message.as_str());
+        if self.is_cancelled() {
+            return RollbackReason::Cancelled(&format!("{node}: {message}")).to_string();
+        }
+        let what = &self.what;
+        RollbackReason::Failed {
+            what,
+            node,
+            message,
+        }
+        .to_string()
     }
 
     /// What helps to explain it: a line for each attempt and cause.
@@ -190,14 +246,14 @@ impl Outcome {
     /// Whether the bundle goes into quarantine: it failed, and was not merely cancelled.
     pub fn quarantines(&self) -> bool {
         let failure = self.failure();
-        failure.is_some_and(|failure| failure.step != "cancel")
+        failure.is_some_and(|failure| !failure.is_cancelled())
     }
 
     /// Whether the roll ended for another reason than a fault of the release.
     pub fn was_called_off(&self) -> bool {
         match self {
             Self::Overtaken { .. } => true,
-            Self::RolledBack { failure, .. } => failure.step == "cancel",
+            Self::RolledBack { failure, .. } => failure.is_cancelled(),
             Self::Refused { findings } => findings.iter().any(|found| found.code == CANCELLED),
             Self::Unchanged { .. }
             | Self::RolledOut { .. }
@@ -223,6 +279,18 @@ impl Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_cancellation_is_stored_as_one_whatever_a_component_is_called() {
+        let node = "vps1".parse().unwrap();
+        for gate in ["cancelled-orders: up on vps1", "cancelled: up on vps1"] {
+            let failure = RollFailure::new(&node, "gates", gate, "503");
+            assert_eq!(failure.kind(), FailureKind::GateOrStep);
+            assert!(!RollbackReason::is_cancelled(&failure.rollback_reason()));
+        }
+        let stopped = RollFailure::cancelled(&node, "stopped");
+        assert!(RollbackReason::is_cancelled(&stopped.rollback_reason()));
+    }
 
     #[test]
     fn a_failure_names_its_node_once() {

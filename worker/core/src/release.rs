@@ -11,6 +11,7 @@ mod takeover;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use globset::{GlobBuilder, GlobMatcher};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -154,6 +155,26 @@ impl ReleaseComponent {
 impl ReleaseMeta {
     pub fn component(&self, name: &ComponentName) -> Option<&ReleaseComponent> {
         self.components.iter().find(|own| own.name == *name)
+    }
+
+    /// The files whose change calls for one of the component's `once` actions.
+    pub(crate) fn once_files(&self, name: &ComponentName) -> BTreeMap<&NodePath, &FileMeta> {
+        let actions = self.component(name).into_iter().flat_map(|it| &it.apply);
+        let once: Vec<&Apply> = actions.filter(|action| action.once).collect();
+        let takes_all = once.iter().any(|action| action.when.is_empty());
+        let globs: Vec<GlobMatcher> = once
+            .iter()
+            .flat_map(|action| &action.when)
+            .filter_map(|glob| GlobBuilder::new(glob).literal_separator(true).build().ok())
+            .map(|glob| glob.compile_matcher())
+            .collect();
+        self.files
+            .iter()
+            .filter(|(path, file)| {
+                (takes_all && file.component == *name)
+                    || globs.iter().any(|glob| glob.is_match(path.as_str()))
+            })
+            .collect()
     }
 }
 

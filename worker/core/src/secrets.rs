@@ -12,6 +12,7 @@ use crate::codes::plan::INCOMPLETE;
 use crate::finding::Finding;
 use crate::model::Model;
 use crate::model::names::{CertName, HostName};
+use crate::reason::Advice;
 
 /// A secret text. `Debug` shows only that there is one.
 #[derive(Clone, PartialEq, Eq)]
@@ -164,7 +165,8 @@ pub fn refusal(missing: &[Finding]) -> Finding {
             hint: hint.cloned(),
             ..finding
         },
-        _ => finding.hint("run `windlass check` to see how to provide each of them"),
+        _ => finding
+            .hint(Advice::new("windlass check", "see how to provide each of them").to_string()),
     }
 }
 

@@ -16,4 +16,5 @@ mod seccomp;
 pub use cache::CheckCache;
 pub use program::{Program, ProgramError, RunningProgram};
 pub use runner::{Cancelled, Checker, Progress};
+pub(crate) use sandbox::SandboxUnavailable;
 pub use sandbox::{Sandbox, SandboxLimits};

@@ -81,6 +81,14 @@ impl Default for Sandbox {
     }
 }
 
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SandboxUnavailable {
+    #[error("bubblewrap is not installed")]
+    NotInstalled,
+    #[error("{0}")]
+    Failed(String),
+}
+
 impl Sandbox {
     pub fn new(limits: SandboxLimits) -> Self {
         Self {
@@ -107,6 +115,10 @@ impl Sandbox {
 
     /// Whether programs can run here, or why not. It tries a sandbox only until one has worked.
     pub async fn available(&self) -> Result<(), String> {
+        self.diagnose().await.map_err(|error| error.to_string())
+    }
+
+    pub(crate) async fn diagnose(&self) -> Result<(), SandboxUnavailable> {
         if self.works.load(Ordering::Relaxed) {
             return Ok(());
         }
@@ -120,9 +132,11 @@ impl Sandbox {
         self.works.store(false, Ordering::Relaxed);
     }
 
-    async fn try_out(&self) -> Result<(), String> {
+    async fn try_out(&self) -> Result<(), SandboxUnavailable> {
         let output = self.run_trial().await;
-        let output = output.map_err(|error| format!("bubblewrap cannot be started: {error}"))?;
+        let output = output.map_err(|error| {
+            SandboxUnavailable::Failed(format!("bubblewrap cannot be started: {error}"))
+        })?;
         if output.status.success() {
             return Ok(());
         }
@@ -134,9 +148,9 @@ impl Sandbox {
             && why.contains(self.entry)
             && (why.ends_with("not found") || why.contains("No such file"));
         Err(if missing {
-            "bubblewrap is not installed".to_owned()
+            SandboxUnavailable::NotInstalled
         } else {
-            why.to_owned()
+            SandboxUnavailable::Failed(why.to_owned())
         })
     }
 

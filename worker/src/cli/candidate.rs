@@ -34,6 +34,7 @@ pub(super) struct Candidate {
     pub(super) nodes: Arc<Nodes>,
     /// Machines that still serve, although no file defines them.
     left: BTreeSet<NodeName>,
+    release_fences: BTreeMap<NodeName, u64>,
     /// Whether it is the newest commit, and not an older one that was named.
     is_head: bool,
 }
@@ -57,6 +58,7 @@ pub(super) fn candidate(session: &Checkout<'_>, rev: &str) -> anyhow::Result<Loo
         rendered,
         nodes,
         left: BTreeSet::new(),
+        release_fences: BTreeMap::new(),
         is_head: rev == HEAD,
     }))
 }
@@ -81,6 +83,7 @@ impl Candidate {
                     .await;
         }
         observe::inspect(&self.nodes, &self.rendered.bundle, &mut observed).await;
+        self.release_fences = observe::release_fences(&*self.nodes, &observed).await;
         Ok(Some(observed))
     }
 
@@ -127,7 +130,15 @@ impl Candidate {
         options: &PlanOptions,
     ) -> Plan {
         let base = |commit: &str| session.before(commit, &self.left);
-        plan::make(observed, &self.prepared, &self.rendered, options, base)
+        let fences = self.release_fences.clone();
+        plan::make_with(
+            observed,
+            &self.prepared,
+            &self.rendered,
+            options,
+            fences,
+            base,
+        )
     }
 
     pub(super) fn outlook(

@@ -16,6 +16,7 @@ use windlass_core::secrets::refusal;
 
 use super::Exit;
 use super::session::Checkout;
+use crate::check::SandboxUnavailable;
 use crate::check::{Sandbox, SandboxLimits};
 use crate::pipeline::prepare::PreparedCommit;
 use crate::secrets::keys::{age_identity, has_terminal};
@@ -188,11 +189,12 @@ fn provide(hint: &str) -> Step {
 
 async fn sandbox() -> Tried {
     let sandbox = Sandbox::new(SandboxLimits::default());
-    if let Err(why) = sandbox.available().await {
-        let command = match why.ends_with("is not installed") {
-            true => "apt install bubblewrap",
-            false => "windlass explain WL306",
+    if let Err(error) = sandbox.diagnose().await {
+        let command = match error {
+            SandboxUnavailable::NotInstalled => "apt install bubblewrap",
+            SandboxUnavailable::Failed(_) => "windlass explain WL306",
         };
+        let why = error.to_string();
         let step = Step::new("Give the checks a sandbox:").command(command);
         let lack = Lack::new(format!("no sandbox works here ({why})"), step);
         return Err((why, vec![lack]));

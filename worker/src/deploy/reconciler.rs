@@ -137,7 +137,12 @@ impl<F: Fleet> Reconciler<F> {
             return Ok(refused(&prepared));
         };
         observe::inspect(&nodes, &rendered.bundle, &mut observed).await;
-        let mut plan = self.plan(&prepared, rendered, &mut observed, kind).await?;
+        let fences = observe::release_fences(&*nodes, &observed).await;
+        let context = plan::PlanContext::new(&rendered.model, Some(&rendered.components))
+            .with_release_fences(fences);
+        let mut plan = self
+            .plan(&prepared, rendered, &context, &mut observed, kind)
+            .await?;
         let inputs = (&prepared, rendered, &observed);
         self.add_objections(&mut plan, inputs, &*nodes).await?;
         if plan.findings.has_errors() {
@@ -200,6 +205,7 @@ impl<F: Fleet> Reconciler<F> {
         &self,
         prepared: &PreparedCommit,
         rendered: &RenderedCommit,
+        context: &plan::PlanContext,
         observed: &mut Observed,
         kind: EventKind,
     ) -> Result<Plan, EventError> {
@@ -214,20 +220,23 @@ impl<F: Fleet> Reconciler<F> {
             true => BTreeSet::new(),
             false => quarantine::of_commit(store, cluster, commit).await?,
         };
-        let mut plan = plan::make(&plan::Input {
-            quarantined: &quarantined,
-            tried,
-            settled: record.rolled.as_ref() == Some(commit),
-            retry: kind == EventKind::Asked,
-            ..plan::Input::new(
-                &Outline::from_model(&rendered.model),
-                &rendered.bundle,
-                &prepared.snapshot.subject,
-                observed,
-                base.as_ref(),
-                Timestamp::now(),
-            )
-        });
+        let mut plan = plan::make_with(
+            &plan::Input {
+                quarantined: &quarantined,
+                tried,
+                settled: record.rolled.as_ref() == Some(commit),
+                retry: kind == EventKind::Asked,
+                ..plan::Input::new(
+                    &Outline::from_model(&rendered.model),
+                    &rendered.bundle,
+                    &prepared.snapshot.subject,
+                    observed,
+                    base.as_ref(),
+                    Timestamp::now(),
+                )
+            },
+            context,
+        );
         zone_serials::add_known_serials(&mut plan, &rendered.bundle, &*fleet.prober()).await;
         let is_held = |finding: &Finding| finding.code == plan_codes::QUARANTINED;
         if tried.is_none() && plan.findings.iter().any(is_held) {

@@ -2,6 +2,7 @@
 
 use futures_util::future::join_all;
 use windlass_core::ids::NodeName;
+use windlass_core::members::policy::StepError;
 use windlass_core::members::{AnswerWord, ComponentLook, Job, JobKind};
 use windlass_core::observed::Observed;
 
@@ -13,7 +14,7 @@ const LAST_LINES: usize = 2;
 pub(super) enum NotDone {
     /// Something has changed since the look, or another is at work: the next look decides anew.
     Stale(String),
-    Failed(String),
+    Failed(StepError),
 }
 
 impl From<NodeError> for NotDone {
@@ -24,9 +25,11 @@ impl From<NodeError> for NotDone {
                 let lines = log.iter().map(|line| line.trim());
                 let lines: Vec<&str> = lines.filter(|line| !line.is_empty()).collect();
                 let last = &lines[lines.len().saturating_sub(LAST_LINES)..];
-                Self::Failed([&[why.as_str()], last].concat().join("; "))
+                Self::Failed(StepError::Failed(
+                    [&[why.as_str()], last].concat().join("; "),
+                ))
             }
-            _ => Self::Failed(error.to_string()),
+            _ => Self::Failed(StepError::Failed(error.to_string())),
         }
     }
 }
@@ -63,7 +66,7 @@ pub(super) async fn perform<N: NodeWriter>(
     }
     let job = |node, kind| {
         look.job(node, kind)
-            .ok_or_else(|| NotDone::Failed(format!("{node} does not have it")))
+            .ok_or_else(|| NotDone::Failed(StepError::Failed(format!("{node} does not have it"))))
     };
     nodes.carry_out(&job(node, kind.clone())?, &[]).await?;
     let Some((member, joining)) = look.invitation(node).filter(|_| *kind == JobKind::Join) else {

@@ -4,25 +4,26 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use tokio::sync::Mutex;
 use windlass_core::component::Components;
-use windlass_core::gate::Gate;
 use windlass_core::ids::{ComponentName, NodeName};
-use windlass_core::members::{ComponentLook, JobKind, Machines, Standing, Wait, Watched};
+use windlass_core::members::policy::{self, LONGEST_INTERVAL, MembershipAction, SHORTEST_INTERVAL};
+use windlass_core::members::{
+    ComponentLook, ComponentMemory, ComponentView, DueStep, Machines, Standing, Wait, Watched,
+};
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
 use windlass_core::report;
 
 use super::jobs::{self, NotDone};
-use super::memory::{DueStep, Memory};
+use super::memory::Memory;
+use super::probing::{self, failing};
 use crate::ports::{NodeWriter, Prober};
 use crate::roll::{Probes, observe};
 
-/// Between two looks: at most, and while something is on its way.
-const LONGEST_PAUSE: Duration = Duration::from_secs(30);
-const SHORT_PAUSE: Duration = Duration::from_secs(2);
+const SHORT_PAUSE: Duration = SHORTEST_INTERVAL.unsigned_abs();
+const LONGEST_PAUSE: Duration = LONGEST_INTERVAL.unsigned_abs();
 
 /// Who has which component in a commit. Only these, and whom their notes name, are believed as members.
 #[derive(Debug, Clone)]
@@ -95,31 +96,8 @@ fn looks<'a>(
         .collect()
 }
 
-fn due(look: &ComponentLook<'_>, all: &[ComponentLook<'_>], settled: bool) -> Vec<DueStep> {
-    look.due(settled, |name, node| {
-        all.iter()
-            .any(|own| own.component == name && own.is_in(node))
-    })
-}
-
-async fn failing<'g, N: NodeWriter, P: Prober>(
-    probes: &Probes<'_, N, P>,
-    gates: Vec<(&'g NodeName, &'g Gate)>,
-) -> Vec<(&'g NodeName, Watched)> {
-    /// sshd allows ten sessions in one connection.
-    const AT_ONCE: usize = 8;
-    let mut failing = Vec::new();
-    for some in gates.chunks(AT_ONCE) {
-        let asked: Vec<_> = some
-            .iter()
-            .map(|(node, gate)| probes.probe(node, gate))
-            .collect();
-        for ((node, gate), result) in some.iter().zip(join_all(asked).await) {
-            let (label, seen) = (gate.label.clone(), result.seen);
-            failing.extend((!result.ok).then_some((*node, Watched { label, seen })));
-        }
-    }
-    failing
+fn views(looks: &[ComponentLook<'_>]) -> Vec<ComponentView> {
+    looks.iter().map(|look| look.view(looks)).collect()
 }
 
 async fn watched<N: NodeWriter, P: Prober>(
@@ -146,15 +124,15 @@ pub async fn standings_with<N: NodeWriter, P: Prober>(
     observed: &mut Observed,
 ) -> Vec<Standing> {
     observe::members(probes.nodes, observed).await;
-    let is_two = |look: &ComponentLook<'_>| matches!(look.decide(true).wait, Some(Wait::Two(_)));
-    if looks((machines, observed), wanted).iter().any(is_two) {
+    let first = views(&looks((machines, observed), wanted));
+    if first.iter().any(ComponentView::is_split_brain) {
         // One that has just come in is not yet counted by who was asked a moment before.
         tokio::time::sleep(SHORT_PAUSE).await;
         observe::members(probes.nodes, observed).await;
     }
     let (all, mut standings) = (looks((machines, observed), wanted), Vec::new());
     for look in &all {
-        let mut standing = look.standing(true, &due(look, &all, true));
+        let mut standing = look.standing(true, look.view(&all).settled_steps());
         standing.watched.extend(watched(probes, look).await);
         standings.push(standing);
     }
@@ -164,88 +142,93 @@ pub async fn standings_with<N: NodeWriter, P: Prober>(
 impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
     pub async fn round(&self, memory: &mut Memory) -> Round {
         let observed = observe::glance(self.probes.nodes, &self.machines.order).await;
-        let mut all = looks((self.machines, &observed), self.wanted);
-        let now = Timestamp::now();
-        let settled: Vec<bool> = all.iter().map(|own| memory.is_settled(own, now)).collect();
-        let dues = all.iter().zip(&settled);
-        let dues = dues.map(|(own, settled)| (due(own, &all, *settled), due(own, &all, true)));
-        let dues: Vec<_> = dues.collect();
-        let halves = all
+        let mut looks = looks((self.machines, &observed), self.wanted);
+        let (views, now) = (views(&looks), Timestamp::now());
+        // For all at once, so that their answers settle also while an earlier component has steps.
+        let actions: Vec<_> = looks
             .iter()
-            .filter_map(ComponentLook::settle)
-            .map(|settle| settle / 2);
+            .zip(&views)
+            .map(|(look, view)| policy::next(view, memory.of(look.component), now))
+            .collect();
         let mut round = Round {
-            pause: halves
-                .map(SignedDuration::unsigned_abs)
-                .fold(LONGEST_PAUSE, Duration::min)
-                .max(SHORT_PAUSE),
+            pause: LONGEST_PAUSE,
             ..Round::default()
         };
-        for ((look, settled), (due, in_the_end)) in all.iter_mut().zip(settled).zip(dues) {
+        for ((look, mut view), mut action) in looks.iter_mut().zip(views).zip(actions) {
             jobs::write_notes(self.probes.nodes, look).await;
-            let mut standing = look.standing(settled, &in_the_end);
-            if let Some(step) = memory.next(look, &due, now) {
-                let cut = self.cut_off(look, &step).await;
-                if cut.is_empty() {
-                    return self.step((look, &observed), step, &standing, memory).await;
+            let (memory, mut cut_off) = (memory.of(look.component), Vec::new());
+            let waiting = loop {
+                match action {
+                    MembershipAction::Run(step) => {
+                        return self.step(look, &observed, step, memory).await;
+                    }
+                    MembershipAction::Wait(waiting) => break waiting,
+                    MembershipAction::ProbeLinks => cut_off = self.cut_off(look).await,
                 }
-                standing.wait = Some(Wait::Unconnected(cut));
+                view.set_connected(cut_off.is_empty());
+                action = policy::next(&view, memory, now);
+            };
+            let mut standing = look.standing(waiting.settled, view.settled_steps());
+            if waiting.vetoed {
+                standing.wait = Some(Wait::Unconnected(cut_off));
             }
-            let is_two = matches!(standing.wait, Some(Wait::Two(_)));
-            let may_follow = memory.next(look, &in_the_end, now).is_some();
-            round.is_busy |= !settled && (is_two || may_follow || look.is_changing());
-            standing.failed = memory.failures(look, &in_the_end, settled);
+            standing.failed = view.failures(memory);
             standing.watched.extend(watched(&self.probes, look).await);
             round
                 .standings
-                .extend((settled || !is_two).then_some(standing));
-        }
-        if round.is_busy {
-            round.pause = SHORT_PAUSE;
+                .extend(waiting.reportable.then_some(standing));
+            round.is_busy |= waiting.busy;
+            round.pause = round.pause.min(waiting.interval.unsigned_abs());
         }
         round
     }
 
-    async fn cut_off(&self, look: &ComponentLook<'_>, (_, kind): &DueStep) -> Vec<NodeName> {
-        if *kind != JobKind::Bootstrap {
-            return Vec::new();
-        }
+    async fn cut_off(&self, look: &ComponentLook<'_>) -> Vec<NodeName> {
         let failing = failing(&self.probes, look.lines()).await;
-        let mut nodes: Vec<NodeName> = failing.into_iter().map(|(own, _)| own.clone()).collect();
+        let mut nodes: Vec<NodeName> = failing.into_iter().map(|(node, _)| node.clone()).collect();
         nodes.dedup();
         nodes
     }
 
     async fn step(
         &self,
-        (look, observed): (&mut ComponentLook<'_>, &Observed),
+        look: &mut ComponentLook<'_>,
+        observed: &Observed,
         step: DueStep,
-        standing: &Standing,
-        memory: &mut Memory,
+        memory: &mut ComponentMemory,
     ) -> Round {
         let mut round = Round {
             is_busy: true,
             pause: SHORT_PAUSE,
             ..Round::default()
         };
-        let Ok(_no_roll) = self.rolling.try_lock() else {
+        let Ok(no_roll) = self.rolling.try_lock() else {
             return round;
         };
         let ((node, kind), component) = (&step, look.component);
-        let words = kind.words(node);
+        let (words, founded) = (kind.words(node), look.standing(true, &[]).founded.is_some());
         self.listener.begins(component, &words);
-        match jobs::perform(self.probes.nodes, (look, observed), (node, kind)).await {
+        let mut deferred = look.deferred(node, kind);
+        let mut result = match &mut deferred {
+            Some(deferred) => probing::run_deferred(&self.probes, deferred).await,
+            None => jobs::perform(self.probes.nodes, (look, observed), (node, kind)).await,
+        };
+        // Probing changes nothing, and the next roll may bring the fix.
+        drop(no_roll);
+        if let (Ok(()), Some(deferred)) = (&result, &deferred) {
+            result = probing::judge_deferred(&self.probes, deferred).await;
+        }
+        match result {
             Ok(()) => {
-                let founded = standing.founded.is_some();
                 self.listener
                     .done(component, &report::members::done(node, kind, founded));
                 round.changed = true;
-                memory.done(look, step);
+                memory.succeeded(step, Timestamp::now());
             }
             Err(NotDone::Stale(why)) => tracing::debug!(%component, why, "a step is decided anew"),
-            Err(NotDone::Failed(why)) => {
-                self.listener.failed(component, &words, &why);
-                memory.fail(look, step, why);
+            Err(NotDone::Failed(error)) => {
+                self.listener.failed(component, &words, &error.to_string());
+                memory.failed(step, error, Timestamp::now());
             }
         }
         round

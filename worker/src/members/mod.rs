@@ -4,6 +4,7 @@
 mod jobs;
 mod keeper;
 mod memory;
+mod probing;
 
 pub use jobs::write_notes;
 pub use keeper::{Keeper, Listener, Round, Wanted, standings, standings_with};

@@ -4,15 +4,9 @@
 use windlass_core::codes::{self, Code, checks, nodes, plan};
 use windlass_core::finding::{Finding, Severity};
 use windlass_core::outcome::Outcome;
+use windlass_core::reason::CommandEnd;
 use windlass_core::report::message::Text;
 
-/// How nodes and gates say that a command ended, before and after a number. After a colon its output
-/// follows. Reports store the two as one text.
-const ENDINGS: [(&str, &str); 3] = [
-    ("exit status ", ""),
-    ("no end within ", " s"),
-    ("not done within ", " seconds"),
-];
 /// Their messages quote a check, or what a component asks a new machine.
 const QUOTING: [Code; 7] = [
     checks::CHECK_REFUSED,
@@ -50,17 +44,6 @@ fn unquoted(mut finding: Finding) -> Finding {
 
 /// The sentence up to where it says how a command ended.
 pub(super) fn without_output(sentence: &Text) -> String {
-    let text = &sentence.plain();
-    let ends = ENDINGS.iter().flat_map(|(before, after)| {
-        text.match_indices(before).filter_map(move |(at, _)| {
-            let number = text.get(at + before.len()..)?;
-            let rest = number.trim_start_matches(|c: char| c == '-' || c.is_ascii_digit());
-            let output = rest
-                .strip_prefix(after)
-                .filter(|own| own.starts_with(':'))?;
-            Some(text.len() - output.len())
-        })
-    });
-    let kept = ends.min().and_then(|end| text.get(..end));
-    kept.map_or_else(|| text.clone(), |kept| format!("{kept}."))
+    let text = sentence.plain();
+    CommandEnd::before_output(&text).map_or_else(|| text.clone(), |kept| format!("{kept}."))
 }

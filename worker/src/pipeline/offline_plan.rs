@@ -34,11 +34,15 @@ pub fn plan(base: &RenderedCommit, head: &RenderedCommit, subject: &str) -> Plan
     };
     let before = Inventory::before(&base.model, &head.model);
     let (bundle, before) = (&head.bundle, Some(&before));
-    plan::make(&plan::Input {
-        // Without the keys of secrets a plan is still useful; it is never rolled.
-        incomplete: false,
-        ..plan::Input::new(&outline, bundle, subject, &observed, before, now)
-    })
+    let context = plan::PlanContext::new(&head.model, Some(&head.components));
+    plan::make_with(
+        &plan::Input {
+            // Without the keys of secrets a plan is still useful; it is never rolled.
+            incomplete: false,
+            ..plan::Input::new(&outline, bundle, subject, &observed, before, now)
+        },
+        &context,
+    )
 }
 
 fn assumed_state(release: &Release, now: Timestamp) -> NodeState {

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use windlass_core::ids::{Digest, NodeName, NodePath};
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
-use windlass_core::plan::{self, Adopt, Inventory, Outline, Plan};
+use windlass_core::plan::{self, Adopt, Inventory, Outline, Plan, PlanContext};
 use windlass_core::release::{Bundle, Release};
 use windlass_core::snapshot::Snapshot;
 
@@ -30,19 +30,36 @@ pub fn make(
     options: &PlanOptions,
     base: impl FnOnce(&str) -> Option<Inventory>,
 ) -> Plan {
+    make_with(observed, prepared, rendered, options, BTreeMap::new(), base)
+}
+
+/// `release_fences`: as `observe::release_fences` read them.
+pub(crate) fn make_with(
+    observed: &Observed,
+    prepared: &PreparedCommit,
+    rendered: &RenderedCommit,
+    options: &PlanOptions,
+    release_fences: BTreeMap<NodeName, u64>,
+    base: impl FnOnce(&str) -> Option<Inventory>,
+) -> Plan {
     let base = plan::base_commit(observed).and_then(base);
-    plan::make(&plan::Input {
-        retry: options.retry,
-        adopt: &options.adopt,
-        ..plan::Input::new(
-            &Outline::from_model(&rendered.model),
-            &rendered.bundle,
-            &prepared.snapshot.subject,
-            observed,
-            base.as_ref(),
-            Timestamp::now(),
-        )
-    })
+    let context = PlanContext::new(&rendered.model, Some(&rendered.components))
+        .with_release_fences(release_fences);
+    plan::make_with(
+        &plan::Input {
+            retry: options.retry,
+            adopt: &options.adopt,
+            ..plan::Input::new(
+                &Outline::from_model(&rendered.model),
+                &rendered.bundle,
+                &prepared.snapshot.subject,
+                observed,
+                base.as_ref(),
+                Timestamp::now(),
+            )
+        },
+        &context,
+    )
 }
 
 /// The plan of merging a request, without history and options.
@@ -53,14 +70,17 @@ pub(crate) fn of_request(
     observed: &Observed,
     base: &Inventory,
 ) -> Plan {
-    plan::make(&plan::Input::new(
-        &Outline::from_model(model),
-        bundle,
-        &snapshot.subject,
-        observed,
-        Some(base),
-        Timestamp::now(),
-    ))
+    plan::make_with(
+        &plan::Input::new(
+            &Outline::from_model(model),
+            bundle,
+            &snapshot.subject,
+            observed,
+            Some(base),
+            Timestamp::now(),
+        ),
+        &PlanContext::new(model, None),
+    )
 }
 
 /// Reads from the nodes the files that the plan replaces or removes, except secret ones. A file

@@ -9,8 +9,8 @@ use windlass_core::check::{self, ProgramExit};
 use windlass_core::codes::nodes::{HOST_KEY, NODE_REFUSED, STEP_FAILED, STUCK, UNREACHABLE};
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::ids::NodeName;
-use windlass_core::outcome::KEPT_FOR_MEMBERS;
 use windlass_core::plan::Plan;
+use windlass_core::reason::StuckReason;
 use windlass_core::release::{Bundle, Check, Release};
 use windlass_core::roll::{AttemptStatus, Hold, RollEvent, RollStep, TurnAction, attempt_status};
 
@@ -83,7 +83,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         if let Some(hold) = waits
             && let RollEvent::Failed { what, message, .. } = self.watch_gates(hold).await
         {
-            let message = format!("{KEPT_FOR_MEMBERS} ({what}: {message})");
+            let message = StuckReason::KeptForMembers(&format!("{what}: {message}")).to_string();
             return RollEvent::Stuck { node, message };
         }
         let token = self.token(&node);
@@ -110,8 +110,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                 RollEvent::Lost { node, act, message }
             }
             NodeError::Refused { .. } => RollEvent::Declined { node, act, message },
-            NodeError::Failed { why, mut log, .. } => {
-                log.extend(self.logs_of_turn(&node).await);
+            NodeError::Failed {
+                why, log: printed, ..
+            } => {
+                // Reports show the last lines, and the step's own explain most.
+                let mut log = self.logs_of_turn(&node).await;
+                log.extend(printed);
                 RollEvent::Failed {
                     node,
                     act,

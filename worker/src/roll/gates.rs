@@ -9,10 +9,12 @@ use tokio::task::JoinSet;
 use tokio::time::{Duration, sleep, timeout};
 use windlass_core::gate::{Gate, Probe, ProbeResult};
 use windlass_core::ids::{ComponentName, NodeName};
+use windlass_core::reason::{CommandEnd, ProbeFailure};
 use windlass_core::roll::gate_evaluator::{GateEvaluator, GateVerdict};
 use windlass_core::roll::{Hold, RollEvent};
 
 use super::executor::StepExecutor;
+use super::instance_gates::GateGroup;
 use super::jumped_gates::Probes;
 use super::observer::AwaitedGate;
 use crate::ports::{NodeWriter, Prober};
@@ -34,9 +36,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         let (sender, mut results) = mpsc::channel(PROBES_AT_ONCE);
         let probes = Arc::new(Semaphore::new(PROBES_AT_ONCE));
         let mut loops = JoinSet::new();
-        for (index, watched) in hold.gates.iter().enumerate() {
+        let gates = hold
+            .gates
+            .iter()
+            .map(|watched| (&watched.node, &watched.gate));
+        for group in GateGroup::all(gates) {
             let (me, probes, sender) = (Arc::clone(self), Arc::clone(&probes), sender.clone());
-            let (node, gate) = (watched.node.clone(), watched.gate.clone());
             loops.spawn(async move {
                 let mut pause = FIRST_PAUSE;
                 loop {
@@ -44,10 +49,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                         return;
                     };
                     let began = me.clock.now();
-                    let result = me.probes().probe(&node, &gate).await;
+                    let results = me.probes().probe_group(&group).await;
                     drop(turn);
-                    if sender.send((index, result, began)).await.is_err() {
-                        return;
+                    for (index, result) in results {
+                        if sender.send((index, result, began)).await.is_err() {
+                            return;
+                        }
                     }
                     sleep(pause).await;
                     pause = (pause * 2).min(LAST_PAUSE);
@@ -112,7 +119,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             culprit: (watched.node != node).then(|| watched.node.clone()),
             what: watched.gate.label.clone(),
             message: if seen.is_empty() {
-                "it was never probed".to_owned()
+                format!("{} before the deadline", ProbeFailure::TimedOut)
             } else {
                 seen
             },
@@ -162,10 +169,7 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
                 seen: last_line(&output).to_owned(),
             },
             Ok((exit, output)) => {
-                let exit = exit.map_or_else(
-                    || format!("no end within {timeout} s"),
-                    |exit| format!("exit status {exit}"),
-                );
+                let exit = exit.map_or(CommandEnd::GateTimeout(*timeout), CommandEnd::Exit);
                 let seen = format!("{exit}: {}", last_line(&output));
                 ProbeResult { ok: false, seen }
             }

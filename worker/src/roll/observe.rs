@@ -1,5 +1,6 @@
 //! Reads the state of all nodes in parallel.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
@@ -48,6 +49,23 @@ pub async fn inspect<N: NodeWriter + 'static>(
     }
     observed.found = tasks.join_all().await.into_iter().collect();
     members(&**nodes, observed).await;
+}
+
+/// The fence of the roll that brought each node its release. Only components with `once` need it.
+/// A node whose release an older agent confirmed has none.
+pub(crate) async fn release_fences<N: NodeWriter>(
+    nodes: &N,
+    observed: &Observed,
+) -> BTreeMap<NodeName, u64> {
+    const SCRIPT: &str = r#"cat "${WINDLASS_ROOT:-/var/lib/windlass}/current/fence""#;
+    let asked = observed.nodes.keys().map(async |node| {
+        let components = &observed.state(node)?.current.as_ref()?.components;
+        let mut actions = components.iter().flat_map(|component| &component.apply);
+        actions.find(|action| action.once)?;
+        let (_, output) = nodes.run(node, SCRIPT, 10).await.ok()?;
+        Some((node.clone(), output.trim().parse().ok()?))
+    });
+    join_all(asked).await.into_iter().flatten().collect()
 }
 
 /// As `all` and `members`, without the drift.

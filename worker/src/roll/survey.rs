@@ -9,9 +9,11 @@ use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
 use windlass_core::gate::{Gate, Probe, ProbeResult};
 use windlass_core::ids::NodeName;
+use windlass_core::reason::CommandEnd;
 use windlass_core::roll::{RollEvent, Survey};
 
 use super::executor::StepExecutor;
+use super::instance_gates::GateGroup;
 use crate::ports::{NodeWriter, Prober};
 
 /// More at a time would overload small nodes.
@@ -29,22 +31,19 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         let end = Instant::now() + TIME_LIMIT;
         let probes = Arc::new(Semaphore::new(PROBES_AT_ONCE));
         let mut tasks = JoinSet::new();
-        for (index, (node, gate)) in survey.gates.iter().cloned().enumerate() {
+        for group in GateGroup::all(survey.gates.iter().map(|(node, gate)| (node, gate))) {
             let (me, probes) = (Arc::clone(self), Arc::clone(&probes));
-            tasks.spawn(async move {
-                let result = timeout_at(end, async {
-                    let _turn = probes.acquire().await.ok()?;
-                    me.probe_twice(&node, &gate).await
-                });
-                (index, result.await.ok().flatten())
-            });
+            tasks.spawn(timeout_at(end, async move {
+                let _turn = probes.acquire().await;
+                me.probe_twice(&group).await
+            }));
         }
         let mut seen = vec![None; survey.gates.len()];
         while let Some(ended) = tasks.join_next().await {
-            if let Ok((index, result)) = ended
-                && let Some(slot) = seen.get_mut(index)
-            {
-                *slot = result;
+            for (index, result) in ended.into_iter().flatten().flatten() {
+                if let Some(slot) = seen.get_mut(index) {
+                    *slot = Some(result);
+                }
             }
         }
         let event = survey.judge(&self.plan, &seen);
@@ -57,13 +56,26 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         event
     }
 
-    async fn probe_twice(&self, node: &NodeName, gate: &Gate) -> Option<ProbeResult> {
-        let first = self.probe_once(node, gate).await?;
-        if first.ok {
-            return Some(first);
+    async fn probe_twice(&self, group: &GateGroup) -> Vec<(usize, ProbeResult)> {
+        let (mut passed, failed): (Vec<_>, Vec<_>) = self
+            .probe_all(group)
+            .await
+            .into_iter()
+            .partition(|(_, result)| result.ok);
+        if !failed.is_empty() {
+            sleep(RETRY_DELAY).await;
+            let again = group.only(failed.iter().map(|(index, _)| *index).collect());
+            passed.extend(self.probe_all(&again).await);
         }
-        sleep(RETRY_DELAY).await;
-        self.probe_once(node, gate).await
+        passed
+    }
+
+    async fn probe_all(&self, group: &GateGroup) -> Vec<(usize, ProbeResult)> {
+        let Some((index, gate)) = group.single() else {
+            return self.probes().probe_group(group).await;
+        };
+        let result = self.probe_once(&group.node, gate).await;
+        Vec::from_iter(result.map(|result| (index, result)))
     }
 
     /// `None` if the command takes longer than a survey may wait.
@@ -77,7 +89,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             .await
         {
             Ok((None, _)) => return None,
-            Ok((Some(exit), _)) => (exit == 0, format!("exit status {exit}")),
+            Ok((Some(exit), _)) => (exit == 0, CommandEnd::Exit(exit).to_string()),
             Err(error) => (false, error.to_string()),
         };
         Some(ProbeResult { ok, seen })

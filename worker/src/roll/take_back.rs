@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_core::ids::{ComponentName, NodeName};
 use windlass_core::members::AnswerWord;
 use windlass_core::observed::{Attempt, Observed};
-use windlass_core::outcome::{KEPT_FOR_MEMBERS, Outcome, StuckNode};
-use windlass_core::report::status::BY_A_PERSON;
+use windlass_core::outcome::{Outcome, StuckNode};
+use windlass_core::reason::{BY_A_PERSON, StuckReason};
 
 use super::observe;
 use crate::ports::{Fence, NodeError, NodeWriter};
@@ -42,7 +42,11 @@ impl<N: NodeWriter> TakeBack<'_, N> {
         if let Some(other) = absent_fellow(self.nodes, &self.members, node).await {
             let mend =
                 format!("bring {other} in, or take the risk with `windlass rollback {node}`");
-            self.keeps(node, format!("{KEPT_FOR_MEMBERS} ({other})"), mend);
+            self.keeps(
+                node,
+                StuckReason::KeptForMembers(other.as_str()).to_string(),
+                mend,
+            );
             return false;
         }
         let (nodes, token) = (self.nodes, &attempt.token);
@@ -58,7 +62,7 @@ impl<N: NodeWriter> TakeBack<'_, N> {
 
     /// For a node whose turn stays, because the person stopped the rollback.
     pub(crate) fn leave(&mut self, node: &NodeName) {
-        let why = "it was stopped before this turn was taken back".to_owned();
+        let why = StuckReason::Interrupted.to_string();
         self.keeps(node, why, format!("run `windlass rollback {node}` again"));
     }
 

@@ -11,6 +11,7 @@ use windlass_core::codes::{Code, checks};
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::model::names::{CertName, Label};
 use windlass_core::model::{Certificate, Defined, Model};
+use windlass_core::reason::Advice;
 use windlass_core::secrets::{CertificateFacts, RenderSecrets, SecretText};
 
 use super::x509::LeafCertificate;
@@ -134,7 +135,11 @@ fn out_of_force(
     }
     if is_ordered {
         let message = format!("the certificate {name} has expired and is still served");
-        let hint = format!("run `windlass cert show {name}` to see why it is not renewed");
+        let hint = Advice::new(
+            &format!("windlass cert show {name}"),
+            "see why it is not renewed",
+        )
+        .to_string();
         let expired = (lifetime.until <= now).then(|| Finding::warning(code, message));
         return expired.map(|finding| finding.hint(hint));
     }

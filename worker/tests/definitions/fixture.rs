@@ -49,8 +49,12 @@ impl Repository {
         self
     }
 
+    pub(crate) fn text(&self, path: &str) -> String {
+        String::from_utf8(self.snapshot.file(path).unwrap().to_vec()).unwrap()
+    }
+
     pub(crate) fn edited(self, path: &str, from: &str, to: &str) -> Self {
-        let text = String::from_utf8(self.snapshot.file(path).unwrap().to_vec()).unwrap();
+        let text = self.text(path);
         assert!(text.contains(from), "{path} lacks {from:?}");
         self.with(&[(path, &text.replace(from, to))])
     }

@@ -16,4 +16,8 @@ mod mistakes;
 #[cfg(test)]
 mod recipes;
 #[cfg(test)]
+mod together;
+#[cfg(test)]
+mod topologies;
+#[cfg(test)]
 mod traffic;

@@ -15,6 +15,7 @@ use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
 use crate::model::names::Label;
 use crate::model::{Model, Placement, published_address};
+use crate::reason::Advice;
 
 /// The earliest alert, however long a certificate lives: a renewal by hand needs no more time.
 const EARLIEST: SignedDuration = SignedDuration::from_hours(30 * 24);
@@ -230,7 +231,11 @@ pub fn findings(
     now: Timestamp,
 ) -> Findings {
     let mut findings = Findings::default();
-    let show = format!("run `windlass cert show {certificate}` to see why it is not renewed");
+    let show = Advice::new(
+        &format!("windlass cert show {certificate}"),
+        "see why it is not renewed",
+    )
+    .to_string();
     if let Some(Expiry { lifetime, node }) =
         ends.filter(|ends| now >= alert_from(ends.lifetime, days))
     {
@@ -276,7 +281,7 @@ pub fn unordered(certificate: &Label, failed: &FailedAttempt) -> Finding {
         OrderFailure::PathBroken => {
             "set in cluster.yaml where the nodes reach the worker, for HTTP challenges: components: { haproxy: { vars: { acme_server: \"ADDRESS:PORT\" } } }; for DNS challenges see `windlass help dns-challenges`".to_owned()
         }
-        _ => format!("run `windlass cert show {certificate}` to see when it is retried"),
+        _ => Advice::new(&format!("windlass cert show {certificate}"), "see when it is retried").to_string(),
     };
     Finding::warning(codes::CERTIFICATE_ORDER, message).hint(hint)
 }

@@ -10,6 +10,7 @@ use super::{origin, redact};
 use crate::codes::{Code, checks};
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::NodePath;
+use crate::release::CheckOn;
 use crate::release::{Check, Release};
 
 const MAX_PATTERN_BYTES: usize = 256 * 1024;
@@ -110,7 +111,7 @@ impl Judgement<'_> {
             };
             return alone(
                 self.ended_badly(checks::CHECK_REFUSED, &what)
-                    .hint(HOW_TO_FIX),
+                    .hint(self.how_to_fix()),
             );
         }
         let mut findings: Findings = matches
@@ -177,9 +178,18 @@ impl Judgement<'_> {
         fitting.next().filter(|_| fitting.next().is_none())
     }
 
+    fn how_to_fix(&self) -> &'static str {
+        match self.check.on {
+            CheckOn::Node => {
+                "correct it and push again; this check runs only on nodes, so `windlass check` does not show it"
+            }
+            CheckOn::Both | CheckOn::Worker => HOW_TO_FIX,
+        }
+    }
+
     fn finding(&self, failed: bool, message: String) -> Finding {
         let finding = if failed {
-            Finding::error(checks::CHECK_REFUSED, message).hint(HOW_TO_FIX)
+            Finding::error(checks::CHECK_REFUSED, message).hint(self.how_to_fix())
         } else {
             Finding::warning(checks::CHECK_WARNED, message)
         };

@@ -61,4 +61,6 @@ super::codes! {
         "Sites on one port of one node are one application, such as a web server with virtual hosts. That needs no key. If the port was only copied with another site's file, visitors of the new site get the old one, and no gate notices. This is said until the commit is rolled.";
     MEMBERS_LEAVE = "WL430", "too few members would stay",
         "The commit takes a component with `members` from nodes that serve it now, and those that stay could not carry it until the new ones are in. First give the new nodes the role and roll that, then take it from the old ones. To end the system altogether, leave one member, roll that, and take the last one away. Its data stays on the disks. `windlass help members` has the steps.";
+    MEMBER_REMOVED = "WL431", "a member is removed from a clustered service",
+        "The commit takes a clustered service from a node that is a member now. Once all remaining members are healthy, the node leaves and the service is stopped there. Its data stays on its disk. If that is not intended, look for a misspelt or missing role in the node's file. `windlass help members` has the steps.";
 }

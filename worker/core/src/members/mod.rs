@@ -7,14 +7,20 @@
 //! broken before it.
 
 mod answer;
+mod deferred;
 mod job;
 mod look;
 mod look_addresses;
 mod look_jobs;
+mod look_policy;
 mod look_standing;
 mod look_steps;
 mod machines;
 mod note;
+#[doc(hidden)]
+pub mod policy;
+#[cfg(test)]
+mod policy_tests;
 #[cfg(test)]
 mod search;
 pub mod shell;
@@ -27,8 +33,12 @@ mod tests;
 mod witnesses;
 
 pub use answer::{Answer, AnswerWord};
+#[doc(hidden)]
+pub use deferred::DeferredStep;
 pub use job::{Job, JobKind};
 pub use look::ComponentLook;
+#[doc(hidden)]
+pub use look_policy::{ComponentMemory, ComponentView, DueStep};
 pub use machines::Machines;
 pub use note::MembersNote;
 pub use standing::{FailedStep, MachineStanding, Standing, Watched};

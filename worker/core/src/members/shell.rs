@@ -58,10 +58,24 @@ done
     }
 }
 
+fn mark_folder(component: &ComponentName) -> String {
+    format!("\"${{WINDLASS_ROOT:-/var/lib/windlass}}/components/{component}\"")
+}
+
+/// As a word for the shell.
+pub(super) fn mark_file(component: &ComponentName, due: DueMark) -> String {
+    format!("{}/due-{}", mark_folder(component), due.word())
+}
+
 fn mark(component: &ComponentName, due: DueMark) -> String {
-    let folder = format!("\"${{WINDLASS_ROOT:-/var/lib/windlass}}/components/{component}\"");
-    let file = format!("{folder}/due-{}", due.word());
+    let (folder, file) = (mark_folder(component), mark_file(component, due));
     format!("mkdir -p {folder}\n: >{file}\nsync {file}\n")
+}
+
+/// Whether these commands leave the component's actions for a later look.
+pub(crate) fn defers(commands: &[Command], component: &ComponentName) -> bool {
+    let mark = mark(component, DueMark::Apply);
+    commands.iter().any(|command| command.run == mark)
 }
 
 /// Stands in a turn for commands that cannot run yet: a later look finds the mark.
@@ -84,6 +98,16 @@ pub fn once(command: &Command) -> Command {
         run: format!(
             "code=0\nsh -eu -c {run} || code=$?\n[ \"$code\" = {NOT_YET} ] || exit \"$code\"\n{mark}"
         ),
+        ..command.clone()
+    }
+}
+
+/// A `once` that leaves a mark after any failure.
+pub(crate) fn once_or_later(command: &Command) -> Command {
+    let run = shell_quote(&command.run);
+    let mark = mark(&command.component, DueMark::Once);
+    Command {
+        run: format!("if sh -eu -c {run}; then exit 0; fi\n{mark}"),
         ..command.clone()
     }
 }

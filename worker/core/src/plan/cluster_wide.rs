@@ -3,29 +3,38 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::context::PlanContext;
 use super::input::Input;
 use super::members::{System, defer};
+use super::once::Holders;
 use super::{Turn, actions};
 use crate::ids::{ComponentName, NodeName};
 use crate::members::shell;
 use crate::observed::DueMark;
-use crate::release::ReleaseComponent;
+use crate::release::{Command, ReleaseComponent};
 
 type Turns = BTreeMap<NodeName, Turn>;
 
 /// Returns the waves, split where that is needed.
 pub(super) fn fit(
     input: &Input<'_>,
+    context: &PlanContext,
     systems: &[System<'_>],
     turns: &mut Turns,
     waves: Vec<Vec<NodeName>>,
 ) -> Vec<Vec<NodeName>> {
     let fitting = Fitting { input, systems };
     let order: Vec<NodeName> = waves.concat();
-    let once = fitting.once(turns, &order);
+    let once: Vec<Once<'_>> = fitting
+        .once(turns, &order)
+        .into_iter()
+        .filter_map(|(name, nodes)| Once::new(name, &nodes, &Holders::new(input, context, name)))
+        .collect();
     let restarted = systems.iter().flat_map(|system| system.restarted(turns));
     let mut single: BTreeSet<NodeName> = restarted.collect();
-    let ends = once.values().flat_map(|own| [own.first(), own.last()]);
+    let ends = once
+        .iter()
+        .flat_map(|once| [Some(&once.last), once.newest.as_ref()]);
     single.extend(ends.flatten().cloned());
     for (index, node) in order.iter().enumerate() {
         let Some(turn) = turns.get_mut(node) else {
@@ -35,8 +44,8 @@ pub(super) fn fit(
             system.fit(turn, &order[..index]);
         }
         fitting.defer_what_needs_members(turn);
-        for (name, nodes) in &once {
-            fitting.add_once(turn, name, nodes);
+        for once in &once {
+            fitting.add_once(turn, once);
         }
     }
     let split = |wave: Vec<NodeName>| -> Vec<Vec<NodeName>> {
@@ -44,6 +53,34 @@ pub(super) fn fit(
         parts.map(<[NodeName]>::to_vec).collect()
     };
     waves.into_iter().flat_map(split).collect()
+}
+
+/// Where a component's `once` runs.
+struct Once<'a> {
+    component: &'a ComponentName,
+    /// Runs it over the new files.
+    last: NodeName,
+    /// The last node may roll back alone, so it undoes it, unless it is behind.
+    last_undoes: bool,
+    /// Runs it over the old files when it rolls back.
+    newest: Option<NodeName>,
+}
+
+impl<'a> Once<'a> {
+    /// `nodes`: those in whose turns it is due, in order.
+    fn new(
+        component: &'a ComponentName,
+        nodes: &[NodeName],
+        holders: &Holders<'_>,
+    ) -> Option<Self> {
+        let last = nodes.last()?;
+        Some(Self {
+            component,
+            last: last.clone(),
+            last_undoes: !holders.is_behind(last),
+            newest: holders.newest(nodes).cloned(),
+        })
+    }
 }
 
 struct Fitting<'a> {
@@ -74,12 +111,13 @@ impl<'a> Fitting<'a> {
         !names.any(is_out)
     }
 
-    /// What has never run here would fail without them, and take the roll back that founds them.
+    /// It would fail without them, forward and backward, and take back the roll that brings them in.
     fn defer_what_needs_members(&self, turn: &mut Turn) {
         let node = turn.node.clone();
         for own in self.targets(&node).filter(|own| own.members.is_none()) {
             let is_new = self.held(&node, &own.name).is_none();
-            if (is_new || self.is_marked(&node, &own.name)) && !self.is_ready(&node, own) {
+            let acts = turn.forward.iter().any(|step| step.component == own.name);
+            if (is_new || acts || self.is_marked(&node, &own.name)) && !self.is_ready(&node, own) {
                 let label = format!("after the last turn: {} is applied", own.name);
                 defer(turn, &own.name, is_new, label);
             }
@@ -104,22 +142,27 @@ impl<'a> Fitting<'a> {
         all
     }
 
-    /// The last node runs it over the new files. The first goes back last, and runs it over the old ones.
-    fn add_once(&self, turn: &mut Turn, name: &ComponentName, nodes: &[NodeName]) {
-        let node = turn.node.clone();
+    fn add_once(&self, turn: &mut Turn, once: &Once<'_>) {
+        let (node, name) = (turn.node.clone(), once.component);
         let held = self.held(&node, name);
-        let commands = |own: &ReleaseComponent| {
-            let due = actions::once(own, held.is_none(), &turn.changes);
-            if due.is_empty() || self.is_ready(&node, own) {
-                return due.into_iter().map(shell::once).collect();
+        let commands = |component: &ReleaseComponent, wrap: fn(&Command) -> Command| {
+            let due = actions::once(component, held.is_none(), &turn.changes);
+            if due.is_empty() || self.is_ready(&node, component) {
+                return due.into_iter().map(wrap).collect();
             }
             let label = format!("after the last turn: what {name} does once");
             vec![shell::later(name, DueMark::Once, label)]
         };
-        let target = self.targets(&node).find(|own| own.name == *name);
-        let forward = target.filter(|_| nodes.last() == Some(&node)).map(commands);
-        let backward = held.filter(|_| nodes.first() == Some(&node)).map(commands);
+        let is_last = once.last == node;
+        let target = self.targets(&node).find(|it| is_last && it.name == *name);
+        let forward = target.map(|target| commands(target, shell::once));
+        let backward = match held {
+            Some(held) if once.newest.as_ref() == Some(&node) => commands(held, shell::once),
+            // The other nodes still have the new files then, which may make it fail.
+            Some(held) if is_last && once.last_undoes => commands(held, shell::once_or_later),
+            _ => Vec::new(),
+        };
         turn.forward.extend(forward.into_iter().flatten());
-        turn.backward.extend(backward.into_iter().flatten());
+        turn.backward.extend(backward);
     }
 }

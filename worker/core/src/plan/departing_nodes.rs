@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::input::Input;
-use super::outline::{Inventory, Outline};
+use super::outline::{BackendKey, Inventory, Outline};
 use super::{Skipped, Turn, waves as batches};
 use crate::codes::plan as codes;
 use crate::finding::Finding;
@@ -94,13 +94,13 @@ pub(super) fn backends_lost(input: &Input<'_>, base: &Inventory) -> usize {
     let renamed = renamed(input);
     let now = &input.outline.inventory.backends;
     let is_lost = |backend: &&String| {
-        let Some((site, node)) = backend.rsplit_once(" on ") else {
+        let Some(BackendKey { site, node }) = BackendKey::parse(backend) else {
             return !now.contains(*backend);
         };
         let node = renamed.get(node).copied().unwrap_or(node);
         let mut nodes = input.outline.order.iter();
         let stays = nodes.any(|own| own.as_str() == node && !input.outline.retired.contains(own));
-        stays && !now.contains(&format!("{site} on {node}"))
+        stays && !now.contains(&BackendKey { site, node }.to_string())
     };
     base.backends.iter().filter(is_lost).count()
 }

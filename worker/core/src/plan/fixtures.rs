@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Adopt, Input, Inventory, Outline, Plan, RollbackCount, make};
+use super::{Adopt, Input, Inventory, Outline, Plan, PlanContext, RollbackCount, make_with};
 use crate::gate::{Gate, GateScope, Probe};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use crate::model::Policy;
@@ -235,6 +235,10 @@ impl PlanFixture {
     }
 
     pub(crate) fn plan(&self) -> Plan {
+        self.plan_with(&PlanContext::default())
+    }
+
+    pub(crate) fn plan_with(&self, context: &PlanContext) -> Plan {
         let order: Vec<NodeName> = self.bundle.releases.keys().cloned().collect();
         let edge = |name: &NodeName| (name.clone(), BTreeSet::from(["edge".to_owned()]));
         let outline = Outline {
@@ -248,19 +252,22 @@ impl PlanFixture {
             policy: self.policy.clone(),
             inventory: self.target.clone(),
         };
-        make(&Input {
-            outline: &outline,
-            bundle: &self.bundle,
-            incomplete: self.incomplete,
-            subject: "Add a site",
-            observed: &self.observed,
-            base: self.base.as_ref(),
-            quarantined: &self.quarantined,
-            tried: self.tried,
-            settled: self.settled,
-            retry: self.retry,
-            adopt: &self.adopt,
-            now: now(),
-        })
+        make_with(
+            &Input {
+                outline: &outline,
+                bundle: &self.bundle,
+                incomplete: self.incomplete,
+                subject: "Add a site",
+                observed: &self.observed,
+                base: self.base.as_ref(),
+                quarantined: &self.quarantined,
+                tried: self.tried,
+                settled: self.settled,
+                retry: self.retry,
+                adopt: &self.adopt,
+                now: now(),
+            },
+            context,
+        )
     }
 }

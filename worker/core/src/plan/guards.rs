@@ -16,9 +16,6 @@ use crate::observed::{Attempt, AttemptPhase, NodeObservation, NodeState};
 /// milliseconds.
 const CLOCK_TOLERANCE: i64 = 300;
 
-/// How the reason of a cancelled roll begins. Such a rollback says nothing against the release.
-pub(crate) const CANCELLED: &str = "cancelled";
-
 pub(super) fn cluster(input: &Input<'_>) -> Findings {
     let mut findings = Findings::default();
     for freeze in &input.outline.policy.freeze {

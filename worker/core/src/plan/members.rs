@@ -11,10 +11,8 @@ use crate::finding::Finding;
 use crate::ids::{ComponentName, NodeName};
 use crate::members::{AnswerWord, MembersNote, StoredNote, Witnesses, shell};
 use crate::observed::{DueMark, StateReply};
+use crate::reason::SkipReason;
 use crate::release::{Command, ReleaseComponent};
-
-/// How the reason begins why such a node is skipped.
-pub(crate) const WAITS: &str = "its turn waits";
 
 type Turns = BTreeMap<NodeName, Turn>;
 
@@ -96,6 +94,10 @@ impl<'a> System<'a> {
         reply.said.as_deref().is_ok_and(AnswerWord::is_in)
     }
 
+    pub(super) fn name(&self) -> &'a ComponentName {
+        self.name
+    }
+
     pub(super) fn is(&self, name: &ComponentName) -> bool {
         self.name == name
     }
@@ -129,8 +131,42 @@ impl<'a> System<'a> {
         leavers.into_iter().filter(|_| !is_ended).collect()
     }
 
+    pub(super) fn findings(&self) -> Option<Finding> {
+        self.refusal().or_else(|| self.removal())
+    }
+
+    /// Says which members the commit removes: that happens after the roll, in no node's turn.
+    fn removal(&self) -> Option<Finding> {
+        let mut leaving = self.members();
+        let before = leaving.len();
+        leaving.retain(|node| self.held(node).is_some() && !self.wanted.contains(node));
+        if leaving.is_empty() {
+            return None;
+        }
+        let after = self.wanted.len();
+        let members = if before == 1 {
+            "member becomes"
+        } else {
+            "members become"
+        };
+        let message = format!(
+            "removes {} from {}: {before} {members} {after}",
+            names(leaving.into_iter().collect()),
+            self.name
+        );
+        let risk = match after {
+            1 | 2 => "with fewer than three members, one crash stops the service. ",
+            _ => "",
+        };
+        let hint = format!(
+            "{risk}The service is stopped on a removed node; if that is not intended, check its `roles`"
+        );
+        let finding = Finding::warning(codes::MEMBER_REMOVED, message);
+        Some(finding.in_component(self.name).hint(hint))
+    }
+
     /// Refuses a commit that would leave too few of those that serve now.
-    pub(super) fn refusal(&self) -> Option<Finding> {
+    fn refusal(&self) -> Option<Finding> {
         let leaving = self.leavers().into_iter().filter(|node| self.is_in(node));
         let leaving: Vec<&NodeName> = leaving.collect();
         let staying = self.inside.len() - leaving.len();
@@ -168,22 +204,49 @@ impl<'a> System<'a> {
         let stays_whole = absent.is_empty() || inside > absent.len() + 2;
         let held = turns.iter().filter_map(|(node, turn)| {
             let why = if leavers.contains(&node) {
-                format!("{WAITS} until it has left {name}, which it does once all who stay are in")
+                format!("until it has left {name}, which it does once all who stay are in")
             } else if leaves_now && self.is_in(node) {
-                format!("{WAITS} until {} has left {name}", names(leavers.clone()))
+                format!("until {} has left {name}", names(leavers.clone()))
             } else if self.restarts(turn) && !stays_whole {
                 let (left, all) = (inside.saturating_sub(1), inside + absent.len());
                 let absent = names(absent.clone());
                 format!(
-                    "{WAITS} for {absent}: a restart here would leave {left} of {all} members of {name}"
+                    "for {absent}: a restart here would leave {left} of {all} members of {name}"
                 )
+            } else if self.only_dependants_change(turn) {
+                format!("until {name} is in there")
             } else {
                 return None;
             };
-            let node = node.clone();
+            let (node, why) = (node.clone(), SkipReason::WaitsForMembers(&why).to_string());
             Some(Skipped { node, why })
         });
         held.collect()
+    }
+
+    /// Whether the turn only runs components that need this member, which is not in. Any other
+    /// change may be the member's repair, so such a turn goes ahead and defers these components.
+    fn only_dependants_change(&self, turn: &Turn) -> bool {
+        let state = self.input.observed.state(&turn.node);
+        let is_dependant = |name: &ComponentName| {
+            let held = state.and_then(|state| state.component(name));
+            let is_pending = state
+                .and_then(|state| state.components.get(name))
+                .is_some_and(|component| component.due.contains(&DueMark::Apply));
+            !is_pending
+                && held.is_some_and(|it| it.members.is_none() && it.needs.contains(self.name))
+        };
+        !self.is_in(&turn.node)
+            && self.target(&turn.node).is_some()
+            && !turn.forward.is_empty()
+            && turn
+                .forward
+                .iter()
+                .all(|step| is_dependant(&step.component))
+            && turn
+                .changes
+                .iter()
+                .all(|file| is_dependant(&file.component))
     }
 
     /// Actions that are `alone` are taken to leave a member running.

@@ -2,7 +2,7 @@
 
 use super::fixtures::{PlanFixture, bundle, component, gate, member, node, release, says, state};
 use super::{Plan, Turn};
-use crate::codes::plan::MEMBERS_LEAVE;
+use crate::codes::plan::{MEMBER_REMOVED, MEMBERS_LEAVE};
 use crate::model::Wave;
 use crate::release::{Apply, Command, Release, ReleaseComponent};
 use crate::yaml::At;
@@ -171,7 +171,7 @@ fn who_leaves_goes_before_any_turn_and_somebody_must_stay() {
 }
 
 #[test]
-fn once_runs_in_the_last_turn_and_again_when_the_first_has_gone_back() {
+fn once_runs_in_the_last_turn_and_is_undone_there_and_when_the_first_has_gone_back() {
     let mut job = component("job", &[]);
     job.apply = vec![Apply {
         once: true,
@@ -186,5 +186,95 @@ fn once_runs_in_the_last_turn_and_again_when_the_first_has_gone_back() {
             turn(&plan, name).backward.len(),
         )
     });
-    assert_eq!(counts, [(0, 1), (0, 0), (1, 0)]);
+    assert_eq!(counts, [(0, 1), (0, 0), (1, 1)]);
+}
+
+/// The nodes hold `db` and `other`, and the commit changes the files of these components.
+fn changing(said: [&str; 3], other: &ReleaseComponent, changed: &[&str]) -> PlanFixture {
+    let part = |name: &str, changed: &[&str]| {
+        let text = |component| {
+            if changed.contains(&component) {
+                "new"
+            } else {
+                "old"
+            }
+        };
+        let files = [
+            ("/etc/db", "db", text("db")),
+            ("/etc/other", other.name.as_str(), text("other")),
+        ];
+        let mut ping = gate("ping", other.name.as_str());
+        ping.needs = NAMES
+            .into_iter()
+            .filter(|it| *it != name)
+            .map(node)
+            .collect();
+        let mut db = member("db");
+        db.members
+            .iter_mut()
+            .for_each(|it| it.after = vec!["mesh".parse().unwrap()]);
+        release(name, "c", &files, vec![db, other.clone()], vec![ping])
+    };
+    let states = NAMES.into_iter().zip(said).map(|(name, said)| {
+        let mut state = state(Some(&part(name, &[])));
+        let db = state.components.entry("db".parse().unwrap()).or_default();
+        db.reply = Some(says(said));
+        (name, state)
+    });
+    let releases = NAMES.map(|name| part(name, changed));
+    PlanFixture::new(bundle("d", releases.to_vec()), states.collect())
+}
+
+#[test]
+fn a_node_whose_member_is_down_is_skipped_unless_the_turn_may_repair_it() {
+    let app = ReleaseComponent {
+        needs: vec!["db".parse().unwrap()],
+        ..component("app", &[])
+    };
+    let plan = changing(["out", "in", "in"], &app, &["other"]).plan();
+    assert_eq!(skipped(&plan), ["a: its turn waits until db is in there"]);
+    assert_eq!(labels(&turn(&plan, "b").forward), ["reload app"]);
+    let plan = changing(["out", "in", "in"], &app, &["db", "other"]).plan();
+    for steps in [&turn(&plan, "a").forward, &turn(&plan, "a").backward] {
+        assert!(labels(steps).contains(&"after the last turn: app is applied"));
+        assert!(!labels(steps).contains(&"reload app"));
+    }
+}
+
+#[test]
+fn every_turn_must_leave_its_member_in_once_the_mesh_can_have_recovered() {
+    let awaited = |plan: &Plan, name: &str| {
+        let mut gates = turn(plan, name).gates.iter();
+        let gate = gates.find(|gate| gate.label == format!("db: is in on {name}"))?;
+        assert!(plan.known.has(&node(name), gate));
+        Some(gate.needs.clone())
+    };
+    let plan = changing(["in", "in", "out"], &component("cron", &[]), &["other"]).plan();
+    assert_eq!(awaited(&plan, "a"), Some(vec![]));
+    assert_eq!(awaited(&plan, "c"), None, "it was out before");
+    let plan = changing(["in"; 3], &component("mesh", &[]), &["other"]).plan();
+    assert_eq!(awaited(&plan, "a"), Some(vec![node("b"), node("c")]));
+}
+
+#[test]
+fn a_plan_that_removes_a_member_says_so() {
+    let plan = fixture(IN, |name| {
+        Vec::from_iter((name != "c").then(|| member("db")))
+    })
+    .plan();
+    let removal = plan
+        .findings
+        .iter()
+        .find(|found| found.code == MEMBER_REMOVED)
+        .unwrap();
+    assert_eq!(removal.message, "removes c from db: 3 members become 2");
+    assert!(
+        removal
+            .hint
+            .as_ref()
+            .unwrap()
+            .contains("one crash stops the service")
+    );
+    let kept = fixture(IN, |_| vec![member("db")]).plan();
+    assert!(kept.findings.is_empty());
 }

@@ -7,16 +7,22 @@ mod actions;
 mod again_tests;
 mod changes;
 mod cluster_wide;
+mod context;
 mod departing_nodes;
 mod guards;
 mod held_addresses;
 #[cfg(test)]
 mod held_tests;
 mod input;
+mod instance_probe;
 mod limits;
+mod member_gates;
 mod members;
 #[cfg(test)]
 mod members_tests;
+mod once;
+#[cfg(test)]
+mod once_tests;
 mod outline;
 mod planner;
 mod quarantine;
@@ -25,6 +31,7 @@ mod retry;
 mod review;
 mod rollback;
 mod shared_ports;
+mod site_gates;
 mod takeover;
 mod value;
 mod waves;
@@ -40,10 +47,8 @@ mod turn_tests;
 
 pub use crate::model::{OnFailure, OnNewerCommit};
 pub use changes::BY_HAND;
-pub(crate) use guards::CANCELLED;
 pub use held_addresses::ExpectedAddress;
 pub use input::{Adopt, Input, RollbackCount, base_commit};
-pub(crate) use members::WAITS;
 pub use outline::{Inventory, Outline};
 pub use planner::make;
 pub use quarantine::{RETRIED, settled_by};
@@ -51,3 +56,5 @@ pub use renaming::{claimed, refuse};
 pub use review::{Merge, ReviewState};
 pub use rollback::{TakingBack, taken_back};
 pub use value::{ChangeKind, FileChange, KnownGates, Plan, Skipped, Timing, Turn};
+#[doc(hidden)]
+pub use {context::PlanContext, instance_probe::InstanceProbe, planner::make_with};

@@ -43,6 +43,27 @@ pub struct Inventory {
     pub applications: BTreeMap<(NodeName, u16), BTreeMap<String, Location>>,
 }
 
+/// An entry of `Inventory::backends`, which is public and so stays text.
+pub(super) struct BackendKey<'a> {
+    pub(super) site: &'a str,
+    pub(super) node: &'a str,
+}
+
+impl<'a> BackendKey<'a> {
+    const SEPARATOR: &'static str = " on ";
+
+    pub(super) fn parse(text: &'a str) -> Option<Self> {
+        let (site, node) = text.rsplit_once(Self::SEPARATOR)?;
+        Some(Self { site, node })
+    }
+}
+
+impl std::fmt::Display for BackendKey<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}{}{}", self.site, Self::SEPARATOR, self.node)
+    }
+}
+
 impl Outline {
     pub fn from_model(model: &Model) -> Self {
         let roles = model.nodes.iter().map(|(name, node)| {
@@ -128,7 +149,13 @@ impl Inventory {
                         .insert(name.to_string(), site.place(port));
                 }
             }
-            let backends = nodes.into_iter().map(|node| format!("{name} on {node}"));
+            let backends = nodes.into_iter().map(|node| {
+                BackendKey {
+                    site: name.as_str(),
+                    node: node.as_str(),
+                }
+                .to_string()
+            });
             inventory.backends.extend(backends);
         }
         inventory

@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::actions::{Actions, BadGlob, actions};
 use super::changes::changes;
+use super::context::PlanContext;
 use super::input::Input;
+use super::members::System;
 use super::shared_ports::shared_ports;
 use super::{
     FileChange, KnownGates, Plan, Skipped, Timing, Turn, cluster_wide, departing_nodes, guards,
-    limits, members, quarantine, retry, takeover,
+    limits, member_gates, members, quarantine, retry, site_gates, takeover,
 };
 use crate::codes::plan as codes;
 use crate::fence::next_generation;
@@ -27,6 +29,23 @@ enum Part {
 }
 
 pub fn make(input: &Input<'_>) -> Plan {
+    make_with(input, &PlanContext::default())
+}
+
+#[doc(hidden)]
+pub fn make_with(input: &Input<'_>, context: &PlanContext) -> Plan {
+    let systems = members::systems(input);
+    let mut plan = with_turns(input, context, &systems);
+    if !plan.turns.is_empty() {
+        site_gates::fit(input, context, &mut plan);
+        member_gates::fit(input, &systems, &mut plan);
+        plan.sources.append(&mut sources(input, &plan));
+    }
+    plan
+}
+
+/// The plan with the gates that the releases have themselves.
+fn with_turns(input: &Input<'_>, context: &PlanContext, systems: &[System<'_>]) -> Plan {
     let outline = input.outline;
     let mut findings = guards::cluster(input);
     findings.extend(limits::limits(input));
@@ -50,7 +69,15 @@ pub fn make(input: &Input<'_>) -> Plan {
         }
     }
     skipped.extend(departing_nodes::held_back(input, &mut turns));
-    let waves = in_waves(input, &mut turns, &mut skipped, &mut findings);
+    for system in systems {
+        findings.extend(system.findings());
+        for held in system.held_back(&turns) {
+            turns.remove(&held.node);
+            skipped.push(held);
+        }
+    }
+    let waves = departing_nodes::waves(outline, &in_order(&outline.order, turns.keys()));
+    let waves = cluster_wide::fit(input, context, systems, &mut turns, waves);
     if !turns.is_empty() {
         let held = quarantine::quarantined(input, combination);
         findings.extend(retry::quarantined_turns(input, &turns, held));
@@ -63,7 +90,7 @@ pub fn make(input: &Input<'_>) -> Plan {
         reviewed: Some(input.bundle.reviewed()),
         waves,
         known: known(input, &turns, &unchanged),
-        sources: sources(input, &turns, &unchanged),
+        sources: Sources::new(),
         renamed: renamed(input, &unchanged),
         settles: turns.is_empty() && quarantine::settles(input.observed),
         turns,
@@ -75,26 +102,6 @@ pub fn make(input: &Input<'_>) -> Plan {
         on_newer_commit: outline.policy.on_newer_commit,
         fence: next_generation(input.observed.highest_fence()),
     }
-}
-
-/// Orders the turns, without those that must wait for members.
-fn in_waves(
-    input: &Input<'_>,
-    turns: &mut BTreeMap<NodeName, Turn>,
-    skipped: &mut Vec<Skipped>,
-    findings: &mut Findings,
-) -> Vec<Vec<NodeName>> {
-    let systems = members::systems(input);
-    for system in &systems {
-        findings.extend(system.refusal());
-        for held in system.held_back(turns) {
-            turns.remove(&held.node);
-            skipped.push(held);
-        }
-    }
-    let in_order = in_order(&input.outline.order, turns.keys());
-    let waves = departing_nodes::waves(input.outline, &in_order);
-    cluster_wide::fit(input, &systems, turns, waves)
 }
 
 /// Unchanged nodes that still have the cluster's old name. The others get the new one with their
@@ -110,17 +117,10 @@ fn renamed(input: &Input<'_>, unchanged: &BTreeMap<NodeName, Vec<Gate>>) -> Vec<
     unchanged.keys().filter(has_old).cloned().collect()
 }
 
-fn sources(
-    input: &Input<'_>,
-    turns: &BTreeMap<NodeName, Turn>,
-    unchanged: &BTreeMap<NodeName, Vec<Gate>>,
-) -> Sources {
-    if turns.is_empty() {
-        return Sources::new();
-    }
-    let counting = turns.iter().map(|(node, turn)| (node, &turn.gates));
+fn sources(input: &Input<'_>, plan: &Plan) -> Sources {
+    let counting = plan.turns.iter().map(|(node, turn)| (node, &turn.gates));
     let gates = counting
-        .chain(unchanged)
+        .chain(&plan.unchanged)
         .flat_map(|(node, gates)| gates.iter().map(move |gate| gate.subject(node)));
     let known = gates.filter_map(|subject| input.bundle.sources.get_key_value(subject));
     known

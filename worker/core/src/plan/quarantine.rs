@@ -11,13 +11,13 @@
 
 use serde::Serialize;
 
-use super::guards::CANCELLED;
 use super::input::Input;
 use crate::codes::plan as codes;
 use crate::fence::generation;
 use crate::finding::Finding;
 use crate::ids::Digest;
 use crate::observed::{Attempt, AttemptPhase, NodeObservation, NodeState, Observed};
+use crate::reason::RollbackReason;
 
 /// How an operator starts a retry. `preview` replaces it by the command for a comment.
 pub const RETRIED: &str = "run `windlass retry CLUSTER`, or `windlass roll --retry` by hand";
@@ -113,22 +113,17 @@ fn why(observed: &Observed, combination: Digest) -> Option<String> {
             return None;
         };
         let attempt = state.attempt.as_ref()?;
-        let is_of_it = state.failed.last() == Some(&combination)
-            && attempt.phase == AttemptPhase::RolledBack
-            && !attempt.reason.starts_with(CANCELLED);
-        is_of_it.then_some((node, attempt.reason.as_str()))
+        let is_of_it =
+            state.failed.last() == Some(&combination) && attempt.phase == AttemptPhase::RolledBack;
+        let reason = RollbackReason::parse(&attempt.reason, observed.nodes.keys());
+        (is_of_it && !matches!(reason, RollbackReason::Cancelled(_))).then_some((node, reason))
     });
     // A node that went back because of another one names that one.
-    let names_one = |reason: &str| {
-        let mut nodes = observed.nodes.keys();
-        nodes.any(|node| reason.contains(&format!(": {node}: ")))
-    };
-    let mut reasons = reasons.collect::<Vec<_>>();
-    reasons.sort_by_key(|(_, reason)| !names_one(reason));
-    reasons
-        .first()
-        .map(|(node, reason)| match names_one(reason) {
-            true => (*reason).to_owned(),
-            false => format!("{node}: {reason}"),
-        })
+    let names_node = |reason: &RollbackReason<'_>| matches!(reason, RollbackReason::Failed { .. });
+    let (node, reason) = reasons.min_by_key(|(_, reason)| !names_node(reason))?;
+    Some(if names_node(&reason) {
+        reason.to_string()
+    } else {
+        format!("{node}: {reason}")
+    })
 }

@@ -5,10 +5,8 @@ use crate::codes::plan as codes;
 use crate::finding::{Finding, Findings};
 use crate::ids::Digest;
 use crate::model::OnDivergence;
+use crate::reason::ReviewBlock;
 use crate::release::Reviewable;
-
-/// How the finding begins that names the unreviewed requests.
-const MERGING: &str = "merging request ";
 
 /// A request whose merge the nodes do not hold yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,21 +51,22 @@ impl ReviewState {
 
     /// Whether these findings say that this very request waits to be released.
     pub fn waits(findings: &Findings, request: u64) -> bool {
-        let mut findings = findings.iter();
-        findings.any(|found| {
-            let numbers = found.message.strip_prefix(MERGING);
-            let numbers = numbers.and_then(|rest| rest.split_once(" rolls "));
-            let mut numbers = numbers.map_or("", |(numbers, _)| numbers).split(", ");
-            found.code == codes::DIVERGED && numbers.any(|it| it.parse() == Ok(request))
-        })
+        findings
+            .iter()
+            .filter(|found| found.code == codes::DIVERGED)
+            .any(|found| match ReviewBlock::parse(&found.message) {
+                Some(ReviewBlock::Diverged { requests }) => requests.contains(&request),
+                _ => false,
+            })
     }
 
     /// What forbids rolling it.
     pub fn findings(&self, now: &Reviewable, policy: OnDivergence) -> Findings {
         let mut findings = Findings::default();
         for merge in &self.merges {
-            if let Some(who) = &merge.held {
-                let message = format!("request {} is on hold by {who}", merge.request);
+            if let Some(by) = &merge.held {
+                let request = merge.request;
+                let message = ReviewBlock::Held { request, by }.to_string();
                 let hint = "comment `windlass release` in the request when it may be rolled";
                 findings.push(Finding::error(codes::HELD, message).hint(hint));
             }
@@ -80,14 +79,11 @@ impl ReviewState {
         }
         let waiting = self.unreviewed(now).into_iter();
         let waiting = waiting.filter(|merge| !merge.released);
-        let numbers: Vec<String> = waiting.map(|merge| merge.request.to_string()).collect();
-        if numbers.is_empty() {
+        let requests: Vec<u64> = waiting.map(|merge| merge.request).collect();
+        if requests.is_empty() {
             return findings;
         }
-        let message = format!(
-            "{MERGING}{} rolls something else than was reviewed",
-            numbers.join(", ")
-        );
+        let message = ReviewBlock::Diverged { requests }.to_string();
         findings.push(match policy {
             OnDivergence::Roll => Finding::warning(codes::DIVERGED, message),
             OnDivergence::Wait => Finding::error(codes::DIVERGED, message)

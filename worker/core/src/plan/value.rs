@@ -49,6 +49,19 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Returns false for a node that is skipped. `is_known`: it is excused if it fails before the roll.
+    pub(super) fn add_gate(&mut self, node: &NodeName, gate: Gate, is_known: bool) -> bool {
+        let of_turn = self.turns.get_mut(node).map(|turn| &mut turn.gates);
+        let Some(gates) = of_turn.or_else(|| self.unchanged.get_mut(node)) else {
+            return false;
+        };
+        if is_known {
+            self.known.add(node, &gate);
+        }
+        gates.push(gate);
+        true
+    }
+
     /// A short secret could be guessed from the digest of its file, so these digests are for the
     /// worker alone.
     #[must_use]
@@ -77,6 +90,11 @@ pub struct KnownGates {
 impl KnownGates {
     fn is_empty(&self) -> bool {
         self.gates.is_empty()
+    }
+
+    pub(super) fn add(&mut self, node: &NodeName, gate: &Gate) {
+        let labels = self.gates.entry(node.clone()).or_default();
+        labels.insert(gate.label.clone());
     }
 
     pub(crate) fn has(&self, node: &NodeName, gate: &Gate) -> bool {

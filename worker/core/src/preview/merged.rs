@@ -18,6 +18,7 @@ use crate::plan::Skipped;
 use crate::report::effects::{self, Tense};
 use crate::report::failure::{gate_name, http_answer};
 use crate::report::message::{Level, Message, Step, Text};
+use crate::roll::TurnAction;
 
 const LATER: &str =
     "Until this is settled, later merges may fail too. If they cannot wait, revert this one.";
@@ -188,7 +189,7 @@ fn stuck(stuck: &[StuckNode], failure: Option<&RollFailure>) -> Message {
         message = message.step(Text::fill(&words, [&one.why, &one.mend]));
     }
     // A failed way back is what the nodes say themselves.
-    let first = failure.filter(|failure| failure.step != "rollback");
+    let first = failure.filter(|failure| failure.step != TurnAction::Rollback.word());
     let first = first.map(|failure| Text::from("What failed first: ").join(failed(failure)));
     message.steps.extend(first.map(Step::new));
     message

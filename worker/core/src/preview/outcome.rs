@@ -7,6 +7,7 @@ use crate::codes::{Code, nodes};
 use crate::finding::{Finding, Severity};
 use crate::outcome::Outcome;
 use crate::plan::ReviewState;
+use crate::reason::ReviewBlock;
 
 /// The roll after the merge.
 #[derive(Debug, Clone, Copy)]
@@ -79,11 +80,13 @@ impl<'a> WaitsFor<'a> {
 
 /// Who holds this very request.
 fn holder(held: &Finding, request: u64) -> Option<&str> {
-    let rest = held.message.strip_prefix("request ")?;
-    // Earlier versions wrote it the second way.
-    let ways = [" is on hold by ", " is held by "];
-    let (number, who) = ways.into_iter().find_map(|words| rest.split_once(words))?;
-    (number.parse() == Ok(request)).then_some(who)
+    match ReviewBlock::parse(&held.message)? {
+        ReviewBlock::Held {
+            request: number,
+            by,
+        } if number == request => Some(by),
+        _ => None,
+    }
 }
 
 /// Whether somebody must act who may not know it yet. Who holds a merge, freezes or locks the

@@ -3,7 +3,7 @@
 use super::message::Text;
 use crate::gate::subject;
 use crate::ids::{ComponentName, NodeName};
-use crate::outcome::RollFailure;
+use crate::outcome::{FailureKind, RollFailure};
 use crate::roll::TurnAction;
 
 /// "Rolled back: http://blog.example.org/ answered 503 on vps1."
@@ -14,13 +14,13 @@ pub fn rolled_back(failure: &RollFailure) -> Text {
 /// What failed, and on which node.
 pub fn failed(failure: &RollFailure) -> Text {
     let (node, message) = (&failure.node, failure.message.as_str());
-    match failure.what.as_str() {
+    match failure.kind() {
         // The message begins with the node.
-        "the node refused" => Text::told(message),
-        by_itself @ "went back by itself" => {
-            Text::from(format!("{node} {by_itself}: ")).join(Text::told(message))
+        FailureKind::Declined => Text::told(message),
+        FailureKind::RolledBackItself => {
+            Text::from(format!("{node} went back by itself: ")).join(Text::told(message))
         }
-        _ => told(failure, &format!(" on {node}")),
+        FailureKind::Cancelled | FailureKind::GateOrStep => told(failure, &format!(" on {node}")),
     }
 }
 

@@ -5,12 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::effects::{self, Tense};
 use super::message::{Level, Message, Step, Text};
-use super::node_list::{WIDEST_NAME, part, part_with_verb};
+use super::node_list::{WIDEST_NAME, node_list, part, part_with_verb};
 use super::refusal::{refusal, warnings};
 use super::terminal::{Layout, SCREEN};
+use crate::codes::plan::MEMBER_REMOVED;
 use crate::effects::PublicChange;
+use crate::gate::Probe;
 use crate::ids::{ComponentName, NodeName};
-use crate::plan::{BY_HAND, ChangeKind, FileChange, Plan, Turn, WAITS};
+use crate::plan::{BY_HAND, ChangeKind, FileChange, Plan, Turn};
+use crate::reason::SkipReason;
 use crate::release::Command;
 
 /// Further causes are counted, not shown.
@@ -92,8 +95,10 @@ fn message(plan: &Plan, of: &PlanSubject<'_>) -> Message {
             0 => Level::Fine,
             _ => Level::Attention,
         };
-        let waiting = plan.skipped.iter().filter(|own| own.why.starts_with(WAITS));
-        let waiting = waiting.count();
+        let reasons = plan.skipped.iter().map(|node| SkipReason::parse(&node.why));
+        let waiting = reasons
+            .filter(|reason| matches!(reason, SkipReason::WaitsForMembers(_)))
+            .count();
         let headline = match turns {
             0 if waiting > 0 => {
                 let nodes = part(waiting, all);
@@ -109,7 +114,11 @@ fn message(plan: &Plan, of: &PlanSubject<'_>) -> Message {
                 commit.words(format!(" would change {}{order}.", part(turns, all)))
             }
         };
-        warnings(&plan.findings).fold(Message::new(level, headline), Message::option)
+        let message = match removals(plan) {
+            Some(removals) => Message::new(Level::Attention, removals).about(headline),
+            None => Message::new(level, headline),
+        };
+        warnings(&plan.findings).fold(message, Message::option)
     };
     if turns == 0 {
         return message;
@@ -119,7 +128,40 @@ fn message(plan: &Plan, of: &PlanSubject<'_>) -> Message {
     message.about.extend(taken_back(of.taken_back));
     message.about.extend(uncommitted(of.uncommitted));
     message.about.extend(new_gates(plan));
+    message.about.extend(late_sites(plan));
     message
+}
+
+/// "Removes vps3 from galera: 3 members become 2."
+fn removals(plan: &Plan) -> Option<Text> {
+    let findings = plan.findings.iter();
+    let removals: Vec<&str> = findings
+        .filter(|finding| finding.code == MEMBER_REMOVED)
+        .map(|finding| finding.message.as_str())
+        .collect();
+    let mut text = removals.join("; ");
+    text.get_mut(..1)?.make_ascii_uppercase();
+    Some(Text::from(text).ended())
+}
+
+/// Names the serving nodes that come after an edge which depends on them.
+fn late_sites(plan: &Plan) -> Option<Text> {
+    let wave = |node: &NodeName| plan.waves.iter().position(|wave| wave.contains(node));
+    let late: BTreeSet<&NodeName> = plan
+        .turns
+        .iter()
+        .flat_map(|(edge, turn)| turn.gates.iter().map(move |gate| (edge, gate)))
+        .filter(|(_, gate)| matches!(gate.probe, Probe::Http(_)))
+        .flat_map(|(edge, gate)| {
+            gate.needs
+                .iter()
+                .filter(move |node| wave(node) > wave(edge))
+        })
+        .collect();
+    (!late.is_empty()).then(|| {
+        let nodes = node_list(late);
+        format!("Sites that run on {nodes} are probed only from that turn on, after earlier edges have changed.").into()
+    })
 }
 
 fn order(plan: &Plan) -> String {

@@ -10,6 +10,7 @@ use crate::codes::{Code, plan as codes};
 use crate::finding::{Finding, Findings, Severity};
 use crate::ids::NodeName;
 use crate::plan::RETRIED;
+use crate::reason::Advice;
 
 /// Further reasons are counted, not shown.
 const MOST_REASONS: usize = 40;
@@ -68,12 +69,8 @@ pub fn finding_step(finding: &Finding) -> Step {
 
 /// A hint as a step. What it says to type has its own place there.
 pub fn hinted(hint: &str) -> Step {
-    let run = hint.strip_prefix("run `");
-    let run = run.and_then(|rest| rest.split_once("` to "));
-    if let Some((command, aim)) =
-        run.filter(|(command, aim)| !command.contains('`') && !aim.contains(';'))
-    {
-        let aim = Text::from("To ").join(Text::told(aim));
+    if let Some(Advice { command, purpose }) = Advice::parse(hint) {
+        let aim = Text::from("To ").join(Text::told(purpose));
         return Step::new(aim.words(":")).command(command);
     }
     let mut hint = hint.to_owned();
@@ -87,7 +84,7 @@ pub fn hinted(hint: &str) -> Step {
     let typed = hint.strip_suffix('`');
     match typed.and_then(|rest| rest.rsplit_once('`')) {
         Some((words, command)) if command.starts_with("windlass ") => {
-            Step::new(Text::told(words.trim_end()).words(":")).command(command)
+            Step::new(Text::told(words.trim_end_matches([' ', ':'])).words(":")).command(command)
         }
         _ => Step::new(Text::told(&hint).ended()),
     }

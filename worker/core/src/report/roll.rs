@@ -41,7 +41,7 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
             let standing = of.standing(skipped, ".");
             of.with_skipped(Text::from("Rolled out: ").join(standing), skipped)
         }
-        Outcome::RolledBack { failure, kept, .. } if failure.step == "cancel" => {
+        Outcome::RolledBack { failure, kept, .. } if failure.is_cancelled() => {
             let held = Text::from("Stopped: ").join(held_before(kept, of.release()));
             of.with_next_roll(Message::new(Level::Attention, held), "Roll it out again:")
         }
@@ -242,7 +242,7 @@ fn stuck(nodes: &[StuckNode], failure: Option<&RollFailure>) -> Message {
     let mut message = Message::new(Level::Trouble, headline);
     // The first failure may be that a node is stuck, which is said already.
     let is_known = |failure: &&RollFailure| {
-        failure.step == "cancel" || nodes.iter().any(|stuck| stuck.why == failure.message)
+        failure.is_cancelled() || nodes.iter().any(|stuck| stuck.why == failure.message)
     };
     if let Some(failure) = failure.filter(|failure| !is_known(failure)) {
         let text = Text::from("What failed first: ");

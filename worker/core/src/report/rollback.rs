@@ -5,6 +5,7 @@ use super::node_list::{MOST_NAMES, node_list, with_verb};
 use crate::finding::Findings;
 use crate::ids::NodeName;
 use crate::outcome::{Outcome, StuckNode};
+use crate::reason::StuckReason;
 
 /// A commit's id and subject.
 pub type NamedCommit = (String, String);
@@ -123,11 +124,11 @@ impl TakenCommit {
 fn stuck(nodes: &[StuckNode]) -> Message {
     let names = node_list(nodes.iter().map(|stuck| &stuck.node));
     let headline = format!("{names} did not go back.");
-    let steps = nodes.iter().map(|StuckNode { node, why, mend }| {
+    let steps = nodes.iter().map(|stuck @ StuckNode { node, why, .. }| {
         // Nothing is wrong with a node that was not reached before a person stopped the command.
-        let step = Step::new(match mend.starts_with("run ") {
-            true => format!("Have {node} go back too:"),
-            false => format!("Put right what stopped {node}, then go on:"),
+        let step = Step::new(match stuck.reason() {
+            StuckReason::Interrupted => format!("Have {node} go back too:"),
+            _ => format!("Put right what stopped {node}, then go on:"),
         });
         let step = step.command(format!("windlass rollback {node}"));
         step.evidence([why.clone()])

@@ -9,9 +9,9 @@ mod went_back;
 
 use jiff::{Timestamp, Zoned};
 
+pub use crate::reason::BY_A_PERSON;
 pub use facts::{ClusterFacts, LastRoll, RolledBy};
 pub use held_commit::{HeldCommit, holders};
-pub use went_back::BY_A_PERSON;
 
 use self::node_stand::{NodeStand, NodeStands};
 use self::steps::{behind, chosen, steps};

@@ -10,8 +10,9 @@ use super::event::{AttemptStatus, JournalEntry, RollEvent, TurnAction};
 use super::next::{forward, must_go_back};
 use super::state::{Doubt, IllegalEvent, NodeRoll, RollState, TurnPhase};
 use crate::ids::NodeName;
-use crate::outcome::{RollFailure, SILENT};
-use crate::plan::{CANCELLED, Plan};
+use crate::outcome::RollFailure;
+use crate::plan::Plan;
+use crate::reason::{RollbackReason, StuckReason};
 
 impl RollState {
     pub fn apply(&mut self, plan: &Plan, entry: &JournalEntry) -> Result<(), IllegalEvent> {
@@ -28,7 +29,10 @@ impl RollState {
             }
             RollEvent::Cancelled => {
                 self.cancelled = true;
-                self.fail_current(plan, "cancel", "cancelled", "someone stopped the roll");
+                if let Some(node) = self.current(plan) {
+                    let failure = RollFailure::cancelled(node, "someone stopped the roll");
+                    self.failure.get_or_insert(failure);
+                }
             }
             RollEvent::Newer { commit } => self.newer(plan, commit),
             RollEvent::Overdue => {
@@ -87,7 +91,7 @@ impl RollState {
                 let mut failure = RollFailure::new(node, act.word(), what, message);
                 failure.log.clone_from(log);
                 if act.only_looks() {
-                    failure.causes = blame::of_gate(plan, node, *act, what, message);
+                    failure.causes = blame::of_gate(plan, &name, *act, &failure);
                 }
                 self.failed(&name, *act, failure);
             }),
@@ -224,7 +228,7 @@ impl RollState {
         if !matches!(act, TurnAction::Drain | TurnAction::Activate) {
             return self.doubt(name, message, at);
         }
-        let failure = RollFailure::new(name, act.word(), "the node refused", message);
+        let failure = RollFailure::declined(name, act.word(), message);
         self.failure.get_or_insert(failure);
     }
 
@@ -278,13 +282,13 @@ impl RollState {
             }
             AttemptStatus::WentBack { reason } => {
                 self.change(name, |node| node.phase = TurnPhase::Back);
-                let cancelled = reason.starts_with(CANCELLED);
+                let cancelled = RollbackReason::is_cancelled(reason);
                 if cancelled && self.gives_way(plan) {
                     return;
                 }
                 // The node lost its worker, and nothing speaks against the release.
                 let failure = if cancelled {
-                    RollFailure::new(name, "cancel", CANCELLED, reason)
+                    RollFailure::cancelled(name, reason)
                 } else {
                     self.locked_out(plan, name, reason)
                 };
@@ -297,7 +301,7 @@ impl RollState {
     }
 
     fn locked_out(&self, plan: &Plan, name: &NodeName, reason: &str) -> RollFailure {
-        let mut failure = RollFailure::new(name, "confirm", "went back by itself", reason);
+        let mut failure = RollFailure::rolled_back_itself(name, reason);
         let doubt = self.nodes.get(name).and_then(|node| node.doubt.as_ref());
         if let Some(doubt) = doubt.filter(|doubt| !doubt.attempts.is_empty()) {
             failure.attempts.clone_from(&doubt.attempts);
@@ -321,7 +325,7 @@ impl RollState {
         let doubt = self.nodes.get(name).and_then(|node| node.doubt.clone());
         let (why, attempts) =
             doubt.map_or_else(Default::default, |own| (own.message, own.attempts));
-        let message = format!("{SILENT}: {why}");
+        let message = StuckReason::Unreachable(&why).to_string();
         let mut failure = RollFailure::new(name, "rollback", "stuck", &message);
         failure.causes = blame::of_turn(plan, name);
         failure.attempts = attempts;
@@ -384,12 +388,16 @@ impl RollState {
         }
     }
 
+    /// The first node that is not confirmed yet.
+    fn current<'p>(&self, plan: &'p Plan) -> Option<&'p NodeName> {
+        let wave = plan.waves.get(self.wave(plan)?)?;
+        wave.iter()
+            .find(|node| self.place(node) != TurnPhase::Confirmed)
+    }
+
     fn fail_current(&mut self, plan: &Plan, step: &str, what: &str, message: &str) {
-        let wave = self.wave(plan).and_then(|wave| plan.waves.get(wave));
-        let done = |node: &&NodeName| self.place(node) != TurnPhase::Confirmed;
-        let current = wave.into_iter().flatten().find(done).cloned();
-        if let Some(node) = current {
-            let failure = RollFailure::new(&node, step, what, message);
+        if let Some(node) = self.current(plan) {
+            let failure = RollFailure::new(node, step, what, message);
             self.failure.get_or_insert(failure);
         }
     }

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::event::TurnAction;
 use crate::finding::Location;
-use crate::gate::{NO_ANSWER, ProbeResult, Source, SourceKind, subject};
+use crate::gate::{Gate, Source, SourceKind, subject};
 use crate::ids::{ComponentName, NodeName};
-use crate::outcome::Cause;
-use crate::plan::{BY_HAND, FileChange, Plan, Turn};
+use crate::outcome::{Cause, RollFailure};
+use crate::plan::{BY_HAND, FileChange, InstanceProbe, Plan, Turn};
+use crate::reason::ProbeFailure;
 
 /// How many places are named. More than that lead nowhere.
 const MOST: usize = 3;
@@ -19,48 +20,68 @@ const MOST_OF_TURN: usize = 5;
 /// when the gate held.
 pub(super) fn of_gate(
     plan: &Plan,
-    node: &NodeName,
+    turn_of: &NodeName,
     act: TurnAction,
-    label: &str,
-    seen: &str,
+    failure: &RollFailure,
 ) -> Vec<Cause> {
+    let (node, label) = (&failure.node, failure.what.as_str());
     let sources = plan
         .sources
         .get(subject(label, node))
         .map_or(&[][..], Vec::as_slice);
-    let own = likely(sources, seen);
+    let gate = find_gate(plan, node, label);
+    let is_instance = gate.is_some_and(|gate| InstanceProbe::of(&gate.probe).is_some());
+    let seen = match ProbeFailure::parse(&failure.message) {
+        // An edge would have answered so in its place.
+        seen if is_instance && seen.is_silent() => ProbeFailure::Status(503),
+        seen => seen,
+    };
+    let lines = likely(sources, seen);
     if act == TurnAction::Before {
         // Nothing was changed on the node yet.
-        return own;
+        return lines;
     }
-    let changed = of_component(plan, node, label);
+    let changed = of_component(plan, gate);
     if is_away(sources, seen) {
         // The service in front of the applications is down, or its port cannot be reached.
-        let causes = [changed, of_turn(plan, node), own];
+        let causes = [changed, of_turn(plan, node), of_turn(plan, turn_of), lines];
         let found = causes.into_iter().find(|causes| !causes.is_empty());
         return found.unwrap_or_default();
     }
-    let is_changed = |cause: &Cause| changed.iter().any(|other| other.at.file == cause.at.file);
-    if changed.is_empty() || own.iter().any(is_changed) {
-        own
-    } else {
-        changed
+    let is_changed = |cause: &Cause| {
+        let changes = plan.turns.values().flat_map(|turn| &turn.changes);
+        let mut files = changes.flat_map(|change| &change.because);
+        files.any(|(file, _)| *file == cause.at.file)
+    };
+    if lines.iter().any(is_changed) {
+        return lines;
     }
+    // An application or a node in between may have broken it, not the gate's component.
+    let is_site = sources.iter().any(|source| source.kind == SourceKind::Port);
+    let in_turn = if is_site || turn_of != node {
+        of_turn(plan, turn_of)
+    } else {
+        Vec::new()
+    };
+    let causes = if is_instance || turn_of != node {
+        [in_turn, changed, lines]
+    } else {
+        [changed, in_turn, lines]
+    };
+    let found = causes.into_iter().find(|causes| !causes.is_empty());
+    found.unwrap_or_default()
+}
+
+fn find_gate<'p>(plan: &'p Plan, node: &NodeName, label: &str) -> Option<&'p Gate> {
+    let of_turn = plan.turns.get(node).map(|turn| &turn.gates);
+    let gates = of_turn.or_else(|| plan.unchanged.get(node))?;
+    gates.iter().find(|gate| gate.label == label)
 }
 
 /// What the roll changed, on all nodes, of the component that has the gate.
-fn of_component(plan: &Plan, node: &NodeName, label: &str) -> Vec<Cause> {
-    let turns = plan.turns.iter();
-    let gates = turns
-        .clone()
-        .map(|(node, turn)| (node, &turn.gates))
-        .chain(&plan.unchanged);
-    let component = gates
-        .filter(|(own, _)| *own == node)
-        .flat_map(|(_, gates)| gates)
-        .find(|gate| gate.label == label)
-        .map(|gate| &gate.component);
-    let changes = turns.flat_map(|(_, turn)| &turn.changes);
+fn of_component(plan: &Plan, gate: Option<&Gate>) -> Vec<Cause> {
+    let component = gate.map(|gate| &gate.component);
+    let changes = plan.turns.values().flat_map(|turn| &turn.changes);
     let changes = changes.filter(|change| Some(&change.component) == component);
     changed(changes.map(|change| (change, 0)), MOST)
 }
@@ -127,34 +148,23 @@ fn shortened(mut causes: Vec<Cause>, most: usize) -> Vec<Cause> {
 
 /// Whether the probe cannot have reached an application. An edge that waits for one in vain may not
 /// answer either.
-fn is_away(sources: &[Source], seen: &str) -> bool {
+fn is_away(sources: &[Source], seen: ProbeFailure) -> bool {
     let is_of_site = sources.iter().any(|source| source.kind == SourceKind::Port);
-    is_silent(seen) && !(is_of_site && seen.starts_with(NO_ANSWER))
-}
-
-fn is_silent(seen: &str) -> bool {
-    let result = ProbeResult {
-        ok: false,
-        seen: seen.to_owned(),
-    };
-    result.is_silent()
+    seen.is_silent() && !(is_of_site && seen == ProbeFailure::TimedOut)
 }
 
 /// The probe's result shows which lines it may be: an edge that finds no healthy application
 /// answers 503, an application something else.
-fn likely(sources: &[Source], seen: &str) -> Vec<Cause> {
+fn likely(sources: &[Source], seen: ProbeFailure) -> Vec<Cause> {
     if is_away(sources, seen) {
         let is_asked =
             |source: &&Source| matches!(source.kind, SourceKind::Gate | SourceKind::Zone);
         let asked = sources.iter().find(is_asked);
         return asked.map(|source| cause(source, "")).into_iter().collect();
     }
-    let is_of_edge = ["502", "503", "504"]
-        .iter()
-        .any(|code| seen.starts_with(code));
-    let (kinds, most) = if is_of_edge || is_silent(seen) {
+    let (kinds, most) = if seen.is_bad_gateway() || seen.is_silent() {
         ([SourceKind::Port, SourceKind::Health], 2)
-    } else if seen.contains("certificate") {
+    } else if seen == ProbeFailure::Certificate {
         ([SourceKind::Tls, SourceKind::Host], 1)
     } else {
         ([SourceKind::Health, SourceKind::Port], 1)

@@ -14,6 +14,10 @@ const STALLED_SHARE: i64 = 4;
 /// It must also have failed for so long, because a single failed probe proves nothing.
 const STALLED_SECONDS: i64 = 5;
 
+/// The first probe of a gate may end so long after the deadline: on a slow machine a single
+/// command can take longer than a short deadline.
+const FIRST_PROBE_SECONDS: i64 = 45;
+
 #[derive(Debug, Clone)]
 pub struct GateEvaluator {
     hold: Hold,
@@ -27,6 +31,7 @@ struct Record {
     good: Option<(Timestamp, Timestamp)>,
     /// The first bad result since the last good one.
     bad: Option<Timestamp>,
+    has_failed: bool,
     seen: String,
 }
 
@@ -73,6 +78,7 @@ impl GateEvaluator {
             gate.good = Some((first, now));
             gate.bad = None;
         } else {
+            gate.has_failed = true;
             gate.good = None;
             gate.bad.get_or_insert(now);
         }
@@ -128,7 +134,12 @@ impl GateEvaluator {
 
     fn is_late(&self, record: &Record, deadline: u32, now: Timestamp) -> bool {
         let began = record.good.map_or(now, |(first, _)| first);
-        seconds(self.started, began) > i64::from(deadline)
+        let grace = if record.has_failed {
+            0
+        } else {
+            FIRST_PROBE_SECONDS
+        };
+        seconds(self.started, began) > i64::from(deadline) + grace
     }
 }
 
@@ -206,6 +217,30 @@ mod tests {
             evaluator.verdict(at(121)),
             GateVerdict::Failed { index: 0, seen }
         );
+    }
+
+    #[test]
+    fn a_slow_first_probe_may_finish() {
+        let at = |seconds| now() + SignedDuration::from_secs(seconds);
+        let verdict = |ok: Option<bool>, seconds| {
+            let purpose = HoldPurpose::Must {
+                hold: 0,
+                deadline: 5,
+            };
+            let mut evaluator = GateEvaluator::new(hold(purpose), at(0));
+            if let Some(ok) = ok {
+                let seen = String::new();
+                evaluator.note(0, &ProbeResult { ok, seen }, at(0), at(seconds));
+            }
+            evaluator.verdict(at(seconds))
+        };
+        assert_eq!(verdict(None, 20), GateVerdict::Pending);
+        assert_eq!(verdict(Some(true), 20), GateVerdict::Held);
+        assert!(matches!(
+            verdict(Some(false), 20),
+            GateVerdict::Failed { .. }
+        ));
+        assert!(matches!(verdict(None, 51), GateVerdict::Failed { .. }));
     }
 
     #[test]

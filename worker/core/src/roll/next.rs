@@ -9,9 +9,10 @@ use jiff::{SignedDuration, Timestamp};
 use super::event::{RollEvent, TurnAction};
 use super::state::{NodeRoll, RollState, TurnPhase};
 use super::step::{Hold, HoldPurpose, RollStep, WatchedGate, extend_seconds, turn_deadline};
-use crate::gate::Gate;
+use crate::gate::{Gate, Probe};
 use crate::ids::NodeName;
-use crate::plan::{CANCELLED, OnFailure, Plan, Turn};
+use crate::plan::{InstanceProbe, OnFailure, Plan, Turn};
+use crate::reason::RollbackReason;
 
 /// For how long a gate of a confirmed node may fail during the other nodes' turns. A service that
 /// restarts now and then must not undo the roll; one that stays down must.
@@ -177,8 +178,8 @@ fn company(plan: &Plan, state: &RollState, turn: &Turn) -> Option<Hold> {
 
 fn reason(state: &RollState) -> String {
     match &state.failure {
-        Some(failure) => format!("{}: {}: {}", failure.what, failure.node, failure.message),
-        None => format!("{CANCELLED}: a newer commit is rolled instead"),
+        Some(failure) => failure.rollback_reason(),
+        None => RollbackReason::Cancelled("a newer commit is rolled instead").to_string(),
     }
 }
 
@@ -271,7 +272,7 @@ fn ready<'a>(plan: &'a Plan, state: &'a RollState) -> BTreeSet<&'a NodeName> {
 }
 
 /// The gates that count in this step: the node's own; those of confirmed nodes; those of unchanged
-/// nodes that watch the whole cluster. A gate that needs other nodes counts once those have been
+/// nodes that watch the whole cluster or a site. A gate that needs other nodes counts once those have been
 /// changed, and one that failed before the roll counts once it has held.
 fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Timestamp) -> Hold {
     let (timing, left) = (&plan.timing, seconds_left(plan, state, now));
@@ -294,22 +295,22 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
     let company = turn.company.iter().filter(|_| act == TurnAction::Before);
     let own = own.map(|gate| (&turn.node, gate, must(gate)));
     let own = own.chain(company.map(|(node, gate)| (node, gate, must(gate))));
-    let done = state
-        .confirmed
+    // A node of the same wave is not confirmed yet, and its gates may have waited for this one.
+    let changed = plan
+        .turns
         .iter()
-        .filter_map(|name| plan.turns.get(name));
-    let done = done.flat_map(|turn| turn.gates.iter().map(move |gate| (&turn.node, gate)));
+        .filter(|(name, _)| ready.contains(name) && **name != turn.node);
+    let changed = changed.flat_map(|(name, other)| {
+        let is_confirmed = state.place(name) == TurnPhase::Confirmed;
+        let gates = other.gates.iter();
+        gates
+            .filter(move |gate| is_confirmed || gate.needs.contains(&turn.node))
+            .map(move |gate| (name, gate))
+    });
     let unchanged = plan.unchanged.iter();
     let unchanged = unchanged.flat_map(|(name, gates)| gates.iter().map(move |gate| (name, gate)));
-    let others = done.chain(unchanged).map(|(name, gate)| {
-        // This gate could not hold before this turn.
-        let purpose = if gate.needs.contains(&turn.node) {
-            must(gate)
-        } else {
-            HoldPurpose::Keep {
-                tolerance: TOLERANCE_SECONDS,
-            }
-        };
+    let others = changed.chain(unchanged).map(|(name, gate)| {
+        let purpose = purpose_elsewhere(state, gate, act, must(gate));
         (name, gate, purpose)
     });
     let gates = own.chain(others);
@@ -328,6 +329,31 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
             timing.min_healthy_time
         } else {
             0
+        },
+    }
+}
+
+/// What is asked of another node's gate in this turn. `must`: what would be asked of the turn's own.
+fn purpose_elsewhere(
+    state: &RollState,
+    gate: &Gate,
+    act: TurnAction,
+    must: HoldPurpose,
+) -> HoldPurpose {
+    let is_changing =
+        |node| (TurnPhase::Reached..TurnPhase::Confirmed).contains(&state.place(node));
+    let is_site = matches!(gate.probe, Probe::Http(_)) || InstanceProbe::of(&gate.probe).is_some();
+    match must {
+        // It could not hold before that node's turn.
+        _ if gate.needs.iter().any(is_changing) => must,
+        // Any turn may interrupt a site for a while, such as a gateway's or a database's.
+        HoldPurpose::Must { deadline, .. }
+            if is_site && !gate.needs.is_empty() && act == TurnAction::Gates =>
+        {
+            HoldPurpose::Must { hold: 0, deadline }
+        }
+        _ => HoldPurpose::Keep {
+            tolerance: TOLERANCE_SECONDS,
         },
     }
 }

@@ -4,8 +4,9 @@ use super::state::{NodeRoll, RollState, TurnPhase};
 use crate::codes::{nodes, plan as codes};
 use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
-use crate::outcome::{KEPT_FOR_MEMBERS, Outcome, StuckNode, TAKEN_OVER};
+use crate::outcome::{Outcome, StuckNode};
 use crate::plan::Plan;
+use crate::reason::StuckReason;
 
 pub(super) fn outcome(plan: &Plan, state: &RollState) -> Outcome {
     if let Some(message) = &state.fenced {
@@ -84,7 +85,7 @@ fn stuck(state: &RollState) -> Vec<StuckNode> {
                 format!(
                     "see whether {name} runs; unless it was confirmed, it goes back by itself. When it answers again, make sure of that with `windlass rollback {name}`"
                 )
-            } else if stuck.why.starts_with(KEPT_FOR_MEMBERS) {
+            } else if matches!(stuck.reason(), StuckReason::KeptForMembers(_)) {
                 format!("bring the other member in, then have {name} go back with `windlass rollback {name}`")
             } else {
                 format!(
@@ -103,12 +104,15 @@ fn fenced(state: &RollState, message: &str) -> Outcome {
         .filter(|(_, node)| node.touched && node.phase != TurnPhase::Back)
         .map(|(name, _)| StuckNode {
             node: name.clone(),
-            why: format!("{TAKEN_OVER} ({message})"),
+            why: StuckReason::TakenOver(message).to_string(),
             mend: "let the newer roll end, then look at `windlass status`".to_owned(),
         })
         .collect();
     if left.is_empty() {
-        let message = format!("{TAKEN_OVER} ({message}); this one touched nothing more");
+        let message = format!(
+            "{}; this one touched nothing more",
+            StuckReason::TakenOver(message)
+        );
         return Outcome::Refused {
             findings: [Finding::error(nodes::FENCED, message)]
                 .into_iter()

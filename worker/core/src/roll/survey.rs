@@ -12,9 +12,9 @@ use super::event::{Failing, RollEvent};
 use super::state::{RollState, TurnPhase};
 use crate::codes::nodes::BLIND;
 use crate::finding::Finding;
-use crate::gate::{Gate, Probe, ProbeResult};
+use crate::gate::{Gate, GateScope, Probe, ProbeResult};
 use crate::ids::NodeName;
-use crate::plan::Plan;
+use crate::plan::{InstanceProbe, Plan};
 
 /// Gates to be probed once, all of them side by side.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,10 +33,15 @@ impl Survey {
             both.filter_map(|((node, gate), seen)| Some((node, gate, seen.as_ref()?)))
         };
         let is_silent = |seen: &ProbeResult| !seen.ok && seen.is_silent();
-        let answers = || probed().filter(|(_, gate, _)| shows_sight(gate));
+        let answers = || {
+            probed().filter(|(node, gate, _)| shows_sight(gate) && !is_bystander(plan, node, gate))
+        };
         let silent = answers().filter(|(.., seen)| is_silent(seen)).count();
         let is_blind = self.is_first && silent * 2 > answers().count();
-        let failing = probed().filter(|(.., seen)| !(seen.ok || is_blind && is_silent(seen)));
+        let failing = probed().filter(|(node, gate, seen)| {
+            let must_recover = is_blind && is_silent(seen) && !is_bystander(plan, node, gate);
+            !seen.ok && !must_recover
+        });
         let failing = failing.map(|(node, gate, seen)| Failing {
             node: node.clone(),
             gate: gate.label.clone(),
@@ -60,6 +65,13 @@ fn shows_sight(gate: &Gate) -> bool {
         Probe::Command { .. } => gate.needs.is_empty(),
         _ => true,
     }
+}
+
+/// Whether the gate only shows if the roll breaks something else: a site on an edge without a
+/// turn, or a single instance. The roll cannot be expected to repair those.
+fn is_bystander(plan: &Plan, node: &NodeName, gate: &Gate) -> bool {
+    let is_unchanged = gate.scope == GateScope::Node && !plan.turns.contains_key(node);
+    is_unchanged || InstanceProbe::of(&gate.probe).is_some()
 }
 
 fn blind(gate: &Gate, seen: &ProbeResult) -> Finding {

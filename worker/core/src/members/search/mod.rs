@@ -1,4 +1,4 @@
-//! Tries to break the table: every sequence of three events, in a model of four machines (three of them
+//! Tries to break the table and the policy: every sequence of three events, in a model of four machines (three of them
 //! wanted at first), the system on them, and a worker that remembers nothing. From each situation all is
 //! mended, and then all must come in. Tables and rules that are known to be wrong must be caught.
 //!

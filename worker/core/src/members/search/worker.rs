@@ -4,12 +4,38 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
+use jiff::{SignedDuration, Timestamp};
+
 use super::notes;
 use super::plant::{ALL, Broken, Data, Kind, Plant, Service, Set, each, has, is_majority, those};
 use super::rules::{self, Flaw, Lines, Rules};
+use crate::members::policy::{
+    self, MembershipAction, MembershipMemory, MembershipView, PolicyStep, StepError,
+};
 use crate::members::{Decision, MemberStep, MembersNote, Verb};
 
 pub(super) type Step = MemberStep<usize>;
+
+const SETTLE: SignedDuration = SignedDuration::from_mins(1);
+
+impl PolicyStep for Step {
+    type Node = usize;
+
+    fn subject(&self) -> &usize {
+        match &self.verb {
+            Verb::Forget(other) => other,
+            _ => &self.node,
+        }
+    }
+
+    fn is_bootstrap(&self) -> bool {
+        self.verb == Verb::Bootstrap
+    }
+
+    fn is_polled(&self) -> bool {
+        false
+    }
+}
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct World {
@@ -286,34 +312,75 @@ impl Worker {
         Ok(())
     }
 
-    /// The first step that changes something, else a minute passes; `None` if that has, too. A step
-    /// that fails holds up those of its machine, and a bootstrap all.
+    /// The first step that the policy takes and that changes something, else a minute passes;
+    /// `None` if that has, too.
     pub(super) fn act(&self, world: &World) -> Result<Option<World>, Broken> {
         let (seen, kind) = (self.look(world), self.rules.kind);
-        let mut failed: Set = 0;
-        for step in &seen.decision.steps {
-            let about = match step.verb {
-                Verb::Forget(_) if kind == Kind::ByHand => continue,
-                Verb::Forget(other) => other,
-                _ if has(failed, step.node) => continue,
-                _ => step.node,
+        let (mut view, mut memory) = (self.view(world, &seen), MembershipMemory::new(true));
+        let start = Timestamp::UNIX_EPOCH;
+        memory.observe(&view, start);
+        let now = if world.calm { start + SETTLE } else { start };
+        loop {
+            let step = match policy::next(&view, &mut memory, now) {
+                MembershipAction::Run(step) => step,
+                MembershipAction::ProbeLinks => {
+                    view.set_connected(self.is_connected(world));
+                    continue;
+                }
+                MembershipAction::Wait(_) => break,
             };
-            let new = self.carry_out(*world, (step, world), Ending::Whole)?;
+            let new = self.carry_out(*world, (&step, world), Ending::Whole)?;
             if (new.plant, new.notes) != (world.plant, world.notes) {
                 return Ok(Some(new));
             }
-            if step.verb == Verb::Bootstrap || self.rules.has(Flaw::FailureHoldsUpOthers) {
+            if self.rules.has(Flaw::FailureHoldsUpOthers) {
                 break;
             }
-            failed |= 1 << about;
+            memory.failed(step, StepError::Failed(String::new()), now);
         }
-        if world.calm || (world.plant.apart != 0 && !self.rules.has(Flaw::LinesUnasked)) {
+        if world.calm {
             return Ok(None);
         }
-        let mut new = *world;
-        (new.plant, new.calm) = (world.plant.healed(kind)?, true);
+        let mut new = World {
+            calm: true,
+            ..*world
+        };
+        // A cut outlasts the minute, so only the policy's veto keeps a bootstrap from following.
+        if world.plant.apart == 0 || self.rules.has(Flaw::LinesUnasked) {
+            new.plant = world.plant.healed(kind)?;
+        }
         self.write(&mut new, world.reached(), seen.stored, &seen.learned);
         Ok(Some(new))
+    }
+
+    /// The table was asked for this world alone, so the steps of the other case are left empty: a
+    /// policy that took those would never bring the members in.
+    fn view(&self, world: &World, seen: &Seen) -> MembershipView<(), Step> {
+        let mut steps = seen.decision.steps.clone();
+        steps.retain(|step| {
+            self.rules.kind != Kind::ByHand || !matches!(step.verb, Verb::Forget(_))
+        });
+        let (early_steps, settled_steps) = if world.calm {
+            (Vec::new(), steps)
+        } else {
+            (steps, Vec::new())
+        };
+        MembershipView {
+            answers: (),
+            settle: Some(SETTLE),
+            early_steps,
+            settled_steps,
+            split_brain: false,
+            in_transition: false,
+            connected: None,
+        }
+    }
+
+    /// As `ComponentLook::lines` probes it: between those that hold data, unless a person chose.
+    fn is_connected(&self, world: &World) -> bool {
+        let (holders, apart) = (world.plant.holding() & world.reached(), world.plant.apart);
+        let is_cut = holders & apart != 0 && holders & !apart != 0;
+        !is_cut || world.chosen.is_some() || self.rules.has(Flaw::LinesUnasked)
     }
 
     /// `windlass bootstrap`, typed and confirmed.

@@ -4,7 +4,7 @@
 use super::*;
 use crate::finding::Location;
 use crate::gate::{Probe, Source, SourceKind};
-use crate::outcome::Cause;
+use crate::outcome::{Cause, RollFailure};
 use crate::plan::FileChange;
 use crate::roll::blame::{of_gate, of_turn};
 
@@ -23,7 +23,8 @@ fn causes(changed: &str, act: TurnAction, seen: &str) -> Vec<String> {
     for change in turns.flat_map(|turn| &mut turn.changes) {
         change.because = vec![(changed.to_owned(), "changed".to_owned())];
     }
-    let causes = of_gate(&plan, &node("a"), act, "up", seen);
+    let failure = RollFailure::new(&node("a"), act.word(), "up", seen);
+    let causes = of_gate(&plan, &node("a"), act, &failure);
     causes.iter().map(Cause::to_string).collect()
 }
 

@@ -1,0 +1,145 @@
+//! Judges what a turn left for later. Such a step runs outside of any roll and cannot be rolled
+//! back, so it counts as done only once the gates pass. Until then its mark stays on the node, with
+//! the gates that failed before its first run: on a retry, what it broke itself is not excused.
+
+use std::collections::BTreeSet;
+
+use super::job::{Job, JobKind};
+use super::look::ComponentLook;
+use super::shell;
+use crate::gate::{Gate, Probe};
+use crate::ids::{Digest, NodeName};
+use crate::observed::{DueMark, NodeState};
+use crate::release::{Command, STATE_SECONDS};
+
+/// The first line of a mark that lists excused gates. A turn writes an empty one.
+const HAS_RUN: &str = "ran";
+
+#[derive(Debug)]
+pub struct DeferredStep<'a> {
+    job: Job,
+    mark: DueMark,
+    /// The component's own on that node, and the sites on all nodes.
+    gates: Vec<(&'a NodeName, &'a Gate)>,
+    /// Digests of labels.
+    excused: BTreeSet<Digest>,
+}
+
+fn key(label: &str) -> Digest {
+    Digest::of(label.as_bytes())
+}
+
+impl<'a> ComponentLook<'a> {
+    /// `None` for a member's step, which its `state` judges, and where there is no gate.
+    #[doc(hidden)]
+    pub fn deferred(&self, node: &NodeName, kind: &JobKind) -> Option<DeferredStep<'a>> {
+        let mark = match kind {
+            JobKind::Once => DueMark::Once,
+            JobKind::Apply if self.heard.get(node)?.members().is_none() => DueMark::Apply,
+            _ => return None,
+        };
+        let mut gates = Vec::new();
+        for (name, heard) in &self.heard {
+            let state: &'a NodeState = heard.state;
+            let release = state.current.iter().filter(|_| !state.is_changing());
+            for gate in release.flat_map(|release| &release.gates) {
+                let is_own = *name == node && gate.component == *self.component;
+                if (is_own || matches!(gate.probe, Probe::Http(_)))
+                    && !gate.before
+                    && gate.needs.is_empty()
+                    && self.machines.may_probe(name, gate)
+                {
+                    gates.push((*name, gate));
+                }
+            }
+        }
+        let job = self.job(node, kind.clone())?;
+        (!gates.is_empty()).then_some(DeferredStep {
+            job,
+            mark,
+            gates,
+            excused: BTreeSet::new(),
+        })
+    }
+
+    /// Whether a node that confirmed a later roll has other files for the component's `once`.
+    /// Running it here would then downgrade the cluster; it waits until this node has caught up.
+    pub(super) fn is_behind(&self, state: &NodeState) -> bool {
+        let files = |state: &NodeState| {
+            let release = state.current.iter();
+            let files = release.flat_map(|release| release.once_files(self.component));
+            // A file that is made from the node's definition differs between nodes anyway.
+            let node = state.current.as_ref().map(|release| &release.node);
+            let definition = node.map(|node| format!("nodes/{node}.yaml"));
+            files
+                .filter(|(_, file)| !file.inputs.iter().any(|it| Some(it) == definition.as_ref()))
+                .map(|(path, file)| (path.clone(), file.digest))
+                .collect::<Vec<_>>()
+        };
+        let Some(fence) = state.confirmed_fence() else {
+            return false;
+        };
+        let mut holders = self.heard.values().filter(|heard| heard.held.is_some());
+        holders.any(|other| {
+            other.state.confirmed_fence() > Some(fence) && files(other.state) != files(state)
+        })
+    }
+}
+
+impl<'a> DeferredStep<'a> {
+    /// The step itself, which leaves its mark in place.
+    pub fn job(&self) -> Job {
+        Job {
+            clears: Vec::new(),
+            ..self.job.clone()
+        }
+    }
+
+    /// Shell text that prints the mark.
+    pub fn read_mark(&self) -> String {
+        format!("cat {}", shell::mark_file(&self.job.component, self.mark))
+    }
+
+    /// Returns whether the mark says which gates are excused, as it does after a first run.
+    pub fn restore(&mut self, mark: &str) -> bool {
+        let mut lines = mark.lines();
+        let has_run = lines.next() == Some(HAS_RUN);
+        self.excused = lines.filter_map(|line| line.parse().ok()).collect();
+        has_run
+    }
+
+    /// Excuses a gate that fails before the first run. A component's own gates cannot pass before
+    /// it was applied, so they always count for that step.
+    pub fn excuse(&mut self, label: &str) {
+        let is_own = |gate: &Gate| gate.label == label && gate.component == self.job.component;
+        if self.mark == DueMark::Once || !self.gates.iter().any(|(_, gate)| is_own(gate)) {
+            self.excused.insert(key(label));
+        }
+    }
+
+    /// The gates that count.
+    pub fn gates(&self) -> Vec<(&'a NodeName, &'a Gate)> {
+        let gates = self.gates.iter().copied();
+        gates
+            .filter(|(_, gate)| !self.excused.contains(&key(&gate.label)))
+            .collect()
+    }
+
+    /// The job that ends it: removes the mark if the gates pass, else notes the excused ones in it.
+    pub fn conclusion(&self, passed: bool) -> Job {
+        let excused: Vec<String> = self.excused.iter().map(Digest::to_string).collect();
+        let file = shell::mark_file(&self.job.component, self.mark);
+        let note = Command {
+            component: self.job.component.clone(),
+            label: "note that gates fail".to_owned(),
+            run: format!("printf '%s\\n' {HAS_RUN} {} >{file}\n", excused.join(" ")),
+            timeout: STATE_SECONDS,
+        };
+        Job {
+            expects: None,
+            commands: Vec::from_iter((!passed).then_some(note)),
+            clears: Vec::from_iter(passed.then_some(self.mark)),
+            ..self.job.clone()
+        }
+    }
+}

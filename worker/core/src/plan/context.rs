@@ -1,0 +1,125 @@
+//! What a plan is made from besides `Input`, whose public fields are fixed.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use serde_json::Value;
+
+use super::instance_probe::HealthRequest;
+use crate::component::Components;
+use crate::ids::{ComponentName, NodeName};
+use crate::model::{Model, Node, Site, held_address, peer_address};
+
+/// The variable in which an edge's component says where its node's own instances listen.
+const LOCAL_ADDRESS: &str = "local_address";
+
+/// With the default, a plan probes no single instances and does not know which node is behind.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default)]
+pub struct PlanContext {
+    /// By the name of the site.
+    pub(super) health: BTreeMap<String, SiteCheck>,
+    /// (edge node, serving node) → where the first reaches the second.
+    pub(super) routes: BTreeMap<(NodeName, NodeName), IpAddr>,
+    /// Where each node reaches its own instances.
+    pub(super) local: BTreeMap<NodeName, IpAddr>,
+    /// The fence of the roll that brought each node its release.
+    pub(super) release_fences: BTreeMap<NodeName, u64>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct SiteCheck {
+    pub(super) request: HealthRequest,
+    /// The site has proxy lines of its own, such as `send-proxy`, so a plain request may fail
+    /// although the instance is healthy.
+    pub(super) is_custom: bool,
+}
+
+impl PlanContext {
+    /// Without `components`, their variables' defaults are not known.
+    pub fn new(model: &Model, components: Option<&Components>) -> Self {
+        let is_edge = |node: &Node| node.has_role(model.cluster.edge.role.as_str());
+        let edges: Vec<&NodeName> = model
+            .in_order()
+            .filter_map(|(name, node)| is_edge(node).then_some(name))
+            .collect();
+        let mut context = Self::default();
+        for (name, node) in &model.nodes {
+            let routes: Vec<(&NodeName, IpAddr)> = edges
+                .iter()
+                .filter_map(|edge| Some((*edge, peer_address(model, edge, name)?)))
+                .collect();
+            let local = if is_edge(node) {
+                local_address(model, node, components)
+            } else {
+                routes.first().map(|(_, dialled)| held(node, *dialled))
+            };
+            context.local.extend(local.map(|ip| (name.clone(), ip)));
+            let pair = |(edge, ip): (&NodeName, IpAddr)| ((edge.clone(), name.clone()), ip);
+            context.routes.extend(routes.into_iter().map(pair));
+        }
+        context.health = model
+            .sites
+            .iter()
+            .filter_map(|(name, site)| Some((name.to_string(), site_check(model, site)?)))
+            .collect();
+        context
+    }
+
+    #[must_use]
+    pub fn with_release_fences(mut self, fences: BTreeMap<NodeName, u64>) -> Self {
+        self.release_fences = fences;
+        self
+    }
+}
+
+/// The address before NAT.
+fn held(node: &Node, dialled: IpAddr) -> IpAddr {
+    node.addresses
+        .iter()
+        .find(|(_, address)| address.value == dialled)
+        .and_then(|(network, _)| held_address(node, network))
+        .unwrap_or(dialled)
+}
+
+/// `None` where the variable is set to something else than an IP address.
+fn local_address(model: &Model, node: &Node, components: Option<&Components>) -> Option<IpAddr> {
+    let is_carrier = |name: &str| {
+        let folder = components.and_then(|components| components.get(name));
+        folder.is_none_or(|folder| !folder.definition.carries.is_empty())
+    };
+    let of_node = node
+        .vars
+        .iter()
+        .filter_map(|(name, vars)| Some((name.as_str(), vars.as_object()?)));
+    let of_cluster = model.cluster.components.iter();
+    let of_cluster = of_cluster.map(|(name, entry)| (ComponentName::as_str(name), &entry.vars));
+    let defaults = components
+        .into_iter()
+        .flat_map(Components::iter)
+        .map(|folder| (folder.name().as_str(), &folder.definition.vars));
+    let written = of_node
+        .chain(of_cluster)
+        .chain(defaults)
+        .filter(|(name, _)| is_carrier(name))
+        .find_map(|(_, vars)| vars.get(LOCAL_ADDRESS).and_then(Value::as_str));
+    let text = written.unwrap_or("127.0.0.1");
+    text.trim_matches(['[', ']']).parse().ok()
+}
+
+/// As `routes` describes the check to the edge.
+fn site_check(model: &Model, site: &Site) -> Option<SiteCheck> {
+    let host = site.main_host().or_else(|| site.hosts.first())?;
+    let written = site.health.status.iter().map(|status| status.value);
+    let request = HealthRequest {
+        scheme: site.scheme.value,
+        host: host.example().to_string(),
+        path: site.health_path().to_owned(),
+        forwarded_https: model.holder(site, host).tls.is_some(),
+        statuses: written.filter(|_| !site.takes_any_answer()).collect(),
+    };
+    Some(SiteCheck {
+        request,
+        is_custom: !site.vars.is_empty(),
+    })
+}

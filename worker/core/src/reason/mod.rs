@@ -1,0 +1,23 @@
+//! Reasons that decisions depend on. Nodes, databases and the JSON output keep them as text, so each
+//! has one type here that writes and parses that text, and nothing else looks into it.
+//!
+//! The written forms are stored formats: earlier releases wrote them, and other workers read them.
+//! To say something in other words, format the parsed value in `report`.
+
+mod advice;
+mod command_end;
+mod probe;
+mod review;
+mod rollback;
+mod skip;
+mod stuck;
+#[cfg(test)]
+mod tests;
+
+pub use advice::Advice;
+pub use command_end::CommandEnd;
+pub use probe::{NO_ANSWER, NO_ROUTE, ProbeFailure, REFUSED, UNREACHABLE};
+pub(crate) use review::ReviewBlock;
+pub use rollback::{BY_A_PERSON, RollbackReason};
+pub(crate) use skip::SkipReason;
+pub use stuck::{KEPT_FOR_MEMBERS, StuckReason};

@@ -1,0 +1,213 @@
+//! Every component of the starter and of the manual beside every recipe, through all that
+//! `windlass check` does. A new component joins by itself: its roles go to three nodes.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::sync::Arc;
+
+use tokio_util::sync::CancellationToken;
+use windlass::check::{Checker, Sandbox};
+use windlass::pipeline::prepare::{self, PipelineCache};
+use windlass::secrets::Directories;
+use windlass_core::component::format::Selector;
+use windlass_core::finding::{Findings, Severity};
+use windlass_core::{component, model};
+
+use crate::fixture::{Repository, lines, root};
+
+const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
+/// What the components' pages tell their owners to set. Only one can carry the network `mesh`.
+const VARIABLES: &str = "components:
+  consul: { vars: { url: \"https://example.net/consul.zip\", sha256: SHA256 } }
+  tinc: { vars: { network: second } }
+";
+
+/// With the code blocks of all manual pages that name a component's file.
+fn with_documented_components(mut repository: Repository) -> Repository {
+    for page in fs::read_dir(root().join("docs")).unwrap() {
+        let text = fs::read_to_string(page.unwrap().path()).unwrap_or_default();
+        for (info, code) in text
+            .split("\n```")
+            .filter_map(|block| block.split_once('\n'))
+        {
+            if let Some((_, path)) = info.split_once(' ')
+                && path.starts_with("components/")
+            {
+                repository = repository.with(&[(path, &format!("{code}\n"))]);
+            }
+        }
+    }
+    repository
+}
+
+fn with_networks(repository: Repository) -> Repository {
+    let networks = "\nnetworks:\n  mesh: 10.83.0.0/24\n  second: 10.84.0.0/24\n";
+    let variables = VARIABLES.replace("SHA256", &"a".repeat(64));
+    let mut repository = repository
+        .edited("cluster.yaml", "\nnetworks:\n", networks)
+        .edited("cluster.yaml", "components:\n", &variables);
+    for (number, node) in (1..).zip(NODES) {
+        let path = format!("nodes/{node}.yaml");
+        let (mesh, second) = (
+            format!("mesh: 10.83.0.{number}"),
+            format!("second: 10.84.0.{number}"),
+        );
+        repository = if repository.text(&path).contains("addresses: {") {
+            repository.edited(
+                &path,
+                "addresses: {",
+                &format!("addresses: {{ {mesh}, {second},"),
+            )
+        } else {
+            repository.edited(
+                &path,
+                "addresses:\n",
+                &format!("addresses:\n  {mesh}\n  {second}\n"),
+            )
+        };
+    }
+    repository
+}
+
+fn with_roles(repository: Repository, roles: &str) -> Repository {
+    NODES.iter().fold(repository, |repository, node| {
+        repository.edited(
+            &format!("nodes/{node}.yaml"),
+            "roles: [",
+            &format!("roles: [{roles}, "),
+        )
+    })
+}
+
+/// A role for each component that no node has yet.
+fn missing_roles(repository: &Repository) -> Vec<String> {
+    let model = model::load(&repository.snapshot).model.unwrap();
+    let (components, _) = component::load(&repository.snapshot);
+    let unused = components
+        .iter()
+        .filter(|folder| folder.nodes(&model).is_empty());
+    let roles = unused.map(|folder| match &folder.definition.on {
+        Selector::Role(role) => role.to_string(),
+        Selector::Roles(roles) => roles[0].to_string(),
+        other => panic!("{} is on {other:?}", folder.name()),
+    });
+    roles.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+fn errors(findings: Findings) -> String {
+    let errors = findings
+        .into_iter()
+        .filter(|finding| finding.severity == Severity::Error);
+    lines(&errors.collect())
+}
+
+#[tokio::test]
+async fn all_components_and_all_recipes_pass_the_check_together() {
+    let dir = tempfile::tempdir().unwrap();
+    let recipes = crate::recipes::all(&crate::edge::self_signed(dir.path(), "office"));
+    let repository = with_networks(with_documented_components(recipes));
+    let roles = missing_roles(&repository);
+    assert!(roles.iter().any(|role| role == "galera"), "{roles:?}");
+    let repository = with_roles(repository, &roles.join(", "));
+    assert_eq!(missing_roles(&repository), [] as [&str; 0]);
+
+    let (cache, directories) = (PipelineCache::default(), Directories::default());
+    let mut prepared =
+        prepare::render(Arc::new(repository.snapshot), &directories, &cache).unwrap();
+    let (checker, cancel) = (Checker::new(Sandbox::default()), CancellationToken::new());
+    prepare::check(&mut prepared, &checker, &cache, &|_| (), &cancel)
+        .await
+        .unwrap();
+    let is_rendered = prepared.rendered.is_some();
+    assert_eq!(errors(prepared.findings), "");
+    assert!(is_rendered);
+}
+
+fn database_cluster() -> Repository {
+    with_roles(
+        with_networks(Repository::starter()),
+        "wireguard, galera, consul",
+    )
+}
+
+/// The findings with this code.
+fn found(repository: &Repository, code: &str) -> String {
+    let findings = repository.render().1.into_iter();
+    lines(
+        &findings
+            .filter(|finding| finding.code.as_str() == code)
+            .collect(),
+    )
+}
+
+#[test]
+fn a_role_that_nothing_uses_gets_a_warning() {
+    assert_eq!(found(&database_cluster(), "WL227"), "");
+    let misspelt = database_cluster().edited("nodes/vps3.yaml", "galera", "galara");
+    assert_eq!(
+        found(&misspelt, "WL227"),
+        "warning WL227 nodes/vps3.yaml:1 no component or definition uses the role `galara` | did you mean `galera`?\n"
+    );
+    let mut missing = database_cluster();
+    missing
+        .snapshot
+        .entries
+        .retain(|path, _| !path.starts_with("components/galera/"));
+    assert!(found(&missing, "WL227").contains("the role `galera`"));
+    let template =
+        "name: x\non: all\nfiles: [{ path: /etc/x, content: \"{{ 'galara' in node.roles }}\" }]\n";
+    let read = misspelt.with(&[("components/x/component.yaml", template)]);
+    assert_eq!(found(&read, "WL227"), "");
+}
+
+#[test]
+fn a_member_cannot_lose_the_mesh_that_it_replicates_in() {
+    assert_eq!(errors(database_cluster().render().1), "");
+    let cut_off = database_cluster().edited("nodes/vps2.yaml", "wireguard, ", "");
+    let refused = found(&cut_off, "WL228");
+    for member in ["galera", "consul"] {
+        let line = format!(
+            "error WL228 nodes/vps2.yaml:1 vps2 is a member of {member} in the network `mesh`, but lacks wireguard"
+        );
+        assert!(refused.contains(&line), "{refused}");
+    }
+    assert_eq!(refused.lines().count(), 2, "{refused}");
+    // A provider's private network needs no component.
+    let private = with_roles(with_networks(Repository::starter()), "galera");
+    assert_eq!(errors(private.render().1), "");
+}
+
+#[test]
+fn a_port_without_authentication_is_published_only_to_some() {
+    let site = "hosts: [consul.example.org]\non: { role: consul }\nport: 8500\n";
+    let forward = "listen: 8000-9000\non: { nodes: [vps1] }\nto: { node: vps2 }\n";
+    let allow = "allow: [198.51.100.0/24]\n";
+    for (path, text, guards) in [
+        (
+            "sites/x.yaml",
+            site,
+            &[allow, "auth: { users: people }\n"][..],
+        ),
+        ("forwards/x.yaml", forward, &[allow]),
+    ] {
+        let open = found(&database_cluster().with(&[(path, text)]), "WL229");
+        assert!(
+            open.starts_with(&format!("error WL229 {path}:3 port 8")),
+            "{open}"
+        );
+        for guard in guards {
+            let guarded = database_cluster().with(&[(path, &format!("{text}{guard}"))]);
+            assert_eq!(found(&guarded, "WL229"), "");
+        }
+    }
+    let elsewhere = site.replace("role: consul", "nodes: [homelab]");
+    assert_eq!(
+        errors(
+            database_cluster()
+                .with(&[("sites/x.yaml", &elsewhere)])
+                .render()
+                .1
+        ),
+        ""
+    );
+}
