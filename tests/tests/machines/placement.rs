@@ -49,7 +49,14 @@ fn rolls_back(cluster: &Cluster, node: &str, vars: &str) -> Result<Said> {
 fn a_sites_gates_follow_the_nodes_that_serve_it() -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
     let cluster = Cluster::make(&lab)?;
-    let edits = [("cluster.yaml", "[homelab, vps1]", "[vps1, homelab]")];
+    let edits = [
+        ("cluster.yaml", "[homelab, vps1]", "[vps1, homelab]"),
+        (
+            "components/hello/component.yaml",
+            "when: site.here",
+            "when: site.name == 'www'",
+        ),
+    ];
     change(&cluster, "Take the home lab last", &edits)?;
     roll(&cluster)?;
 

@@ -138,7 +138,7 @@ impl<F: Fleet> Reconciler<F> {
         };
         observe::inspect(&nodes, &rendered.bundle, &mut observed).await;
         let fences = observe::release_fences(&*nodes, &observed).await;
-        let context = plan::PlanContext::new(&rendered.model, Some(&rendered.components))
+        let context = plan::PlanningContext::new(&rendered.model, Some(&rendered.components))
             .with_release_fences(fences);
         let mut plan = self
             .plan(&prepared, rendered, &context, &mut observed, kind)
@@ -205,7 +205,7 @@ impl<F: Fleet> Reconciler<F> {
         &self,
         prepared: &PreparedCommit,
         rendered: &RenderedCommit,
-        context: &plan::PlanContext,
+        context: &plan::PlanningContext,
         observed: &mut Observed,
         kind: EventKind,
     ) -> Result<Plan, EventError> {

@@ -34,7 +34,7 @@ pub fn plan(base: &RenderedCommit, head: &RenderedCommit, subject: &str) -> Plan
     };
     let before = Inventory::before(&base.model, &head.model);
     let (bundle, before) = (&head.bundle, Some(&before));
-    let context = plan::PlanContext::new(&head.model, Some(&head.components));
+    let context = plan::PlanningContext::new(&head.model, Some(&head.components));
     plan::make_with(
         &plan::Input {
             // Without the keys of secrets a plan is still useful; it is never rolled.

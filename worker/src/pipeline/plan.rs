@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use windlass_core::ids::{Digest, NodeName, NodePath};
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
-use windlass_core::plan::{self, Adopt, Inventory, Outline, Plan, PlanContext};
+use windlass_core::plan::{self, Adopt, Inventory, Outline, Plan, PlanningContext};
 use windlass_core::release::{Bundle, Release};
 use windlass_core::snapshot::Snapshot;
 
@@ -43,7 +43,7 @@ pub(crate) fn make_with(
     base: impl FnOnce(&str) -> Option<Inventory>,
 ) -> Plan {
     let base = plan::base_commit(observed).and_then(base);
-    let context = PlanContext::new(&rendered.model, Some(&rendered.components))
+    let context = PlanningContext::new(&rendered.model, Some(&rendered.components))
         .with_release_fences(release_fences);
     plan::make_with(
         &plan::Input {
@@ -79,7 +79,7 @@ pub(crate) fn of_request(
             Some(base),
             Timestamp::now(),
         ),
-        &PlanContext::new(model, None),
+        &PlanningContext::new(model, None),
     )
 }
 

@@ -106,6 +106,8 @@ async fn all_components_and_all_recipes_pass_the_check_together() {
     let dir = tempfile::tempdir().unwrap();
     let recipes = crate::recipes::all(&crate::edge::self_signed(dir.path(), "office"));
     let repository = with_networks(with_documented_components(recipes));
+    let delegation = "records:\n  - { name: cluster, type: NS, values: [vps1.example.org., vps2.example.org., vps3.example.org.] }\n";
+    let repository = repository.edited("zones/example.org.yaml", "records:\n", delegation);
     let roles = missing_roles(&repository);
     assert!(roles.iter().any(|role| role == "galera"), "{roles:?}");
     let repository = with_roles(repository, &roles.join(", "));

@@ -16,7 +16,7 @@ use windlass_core::ids::{NodeName, NodePath};
 use windlass_core::model::{self, Model};
 use windlass_core::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
 use windlass_core::outcome::Outcome;
-use windlass_core::plan::{self, Input, Inventory, Outline, Plan, PlanContext};
+use windlass_core::plan::{self, Input, Inventory, Outline, Plan, PlanningContext};
 use windlass_core::release::{Bundle, Release};
 use windlass_core::roll::{JournalEntry, RollEvent, RollState, RollStep, TurnAction, next};
 
@@ -249,7 +249,7 @@ fn roll(old: &Cluster, new: &Cluster, rng: &mut TestRng) -> (Outcome, Vec<NodeNa
     );
     let mut input = Input::new(&outline, &after, "", &observed, Some(&base), at);
     input.incomplete = false;
-    let plan = plan::make_with(&input, &PlanContext::new(&model, None));
+    let plan = plan::make_with(&input, &PlanningContext::new(&model, None));
     let mut machines = Machines(
         held.map(|(node, release)| (node.clone(), release))
             .collect(),

@@ -59,12 +59,12 @@ pub enum MembershipAction<S> {
     Run(S),
     /// A bootstrap is due. Probe the links, call `set_connected`, and ask again.
     ProbeLinks,
-    Wait(Waiting),
+    Wait(MembershipPause),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Waiting {
+pub struct MembershipPause {
     pub settled: bool,
     /// A bootstrap is due, but other members could be serving behind a broken link.
     pub vetoed: bool,
@@ -100,6 +100,8 @@ pub struct MembershipMemory<A, S> {
     /// The answers, and since when they are the same.
     stable: Option<(A, Timestamp)>,
     settle: Option<SignedDuration>,
+    /// The last probe of the links vetoed a bootstrap.
+    vetoed: bool,
     failures: BTreeMap<S, StepFailure>,
     /// How often each step succeeded since nothing was due.
     successes: BTreeMap<S, u32>,
@@ -110,18 +112,30 @@ pub fn next<A: Clone + PartialEq, S: PolicyStep>(
     memory: &mut MembershipMemory<A, S>,
     now: Timestamp,
 ) -> MembershipAction<S> {
-    let settled = memory.observe(observed, now);
+    let mut settled = memory.observe(observed, now);
     let due = if settled {
         &observed.settled_steps
     } else {
         &observed.early_steps
     };
     let step = memory.first_runnable(due, now);
-    match (step, observed.connected) {
-        (Some(step), None) if step.is_bootstrap() => return MembershipAction::ProbeLinks,
-        (Some(step), Some(false)) if step.is_bootstrap() => {}
-        (Some(step), _) => return MembershipAction::Run(step.clone()),
-        (None, _) => {}
+    let mut vetoed = false;
+    if let Some(step) = step {
+        if !step.is_bootstrap() {
+            return MembershipAction::Run(step.clone());
+        }
+        let Some(connected) = observed.connected else {
+            return MembershipAction::ProbeLinks;
+        };
+        vetoed = !connected;
+        match (std::mem::replace(&mut memory.vetoed, vetoed), vetoed) {
+            (false, false) => return MembershipAction::Run(step.clone()),
+            // Over the repaired link the members may find each other without a bootstrap.
+            (true, false) => {
+                (memory.stable, settled) = (Some((observed.answers.clone(), now)), false)
+            }
+            (_, true) => {}
+        }
     }
     let follows = memory.first_runnable(&observed.settled_steps, now);
     let busy = !settled && (observed.split_brain || observed.in_transition || follows.is_some());
@@ -129,9 +143,9 @@ pub fn next<A: Clone + PartialEq, S: PolicyStep>(
     let usual = observed
         .settle
         .map_or(LONGEST_INTERVAL, |settle| settle / 2);
-    MembershipAction::Wait(Waiting {
+    MembershipAction::Wait(MembershipPause {
         settled,
-        vetoed: step.is_some(),
+        vetoed,
         busy,
         reportable: settled || !observed.split_brain,
         interval: if busy {
@@ -149,6 +163,7 @@ impl<A: Clone + PartialEq, S: PolicyStep> MembershipMemory<A, S> {
             retries,
             stable: None,
             settle: None,
+            vetoed: false,
             failures: BTreeMap::new(),
             successes: BTreeMap::new(),
         }

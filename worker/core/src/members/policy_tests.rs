@@ -4,7 +4,9 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::job::JobKind;
 use super::look_policy::DueStep;
-use super::policy::{MembershipAction, MembershipMemory, MembershipView, StepError, Waiting, next};
+use super::policy::{
+    MembershipAction, MembershipMemory, MembershipPause, MembershipView, StepError, next,
+};
 
 type Memory = MembershipMemory<&'static str, DueStep>;
 type View = MembershipView<&'static str, DueStep>;
@@ -37,7 +39,7 @@ fn runs(view: &View, memory: &mut Memory, seconds: i64) -> Option<DueStep> {
     }
 }
 
-fn waits(view: &View, memory: &mut Memory, seconds: i64) -> Waiting {
+fn waits(view: &View, memory: &mut Memory, seconds: i64) -> MembershipPause {
     match next(view, memory, at(seconds)) {
         MembershipAction::Wait(waiting) => waiting,
         other => panic!("{other:?}"),
@@ -77,6 +79,15 @@ fn a_broken_link_vetoes_a_bootstrap_and_nothing_else() {
     let mut joining = view(std::slice::from_ref(&join));
     joining.set_connected(false);
     assert_eq!(runs(&joining, &mut memory, 0), Some(join));
+
+    founding.early_steps.clear();
+    founding.set_connected(true);
+    assert!(
+        waits(&founding, &mut memory, 600).busy,
+        "the answers settle anew"
+    );
+    assert_eq!(runs(&founding, &mut memory, 659), None);
+    assert!(runs(&founding, &mut memory, 660).is_some());
 }
 
 #[test]

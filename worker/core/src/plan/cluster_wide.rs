@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::context::PlanContext;
+use super::context::PlanningContext;
 use super::input::Input;
 use super::members::{System, defer};
 use super::once::Holders;
@@ -18,7 +18,7 @@ type Turns = BTreeMap<NodeName, Turn>;
 /// Returns the waves, split where that is needed.
 pub(super) fn fit(
     input: &Input<'_>,
-    context: &PlanContext,
+    context: &PlanningContext,
     systems: &[System<'_>],
     turns: &mut Turns,
     waves: Vec<Vec<NodeName>>,

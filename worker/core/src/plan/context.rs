@@ -16,7 +16,7 @@ const LOCAL_ADDRESS: &str = "local_address";
 /// With the default, a plan probes no single instances and does not know which node is behind.
 #[doc(hidden)]
 #[derive(Debug, Clone, Default)]
-pub struct PlanContext {
+pub struct PlanningContext {
     /// By the name of the site.
     pub(super) health: BTreeMap<String, SiteCheck>,
     /// (edge node, serving node) → where the first reaches the second.
@@ -35,7 +35,7 @@ pub(super) struct SiteCheck {
     pub(super) is_custom: bool,
 }
 
-impl PlanContext {
+impl PlanningContext {
     /// Without `components`, their variables' defaults are not known.
     pub fn new(model: &Model, components: Option<&Components>) -> Self {
         let is_edge = |node: &Node| node.has_role(model.cluster.edge.role.as_str());

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Adopt, Input, Inventory, Outline, Plan, PlanContext, RollbackCount, make_with};
+use super::{Adopt, Input, Inventory, Outline, Plan, PlanningContext, RollbackCount, make_with};
 use crate::gate::{Gate, GateScope, Probe};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use crate::model::Policy;
@@ -235,10 +235,10 @@ impl PlanFixture {
     }
 
     pub(crate) fn plan(&self) -> Plan {
-        self.plan_with(&PlanContext::default())
+        self.plan_with(&PlanningContext::default())
     }
 
-    pub(crate) fn plan_with(&self, context: &PlanContext) -> Plan {
+    pub(crate) fn plan_with(&self, context: &PlanningContext) -> Plan {
         let order: Vec<NodeName> = self.bundle.releases.keys().cloned().collect();
         let edge = |name: &NodeName| (name.clone(), BTreeSet::from(["edge".to_owned()]));
         let outline = Outline {

@@ -57,4 +57,4 @@ pub use review::{Merge, ReviewState};
 pub use rollback::{TakingBack, taken_back};
 pub use value::{ChangeKind, FileChange, KnownGates, Plan, Skipped, Timing, Turn};
 #[doc(hidden)]
-pub use {context::PlanContext, instance_probe::InstanceProbe, planner::make_with};
+pub use {context::PlanningContext, instance_probe::InstanceProbe, planner::make_with};

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::context::PlanContext;
+use super::context::PlanningContext;
 use super::input::Input;
 use crate::fence::generation;
 use crate::ids::{ComponentName, Digest, NodeName, NodePath};
@@ -24,7 +24,7 @@ struct Holder<'a> {
 pub(super) struct Holders<'a>(BTreeMap<&'a NodeName, Holder<'a>>);
 
 impl<'a> Holders<'a> {
-    pub(super) fn new(input: &Input<'a>, context: &PlanContext, name: &ComponentName) -> Self {
+    pub(super) fn new(input: &Input<'a>, context: &PlanningContext, name: &ComponentName) -> Self {
         let digests = |release: &'a ReleaseMeta| -> Digests<'a> {
             let files = release.once_files(name).into_iter();
             files.map(|(path, file)| (path, file.digest)).collect()

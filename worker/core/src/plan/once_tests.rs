@@ -1,7 +1,7 @@
 //! Where `once` runs in a rollback, when nodes hold different commits.
 
 use super::fixtures::{PlanFixture, bundle, component, node, release, state};
-use super::{Plan, PlanContext};
+use super::{Plan, PlanningContext};
 use crate::fence::next_generation;
 use crate::release::Release;
 
@@ -31,7 +31,7 @@ fn plan(held: [u8; 3], target: u8, recorded: bool) -> Plan {
     let fences = nodes
         .filter(|_| recorded)
         .map(|(name, version)| (node(name), fence(version)));
-    let context = PlanContext::default().with_release_fences(fences.collect());
+    let context = PlanningContext::default().with_release_fences(fences.collect());
     PlanFixture::new(bundle("new", releases.to_vec()), states.collect()).plan_with(&context)
 }
 

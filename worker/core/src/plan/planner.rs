@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::actions::{Actions, BadGlob, actions};
 use super::changes::changes;
-use super::context::PlanContext;
+use super::context::PlanningContext;
 use super::input::Input;
 use super::members::System;
 use super::shared_ports::shared_ports;
@@ -29,11 +29,11 @@ enum Part {
 }
 
 pub fn make(input: &Input<'_>) -> Plan {
-    make_with(input, &PlanContext::default())
+    make_with(input, &PlanningContext::default())
 }
 
 #[doc(hidden)]
-pub fn make_with(input: &Input<'_>, context: &PlanContext) -> Plan {
+pub fn make_with(input: &Input<'_>, context: &PlanningContext) -> Plan {
     let systems = members::systems(input);
     let mut plan = with_turns(input, context, &systems);
     if !plan.turns.is_empty() {
@@ -45,7 +45,7 @@ pub fn make_with(input: &Input<'_>, context: &PlanContext) -> Plan {
 }
 
 /// The plan with the gates that the releases have themselves.
-fn with_turns(input: &Input<'_>, context: &PlanContext, systems: &[System<'_>]) -> Plan {
+fn with_turns(input: &Input<'_>, context: &PlanningContext, systems: &[System<'_>]) -> Plan {
     let outline = input.outline;
     let mut findings = guards::cluster(input);
     findings.extend(limits::limits(input));

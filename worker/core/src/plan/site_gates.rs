@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
-use super::context::{PlanContext, SiteCheck};
+use super::context::{PlanningContext, SiteCheck};
 use super::input::Input;
 use super::value::Plan;
 use crate::finding::Location;
@@ -32,14 +32,14 @@ struct ServedSite<'a> {
 
 struct SiteGates<'a> {
     input: &'a Input<'a>,
-    context: &'a PlanContext,
+    context: &'a PlanningContext,
     /// By the line of their `port`, which is also how a gate's sources name them.
     sites: BTreeMap<&'a Location, ServedSite<'a>>,
     /// (node, TCP port) → the component that listens there.
     listeners: BTreeMap<(&'a NodeName, u16), &'a ComponentName>,
 }
 
-pub(super) fn fit(input: &Input<'_>, context: &PlanContext, plan: &mut Plan) {
+pub(super) fn fit(input: &Input<'_>, context: &PlanningContext, plan: &mut Plan) {
     let gates = SiteGates::new(input, context);
     gates.fit_edges(plan);
     gates.add_local_probes(plan);
@@ -71,7 +71,7 @@ fn takes_part(plan: &Plan, node: &NodeName) -> bool {
 }
 
 impl<'a> SiteGates<'a> {
-    fn new(input: &'a Input<'a>, context: &'a PlanContext) -> Self {
+    fn new(input: &'a Input<'a>, context: &'a PlanningContext) -> Self {
         let applications = &input.outline.inventory.applications;
         let mut sites: BTreeMap<&Location, ServedSite<'_>> = BTreeMap::new();
         for ((node, port), names) in applications {

@@ -77,7 +77,8 @@ impl Search {
             moves.push((("all is mended", 0), Err(broken)));
         }
         let (worker, seen) = (&self.worker, self.worker.look(world));
-        let first = seen.decision.steps.first();
+        let first = worker.first_step(world);
+        let first = first.as_ref();
         let whom = first.map_or(0, |step| 1 << step.node);
         moves.extend(
             worker

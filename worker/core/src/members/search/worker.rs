@@ -37,6 +37,31 @@ impl PolicyStep for Step {
     }
 }
 
+/// The real policy in one situation, on a simulated clock.
+struct Pass {
+    view: MembershipView<(), Step>,
+    memory: MembershipMemory<(), Step>,
+    now: Timestamp,
+    connected: bool,
+}
+
+impl Pass {
+    fn next_step(&mut self) -> Option<Step> {
+        loop {
+            match policy::next(&self.view, &mut self.memory, self.now) {
+                MembershipAction::Run(step) => return Some(step),
+                MembershipAction::ProbeLinks => self.view.set_connected(self.connected),
+                MembershipAction::Wait(_) => return None,
+            }
+        }
+    }
+
+    fn fail(&mut self, step: Step) {
+        self.memory
+            .failed(step, StepError::Failed(String::new()), self.now);
+    }
+}
+
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct World {
     pub(super) plant: Plant,
@@ -316,19 +341,8 @@ impl Worker {
     /// `None` if that has, too.
     pub(super) fn act(&self, world: &World) -> Result<Option<World>, Broken> {
         let (seen, kind) = (self.look(world), self.rules.kind);
-        let (mut view, mut memory) = (self.view(world, &seen), MembershipMemory::new(true));
-        let start = Timestamp::UNIX_EPOCH;
-        memory.observe(&view, start);
-        let now = if world.calm { start + SETTLE } else { start };
-        loop {
-            let step = match policy::next(&view, &mut memory, now) {
-                MembershipAction::Run(step) => step,
-                MembershipAction::ProbeLinks => {
-                    view.set_connected(self.is_connected(world));
-                    continue;
-                }
-                MembershipAction::Wait(_) => break,
-            };
+        let mut pass = self.pass(world, &seen);
+        while let Some(step) = pass.next_step() {
             let new = self.carry_out(*world, (&step, world), Ending::Whole)?;
             if (new.plant, new.notes) != (world.plant, world.notes) {
                 return Ok(Some(new));
@@ -336,7 +350,7 @@ impl Worker {
             if self.rules.has(Flaw::FailureHoldsUpOthers) {
                 break;
             }
-            memory.failed(step, StepError::Failed(String::new()), now);
+            pass.fail(step);
         }
         if world.calm {
             return Ok(None);
@@ -351,6 +365,23 @@ impl Worker {
         }
         self.write(&mut new, world.reached(), seen.stored, &seen.learned);
         Ok(Some(new))
+    }
+
+    /// The step that the policy would take now.
+    pub(super) fn first_step(&self, world: &World) -> Option<Step> {
+        self.pass(world, &self.look(world)).next_step()
+    }
+
+    fn pass(&self, world: &World, seen: &Seen) -> Pass {
+        let (view, mut memory) = (self.view(world, seen), MembershipMemory::new(true));
+        let start = Timestamp::UNIX_EPOCH;
+        memory.observe(&view, start);
+        Pass {
+            view,
+            memory,
+            now: if world.calm { start + SETTLE } else { start },
+            connected: self.is_connected(world),
+        }
     }
 
     /// The table was asked for this world alone, so the steps of the other case are left empty: a
