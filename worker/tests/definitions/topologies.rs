@@ -56,7 +56,7 @@ impl Cluster {
     fn random(rng: &mut TestRng) -> Self {
         let mut order: Vec<u32> = (0..NODES).collect();
         order.sort_by_cached_key(|_| rng.next_u32());
-        let (edges, has_mesh) = (some_nodes(rng), rng.next_u32() % 2 == 0);
+        let (edges, has_mesh) = (some_nodes(rng), rng.next_u32().is_multiple_of(2));
         let at_home = Some(rng.next_u32() % NODES).filter(|node| has_mesh && !edges.contains(node));
         Self {
             order,
