@@ -10,6 +10,7 @@ mod forge {
     mod lacking;
     mod moved;
     mod noticed;
+    mod quirks;
     mod recorded;
     mod reviewed;
     mod rights;

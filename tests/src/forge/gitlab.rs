@@ -242,14 +242,26 @@ fn merge(state: &State, number: u64, request: &Request) -> Value {
     filled(ForgeKind::GitLab, "pull", known)
 }
 
-/// The answer to a GraphQL query: when each text was edited.
+/// The last edit or reaction.
+fn touched(it: &Comment) -> jiff::Timestamp {
+    it.updated.max(it.liked.unwrap_or(it.updated))
+}
+
+/// The answer to a GraphQL query: when each text was edited, and by whom. For a text that was never
+/// edited, GitLab reports the time of any other change.
 pub(super) fn edits(state: &State, question: &Question) -> Answer {
     let asked = question.text("query");
     let of = |it: &&Comment| asked.contains(&format!("gid://gitlab/Note/{}\"", it.id));
     let notes = state.comments.iter().filter(of).map(|it| {
         // GitLab gives whole seconds.
-        let edited = (it.edits > 0).then(|| it.updated.strftime("%Y-%m-%dT%H:%M:%SZ").to_string());
-        (format!("n{}", it.id), json!({ "lastEditedAt": edited }))
+        let is_edited = it.edits > 0;
+        let at = if is_edited { it.updated } else { touched(it) };
+        let mut note = json!({ "lastEditedAt": at.strftime("%Y-%m-%dT%H:%M:%SZ").to_string() });
+        if asked.contains("lastEditedBy { id }") {
+            note["lastEditedBy"] =
+                json!(is_edited.then(|| json!({ "id": "gid://gitlab/User/11" })));
+        }
+        (format!("n{}", it.id), note)
     });
     ok(json!({ "data": notes.collect::<serde_json::Map<_, _>>() }))
 }
@@ -259,7 +271,7 @@ fn note(state: &State, it: &Comment) -> Value {
     let known = json!({
         "id": it.id, "body": it.body, "author": user(state, &it.author), "system": false,
         "noteable_type": "MergeRequest", "noteable_iid": it.request, "resolvable": false,
-        "created_at": it.created.to_string(), "updated_at": it.updated.max(it.liked.unwrap_or(it.updated)).to_string(),
+        "created_at": it.created.to_string(), "updated_at": touched(it).to_string(),
     });
     filled(ForgeKind::GitLab, "comment", known)
 }

@@ -18,6 +18,9 @@ use crate::ports::forge::{Comment, ForgeError};
 const MAX_NOTES: usize = 50;
 /// GraphQL returns whole seconds.
 const SECOND: Duration = Duration::from_secs(1);
+/// The time alone is not enough: for a text that was never edited, it is that of the last reaction
+/// or reply. Such a text has no editor; older versions name the ghost user.
+const LAST_EDIT: &str = "lastEditedAt lastEditedBy { id }";
 
 #[derive(Deserialize)]
 pub(super) struct Note {
@@ -78,7 +81,7 @@ pub(super) async fn comments_of(http: &Http, notes: Vec<Note>) -> Result<Vec<Com
 async fn edits(http: &Http, notes: &[u64]) -> Result<BTreeMap<u64, Option<Timestamp>>, ForgeError> {
     let fields = notes
         .iter()
-        .map(|id| format!("n{id}: note(id: \"gid://gitlab/Note/{id}\") {{ lastEditedAt }}"));
+        .map(|id| format!("n{id}: note(id: \"gid://gitlab/Note/{id}\") {{ {LAST_EDIT} }}"));
     let fields = fields.collect::<Vec<_>>().join(" ");
     let query = json!({ "query": format!("query {{ {fields} }}") });
     let request = http.put(Method::POST, http.graph(), &query);
@@ -89,10 +92,12 @@ async fn edits(http: &Http, notes: &[u64]) -> Result<BTreeMap<u64, Option<Timest
         Ok(None) | Err(ForgeError::Denied(_) | ForgeError::Refused(_)) => Value::Null,
         Err(error) => return Err(error),
     };
+    // A field that failed is null too.
+    let is_complete = answer["errors"].is_null();
     let edited = |id: &u64| {
         let note = &answer["data"][format!("n{id}")];
         let edited = match note.get("lastEditedAt")? {
-            Value::Null => None,
+            _ if is_complete && note.get("lastEditedBy") == Some(&Value::Null) => None,
             at => Some(at.as_str()?.parse().ok()?),
         };
         Some((*id, edited))
