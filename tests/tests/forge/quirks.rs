@@ -34,3 +34,25 @@ async fn a_note_counts_as_edited_unless_gitlab_reports_no_editor() {
         assert_eq!(comment.is_edited(), is_edited, "{body}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_item_after_a_full_cached_page_is_found() {
+    for flavour in ForgeKind::ALL {
+        let (fake, client, _) = with_request(flavour);
+        fake.state().page = 100;
+        let request = fake.state().requests[&12].clone();
+        let add = |n: u64| {
+            let mut state = fake.state();
+            state.comment(12, "alice", "windlass hold");
+            state.requests.insert(1000 + n, request.clone());
+        };
+        (1..98).for_each(add);
+        // Each list passes 100 items, although some begin with one of their own.
+        for n in 98..102 {
+            add(n);
+            let comments = client.comments(12).await.unwrap().len() as u64;
+            let requests = client.open_requests("main").await.unwrap().len() as u64;
+            assert_eq!((comments, requests), (n, n + 1), "{flavour:?}");
+        }
+    }
+}

@@ -74,6 +74,8 @@ pub(super) struct ForgeResponse {
     pub(super) headers: HeaderMap,
     /// There is another page.
     more: bool,
+    /// The forge has confirmed the cached body. That says nothing about the cached headers.
+    is_cached: bool,
 }
 
 /// `None` if there is no such object, or the token may not see it.
@@ -145,6 +147,11 @@ impl Http {
             };
             let before = all.len();
             all.extend(items(answer.body, path)?);
+            // A full page stays the same when an item is added after it, and so does its ETag.
+            let is_full = page_size(path).is_some_and(|size| all.len() - before >= size);
+            if answer.is_cached && is_full {
+                continue;
+            }
             // If no header links to the next page, Gitea and Forgejo at least send the total.
             let more_counted = total_count(&answer.headers).is_some_and(|total| all.len() < total);
             if !answer.more && (!more_counted || all.len() == before) {
@@ -241,6 +248,7 @@ impl Http {
         let answer = ForgeResponse {
             body: json(&bytes)?,
             more: more(&headers),
+            is_cached: false,
             headers,
         };
         if method == Method::GET && bytes.len() <= MAX_REMEMBERED_BODY {
@@ -268,7 +276,10 @@ impl Http {
         let Some(tag) = answer.headers.get(ETAG).cloned() else {
             return;
         };
-        let answer = answer.clone();
+        let answer = ForgeResponse {
+            is_cached: true,
+            ..answer.clone()
+        };
         self.remembered.insert(url, Remembered { tag, answer });
     }
 }
@@ -318,6 +329,14 @@ impl TokenHeader {
         value.set_sensitive(true);
         Ok((HeaderName::from_static(name), value))
     }
+}
+
+/// The number of items that `path` requests for each page.
+fn page_size(path: &str) -> Option<usize> {
+    let (_, query) = path.split_once('?')?;
+    let mut pairs = query.split('&').filter_map(|pair| pair.split_once('='));
+    let (_, size) = pairs.find(|(name, _)| ["per_page", "limit"].contains(name))?;
+    size.parse().ok()
 }
 
 /// Whether there is a next page. Its link is not read, because its number is known.
