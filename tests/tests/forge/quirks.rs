@@ -1,7 +1,8 @@
 //! Where a forge behaves otherwise than its interface suggests.
 
 use serde_json::json;
-use windlass::ports::forge::ForgeReader as _;
+use windlass::ports::forge::{ForgeReader as _, ForgeWriter as _};
+use windlass_core::preview::status_waiting;
 use windlass_tests::forge::{ForgeKind, Instead};
 
 use super::clients::with_request;
@@ -55,4 +56,20 @@ async fn an_item_after_a_full_cached_page_is_found() {
             assert_eq!((comments, requests), (n, n + 1), "{flavour:?}");
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_status_is_set_again_while_gitlab_sets_another() {
+    let (fake, client, head) = with_request(ForgeKind::GitLab);
+    fake.state().instead = Some(Instead {
+        method: "POST".to_owned(),
+        endpoint: "statuses/*".to_owned(),
+        status: 409,
+        body: json!({ "message": "Another update to this commit status is in progress" }),
+    });
+    let status = status_waiting(&"example".parse().unwrap(), None);
+    client.set_status(&head, &status, None).await.unwrap();
+    let state = fake.state();
+    assert_eq!(state.asked("POST", "/statuses/"), 2);
+    assert_eq!(state.status(&head).unwrap().description, status.description);
 }

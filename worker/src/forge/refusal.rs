@@ -36,7 +36,9 @@ pub(super) fn refusal(
     let busy = status == StatusCode::TOO_MANY_REQUESTS
         || (status == StatusCode::FORBIDDEN
             && (limit.spent || burst || headers.contains_key(RETRY_AFTER)));
-    if busy || status.is_server_error() {
+    // GitLab's answer while another request holds the lock, as for a second status of one commit.
+    let is_locked = status == StatusCode::CONFLICT && path.starts_with("/projects/");
+    if busy || is_locked || status.is_server_error() {
         let until = match limit.seconds {
             Some(seconds) if !burst => seconds,
             _ => PAUSE_SECONDS,

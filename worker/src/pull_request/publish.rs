@@ -93,8 +93,14 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     /// Logs once for each request, and once for all commits of the branch.
     fn log_refused_status(&self, commit: &str, known: &PullRequestRecord, error: &ForgeError) {
         let of_branch = known.merged.is_some() && known.head != commit;
+        let hint = match error {
+            ForgeError::Denied(_) => {
+                ". Run `windlass forge check` to see whether the token may set statuses"
+            }
+            _ => "",
+        };
         if self.state.unset((!of_branch).then_some(known.number)) {
-            tracing::warn!(cluster = %self.cluster, request = known.number, commit, %error, "the forge refused the status of this commit; the comment has the same result. Run `windlass forge check` to see whether the token may set statuses");
+            tracing::warn!(cluster = %self.cluster, request = known.number, commit, %error, "the forge refused the status of this commit; the comment has the same result{hint}");
         }
     }
 
