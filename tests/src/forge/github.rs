@@ -93,6 +93,10 @@ fn status(state: &mut State, question: &Question, commit: &str) -> Answer {
             "description is too long (maximum is 140 characters)",
         );
     }
+    if state.flavour == ForgeKind::GitHub && description.chars().any(|it| it.len_utf8() == 4) {
+        let words = "Description doesn't accept 4-byte Unicode";
+        return refuse(StatusCode::UNPROCESSABLE_ENTITY, words);
+    }
     state.statuses.push(Status {
         commit: commit.to_owned(),
         state: question.text("state"),

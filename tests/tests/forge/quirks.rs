@@ -73,3 +73,12 @@ async fn a_status_is_set_again_while_gitlab_sets_another() {
     assert_eq!(state.asked("POST", "/statuses/"), 2);
     assert_eq!(state.status(&head).unwrap().description, status.description);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn github_accepts_a_status_that_quotes_an_emoji() {
+    let (fake, client, head) = with_request(ForgeKind::GitHub);
+    let status = status_waiting(&"example".parse().unwrap(), Some("🚧 José €"));
+    client.set_status(&head, &status, None).await.unwrap();
+    let description = fake.state().status(&head).unwrap().description.clone();
+    assert!(description.contains("\u{fffd} José €"), "{description}");
+}

@@ -40,7 +40,7 @@ pub struct CommitStatus {
 
 impl CommitStatus {
     pub(super) fn new(cluster: &ClusterName, state: CommitState, description: &str) -> Self {
-        let mut text: String = description.chars().take(LONGEST).collect();
+        let mut text: String = description.chars().take(LONGEST).map(accepted).collect();
         if description.chars().count() > LONGEST {
             text = text.chars().take(LONGEST - 1).collect();
             text.push('…');
@@ -50,6 +50,15 @@ impl CommitStatus {
             description: text,
             context: format!("windlass/{cluster}"),
         }
+    }
+}
+
+/// GitHub refuses a status with a character above U+FFFF, such as most emoji.
+fn accepted(character: char) -> char {
+    if character > '\u{ffff}' {
+        char::REPLACEMENT_CHARACTER
+    } else {
+        character
     }
 }
 
