@@ -9,7 +9,7 @@ use super::fields::filled;
 use super::github_comments::{comments, one_comment, reviews, timeline};
 use super::github_permissions::{rights, team};
 use super::state::{BOT, Request, State, Status};
-use super::token_scopes::refused;
+use super::token_scopes::{administers, refused};
 
 pub(super) fn answer(state: &mut State, question: &Question) -> Answer {
     let path: Vec<&str> = question.path.iter().map(String::as_str).collect();
@@ -61,6 +61,7 @@ pub(super) fn answer(state: &mut State, question: &Question) -> Answer {
         (method, ["issues", "comments", one]) => one_comment(state, question, method, id(one)),
         (method, ["issues", number, "comments"]) => comments(state, question, method, id(number)),
         ("POST", ["statuses", commit]) => status(state, question, commit),
+        (_, ["hooks", ..]) if !administers(state) => missing(),
         (method, ["hooks", rest @ ..]) => hooks(state, question, method, rest),
         _ => missing(),
     }

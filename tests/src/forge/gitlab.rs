@@ -65,6 +65,9 @@ pub(super) fn answer(state: &mut State, question: &Question) -> Answer {
             Answer::List(branches.collect())
         }
         ("POST", ["statuses", commit]) => status(state, question, commit),
+        (_, ["hooks", ..]) if state.accounts[BOT].level < 40 => {
+            refuse(StatusCode::FORBIDDEN, "403 Forbidden")
+        }
         (method, ["hooks", rest @ ..]) => hooks(state, question, method, rest),
         _ => missing(),
     }

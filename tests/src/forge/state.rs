@@ -194,10 +194,10 @@ pub const BOT: &str = "windlass-bot";
 impl State {
     pub(super) fn new(flavour: ForgeKind, token: &str) -> Self {
         let account = |id, level| Account { id, level };
-        // Gitea and Forgejo show many things to administrators only.
+        // The lowest role that manages webhooks and reads the branch's protection.
         let ours = match flavour {
-            ForgeKind::Gitea | ForgeKind::Forgejo => 50,
-            ForgeKind::GitHub | ForgeKind::GitLab => 40,
+            ForgeKind::GitHub | ForgeKind::Gitea | ForgeKind::Forgejo => 50,
+            ForgeKind::GitLab => 40,
         };
         let accounts = [
             ("alice", account(11, 40)),

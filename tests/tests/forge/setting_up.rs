@@ -98,6 +98,11 @@ impl SetupFixture {
         Ok((output.status.code() == Some(0), said))
     }
 
+    fn only_writes(&self) {
+        let mut state = self.fake.state();
+        state.accounts.get_mut("windlass-bot").unwrap().level = 30;
+    }
+
     fn may(&self, scopes: &[&str]) {
         let scopes = scopes.iter().map(|&scope| scope.to_owned());
         self.fake.state().scopes = Some(scopes.collect());
@@ -340,6 +345,25 @@ fn a_token_that_is_of_no_use_is_said_to_be() -> Result<()> {
         fixture.fake.state().expired = true;
         let (good, said) = fixture.check()?;
         assert!(!good && said.contains("Make a token"), "{said}");
+    }
+    Ok(())
+}
+
+#[test]
+fn an_account_that_only_writes_is_told_which_role_manages_webhooks() -> Result<()> {
+    for (flavour, role) in [
+        (ForgeKind::GitHub, "the role Admin"),
+        (ForgeKind::GitLab, "the role Maintainer"),
+        (ForgeKind::Forgejo, "administrator access"),
+    ] {
+        let fixture = SetupFixture::at(flavour)?;
+        fixture.only_writes();
+        let (made, said) = fixture.set_up()?;
+        assert!(!made && said.contains(role), "{said}");
+        let topic = said.split("`windlass help ").nth(1).unwrap();
+        let topic = topic.split('`').next().unwrap();
+        let page = Command::new(program()?).args(["help", topic]).output()?;
+        assert!(String::from_utf8(page.stdout)?.contains("## The webhook by hand"));
     }
     Ok(())
 }

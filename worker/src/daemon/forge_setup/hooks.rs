@@ -33,13 +33,37 @@ pub async fn set_hook(
     let text = last_secret(files)?;
     let url = format!("{}{}", root(address)?, forge.kind.path());
     let client = client(forge)?;
-    let hooks = client.hooks().await?;
+    let refused = |error| with_needed_role(error, forge);
+    let hooks = client.hooks().await.map_err(refused)?;
     let existing = hooks
         .iter()
         .find(|hook| hook.url == url)
         .map(|hook| hook.id);
-    client.set_hook(existing, &url, &text).await?;
+    let set = client.set_hook(existing, &url, &text).await;
+    set.map_err(refused)?;
     Ok(url)
+}
+
+/// GitHub answers an account without the role as if the repository did not exist.
+fn with_needed_role(error: ForgeError, forge: &ForgeConfig) -> anyhow::Error {
+    if !matches!(error, ForgeError::Denied(_)) {
+        return error.into();
+    }
+    let (needed, topic) = match forge.kind {
+        ForgeKind::GitHub => (
+            "the role Admin, and its token the permission Webhooks",
+            "github",
+        ),
+        ForgeKind::GitLab => ("the role Maintainer", "gitlab"),
+        ForgeKind::Gitea | ForgeKind::Forgejo => (
+            "administrator access, and its token the scope write:repository",
+            "gitea",
+        ),
+    };
+    anyhow::anyhow!(
+        "cannot manage the webhooks of {}: the account needs {needed}. To create the webhook manually instead, see `windlass help forges/{topic}` ({error})",
+        forge.project.value
+    )
 }
 
 /// While a secret is being replaced, the new one is the last. Signing tokens are skipped, because
