@@ -41,6 +41,13 @@ pub(super) fn answer(state: &mut State, question: &Question) -> Answer {
             let mut known = json!({ "full_name": "ops/cluster" });
             if state.flavour != ForgeKind::GitHub {
                 known["empty"] = state.empty.into();
+            } else {
+                let kind = if state.is_personal {
+                    "User"
+                } else {
+                    "Organization"
+                };
+                known["owner"] = json!({ "login": "ops", "type": kind });
             }
             ok(filled(state.flavour, "repo", known))
         }

@@ -28,6 +28,13 @@ pub(super) fn rights(state: &State, path: &[&str]) -> Answer {
         // All at once, without a count.
         ["teams"] => ok(Value::Array(teams(state))),
         ["rules", "branches", "main"] => Answer::List(state.rules.clone()),
+        ["branches", "main"] if state.flavour == ForgeKind::GitHub => {
+            let is_classic = !state.protection.is_empty();
+            let protected = is_classic || !state.rules.is_empty();
+            ok(
+                json!({ "name": "main", "protected": protected, "protection": { "enabled": is_classic } }),
+            )
+        }
         ["branches", "main"] => {
             let rule = state.protection.first();
             let rule = rule.map_or("", |rule| rule["rule_name"].as_str().unwrap());
@@ -37,11 +44,14 @@ pub(super) fn rights(state: &State, path: &[&str]) -> Answer {
             });
             ok(filled(state.flavour, "branch", known))
         }
-        ["branches", "main", "protection", "restrictions"] | ["branch_protections", _]
-            if !state.shows =>
-        {
+        ["branches", "main", "protection", ..] | ["branch_protections", _] if !state.shows => {
             refuse(StatusCode::FORBIDDEN, "Resource not accessible")
         }
+        ["branches", "main", "protection", ..] if !administers(state) => missing(),
+        ["branches", "main", "protection"] => match state.protection.first() {
+            Some(restrictions) => ok(json!({ "restrictions": restrictions })),
+            None => refuse(StatusCode::NOT_FOUND, "Branch not protected"),
+        },
         ["branches", "main", "protection", "restrictions"] => protection(state, "restrictions"),
         ["branch_protections", rule] if *rule == escaped_rule(state) => {
             protection(state, "protection")

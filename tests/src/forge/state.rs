@@ -153,6 +153,8 @@ pub struct State {
     pub sees: bool,
     /// Whether the project is `ops/machines` by now.
     pub renamed: bool,
+    /// Whether `ops` is a person at GitHub, and not an organisation.
+    pub is_personal: bool,
     /// Whether nothing was pushed yet.
     pub empty: bool,
     /// Whether the token has expired.
@@ -217,6 +219,7 @@ impl State {
             token: token.to_owned(),
             sees: true,
             renamed: false,
+            is_personal: false,
             empty: false,
             expired: false,
             scopes: match flavour {

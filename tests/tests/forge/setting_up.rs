@@ -367,3 +367,25 @@ fn an_account_that_only_writes_is_told_which_role_manages_webhooks() -> Result<(
     }
     Ok(())
 }
+
+#[test]
+fn a_protection_that_github_hides_is_reported() -> Result<()> {
+    let fixture = SetupFixture::at(ForgeKind::GitHub)?;
+    let is_reported = || -> Result<bool> {
+        let (good, said) = fixture.check()?;
+        assert!(good, "{said}");
+        Ok(said.contains("protection of main cannot be read"))
+    };
+    fixture.fake.state().shows = false;
+    fixture.fake.state().rules = vec![json!({ "type": "deletion" })];
+    assert!(!is_reported()?, "everyone can read a ruleset");
+    fixture.fake.state().protection = vec![json!({ "users": [{ "login": "alice" }] })];
+    assert!(is_reported()?, "the token lacks the permission");
+    fixture.fake.state().shows = true;
+    assert!(!is_reported()?);
+    fixture.only_writes();
+    assert!(is_reported()?, "the account lacks the role");
+    fixture.fake.state().is_personal = true;
+    assert!(!is_reported()?, "a person cannot restrict pushes");
+    Ok(())
+}

@@ -52,6 +52,12 @@ pub async fn check(config: &Config, cluster: &ClusterName, wanted: Use) -> anyho
         }
         Err(error) => rights.failed("Asking for the account's rights", &error),
     }
+    match client.notices(branch).await {
+        Ok(notices) => rights
+            .about
+            .extend(notices.iter().map(|it| Text::sentence(it))),
+        Err(error) => rights.failed("Asking for the branch's protection", &error),
+    }
     scopes(&client, forge.kind, wanted, &mut rights).await;
     let hooks = hooks::check_webhooks(config, (&cluster.name, forge), &client).await;
     Ok(conclude([&me.login, project], rights, hooks))

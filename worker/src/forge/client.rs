@@ -74,6 +74,21 @@ impl ForgeClient {
             }),
         }))
     }
+
+    /// What the operator should know about the branch's settings, although the worker can work.
+    pub(crate) async fn notices(&self, branch: &str) -> Result<Vec<String>, ForgeError> {
+        match self.github() {
+            Some(github) => github.notices(branch).await,
+            None => Ok(Vec::new()),
+        }
+    }
+
+    fn github(&self) -> Option<&GitHub> {
+        match &self.0 {
+            Inner::Hub(hub) if hub.kind == ForgeKind::GitHub => Some(hub),
+            _ => None,
+        }
+    }
 }
 
 /// Calls the method of the configured forge's client.

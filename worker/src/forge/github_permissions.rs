@@ -4,6 +4,7 @@
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use super::github::GitHub;
 use super::http::ForgeReply;
@@ -94,17 +95,12 @@ impl GitHub {
         account: &Account,
         branch: &str,
     ) -> Result<MergeRight, ForgeError> {
-        let branch = escaped(branch);
-        let rules = self.at(&format!("rules/branches/{branch}?{}", self.pages()));
-        let rules = match self.http.list(&rules).await {
-            Err(ForgeError::Denied(_)) => Vec::new(),
-            rules => all::<Rule>(rules?.unwrap_or_default())?,
-        };
-        if rules.iter().any(|rule| rule.r#type == "update") {
+        if self.has_rule(branch, "update").await? {
             // Only accounts that bypass the rule may push, and only administrators can see which
             // these are.
             return Ok(MergeRight::No);
         }
+        let branch = escaped(branch);
         let path = self.at(&format!("branches/{branch}/protection/restrictions"));
         let allowed = match parse_reply::<Restrictions>(self.http.get(&path).await) {
             Ok(Some(allowed)) => allowed,
@@ -136,11 +132,43 @@ impl GitHub {
         }))
     }
 
+    /// Whether a ruleset gives the branch a rule of this type.
+    pub(super) async fn has_rule(&self, branch: &str, kind: &str) -> Result<bool, ForgeError> {
+        let branch = escaped(branch);
+        let path = self.at(&format!("rules/branches/{branch}?{}", self.pages()));
+        let rules = match self.http.list(&path).await {
+            Err(ForgeError::Denied(_)) => Vec::new(),
+            rules => all::<Rule>(rules?.unwrap_or_default())?,
+        };
+        Ok(rules.iter().any(|rule| rule.r#type == kind))
+    }
+
+    /// Whether a classic protection may restrict pushes without the token seeing it. The
+    /// restrictions themselves do not tell: they are "not found" also where there are none.
+    pub(super) async fn hides_restrictions(&self, branch: &str) -> Result<bool, ForgeError> {
+        let path = self.at(&format!("branches/{}", escaped(branch)));
+        let branch = self.visible(&path).await?.unwrap_or_default();
+        // A ruleset makes a branch `protected` too, but does not enable `protection`.
+        if branch["protected"] != true || branch["protection"]["enabled"] == false {
+            return Ok(false);
+        }
+        let repository = self.visible(&format!("/repos/{}", self.project)).await?;
+        // Only organisations can restrict pushes.
+        if repository.is_some_and(|it| it["owner"]["type"] == "User") {
+            return Ok(false);
+        }
+        Ok(self.visible(&format!("{path}/protection")).await?.is_none())
+    }
+
     async fn sees(&self, team: &str) -> Result<bool, ForgeError> {
         let path = format!("/orgs/{}/teams/{team}", self.owner());
-        match self.http.get(&path).await {
-            Ok(team) => Ok(team.is_some()),
-            Err(ForgeError::Denied(_)) => Ok(false),
+        Ok(self.visible(&path).await?.is_some())
+    }
+
+    async fn visible(&self, path: &str) -> Result<Option<Value>, ForgeError> {
+        match self.http.get(path).await {
+            Ok(answer) => Ok(answer.map(|answer| answer.body)),
+            Err(ForgeError::Denied(_)) => Ok(None),
             Err(error) => Err(error),
         }
     }

@@ -38,6 +38,17 @@ impl GitHub {
         Ok(checks)
     }
 
+    /// What the operator should know about the branch's settings, although the worker can work.
+    pub(super) async fn notices(&self, branch: &str) -> Result<Vec<String>, ForgeError> {
+        let mut notices = Vec::new();
+        if self.hides_restrictions(branch).await? {
+            notices.push(format!(
+                "the protection of {branch} cannot be read, so everyone with write access can give commands, even if it restricts who may push. To read it, the account needs the role Admin, and a fine-grained token *Administration*, read"
+            ));
+        }
+        Ok(notices)
+    }
+
     async fn writes(&self, me: &Account) -> Result<TokenCheck, ForgeError> {
         let (login, project) = (&me.login, &self.project);
         let permission = self.permission(me).await?.unwrap_or_default();
