@@ -8,6 +8,7 @@ mod forge {
     mod fixture;
     mod held;
     mod lacking;
+    mod merge_queue;
     mod moved;
     mod noticed;
     mod quirks;

@@ -67,6 +67,8 @@ pub(super) fn answer(state: &mut State, question: &Question) -> Answer {
         ("GET", ["issues", number, "timeline"]) => timeline(state, question, id(number)),
         (method, ["issues", "comments", one]) => one_comment(state, question, method, id(one)),
         (method, ["issues", number, "comments"]) => comments(state, question, method, id(number)),
+        ("GET", ["git", "matching-refs", name @ ..]) => matching_refs(state, &name.join("/")),
+        ("GET", ["commits", commit, "statuses"]) => statuses(state, commit),
         ("POST", ["statuses", commit]) => status(state, question, commit),
         (_, ["hooks", ..]) if !administers(state) => missing(),
         (method, ["hooks", rest @ ..]) => hooks(state, question, method, rest),
@@ -87,6 +89,33 @@ fn pulls(state: &State, question: &Question) -> Answer {
         pull
     });
     Answer::List(pulls.collect())
+}
+
+/// Of all references, the fake lists only those of the merge queue.
+fn matching_refs(state: &State, name: &str) -> Answer {
+    let Some(queue) = &state.merge_queue else {
+        return refuse(StatusCode::FORBIDDEN, "Resource not accessible");
+    };
+    let references = queue.iter().filter_map(|(number, commit)| {
+        let (branch, base) = (&state.requests[number].base, "1".repeat(40));
+        let found = format!("heads/gh-readonly-queue/{branch}/pr-{number}-{base}");
+        let object = json!({ "type": "commit", "sha": commit });
+        found
+            .starts_with(name)
+            .then(|| json!({ "ref": format!("refs/{found}"), "object": object }))
+    });
+    ok(references.collect())
+}
+
+/// The newest first.
+fn statuses(state: &State, commit: &str) -> Answer {
+    let of_commit = state.statuses.iter().rev().filter(|it| it.commit == commit);
+    let statuses = of_commit.map(|it| {
+        let known =
+            json!({ "state": it.state, "description": it.description, "context": it.context });
+        filled(state.flavour, "status", known)
+    });
+    Answer::List(statuses.collect())
 }
 
 fn status(state: &mut State, question: &Question, commit: &str) -> Answer {

@@ -178,6 +178,9 @@ pub struct State {
     pub protection: Vec<Value>,
     /// GitHub's rules that apply to `main`.
     pub rules: Vec<Value>,
+    /// GitHub's queued requests, each with the commit that the queue made for it. `None`: the token
+    /// may not list branches.
+    pub merge_queue: Option<BTreeMap<u64, String>>,
     /// Whether the token may read how branches are protected.
     pub shows: bool,
     /// By number, with their names and members. At Gitea and Forgejo they may write to the code.
@@ -237,6 +240,7 @@ impl State {
             sent: Vec::new(),
             protection,
             rules: Vec::new(),
+            merge_queue: Some(BTreeMap::new()),
             shows: true,
             teams: BTreeMap::new(),
             weather: VecDeque::new(),

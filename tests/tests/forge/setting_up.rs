@@ -389,3 +389,18 @@ fn a_protection_that_github_hides_is_reported() -> Result<()> {
     assert!(!is_reported()?, "a person cannot restrict pushes");
     Ok(())
 }
+
+#[test]
+fn a_merge_queue_is_reported_and_must_be_readable() -> Result<()> {
+    let fixture = SetupFixture::at(ForgeKind::GitHub)?;
+    let queue = fixture.fake.state().merge_queue.take();
+    let (good, said) = fixture.check()?;
+    assert!(good && !said.contains("merge queue"), "{said}");
+    fixture.fake.state().rules = vec![json!({ "type": "merge_queue" })];
+    let (good, said) = fixture.check()?;
+    assert!(!good && said.contains("Contents"), "{said}");
+    fixture.fake.state().merge_queue = queue;
+    let (good, said) = fixture.check()?;
+    assert!(good && said.contains("main has a merge queue"), "{said}");
+    Ok(())
+}

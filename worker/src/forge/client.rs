@@ -83,6 +83,19 @@ impl ForgeClient {
         }
     }
 
+    /// Copies each queued request's status of this context to its commit in the merge queue. Only
+    /// GitHub needs that.
+    pub(crate) async fn update_merge_queue(
+        &self,
+        branch: &str,
+        context: &str,
+    ) -> Result<(), ForgeError> {
+        match self.github() {
+            Some(github) => github.update_merge_queue(branch, context).await,
+            None => Ok(()),
+        }
+    }
+
     fn github(&self) -> Option<&GitHub> {
         match &self.0 {
             Inner::Hub(hub) if hub.kind == ForgeKind::GitHub => Some(hub),

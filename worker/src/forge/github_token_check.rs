@@ -11,6 +11,8 @@ use super::github_permissions::WRITES;
 use crate::ports::forge::{Account, ForgeError, ForgeKind, MergeRight, TokenCheck};
 
 const NO_COMMIT: &str = "0000000000000000000000000000000000000000";
+/// The type of a ruleset's rule. REST does not report a queue that a classic protection requires.
+const MERGE_QUEUE: &str = "merge_queue";
 
 impl GitHub {
     pub(super) async fn proof(
@@ -22,6 +24,13 @@ impl GitHub {
         match self.kind {
             ForgeKind::GitHub => {
                 checks.push(self.may_set_statuses().await?);
+                if self.has_rule(branch, MERGE_QUEUE).await?
+                    && self.merge_queue(branch).await?.is_none()
+                {
+                    checks.push(TokenCheck::bad(
+                        "the token may not list the branches of the merge queue, whose commits therefore get no status: it needs *Contents*, read",
+                    ));
+                }
                 if let MergeRight::Unseen(why) = self.rights(me, branch).await? {
                     checks.push(TokenCheck::bad(why));
                 }
@@ -44,6 +53,11 @@ impl GitHub {
         if self.hides_restrictions(branch).await? {
             notices.push(format!(
                 "the protection of {branch} cannot be read, so everyone with write access can give commands, even if it restricts who may push. To read it, the account needs the role Admin, and a fine-grained token *Administration*, read"
+            ));
+        }
+        if self.has_rule(branch, MERGE_QUEUE).await? {
+            notices.push(format!(
+                "the branch {branch} has a merge queue. At each `forge.poll`, the worker copies the status of a queued pull request to the queue's commit; the queue's timeout must allow for that"
             ));
         }
         Ok(notices)

@@ -5,6 +5,7 @@ mod client;
 mod gitea_permissions;
 mod github;
 mod github_comments;
+mod github_merge_queue;
 mod github_permissions;
 mod github_reviews;
 mod github_token_check;

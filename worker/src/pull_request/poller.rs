@@ -11,10 +11,11 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 use windlass_core::ids::ClusterName;
+use windlass_core::preview::CommitStatus;
 
 use crate::forge::ForgeClient;
 use crate::pipeline::error::EventError;
-use crate::ports::forge::{ForgeReader as _, ListedRequest};
+use crate::ports::forge::{ForgeError, ForgeReader as _, ListedRequest};
 use crate::preview::read_only_fleet::SshReadOnlyFleet;
 use crate::preview::setup::PreviewRunner;
 use crate::pull_request::error::of_forge;
@@ -64,6 +65,7 @@ struct PollState {
     /// The newest report, while its status could not be set at the forge.
     untold: Option<i64>,
     trouble: Option<String>,
+    merge_queue_error: Option<ForgeError>,
 }
 
 /// When a request's comments were read, and its `updated` value in the forge's list at that time.
@@ -174,7 +176,23 @@ impl Poller {
             self.publish(known.number, None).await;
             state.looks.remove(&known.number);
         }
+        if !open.is_empty() {
+            self.update_merge_queue(state).await;
+        }
         Ok(())
+    }
+
+    /// A failure is logged once, and the next poll tries again.
+    async fn update_merge_queue(&self, state: &mut PollState) {
+        let (forge, branch) = (&self.handler.forge, &self.handler.branch);
+        let context = CommitStatus::context_of(self.cluster());
+        let error = forge.update_merge_queue(branch, &context).await.err();
+        if let Some(error) = &error
+            && state.merge_queue_error.as_ref() != Some(error)
+        {
+            tracing::warn!(cluster = %self.cluster(), %error, "cannot set the statuses of the merge queue");
+        }
+        state.merge_queue_error = error;
     }
 
     /// Finds commands whose webhook was lost, in requests whose comments may have changed.

@@ -48,8 +48,13 @@ impl CommitStatus {
         Self {
             state,
             description: text,
-            context: format!("windlass/{cluster}"),
+            context: Self::context_of(cluster),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn context_of(cluster: &ClusterName) -> String {
+        format!("windlass/{cluster}")
     }
 }
 
