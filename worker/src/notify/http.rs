@@ -15,6 +15,8 @@ use serde_json::Value;
 use super::attempt::{NotifyError, SendAttempt, SendRetry};
 
 const LONGEST_ANSWER: usize = 16 * 1024;
+/// Discord's code for a message to a forum that names no thread.
+const DISCORD_FORUM: u64 = 220_001;
 
 pub(super) struct HttpCall {
     pub(super) method: Method,
@@ -114,8 +116,11 @@ async fn refusal(mut response: Response, refusing: Option<StatusCode>) -> Notify
     let mut why = format!("the server answered {status}");
     if let Some(reason) = reason(&json, &body) {
         why = format!("{why}: {reason}");
+    } else if let Some(code) = error_code(&json) {
+        why = format!("{why}: error {code}");
     }
     why += match status.as_u16() {
+        _ if json["code"] == DISCORD_FORUM => "; for a forum, add `?thread_id=ID` to the address",
         300..=399 => "; write the address that it redirects to",
         401 | 403 => "; check the token and its rights",
         404 | 410 => "; check the address",
@@ -137,6 +142,18 @@ fn reason<'a>(json: &'a Value, body: &'a [u8]) -> Option<&'a str> {
     let is_code = (1..=40).contains(&body.len()) && body.iter().all(is_code);
     let code = str::from_utf8(body).ok().filter(|_| is_code);
     keys.find_map(|key| json[key].as_str()).or(code)
+}
+
+/// Discord's number, or Mattermost's name such as `web.incoming_webhook.invalid.app_error`. Their
+/// `message` is not shown, because Mattermost's can contain the secret part of the address.
+fn error_code(json: &Value) -> Option<String> {
+    let is_name = |id: &&str| {
+        let is_allowed = |byte: u8| byte.is_ascii_lowercase() || b"._".contains(&byte);
+        id.contains('.') && id.bytes().all(is_allowed)
+    };
+    let name = json["id"].as_str().filter(is_name).map(str::to_owned);
+    let number = json["code"].as_u64().filter(|code| *code != 0);
+    name.or_else(|| number.map(|code| code.to_string()))
 }
 
 /// Seconds, or a date.

@@ -187,6 +187,30 @@ fn a_refusal_is_shown_without_the_secrets_that_it_quotes() {
 }
 
 #[test]
+fn discord_s_and_mattermost_s_error_codes_are_shown_without_their_messages() {
+    let cases = [
+        (
+            json!({ "code": 220_001, "message": "Webhooks posted to forum channels must …" }),
+            "error 220001; for a forum, add",
+        ),
+        (
+            json!({ "id": "web.incoming_webhook.general.app_error", "message": format!("… incoming webhook {SECRET}.") }),
+            "error web.incoming_webhook.general.app_error",
+        ),
+    ];
+    for (body, words) in cases {
+        let world = DaemonFixture::new();
+        let body = body.to_string();
+        let server = Receiver::start(None, move |_, _| answer("400 Bad Request", &body));
+        world.write("url", &format!("{}/hooks/{SECRET}", server.url));
+        world.notify(&["slack: { url_file: url }".to_owned()], "");
+        let (code, printed) = world.notify_test(&[]);
+        assert!(code == 1 && printed.contains(words), "{printed}");
+        assert!(!printed.contains("incoming webhook"), "{printed}");
+    }
+}
+
+#[test]
 fn https_needs_an_authority_that_the_worker_trusts() {
     let world = DaemonFixture::new();
     Certificates::make(world.dir.path(), "unused").unwrap();
