@@ -2,13 +2,15 @@
 services:
   rabbitmq:
     # No management plugin: nothing here needs it.
-    image: docker.io/library/rabbitmq:4
+    # The minor version is fixed, because an upgrade must not skip one: see docs/docker.md.
+    image: docker.io/library/rabbitmq:4.3
     restart: unless-stopped
     # The broker's data belongs to a node of this name.
     hostname: rabbitmq
     stop_grace_period: 2m
     healthcheck:
-      test: [CMD, rabbitmq-diagnostics, --quiet, check_port_connectivity]
+      # As root it could create .erlang.cookie first, and the broker could not read that file.
+      test: [CMD, gosu, rabbitmq, rabbitmq-diagnostics, --quiet, check_port_connectivity]
       interval: 15s
       timeout: 15s
       retries: 4

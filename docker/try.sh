@@ -148,7 +148,7 @@ it_stops_and_starts_again() {
     passed "started again, it still knows what it did"
 }
 
-# The health check of compose.yaml.
+# The health check of compose.yaml. It needs no gosu here, because this broker runs as root too.
 the_broker_is_healthy() {
     podman exec "$broker" "$programs/rabbitmq-diagnostics" --quiet check_port_connectivity >/dev/null 2>&1
 }

@@ -29,6 +29,7 @@ suites:
       - windlass-tests::cli
       - "windlass-tests::forge forge::clients::"
       - "windlass-tests::forge forge::held::"
+      - "windlass-tests::forge forge::quirks::"
       - "windlass-tests::forge forge::rights::"
       - "windlass-tests::forge forge::setting_up::"
       - "windlass-tests::kept kept::databases::"
@@ -159,7 +160,7 @@ suites:
       - "windlass-tests::queue outbox::rabbitmq_4::"
       - "windlass-tests::queue refusals::rabbitmq_4::"
       - "windlass-tests::queue shared_store::rabbitmq_4::"
-    inputs: [Cargo.lock, docker/rabbitmq.conf, tests/broker/, tests/tests/queue, worker/src/queue/]
+    inputs: [Cargo.lock, docker/compose.yaml, docker/rabbitmq.conf, tests/broker/, tests/tests/queue, worker/src/queue/]
 
   # The engine
 

@@ -40,3 +40,24 @@ async fn the_user_has_the_password_of_its_file_and_the_rights_that_a_worker_need
     ensure!(rights.matches("windlass\\..*").count() == 3, "{rights}");
     Ok(())
 }
+
+/// The value of the first key of this name in the Compose file, where the broker comes first.
+fn composed(key: &str) -> &'static str {
+    let mut lines = include_str!("../../../docker/compose.yaml").lines();
+    lines
+        .find_map(|line| line.trim().strip_prefix(key)?.strip_prefix(": "))
+        .unwrap()
+}
+
+#[test]
+fn a_pull_cannot_skip_a_minor_version_of_the_broker() {
+    let tag = composed("image").strip_prefix("docker.io/library/rabbitmq:");
+    let numbers: Result<Vec<u8>, _> = tag.unwrap().split('.').map(str::parse).collect();
+    assert_eq!(numbers.unwrap().len(), 2, "{tag:?}");
+}
+
+#[test]
+fn the_health_check_runs_as_the_brokers_user() {
+    let check = composed("test");
+    assert!(check.starts_with("[CMD, gosu, rabbitmq, "), "{check}");
+}
