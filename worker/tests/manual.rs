@@ -97,3 +97,17 @@ fn every_command_for_people_has_a_man_page() -> Result<()> {
     assert!(page("windlass-help-topic.1").is_err());
     Ok(())
 }
+
+#[test]
+fn a_missing_sandbox_is_explained_with_every_kernel_setting_of_the_manual() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let explanation = printed(dir.path(), &["explain", "WL306"])?;
+    let page = printed(dir.path(), &["help", "docker"])?;
+    let is_setting = |code: &&str| code.starts_with("kernel.") || code.starts_with("user.");
+    let settings: Vec<&str> = page.split('`').filter(is_setting).collect();
+    assert!(!settings.is_empty());
+    for setting in settings {
+        assert!(explanation.contains(setting), "{setting}: {explanation}");
+    }
+    Ok(())
+}
