@@ -37,20 +37,7 @@ pub(super) fn answer(state: &mut State, question: &Question) -> Answer {
         return missing();
     }
     match (method, rest) {
-        ("GET", []) => {
-            let mut known = json!({ "full_name": "ops/cluster" });
-            if state.flavour != ForgeKind::GitHub {
-                known["empty"] = state.empty.into();
-            } else {
-                let kind = if state.is_personal {
-                    "User"
-                } else {
-                    "Organization"
-                };
-                known["owner"] = json!({ "login": "ops", "type": kind });
-            }
-            ok(filled(state.flavour, "repo", known))
-        }
+        ("GET", []) => repository(state),
         ("GET", ["pulls"]) => pulls(state, question),
         ("GET", ["pulls", number]) => match state.requests.get(&id(number)) {
             Some(request) => ok(pull(state, question, (id(number), request))),
@@ -74,6 +61,21 @@ pub(super) fn answer(state: &mut State, question: &Question) -> Answer {
         (method, ["hooks", rest @ ..]) => hooks(state, question, method, rest),
         _ => missing(),
     }
+}
+
+fn repository(state: &State) -> Answer {
+    let mut known = json!({ "full_name": "ops/cluster" });
+    if state.flavour != ForgeKind::GitHub {
+        known["empty"] = state.empty.into();
+    } else {
+        let kind = if state.is_personal {
+            "User"
+        } else {
+            "Organization"
+        };
+        known["owner"] = json!({ "login": "ops", "type": kind });
+    }
+    ok(filled(state.flavour, "repo", known))
 }
 
 fn pulls(state: &State, question: &Question) -> Answer {

@@ -3,6 +3,7 @@
 use axum::http::StatusCode;
 use serde_json::{Value, json};
 
+use super::ForgeKind;
 use super::answers::{Answer, missing, ok, refuse};
 use super::fields::filled;
 use super::github::{id, user};
