@@ -44,10 +44,19 @@ checks:
     fail_on: 'unknown (variable|option)|Unknown suffix|Wrong group|is ignored|Error while setting'
     finding: '(?<message>(unknown (variable|option)|Unknown suffix|Wrong group|Error while setting).*)'
 
+takeover:
+  - label: the database that is there
+    run: |
+      data=$(sh datadir.sh 2>&1) || { echo "blocks: $data"; exit 0; }
+      sh unreplicated.sh "$data"
+
 members:
-  state: sh state.sh
+  state: data=$(sh datadir.sh) && sh state.sh "$data"
   address: '{{ node.addresses[vars.network] | default(value="") }}'
-  bootstrap: [{ label: begin the cluster, run: sh start.sh first, timeout: 15m }]
+  bootstrap:
+    - label: begin the cluster
+      run: data=$(sh datadir.sh) && sh start.sh first "$data"
+      timeout: 15m
   settle: 60s
 
 apply:
@@ -57,15 +66,19 @@ apply:
     run: sh live.sh
   # A new member is filled from the others meanwhile.
   - label: restart mariadb
-    run: sh start.sh again
+    run: data=$(sh datadir.sh) && sh start.sh again "$data"
     timeout: 40m
 
 watch:
   # With a full disk it still says that it is in.
   - label: the database's disk has room
-    command: df --output=pcent /var/lib/mysql | awk 'NR == 2 { print $1 " is used"; exit $1 + 0 >= 95 }'
+    command: |
+      data=$(sh datadir.sh) && df --output=pcent "$data" | awk 'NR == 2 { print $1 " is used"; exit $1 + 0 >= 95 }'
+  - label: all tables are replicated
+    command: |
+      data=$(sh datadir.sh) && ! sh unreplicated.sh "$data" | grep .
 
-# The data stays in /var/lib/mysql.
+# The data stays.
 remove:
   - stop: mariadb
     timeout: 5m

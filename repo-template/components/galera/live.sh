@@ -4,18 +4,26 @@ set -eu
 file=/etc/mysql/mariadb.conf.d/93-windlass-live.cnf
 before=/var/lib/windlass-galera.live
 
+# The value $1 of an option file, as SQL writes it.
+literal() {
+    value=$(printf '%s\n' "$1" | sed -E "s/^([\"'])(.*)\\1\$/\\2/")
+    upper=$(printf '%s\n' "$value" | tr '[:lower:]' '[:upper:]')
+    if printf '%s\n' "$upper" | grep -qxE '[0-9]+[KMGTPE]'; then
+        numfmt --from=iec "$upper"
+    elif printf '%s\n' "$upper" | grep -qxE -- '-?[0-9]*\.?[0-9]+|TRUE|FALSE'; then
+        printf '%s\n' "$upper"
+    else
+        printf "'%s'\n" "$(printf %s "$value" | sed "s/['\\]/&&/g")"
+    fi
+}
+
 statements() {
     touch "$before"
     while read -r name; do
         grep -q "^$name *=" "$file" || echo "SET GLOBAL $(echo "$name" | tr - _) = DEFAULT;"
     done <"$before"
     grep '=' "$file" | while read -r name _ value; do
-        case $value in
-        [0-9]*[KMG]) value=$(numfmt --from=iec "$value") ;;
-        true | false) ;;
-        '' | *[!0-9.]*) value="'$(printf %s "$value" | sed "s/['\\]/&&/g")'" ;;
-        esac
-        printf 'SET GLOBAL %s = %s;\n' "$(echo "$name" | tr - _)" "$value"
+        printf 'SET GLOBAL %s = %s;\n' "$(echo "$name" | tr - _)" "$(literal "$value")"
     done
 }
 

@@ -1,9 +1,10 @@
 #!/bin/sh
 # Starts MariaDB anew.
-#   start.sh first    it begins the cluster, with the data that is here
-#   start.sh again    it finds the others, unless it has just stopped as the only member
+#   start.sh first DATADIR    it begins the cluster, with the data that is here
+#   start.sh again DATADIR    it finds the others, unless it has just stopped as the only member
 set -eu
-saved=/var/lib/mysql/grastate.dat
+data=${2:?}
+saved=$data/grastate.dat
 
 # While it waits for the others it has changed nothing, and heeds only SIGKILL.
 if [ "$(systemctl is-active mariadb)" = activating ]; then systemctl kill --signal=KILL mariadb || true; fi
@@ -11,7 +12,7 @@ systemctl stop mariadb
 systemctl reset-failed mariadb 2>/dev/null || true
 systemctl enable --quiet mariadb
 # Whom it was with last. With that, it could find old company beside those who have begun again.
-rm -f /var/lib/mysql/gvwstate.dat
+rm -f "$data/gvwstate.dat"
 sed -n 's/ *=.*//p' /etc/mysql/mariadb.conf.d/93-windlass-live.cnf >/var/lib/windlass-galera.live
 
 if [ "$1" = first ] && [ -n "${WINDLASS_GIVEN_UP:-}" ]; then

@@ -1,7 +1,7 @@
 #!/bin/sh
-# What this machine is in the cluster. Between two states it fails, which counts as silence.
+# What this machine ($1: its data directory) is in the cluster. Between two states it fails, which counts as silence.
 set -eu
-data=/var/lib/mysql
+data=${1:?}
 silent() { echo "$*" >&2; exit 1; }
 saved() { sed -n "s/^$1: *//p" "$data/grastate.dat"; }
 unit() { systemctl show --property="$1" --value mariadb; }
@@ -23,12 +23,26 @@ running() {
     esac
 }
 
+# Of the arguments on stdin, "ID:POSITION". With wsrep_gtid_mode a comma and a GTID follow.
+start_position() { sed -n 's/.*--wsrep_start_position=\([^ ,]*\).*/\1/p'; }
+
+# What the process $1 has logged about its company. With log_error it writes to a file, below the lines of earlier runs.
+logged() {
+    if [ -f "/proc/$1/fd/2" ]; then
+        tac "/proc/$1/fd/2" | tr -d '\000' | awk -v start=" as process $1( |$)" '
+            /New COMPONENT/ { lines = lines $0 "\n" }
+            $0 ~ start { printf "%s", lines; exit }'
+    else
+        journalctl --no-pager --output=cat "_SYSTEMD_INVOCATION_ID=$(unit InvocationID)"
+    fi
+}
+
 # After a power cut it waits for all others and answers no SQL. Its log tells whether it has met a majority since.
 starting() {
-    met=$(journalctl --no-pager --output=cat "_SYSTEMD_INVOCATION_ID=$(unit InvocationID)" |
-        sed -n 's/.*New COMPONENT: primary = \([a-z]*\).*/\1/p' | sort -u)
+    pid=$(unit MainPID)
+    met=$(logged "$pid" | sed -n 's/.*New COMPONENT: primary = \([a-z]*\).*/\1/p' | sort -u)
     [ "$met" = no ] || silent "mariadb starts, or is being filled"
-    start=$(ps --no-headers -o args -p "$(unit MainPID)" | sed -n 's/.*--wsrep_start_position=\([^ ]*\).*/\1/p')
+    start=$(ps --no-headers -o args -p "$pid" | start_position)
     [ "${start%:*}" = "$id" ] || silent "mariadb starts"
     out "${start##*:}"
 }
@@ -37,8 +51,9 @@ stopped() {
     position=$(saved seqno)
     if [ "$position" = -1 ] && [ "$(out -1)" != none ]; then
         recovered=$(runuser -u mysql -- galera_recovery 2>/dev/null) || silent "its position cannot be read"
+        recovered=$(printf '%s\n' "$recovered" | start_position)
         position=${recovered##*:}
-        [ "$recovered" = "--wsrep_start_position=$id:$position" ] || silent "grastate.dat says $id, InnoDB says $recovered"
+        [ "$recovered" = "$id:$position" ] || silent "grastate.dat says $id, InnoDB says $recovered"
     fi
     out "$position"
 }
@@ -47,7 +62,7 @@ active=$(unit ActiveState)
 if [ ! -e "$data/grastate.dat" ]; then
     [ "$active" != activating ] || silent "mariadb starts"
     # A database that somebody filled before is a cluster of its own: it may begin, and is never written over.
-    if find "$data/" -mindepth 2 -maxdepth 2 -name '*.frm' -printf '%P\n' 2>/dev/null | grep -qvE '^(mysql|sys|performance_schema)/'; then
+    if find -L "$data/" -mindepth 2 -maxdepth 2 -name '*.frm' -printf '%P\n' 2>/dev/null | grep -qvE '^(mysql|sys|performance_schema)/'; then
         echo "out id=$(cat /etc/machine-id) position=0"
     else
         echo none

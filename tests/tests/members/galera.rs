@@ -111,29 +111,61 @@ fn cut_the_power(lab: &Lab, first: usize, helpless: bool) -> Result<()> {
         lab.node(name).kill()?;
     }
     for name in THREE.iter().filter(|_| helpless) {
-        let company = lab.node(name).root().join("var/lib/mysql/gvwstate.dat");
+        let root = lab.node(name).root();
+        let places = ["srv", "var/lib"].map(|below| root.join(below).join("mysql/gvwstate.dat"));
+        let company = places.iter().find(|file| file.exists());
+        let company = company.context("it has no last company")?;
         std::fs::remove_file(company).context("its last company")?;
     }
     Ok(())
+}
+
+/// A server that its owner has set up: with another data directory, a log file and a MyISAM table.
+const IN_USE: &str = "set -e
+cp -a /var/lib/mysql /srv/mysql
+install -d -o mysql /var/log/mysql
+printf '[mysqld]\\ndatadir = /srv/mysql\\nlog_error = /var/log/mysql/error.log\\n' >/etc/mysql/mariadb.conf.d/70-mine.cnf
+systemctl start mariadb
+mariadb -e 'CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY); INSERT INTO shop.orders VALUES (7);
+    CREATE TABLE shop.visits (id INT PRIMARY KEY) ENGINE=MyISAM'";
+
+/// vps2 is not the first in the order, but the only one with tables.
+fn founded_on_a_database_in_use(lab: &Lab) -> Result<Cluster> {
+    let vps2 = lab.node("vps2");
+    vps2.sh(IN_USE)?;
+    let cluster = defined(lab)?;
+    let gtid = "settings: { wsrep_gtid_mode: 'ON', wsrep_gtid_domain_id: 7, log_bin: binlog, log_slave_updates: 'ON',";
+    cluster.replace(GALERA, "settings: {", gtid)?;
+    let unreplicated = "Galera does not replicate the rows of shop.visits:";
+    let said = roll(&cluster, "Add a database")?.ended(0);
+    said.names(&[ALL_IN, "on vps2; vps1 joined; vps3 joined.", unreplicated]);
+    for name in THREE {
+        assert_eq!(sql(lab.node(name), "SELECT id FROM shop.orders")?, "7");
+    }
+    assert_eq!(sql(vps2, "SELECT @@datadir")?, "/srv/mysql/");
+    cluster.says(&["status"])?.names(&[unreplicated]);
+    sql(vps2, "ALTER TABLE shop.visits ENGINE=InnoDB")?;
+    cluster.says(&["status"])?.ended(0).hides("shop.visits");
+    Ok(cluster)
 }
 
 #[test]
 #[ignore = "lab: needs root"]
 fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
     let lab = lab()?;
-    let cluster = founded(&lab)?;
+    let cluster = founded_on_a_database_in_use(&lab)?;
     let before = runs(&lab, "mariadb")?;
     cluster.replace(
         GALERA,
         "max_connections: 151",
-        "max_connections: 77, sort_buffer_size: 1M",
+        r#"max_connections: 77, sort_buffer_size: 1M, max_allowed_packet: 64m, lc_messages: '"de_DE"'"#,
     )?;
     roll(&cluster, "Allow fewer connections")?.ended(0);
     let live = sql(
         lab.node("vps3"),
-        "SELECT @@max_connections, @@sort_buffer_size",
+        "SELECT @@max_connections, @@sort_buffer_size, @@max_allowed_packet, @@lc_messages",
     )?;
-    assert_eq!(live, "77\t1048576");
+    assert_eq!(live, "77\t1048576\t67108864\tde_DE");
     assert_eq!(runs(&lab, "mariadb")?, before);
 
     let worker = watching(&cluster)?;
@@ -147,6 +179,8 @@ fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
         "galera is out on every machine since",
         "and waits for vps3.",
         "When vps3 answers, all goes on by itself.",
+        "vps1: out id=",
+        "vps2: out id=",
         "vps3: silent",
         "windlass bootstrap galera vps",
     ]);

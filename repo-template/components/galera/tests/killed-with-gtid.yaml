@@ -1,0 +1,6 @@
+name: with wsrep_gtid_mode the position ends at the comma
+given:
+  files:
+    /var/lib/mysql/grastate.dat: "uuid: a\nseqno: -1\n"
+  programs: { my_print_defaults: "true", systemctl: echo failed, runuser: "echo --wsrep_start_position=a:1202,7-1-7" }
+expect: [{ state: out id=a position=1202 }]
