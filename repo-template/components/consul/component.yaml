@@ -16,7 +16,10 @@ secrets: [{ name: gossip, make: random }]
 offers:
   ports:
     - { port: [8300, 8301, 8301/udp], on: "{{ vars.network }}" }
-    - { port: [8500, 8600, 8600/udp], on: local }
+    # 8503 is gRPC with TLS, from Consul 1.14 on.
+    - { port: [8500, 8503, 8600, 8600/udp], on: local }
+  # Without ACLs every caller may read and write.
+  unauthenticated: [{ port: 8500 }]
   # For consul-dns.
   forwarded: [{ each: route in routes, when: 'route.protocol != "http" and route.here', name: "{{ route.name }}" }]
 

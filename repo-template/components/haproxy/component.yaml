@@ -73,6 +73,8 @@ offers:
       when: cluster.edge.role in node.roles and [r for r in routes if r.tls] | length > 0
     - { each: route in routes, when: route.protocol == "tcp" and route.here, port: "{{ route.listen }}", for: everyone }
     - { port: 8404, on: local }
+  # Its statistics name every site and server.
+  unauthenticated: [{ port: 8404 }]
 
 packages: [haproxy, openssl, socat]
 units: [haproxy]

@@ -184,10 +184,15 @@ fn names_follow_it_and_its_key_is_changed() -> Result<()> {
     assert!(new.len() == 1 && new != old && !new[0].contains(','));
     assert_eq!(runs(&lab, "consul")?, before);
 
-    lab.node("vps1").kill()?;
+    // With this file, Consul from 1.15 on would refuse to start.
+    let last_seen = "/var/lib/private/consul/server_metadata.json";
+    let vps1 = lab.node("vps1");
+    vps1.sh(&format!("echo '{{\"last_seen_unix\":1}}' >{last_seen}"))?;
+    vps1.kill()?;
     site_is_on(&lab, &["vps2", "vps3"])?;
-    lab.node("vps1").start()?;
+    vps1.start()?;
     status_says(&cluster, ALL_IN)?;
+    vps1.sh(&format!("test ! -e {last_seen}"))?;
     site_is_on(&lab, &THREE)
 }
 
