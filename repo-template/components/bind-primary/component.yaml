@@ -4,6 +4,8 @@ on: { role: dns-primary }
 after: [base, firewall]
 
 vars:
+  # Zones whose parent you know to have no DS records for them: the machine's resolver is not asked when they are new.
+  unsigned: []
   # Networks whose addresses of this node it listens on, besides 127.0.0.1 and the cluster's `internal`; empty: all of its addresses.
   networks: []
   # And on these, in BIND's words: [192.168.1.50]. An address that a router or provider translates is `listen` of the node.
@@ -136,7 +138,7 @@ takeover:
     run: perl signed.pl
     given: |
       {% for zone in zones -%}
-      {% if zone.is_primary -%}
+      {% if zone.is_primary and not zone.name in vars.unsigned -%}
       {{ zone.name }}
       {% endif -%}
       {% endfor -%}
@@ -207,8 +209,8 @@ apply:
 
 before:
   # named passes over an address that the machine does not have, and then listens on 127.0.0.1 alone.
-  - command: |
-      # the machine has an address that named listens on
+  - label: the machine has an address that named listens on
+    command: |
       held=$(ip -o address show | awk '{ sub("/.*", "", $4); print $4 }')
       for address in{% for network, a in node.listen %}{% if vars.networks | length == 0 or network in vars.networks or network == cluster.internal | default(value="") %} {{ a }}{% endif %}{% endfor %}{% for a in vars.listen %} {{ a | shell_quote }}{% endfor %}; do
           # No single address: BIND knows which it means.

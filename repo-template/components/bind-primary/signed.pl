@@ -13,12 +13,15 @@ if (open(my $conf, '<', '/etc/resolv.conf')) {
 # Without a name server nothing is to be found out here.
 exit 0 unless @servers;
 
-# The number of DS records; undef where nobody has answered.
+my %refusals = (1 => 'FORMERR', 2 => 'SERVFAIL', 4 => 'NOTIMP', 5 => 'REFUSED');
+
+# The number of DS records; undef where nobody has answered. %$trouble gets what each resolver did instead.
 sub ds_records {
-    my ($zone) = @_;
+    my ($zone, $trouble) = @_;
     my $name = join('', map { pack('C/a*', $_) } split(/\./, $zone)) . "\0";
     for my $try (1 .. 2) {
         for my $server (@servers) {
+            $trouble->{$server} //= 'does not answer';
             socket(my $socket, PF_INET, SOCK_DGRAM, 0) or next;
             my $id = int(rand(65536));
             my $question = pack('nnnnnn', $id, 0x0100, 1, 0, 0, 0) . $name . pack('nn', 43, 1);
@@ -28,8 +31,13 @@ sub ds_records {
             select($ready, undef, undef, 2) or next;
             defined(recv($socket, $answer, 4096, 0)) && length($answer) >= 12 or next;
             my ($back, $flags, undef, $count) = unpack('nnnn', $answer);
+            next if $back != $id;
             # No such name is an answer, a server's trouble is none.
-            next if $back != $id || ($flags & 15) != 0 && ($flags & 15) != 3;
+            my $code = $flags & 15;
+            if ($code != 0 && $code != 3) {
+                $trouble->{$server} = 'answers ' . ($refusals{$code} // "with error $code");
+                next;
+            }
             return $count if $flags & 0x0200;
             my ($found, $at) = (0, 12 + length($name) + 4);
             for (1 .. $count) {
@@ -51,9 +59,11 @@ sub ds_records {
 while (my $zone = <STDIN>) {
     chomp $zone;
     next unless $new{$zone};
-    my $records = ds_records($zone);
+    my $records = ds_records($zone, \my %trouble);
     if (!defined $records) {
-        print "ends signatures of $zone: no name server of this machine could be asked whether the zone above has DS records for it\n";
+        my $answers = join(', ', map { "$_ $trouble{$_}" } @servers);
+        print "blocks: cannot look up DS records for $zone: the resolver $answers. Mend it first (/etc/resolv.conf). "
+            . "If you know that there are none, list the zone in the variable `unsigned` of bind-primary\n";
     } elsif ($records) {
         print "ends signatures of $zone: the zone above has DS records for it, and ours is not signed, so resolvers would refuse every name "
             . "in it. Have the registrar take them away, and wait until they are forgotten (a day or two)\n";

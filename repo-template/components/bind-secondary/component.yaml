@@ -107,8 +107,8 @@ apply:
 
 before:
   # named passes over an address that the machine does not have, and then listens on 127.0.0.1 alone.
-  - command: |
-      # the machine has an address that named listens on
+  - label: the machine has an address that named listens on
+    command: |
       held=$(ip -o address show | awk '{ sub("/.*", "", $4); print $4 }')
       for address in{% for network, a in node.listen %}{% if vars.networks | length == 0 or network in vars.networks or network == cluster.internal | default(value="") %} {{ a }}{% endif %}{% endfor %}{% for a in vars.listen %} {{ a | shell_quote }}{% endfor %}; do
           # No single address: BIND knows which it means.

@@ -237,9 +237,18 @@ fn a_zone_that_must_be_signed_and_a_port_that_is_taken_stop_the_plan() -> Result
         .names(&[signatures, taken]);
 
     // An unknown answer does not count as a no.
-    world.sh("systemctl stop named")?;
-    let unknown =
-        "signatures of example.org no more: no name server of this machine could be asked";
-    cluster.says(&["plan"])?.ended(1).names(&[unknown]);
+    let refusing = zone.replace("type primary;", "type primary; allow-query { none; };");
+    put(world, "/etc/bind/named.conf.default-zones", &refusing)?;
+    for (verb, answer) in [("restart", "answers REFUSED"), ("stop", "does not answer")] {
+        world.sh(&format!("systemctl {verb} named"))?;
+        let unknown = format!("the resolver {} {answer}. Mend it first", world.ip());
+        let said = cluster.says(&["plan"])?.ended(1);
+        said.names(&[&unknown]).hides(signatures);
+    }
+    let known = "vars: { bind-primary: { unsigned: [example.org] } }\n";
+    cluster.append("nodes/homelab.yaml", known)?;
+    cluster.commit("The zone has no DS records")?;
+    let said = cluster.says(&["plan"])?.ended(1);
+    said.names(&[taken]).hides("DS records for");
     Ok(())
 }
