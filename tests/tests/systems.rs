@@ -6,6 +6,7 @@ mod systems {
     mod firewall;
     mod firewall_before;
     mod fixture;
+    mod manual;
     mod mesh;
     mod people;
     mod reload;
