@@ -10,7 +10,11 @@ cargo fmt --all --check
 # A macro declares these modules, so cargo does not find them.
 rustfmt --check --edition 2024 worker/src/notify/targets/*.rs
 echo "lint: shell scripts"
-git ls-files -z '*.sh' .ci/run packaging/debian | xargs -0 shellcheck
+{
+    git ls-files '*.sh' packaging/debian
+    # Installed scripts have no suffix. Templates are not shell until they are rendered.
+    git grep -nE '^#!.*[/ ](ba|da)?sh( |$)' -- ':!*.tera' | sed -n 's/:1:#!.*//p'
+} | sort -u | xargs -d '\n' shellcheck
 if command -v docker-compose >/dev/null; then
     echo "lint: compose file"
     (cd docker && docker-compose config --quiet)
