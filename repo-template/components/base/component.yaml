@@ -4,6 +4,7 @@ on: all
 
 vars:
   # People: { name: mia, groups: [adm], shell: /bin/bash, ssh_keys: ["ssh-ed25519 AAAA…"], sudo: true }
+  # `sudo` is true (every command, without a password) or false.
   # Their keys work with the component sshd. Who is taken off the list loses keys and sudo; the account stays.
   users: []
   # Kernel settings: key: value
@@ -38,7 +39,9 @@ files:
 
 checks:
   # The dry run finds names that this kernel does not know; values are only known once they are set, see apply.
-  - run: sysctl --dry-run --load /etc/sysctl.d/60-windlass.conf
+  # A check has a network namespace of its own, in which the kernel hides names such as net.core.default_qdisc.
+  - label: sysctl --dry-run --load /etc/sysctl.d/60-windlass.conf
+    run: ${WINDLASS_NODE_NETNS:+nsenter --net=$WINDLASS_NODE_NETNS} sysctl --dry-run --load /etc/sysctl.d/60-windlass.conf
     on: node
     fail_on: 'cannot stat|invalid syntax|permission denied'
     finding: '(?<message>.*(?:cannot stat|invalid syntax|permission denied).*)'
