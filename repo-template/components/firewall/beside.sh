@@ -1,47 +1,91 @@
 #!/bin/sh
 # Other firewalls of this machine are asked as well as ours. Only what they load at boot can be seen: what is not certain is not told.
-#   beside.sh check [PORT…]  whether one of them lets nobody in where ours does, but for these ports
+#   beside.sh check [PORT…]  whether one of them lets nobody in where ours does, but for these TCP ports
 #   beside.sh takeover       which there are, and what listens here for everyone and would be closed by ours. On stdin, a line each:
 #                            "address ADDRESS" for those that it closes, "port PORT/PROTOCOL" for what it opens. Changes nothing
 set -u
 mode=$1
 shift
 
-# Of a range the first port stands for all.
+interfaces=/etc/windlass/firewall.interfaces
+meshes=$(sed -n 's/^mesh //p' "$interfaces" 2>/dev/null | paste -sd ' ')
+
+# Lines "PORT/PROTOCOL WAY [ADDRESS]" of all that ours lets in. WAY is where clients come in: the interface of a mesh,
+# `outside` for any interface but those, or `any`. Of a range the first port stands for all.
 ports() {
-    sed -n 's/^-A WINDLASS-IN .*--dports\{0,1\} \([^ ]*\) .*-j ACCEPT$/\1/p' "/etc/windlass/firewall.v4" |
-        tr ',' '\n' | sed 's/:.*//' | sort -nu
+    awk -v ssh="${WINDLASS_SSH_PORT:-}/tcp" '
+        $1 == "address" || $1 == "interface" { is_public = 1 }
+        $1 == "private" { sub(/:[0-9]+/, "", $2); private[$2] = 1; print $2, ($4 == "" ? "outside" : $4), $3 }
+        /^-A WINDLASS-IN .*--dports? .*-j ACCEPT$/ {
+            for (i = 1; i < NF; i++) if ($i == "-p") protocol = $(i + 1); else if ($i ~ /^--dports?$/) list = $(i + 1)
+            number = split(list, part, ",")
+            for (i = 1; i <= number; i++) {
+                sub(/:.*/, "", part[i])
+                port = part[i] "/" protocol
+                # Single sources and the worker may come through a mesh.
+                if (is_public && !/ -s / && port != ssh) print port, "outside"
+                else if (!(port in private)) print port, "any"
+            }
+        }' "$interfaces" /etc/windlass/firewall.v4 | while read -r entry way; do
+        case $entry in [0-9]*) ;; *) entry=$(getent services "$entry" | awk '{ print $2 }') ;; esac
+        [ -z "$entry" ] || echo "$entry $way"
+    done | sort -u | sort -n
 }
 
-# accepts PORT CHAIN FILE…: some rule, as iptables-save writes it, lets somebody in.
-accepts() {
-    port=$1 chain=$2
-    shift 2
-    cat "$@" 2>/dev/null | awk -v port="$port" -v chain="$chain" '
+# For awk: whether a rule for an interface applies to `way`. In iptables' words a + stands for any end.
+applies='function applies(name) {
+    if (name == "lo") return 0
+    if (way == "any") return 1
+    if (way != "outside") return name == way || name ~ /[+]$/ && index(way "+", substr(name, 1, length(name) - 1)) == 1
+    if (name ~ /.[+]$/) return !index(" " meshes, " " substr(name, 1, length(name) - 1))
+    return !index(" " meshes " ", " " name " ")
+}'
+
+# accepts PORT/PROTOCOL WAY CHAIN FILE…: some rule, as iptables-save writes it, lets somebody in.
+accepts() (
+    entry=$1 way=$2 chain=$3
+    shift 3
+    cat "$@" 2>/dev/null | awk -v port="${entry%/*}" -v protocol="${entry#*/}" -v way="$way" -v meshes="$meshes" -v chain="$chain" "$applies"'
         $1 != "-A" || $2 !~ chain || !/-j (ACCEPT|ufw-user-limit-accept)/ { next }
-        /--dports? / {
-            sub(/.*--dports? /, "")
-            number = split($1, part, ",")
+        {
+            list = ""
+            for (i = 3; i < NF; i++) {
+                if ($(i - 1) == "!") continue
+                if ($i == "-i" && !applies($(i + 1))) next
+                if ($i == "-p" && $(i + 1) !~ "^(all|" protocol "|" (protocol == "tcp" ? 6 : 17) ")$") next
+                if ($i ~ /^--(ct)?state$/ && $(i + 1) !~ /NEW/) next
+                if ($i ~ /^--dports?$/) list = $(i + 1)
+            }
+            if (list == "" && !/--dst-type/) found = 1
+            number = split(list, part, ",")
             for (i = 1; i <= number; i++) {
                 ends = split(part[i], end, ":")
                 if (end[1] + 0 <= port && port <= end[ends] + 0) found = 1
             }
-            next
         }
-        !/-i lo |-p icmp|state|--dst-type/ { found = 1 }
         END { exit !found }'
+)
+
+# zone_applies FILE WAY: false for a zone that has only other interfaces.
+zone_applies() {
+    awk -F '"' -v way="$2" -v meshes="$meshes" "$applies"'
+        /<source / { found = 1 }
+        /<interface / { is_bound = 1; if (applies($2)) found = 1 }
+        END { exit is_bound && !found }' "$1"
 }
 
-# zones: the files of all zones that an interface may be in, and those of their services.
+# zones WAY: the files of all zones that such an interface may be in, and those of their services.
 zones() {
+    default=$(sed -n 's/^DefaultZone=//p' "/etc/firewalld/firewalld.conf" 2>/dev/null)
     {
-        sed -n 's/^DefaultZone=//p' "/etc/firewalld/firewalld.conf"
+        echo "$default"
         cat /etc/NetworkManager/system-connections/* | sed -n 's/^zone=//p'
         for file in "/etc/firewalld/zones/"*.xml; do basename "$file" .xml; done
     } 2>/dev/null | sort -u | while read -r zone; do
         file=/etc/firewalld/zones/$zone.xml
         if [ ! -e "$file" ]; then file=/usr/lib/firewalld/zones/$zone.xml; fi
         if [ ! -e "$file" ]; then continue; fi
+        if [ "$zone" != "$default" ] && ! zone_applies "$file" "$1"; then continue; fi
         cat "$file"
         sed -n 's/.*<service name="\([^"]*\)".*/\1/p' "$file" | while read -r name; do
             cat "/etc/firewalld/services/$name.xml" 2>/dev/null || cat "/usr/lib/firewalld/services/$name.xml" 2>/dev/null
@@ -49,15 +93,12 @@ zones() {
     done
 }
 
-# Whether one of the lines of `zones` lets somebody in on the port.
+# takes PORT/PROTOCOL: whether one of the lines of `zones` lets somebody in there.
 takes() {
-    grep -oE 'target="ACCEPT"|port="[0-9-]+"' | awk -F '["-]' -v port="$1" '
+    grep -oE 'target="ACCEPT"|<[^>]*>' | grep -E "target=\"ACCEPT\"|protocol=\"${1#*/}\"" |
+        grep -oE 'target="ACCEPT"|port="[0-9-]+"' | awk -F '["-]' -v port="${1%/*}" '
         /^target/ || $2 + 0 <= port && port <= ($3 == "" ? $2 : $3) + 0 { found = 1 }
         END { exit !found }'
-}
-
-closed() {
-    echo "$1 lets nobody in on port $2, which the definitions open: $3"
 }
 
 enabled() { [ -e "/etc/systemd/system/multi-user.target.wants/$1.service" ] || [ -e "/etc/systemd/system/sysinit.target.wants/$1.service" ]; }
@@ -66,30 +107,36 @@ rules=/etc/iptables/rules.v4
 ufw() { grep -qis '^ENABLED=yes' "/etc/ufw/ufw.conf"; }
 saved() { enabled netfilter-persistent && grep -qsE '^:INPUT (DROP|REJECT)|^-A INPUT -j (DROP|REJECT)' "$rules"; }
 
-# closes PORT: says which of them lets nobody in there.
+# closes PORT/PROTOCOL WAY [ADDRESS]: says which of them lets nobody in there.
 closes() {
+    where=$1 for_ufw="allow $1" for_firewalld="--add-port=$1"
+    case $2 in
+    any | outside) if [ -n "${3:-}" ]; then where="$1 of $3" for_ufw="allow to $3 port ${1%/*} proto ${1#*/}"; fi ;;
+    *) where="$1 of $2" for_ufw="allow in on $2" for_firewalld="--zone=trusted --add-interface=$2" ;;
+    esac
+    closed="lets nobody in on port $where, which the definitions open:"
     if ufw && ! grep -qs '^DEFAULT_INPUT_POLICY="ACCEPT"' "/etc/default/ufw" &&
-        ! accepts "$1" '^ufw-(user|before)-input$' "/etc/ufw/user.rules" "/etc/ufw/before.rules"; then
-        closed ufw "$1" "ufw allow $1"
+        ! accepts "$1" "$2" '^ufw-(user|before)-input$' "/etc/ufw/user.rules" "/etc/ufw/before.rules"; then
+        echo "ufw $closed ufw $for_ufw"
     fi
     if enabled firewalld; then
-        known=$(zones)
+        known=$(zones "$2")
         if [ -n "$known" ] && ! printf '%s\n' "$known" | takes "$1"; then
-            closed firewalld "$1" "firewall-cmd --permanent --add-port=$1/tcp"
+            echo "firewalld $closed firewall-cmd --permanent $for_firewalld"
         fi
     fi
     # Where INPUT goes on in chains of its own, they would have to be followed.
     if saved && ! grep -E '^-A INPUT .*-[jg] ' "$rules" | grep -qvE -- '-j (ACCEPT|DROP|REJECT|RETURN|LOG|NFLOG)( |$)' &&
-        ! accepts "$1" '^INPUT$' "$rules"; then
-        closed "$rules" "$1" "add a rule there"
+        ! accepts "$1" "$2" '^INPUT$' "$rules"; then
+        echo "$rules $closed add a rule there"
     fi
 }
 
 check() {
     spared=" $* "
-    for port in $(ports); do
-        case $spared in *" $port "*) ;; *) closes "$port" ;; esac
-    done | grep . && exit 1
+    ports | while read -r entry way address; do
+        case $spared in *" ${entry%/tcp} "*) ;; *) closes "$entry" "$way" "$address" ;; esac
+    done | uniq | grep . && exit 1
     exit 0
 }
 
@@ -134,8 +181,8 @@ takeover() {
         0.0.0.0 | '*' | ::) ;;
         *) printf '%s\n' "$given" | grep -qxF "address $address" || continue ;;
         esac
-        if open "$entry" || [ -n "$(closes "${entry%/*}")" ]; then continue; fi
-        if [ -n "$is_dropping" ] && ! accepts "${entry%/*}" '^INPUT$' "$live"; then continue; fi
+        if open "$entry" || [ -n "$(closes "$entry" any)" ]; then continue; fi
+        if [ -n "$is_dropping" ] && ! accepts "$entry" any '^INPUT$' "$live"; then continue; fi
         echo "${ends:+$ends }port $entry: $program listens there, and the new firewall lets nobody in from outside" \
             "(components.firewall.vars.open in cluster.yaml opens it)"
     done | sort -u

@@ -14,12 +14,15 @@ vars:
   deny: []
   # Networks whose addresses of this node are public; those in others (a VPN's) stay as they are. Empty: the networks
   # where sites are published. What comes in on the interface that has such an address is judged, whatever address
-  # it is for. Where none has it, behind a router, it is the interface that leads out, and private networks stay as they are.
+  # it is for. Where none has it, behind a router, or the node has no such address, it is the interface that leads out,
+  # and private networks stay as they are.
   networks: []
   # Interfaces that are public instead, with all their addresses and for all their neighbours: [eth0]
   interfaces: []
   # Leave it: where sshd listens stands in the node's file, as `ssh.listen`. A port here wins.
   ssh_port: null
+  # Leave it: the rules are written once for each of these, and both files are loaded.
+  families: [v4, v6]
 
 offers:
   # Whatever listens there is not the firewall.
@@ -29,11 +32,9 @@ packages: [iptables, iproute2]
 units: [windlass-firewall]
 
 files:
-  - path: /etc/windlass/firewall.v4
-    template: rules.v4.tera
-    mode: "0600"
-  - path: /etc/windlass/firewall.v6
-    template: rules.v6.tera
+  - each: family in vars.families
+    path: /etc/windlass/firewall.{{ family }}
+    template: rules.tera
     mode: "0600"
   - path: /etc/windlass/firewall.interfaces
     template: interfaces.tera

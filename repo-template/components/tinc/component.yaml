@@ -21,7 +21,7 @@ secrets: [{ name: tinc, make: rsa, each: node }]
 offers:
   # A node at home comes from an address that nobody knows.
   ports: [{ port: ["{{ vars.port }}", "{{ vars.port }}/udp"], for: everyone }]
-  meshes: [{ network: "{{ vars.network }}" }]
+  meshes: [{ network: "{{ vars.network }}", interface: tinc-mesh }]
 
 packages: [tinc, iproute2, iputils-ping]
 units: [windlass-tinc]

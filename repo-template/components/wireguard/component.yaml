@@ -18,7 +18,7 @@ secrets: [{ name: wireguard, make: wireguard, each: node }]
 offers:
   # A node at home comes from an address that nobody knows.
   ports: [{ port: "{{ vars.port }}/udp", for: everyone }]
-  meshes: [{ network: "{{ vars.network }}" }]
+  meshes: [{ network: "{{ vars.network }}", interface: wg-mesh }]
 
 # wireguard-go runs only where the kernel has no WireGuard, as in many containers.
 packages: [wireguard-tools, wireguard-go, iproute2, iputils-ping]

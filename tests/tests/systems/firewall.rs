@@ -187,7 +187,7 @@ fn refused(cluster: &Cluster, vps1: &Node) -> Result<()> {
     set(cluster, "vps1", "{ firewall: { interfaces: [host0] } }")?;
     let said = cluster.says(&["roll", "--yes"])?;
     said.ended(1)
-        .names(&["ufw lets nobody in on port 53"])
+        .names(&["ufw lets nobody in on port 53/udp"])
         .hides("port 80");
     vps1.sh("echo '-A ufw-user-input -j ACCEPT' >>/etc/ufw/user.rules")?;
     roll(cluster)

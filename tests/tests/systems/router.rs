@@ -82,3 +82,74 @@ fn a_name_server_at_home_listens_on_the_address_that_it_has() -> Result<()> {
     assert_eq!(answers(&lab, home, 6001)?, "hello\n", "a neighbour");
     Ok(())
 }
+
+/// Offers in a network whose addresses are not those of RFC 1918.
+const OFFERS: &str = "name: shared
+on: { nodes: [homelab] }
+offers: { ports: [{ port: 6002, on: vpn, for: all }, { port: 6003, on: vpn, for: everyone }] }
+";
+
+/// The machine's address in that network, a global IPv6 address, and programs that listen on all.
+const AT_HOME: &str = "set -e
+ip address add 100.64.0.50/24 dev host0
+ip address add 2001:db8::50/64 dev host0 nodad
+for port in 6000 6001 6002 6003; do
+    systemd-run --quiet socat TCP6-LISTEN:$port,fork,reuseaddr,ipv6only=0 EXEC:'echo hello'
+done";
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_node_without_a_public_address_judges_the_interface_that_leads_out() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
+    let cluster = Cluster::make(&lab)?;
+    let (vps1, homelab) = (lab.node("vps1"), lab.node("homelab"));
+    let home = homelab.ip();
+    homelab.sh(AT_HOME)?;
+    vps1.sh(
+        "ip address add 100.64.0.11/24 dev host0 && ip address add 100.64.0.99/24 dev host0
+        ip address add 2001:db8::99/64 dev host0 nodad",
+    )?;
+    let reaches = |to: &str, port: u16, from: &str| {
+        let ask = format!("socat -u TCP:{to}:{port},bind={from},connect-timeout=2 STDOUT");
+        vps1.sh(&ask).is_ok_and(|said| said == "hello")
+    };
+    let as_node = |port| reaches("100.64.0.50", port, "100.64.0.11");
+    let as_stranger = |port| reaches("100.64.0.50", port, "100.64.0.99");
+    let over_ipv6 = |port| reaches("[2001:db8::50]", port, "[2001:db8::99]");
+    wait_until(SOON, || {
+        (6000..=6003).all(|port| as_stranger(port) && over_ipv6(port))
+    })?;
+
+    let networks = format!("networks: {{ lan: {home}/32, vpn: 100.64.0.0/24,");
+    cluster.replace("cluster.yaml", "networks: {", &networks)?;
+    let at_home = "nodes/homelab.yaml";
+    cluster.replace(at_home, "{ public:", "{ vpn: 100.64.0.50, lan:")?;
+    cluster.replace(at_home, "network: public", "network: lan")?;
+    cluster.replace(at_home, "roles: [", "roles: [web, ")?;
+    cluster.replace(
+        "nodes/vps1.yaml",
+        "{ public:",
+        "{ vpn: 100.64.0.11, public:",
+    )?;
+    cluster.write("components/shared/component.yaml", OFFERS)?;
+    set(&cluster, "homelab", "{ firewall: { open: [6000] } }")?;
+    roll(&cluster)?;
+
+    assert!(as_stranger(6000) && over_ipv6(6000), "6000 is open");
+    assert!(!as_stranger(6001), "6001 is open to everyone");
+    assert!(!over_ipv6(6001), "6001 is open over IPv6");
+    assert_eq!(answers(&lab, home, 6001)?, "hello\n", "a neighbour");
+    assert!(as_node(6002) && !as_stranger(6002), "offered to nodes");
+    assert!(
+        as_stranger(6003) && !over_ipv6(6003),
+        "offered in one network"
+    );
+    let site = |from| {
+        vps1.sh(&format!(
+            "curl -fsS -m 2 --interface {from} http://100.64.0.50:8081/"
+        ))
+    };
+    assert_eq!(site("100.64.0.11")?, "www on homelab");
+    assert!(site("100.64.0.99").is_err(), "the site's port is open");
+    Ok(())
+}
