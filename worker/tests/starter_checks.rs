@@ -119,7 +119,7 @@ async fn a_map_that_names_no_backend_is_refused_with_its_line() -> Result<()> {
 /// iptables accepts them, and the worker could not log in.
 #[tokio::test]
 async fn rules_that_lock_the_worker_out_are_refused() -> Result<()> {
-    let path = "components/firewall/rules.v4.tera";
+    let path = "components/firewall/rules.tera";
     let broken = replaced(
         starter()?,
         path,
@@ -184,5 +184,169 @@ async fn the_zone_for_challenges_is_checked_like_the_others() -> Result<()> {
         .iter()
         .any(|finding| finding.message.contains("acme"));
     assert!(is_found, "{findings:#?}");
+    Ok(())
+}
+
+fn with_file(mut snapshot: Snapshot, path: &str, text: &str) -> Snapshot {
+    let entry = SnapshotEntry::File(text.as_bytes().to_vec().into());
+    snapshot.entries.insert(path.to_owned(), entry);
+    snapshot
+}
+
+/// The starter with WireGuard and Galera on its three VPSs.
+fn with_galera() -> Result<Snapshot> {
+    let mesh = "\nnetworks:\n  mesh: 10.8.0.0/24\n";
+    let mut snapshot = replaced(starter()?, "cluster.yaml", "\nnetworks:\n", mesh)?;
+    for number in 1..=3 {
+        let path = format!("nodes/vps{number}.yaml");
+        let address = format!("\naddresses:\n  mesh: 10.8.0.{number}\n");
+        snapshot = replaced(snapshot, &path, "\naddresses:\n", &address)?;
+        snapshot = replaced(snapshot, &path, "roles: [", "roles: [wireguard, galera, ")?;
+    }
+    Ok(snapshot)
+}
+
+/// Why the snapshot is refused with these variables in cluster.yaml; empty if it is not.
+fn refusal(snapshot: Snapshot, component: &str, vars: &str) -> Result<String> {
+    let set = format!("\ncomponents:\n  {component}: {{ vars: {vars} }}\n");
+    let snapshot = replaced(snapshot, "cluster.yaml", "\ncomponents:\n", &set)?;
+    let error = bundle(&snapshot).err();
+    Ok(error.map(|error| error.to_string()).unwrap_or_default())
+}
+
+#[test]
+fn only_a_boolean_decides_about_sudo() -> Result<()> {
+    let refused = |sudo: &str| {
+        let users = format!("{{ users: [{{ name: tom, sudo: {sudo} }}] }}");
+        refusal(starter()?, "base", &users)
+    };
+    for sudo in ["no", "off", "'false'", "'ALL=(root) /bin/ls'", "1", "[ls]"] {
+        let why = refused(sudo)?;
+        let words = ["tom in cluster.yaml", "write `sudo: false`"];
+        assert!(words.iter().all(|it| why.contains(it)), "{sudo}: {why}");
+    }
+    for sudo in ["true", "false", "null"] {
+        assert_eq!(refused(sudo)?, "");
+    }
+    Ok(())
+}
+
+#[test]
+fn settings_that_galera_relies_on_are_refused_in_every_spelling() -> Result<()> {
+    for (variable, name) in [
+        ("settings", "datadir"),
+        ("settings", "loose-DataDir"),
+        ("settings", "datad"),
+        ("settings", "skip-wsrep-on"),
+        ("live", "datadir"),
+        ("live", "wsrep-cluster-address"),
+    ] {
+        let vars = format!("{{ {variable}: {{ {name}: x }} }}");
+        let why = refusal(with_galera()?, "galera", &vars)?;
+        let words = format!("remove `{name}` from `{variable}` of galera in cluster.yaml");
+        assert!(why.contains(&words), "{vars}: {why}");
+    }
+    let usual = "{ settings: { skip-name-resolve: 1, log_error: x, wsrep_provider_options: x } }";
+    assert_eq!(refusal(with_galera()?, "galera", usual)?, "");
+    Ok(())
+}
+
+/// By default systemd gives up after five starts, which an address that comes late uses up.
+#[test]
+fn units_that_restart_never_give_up() -> Result<()> {
+    let starter = starter()?;
+    let units = starter.entries.keys().filter(|it| it.ends_with(".service"));
+    let mut restarting = 0;
+    for path in units {
+        let unit = String::from_utf8_lossy(starter.file(path).context("no file")?);
+        if unit.contains("\nRestart=") {
+            restarting += 1;
+            let patient = ["\nStartLimitIntervalSec=0\n", "\nRestartSec="];
+            assert!(patient.iter().all(|line| unit.contains(line)), "{path}");
+        }
+    }
+    assert!(restarting > 0);
+    Ok(())
+}
+
+/// What the firewall's check reports on vps1, beside these files of another firewall.
+async fn closed_by(files: &[(&str, &str)]) -> Result<Vec<String>> {
+    let path = "components/firewall/component.yaml";
+    let on_node = "    on: node\n    finding: '(?<message>.+ lets";
+    let mut snapshot = replaced(
+        with_galera()?,
+        path,
+        on_node,
+        "    finding: '(?<message>.+ lets",
+    )?;
+    snapshot = replaced(snapshot, path, "\non: all\n", "\non: { nodes: [vps1] }\n")?;
+    for (number, (on_node, text)) in files.iter().enumerate() {
+        let entry = format!("\nfiles:\n  - {{ path: {on_node}, source: other-{number} }}\n");
+        snapshot = replaced(snapshot, path, "\nfiles:\n", &entry)?;
+        snapshot = with_file(
+            snapshot,
+            &format!("components/firewall/other-{number}"),
+            text,
+        );
+    }
+    let (findings, ..) = checked(&snapshot, &CheckCache::default()).await?;
+    let messages = findings.iter().map(|finding| finding.message.clone());
+    Ok(messages.collect())
+}
+
+fn assert_closed(messages: &[String], expected: &[&str]) {
+    assert_eq!(messages.len(), expected.len(), "{messages:#?}");
+    for words in expected {
+        let is_named = messages.iter().any(|message| message.contains(words));
+        assert!(is_named, "{words}: {messages:#?}");
+    }
+}
+
+#[tokio::test]
+async fn rules_of_ufw_count_for_their_protocol_and_interface() -> Result<()> {
+    let closed_by_ufw = async |rules: &str| {
+        let enabled = ("/etc/ufw/ufw.conf", "ENABLED=yes\n");
+        closed_by(&[enabled, ("/etc/ufw/user.rules", rules)]).await
+    };
+    let tcp = "-A ufw-user-input -p tcp -m multiport --dports 22,53,80,443,8081,51820 -j ACCEPT\n";
+    let udp = "-A ufw-user-input -p udp -m multiport --dports 53,51820 -j ACCEPT\n";
+    let mesh = "-A ufw-user-input -i wg-mesh -j ACCEPT\n";
+    let public = ["ufw allow 53/udp", "ufw allow 51820/udp"];
+    assert_closed(&closed_by_ufw(&[tcp, mesh].concat()).await?, &public);
+    let hint = "4567/tcp of wg-mesh, which the definitions open: ufw allow in on wg-mesh";
+    let private = ["3306/tcp", "4444/tcp", hint, "4568/tcp"];
+    assert_closed(&closed_by_ufw(&[tcp, udp].concat()).await?, &private);
+    // The edge may reach a site's port through the mesh.
+    let all = [&tcp.replace("8081,", ""), udp, mesh].concat();
+    assert_closed(&closed_by_ufw(&all).await?, &[]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn rules_of_firewalld_and_saved_rules_count_for_their_protocol_and_interface() -> Result<()> {
+    let wanted = "/etc/systemd/system/multi-user.target.wants";
+    let public = "<zone>\n<port port=\"22-500\" protocol=\"tcp\"/>\n<port protocol=\"udp\" port=\"53\"/>\n\
+                  <port port=\"51820\" protocol=\"tcp\"/>\n</zone>\n";
+    let trusted = "<zone target=\"ACCEPT\">\n<interface name=\"wg-mesh\"/>\n</zone>\n";
+    let saved = ":INPUT DROP [0:0]\n-A INPUT -i lo -j ACCEPT\n-A INPUT -p tcp -j ACCEPT\n\
+                 -A INPUT -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT\n\
+                 -A INPUT -i wg+ -j ACCEPT\n-A INPUT -p udp -m udp --dport 51820 -j ACCEPT\n";
+    let closed = closed_by(&[
+        (&format!("{wanted}/firewalld.service"), "enabled\n"),
+        ("/etc/firewalld/firewalld.conf", "DefaultZone=public\n"),
+        ("/etc/firewalld/zones/public.xml", public),
+        ("/etc/firewalld/zones/trusted.xml", trusted),
+        (
+            &format!("{wanted}/netfilter-persistent.service"),
+            "enabled\n",
+        ),
+        ("/etc/iptables/rules.v4", saved),
+    ])
+    .await?;
+    let expected = [
+        "firewall-cmd --permanent --add-port=51820/udp",
+        "rules.v4 lets nobody in on port 53/udp",
+    ];
+    assert_closed(&closed, &expected);
     Ok(())
 }
