@@ -4,9 +4,10 @@
 #   inputs     prefixes of paths. A change to such a file makes the suite due.
 #   default    it is part of `make test`, and so runs after every change.
 #   needs      groups of scripts/setup.sh.
-#   image      the lab's base image. Its ignored tests boot machines, or need root otherwise.
+#   image      the lab's base image, or `vm` for the virtual machine's. Its ignored tests boot machines, or need root otherwise.
 #   variable   it is skipped unless this environment variable is set.
 #   debian_13  it also runs on Debian 13, as the suite NAME-13.
+#   on_demand  it is never due, and CI leaves it out. It runs by name, and in `make test-all`.
 
 # Every file below these must be an input of some suite.
 guarded: [repo-template/, tests/tests/, worker/core/src/, worker/node/, worker/src/, worker/tests/]
@@ -191,6 +192,7 @@ suites:
       - worker/node/
       - worker/src/node/
       - worker/src/ports
+      - worker/src/secrets/registry.rs
 
   - name: rolls
     image: core
@@ -207,6 +209,7 @@ suites:
       - worker/core/src/gate
       - worker/core/src/outcome.rs
       - worker/core/src/plan/
+      - worker/core/src/reason/
       - worker/core/src/report/
       - worker/core/src/roll/
       - worker/src/cli/
@@ -246,6 +249,24 @@ suites:
       - worker/src/deploy/moved_nodes.rs
       - worker/src/deploy/zone_serials.rs
       - worker/src/node/
+
+  - name: placement
+    image: core
+    tests:
+      - "windlass-tests::machines machines::once::"
+      - "windlass-tests::machines machines::placement::"
+    inputs:
+      - tests/tests/machines/once.rs
+      - tests/tests/machines/placement.rs
+      - worker/core/src/plan/
+      - worker/src/roll/
+
+  - name: real-kernel
+    image: vm
+    on_demand: true
+    tests:
+      - windlass-tests::real_kernel
+    inputs: [tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel.rs, worker/node/]
 
   - name: recorder
     image: core

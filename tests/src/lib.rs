@@ -29,3 +29,4 @@ pub mod manual;
 pub mod port;
 pub mod series;
 pub mod terminal;
+pub mod vm;

@@ -2,6 +2,8 @@
 
 #[path = "agent/bench.rs"]
 mod bench;
+#[path = "agent/boot.rs"]
+mod boot;
 #[path = "agent/foreign.rs"]
 mod foreign;
 #[path = "agent/going_back.rs"]
@@ -18,6 +20,10 @@ mod login;
 mod logs;
 #[path = "agent/packages.rs"]
 mod packages;
+#[path = "agent/reasons.rs"]
+mod reasons;
+#[path = "agent/secrets.rs"]
+mod secrets;
 #[path = "agent/serials.rs"]
 mod serials;
 #[path = "agent/standing.rs"]

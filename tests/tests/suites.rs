@@ -279,3 +279,24 @@ fn a_mistyped_suite_or_filter_is_an_error() -> Result<()> {
         .names(&["no part 5 of 4"]);
     Ok(())
 }
+
+#[test]
+fn a_suite_on_demand_runs_by_name_and_with_all_but_never_in_ci() -> Result<()> {
+    let project = Project::new()?;
+    let suites = SUITES.replace(
+        "image: members, debian_13: true",
+        "image: vm, on_demand: true",
+    );
+    project.write("tests/suites.yaml", &suites)?;
+    project.script("tests/lab/vm/build.sh", "echo vm >>calls.log")?;
+    project.runs("suites due", &["long"])?.ended(0);
+    project.runs("suites ci 6000", &["long"])?.ended(0);
+    project
+        .runs("suites all", &["database", "quick", "smoke"])?
+        .ended(0);
+    project
+        .runs("suites test --suite database", &["database"])?
+        .ended(0);
+    assert_eq!(project.read("calls.log"), "setup.sh test lab\nvm\n");
+    Ok(())
+}

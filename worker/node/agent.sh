@@ -33,16 +33,21 @@
 #   read                    the stored files whose paths come on stdin, without secret ones
 #   read-secret             the secret ones alone: a worker that lost its disk takes certificates back with it
 #   forget                  removes what Windlass keeps here, but none of the files it manages
-#   deadman TOKEN UNIT      called by the dead-man's timer; recover: called at boot. Both go back
+#   deadman TOKEN UNIT      called by the dead-man's timer: goes back
+#   recover                 goes back from what was interrupted, or is stuck; for a person
+#   boot-files, boot-steps  the same at boot, in two parts: the files before any service starts, the steps afterwards
 #
 # Every answer is lines of "key TAB value"; its last line is "end TAB ok|refused|failed|fenced|busy TAB words".
 #   ok       done, or done already            refused  nothing was changed, and why
 #   failed   it did not work; "phase" tells whether everything went back (rolled-back) or not (stuck)
 #   fenced   a newer roll is at work here     busy     another call is at work here
+# What programs print passes through `scrub`, which puts <secret> in the place of the releases' secrets.
 #
 # What it keeps, in /var/lib/windlass (readable by root only):
-#   releases/DIGEST/        manifest, files/, release.json      current, previous   links into releases/
+#   releases/DIGEST/        manifest, files/, release.json; secrets: what `scrub` replaces; fence: of the turn that
+#                           confirmed it                        current, previous   links into releases/
 #   attempts/TOKEN/         turn (what to do), script/, log, phase, reason, armed (the timer's unit);
+#                           cause: why going back began; a reason that begins with "cancelled: " blames no release
 #                           changed: the paths that change, for the steps, as $WINDLASS_CHANGED
 #                           keep.tar: the files as they were. By hand: tar -C / -xpf keep.tar
 #                           units, links: which units ran, and all links that enable or mask units, as they were;
@@ -57,9 +62,11 @@
 #   adopted/PATH            files that were not ours and were replaced on request
 #   dirs                    directories that this agent made, to be removed when they are empty
 #   held                    links by which installed packages enable their units: not before a release is activated
+#   installing              packages are being installed, or that was interrupted
 #   cluster, lock, journal
 #   rolled-back                 releases that went back here    failed   the whole rolls, as the turn names them
-# Outside of it: windlass-recover.service, and in each directory for a moment `.windlass-new/`.
+# Outside of it: windlass-recover-files.service, windlass-recover.service, /run/windlass*, and in each directory for a
+# moment `.windlass-new/`.
 #
 # How a power cut or kill -9 is survived: `phase` is written to disk before what it names is begun:
 #   staged: nothing has changed · activating, activated: goes back unless confirmed · confirmed
@@ -72,24 +79,28 @@
 set -u
 umask 077
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive
+# After apt, needrestart would restart services that are no part of the turn.
+export NEEDRESTART_SUSPEND=1
 # A lost connection must not stop a change half way.
 trap '' HUP PIPE
 
 root=${WINDLASS_ROOT:-/var/lib/windlass}
 self=$0
 tab='	'
-unit_file=/etc/systemd/system/windlass-recover.service
+unit_dir=/etc/systemd/system
+in_use=/run/windlass-in-use
 policy=/usr/sbin/policy-rc.d
 beside='s,\([^/]*\)$,.windlass-new/\1,S'
 whole='--numeric-owner --acls --xattrs --xattrs-include=*'
 fence='' holder='' cluster='' was='' token='' at='' phase=none base=- target=- combination='' failed='' spared=''
+log_mark=0 quoted='' will_retry=''
 
 # ---- Answers and small state -------------------------------------------------------------------------
 
 end() { # end WORD SENTENCE: the answer's last line
 	ending=$1
 	shift
-	printf 'end\t%s\t%s\n' "$ending" "$([ -z "$*" ] || printf '%s' "$*" | tr '\n\t' '  ')"
+	printf 'end\t%s\t%s\n' "$ending" "$([ -z "$*" ] || printf '%s' "$*" | scrub | tr '\n\t' '  ')"
 	[ "$ending" = ok ]
 	exit
 }
@@ -146,6 +157,112 @@ set_phase() {
 	say "$1"
 }
 
+# ---- Secrets stay on this node -----------------------------------------------------------------------------
+
+# The worker names the secrets that it knows. These are for the others: encoded by a filter, private keys, and those of
+# a release that came without a list. Keys change between digits, small and capital letters more often than names do.
+key_finder='
+function changes(run) { return gsub(/[a-z][A-Z]/, "&", run) + gsub(/[A-Za-z][0-9]/, "&", run) + gsub(/[0-9][A-Za-z]/, "&", run) }
+function consider(word,    runs, count, i, is_key) {
+	if (length(word) < 12) return
+	is_key = word ~ /=$/ && length(word) % 4 == 0 && changes(word) >= 2
+	count = split(word, runs, /[^A-Za-z0-9]+/)
+	for (i = 1; i <= count; i++) {
+		if (length(runs[i]) < 8 || changes(runs[i]) < (runs[i] ~ /^([A-Z][a-z][a-z]+)+$/ ? 6 : 3)) continue
+		is_key = 1
+		if (length(runs[i]) >= 12) print runs[i]
+	}
+	if (is_key) print word
+}
+FNR == 1 { block = "" }
+/^-----BEGIN [A-Z0-9 ]*-----\r?$/ { block = /CERTIFICATE|PUBLIC/ ? "public" : "private"; next }
+/^-----END / { block = ""; next }
+block == "public" { next }
+block == "private" { if (length($1) >= 8) print $1; next }
+{
+	for (rest = $0; match(rest, /:\/\/[^:\/@ ]*:[^\/@ ]+@/); rest = substr(rest, RSTART + RLENGTH)) {
+		value = substr(rest, RSTART + 3, RLENGTH - 4)
+		print substr(value, index(value, ":") + 1)
+	}
+	if (match(tolower($0), /(password|passwd|secret|token)["\047]? *[=:] *["\047]?/)) {
+		value = substr($0, RSTART + RLENGTH)
+		sub(/["\047 \t\r,;&].*/, "", value)
+		if (length(value) >= 8 && value !~ /^[\/$]/) print value
+	}
+	for (rest = $0; match(rest, /[A-Za-z0-9+\/_%-]+=*/); ) {
+		value = substr(rest, RSTART, RLENGTH)
+		rest = substr(rest, RSTART + RLENGTH)
+		consider(value)
+	}
+}'
+
+key_like_words() { # key_like_words RELEASE-DIR: of its secret files
+	sed -n "s,.*${tab}secret\(\,serial\)\{0\,1\}${tab}[^$tab]*$tab/,./,p" "$1/manifest" |
+		(cd "$1/files" && xargs -r -d '\n' awk "$key_finder")
+}
+
+list_secrets() { # of what has arrived; the same release may have been here before, with a list
+	{
+		cat "$in/secrets" "$root/releases/$target/secrets" 2>/dev/null
+		key_like_words "$in"
+	} | sort -u >"$in/secrets.new" && mv -f "$in/secrets.new" "$in/secrets"
+}
+
+known_secrets() { # of every release here: going back prints those of the old one
+	for release in "$root"/releases/* "$root/incoming"; do
+		if [ -f "$release/secrets" ]; then
+			cat "$release/secrets"
+		elif [ -f "$release/manifest" ]; then
+			key_like_words "$release"
+		fi
+	done 2>/dev/null
+}
+
+# Reads secrets, a line with a tab, and the text. It looks each place of the text up by its first four bytes, so that the
+# keys of a thousand certificates cost little more than reading them; `grep -F` takes longer to prepare for as many.
+scrubber='
+!in_text {
+	if ($0 == "\t") in_text = 1
+	else if (length($0) >= 4) {
+		secret[$0]
+		start = substr($0, 1, 4)
+		if (!((start, length($0)) in sized)) sizes[start] = sizes[start] " " length($0)
+		sized[start, length($0)]
+		any = 1
+	}
+	next
+}
+{
+	if (lines++) printf "\n"
+	last = length($0) < left ? length($0) : left
+	shown = 1
+	for (i = 1; any && i <= last; i++) {
+		if (!(substr($0, i, 4) in sizes)) continue
+		for (n = split(sizes[substr($0, i, 4)], size, " "); n > 0; n--) {
+			found = substr($0, i, size[n])
+			if (!(found in secret) || i + length(found) <= shown) continue
+			if (i >= shown) printf "%s<secret>", substr($0, shown, i - shown)
+			shown = i + length(found)
+		}
+	}
+	if (shown <= last) printf "%s", substr($0, shown, last - shown + 1)
+	left -= length($0) + 1
+	if (left < 0) exit
+}'
+
+scrub() ( # scrub [BYTES]: so many bytes of stdin without secrets; one that begins within them is replaced as a whole
+	bytes=${1:-262144}
+	# No secret is longer than 64 KiB. The dot keeps newlines at the end.
+	text=$(head -c "$((bytes + 65536))" | tr -d '\000' && echo .)
+	[ "$text" != . ] || exit 0
+	{ known_secrets && printf '\t\n%s\n' "${text%.}"; } 2>/dev/null | awk -v left="$bytes" "$scrubber" ||
+		printf '(not shown: awk failed, so secrets cannot be left out)'
+)
+
+scrub_end() { # scrub_end BYTES: the end of stdin. A line that was cut is left out: half a secret would not be found
+	{ echo && cat; } | tail -c 262144 | sed 1d | scrub | tail -c "$1"
+}
+
 # ---- Who may act --------------------------------------------------------------------------------------
 
 lock() { # lock [SECONDS]: one call at a time; children are not given the lock
@@ -153,6 +270,7 @@ lock() { # lock [SECONDS]: one call at a time; children are not given the lock
 		end failed "cannot write to $root: $(last_words)"
 	exec 9>>"$root/lock"
 	flock ${1:+-w "$1"} 9 || end busy "another call has been at work on this node for ${1-} seconds"
+	true >"$in_use"
 	restore_policy
 }
 
@@ -639,20 +757,34 @@ units_to() { # units_to VERB SYSTEMCTL-ARGUMENTS…: for the units with this ver
 
 # ---- Steps, and going back -------------------------------------------------------------------------------
 
+mark_log() { # what is logged from here on belongs to what is done next
+	log_mark=$(stat -c %s "$at/log" 2>/dev/null) || log_mark=0
+}
+
+fail() { # fail WORDS: sets $failed, and $quoted to the bytes of the log since the mark. The first failure stands
+	say "failed: $1"
+	[ -z "$failed" ] || return 0
+	failed=$1 quoted=$log_mark
+	mark_log
+	quoted=$quoted-$log_mark
+}
+
 steps() { # steps KIND: runs the turn's commands of this kind in order; says in $failed what failed
-	failed=''
+	failed='' quoted=''
 	while IFS=$tab read -r key kind number limit label; do
 		[ "$key" = step ] && [ "$kind" = "$1" ] || continue
 		case " $spared" in *" $number "*) continue ;; esac
 		say "$kind $number: $label"
+		mark_log
 		# `timeout` holds the lock as long as the step runs, even if this shell is killed; the step does not.
 		WINDLASS_CHANGED=$at/changed timeout -k 5 "$limit" sh -c 'exec 9>&-; exec sh -eu "$1"' step "$at/script/$kind-$number" \
 			</dev/null >>"$at/log" 2>&1
 		code=$?
-		[ "$code" != 0 ] || continue
-		failed="$label: exit status $code"
-		[ "$code" != 124 ] || failed="$label: not done within $limit seconds"
-		say "failed: $failed"
+		case $code in
+		0) continue ;;
+		124) fail "$label: not done within $limit seconds" ;;
+		*) fail "$label: exit status $code" ;;
+		esac
 		# Going back, each service gets its chance.
 		[ "$kind" = backward ] || return 1
 	done <"$at/turn"
@@ -677,33 +809,60 @@ disarm() {
 	rm -f "$at/armed"
 }
 
-go_back() { # go_back REASON: as it was before this attempt. Every part of it may be repeated
+is_blameless() { # is_blameless REASON: someone stopped the roll, or the worker died. That says nothing against the release
+	case $1 in 'cancelled: '*) ;; *) return 1 ;; esac
+}
+
+put_reason() { # put_reason FILE REASON: without secrets, and as blameless as it was
+	prefix=''
+	! is_blameless "$2" || prefix='cancelled: '
+	put "$1" "$prefix$(printf %s "${2#"$prefix"}" | scrub)"
+}
+
+begin_going_back() { # begin_going_back REASON: sets $cause. The first reason stands, whoever goes on after an interruption
 	rm -f "$at/reserve"
-	put "$at/reason" "$1" && set_phase rolling-back || return 1
+	if [ ! -s "$at/cause" ]; then
+		cause=$1
+		# An older agent began it.
+		case $phase in rolling-back | stuck) [ ! -s "$at/reason" ] || cause=$(cat "$at/reason") ;; esac
+		put_reason "$at/cause" "$cause" || return 1
+	fi
+	cause=$(cat "$at/cause") && put "$at/reason" "$cause" && set_phase rolling-back
+}
+
+undo() { # files, steps and units; says in $failed what failed first
+	mark_log
 	if put_back 2>>"$at/log" && note_going; then
 		spare
 		steps backward
 		spared=''
-		restore_units >>"$at/log" 2>&1 ||
-			failed="${failed:+$failed; }units are not as before: $(told_verbs)"
+		mark_log
+		restore_units >>"$at/log" 2>&1 || fail "units are not as before: $(told_verbs)"
 	else
-		failed='putting the files back'
+		fail 'putting the files back'
 	fi
-	if [ -n "$failed" ]; then
-		put "$at/reason" "$1; going back failed: $failed"
+	[ -z "$failed" ]
+}
+
+go_back() { # go_back REASON: as it was before this attempt. Every part of it may be repeated
+	failed='' quoted=''
+	begin_going_back "$1" || {
+		failed="cannot write to $root"
+		return 1
+	}
+	undo || {
+		[ -z "$will_retry" ] || return 1
+		put "$at/reason" "$cause; going back failed: $(printf %s "$failed" | scrub)"
 		set_phase stuck
 		return 1
-	fi
+	}
 	[ ! -f "$at/release.old" ] || save "$root/releases/$target/release.json" <"$at/release.old"
+	restore_fence
 	point current "$base" && get "$at/previous" && point previous "${got:--}" && rm -f "$root/confirmed"
-	# Someone stopped the roll, or the worker died: that says nothing against the release.
-	case $1 in
-	cancelled*) ;;
-	*)
+	if ! is_blameless "$cause"; then
 		note rolled-back "$target"
 		[ -z "$combination" ] || note failed "$combination"
-		;;
-	esac
+	fi
 	sync -f "$root"
 	set_phase rolled-back || return 1
 	disarm
@@ -749,8 +908,10 @@ put_back() {
 }
 
 failed_back() { # failed_back WHAT: the end of an activation that did not work
-	what=$1
-	go_back "$what" || true
+	what=$1 first_quoted=$quoted
+	# A step may have any label.
+	! is_blameless "$what" || what="failed: $what"
+	if go_back "$what"; then quoted=$first_quoted; else what="$what; going back failed: $failed"; fi
 	tell_log
 	printf 'phase\t%s\n' "$phase"
 	end failed "$what"
@@ -761,20 +922,22 @@ failed_back() { # failed_back WHAT: the end of an activation that did not work
 restore_policy() { # also after an installation that was killed
 	[ -e "$root/policy-rc.d.ours" ] || return 0
 	hold_links
-	if [ -e "$root/policy-rc.d.kept" ]; then mv -f "$root/policy-rc.d.kept" "$policy"; else rm -f "$policy"; fi
-	rm -f "$root/policy-rc.d.ours"
+	if [ -e "$root/policy-rc.d.kept" ]; then cp -p "$root/policy-rc.d.kept" "$policy"; else rm -f "$policy"; fi
+	# With all that the packages' scripts wrote.
+	sync -f /etc /usr /var "$root"
+	rm -f "$root/policy-rc.d.ours" "$root/policy-rc.d.kept"
 }
 
 hold_services() { # nothing starts before its configuration is there
-	links | save "$root/links" || return 1
-	[ ! -e "$policy" ] || cp -p "$policy" "$root/policy-rc.d.kept" || return 1
-	true >"$root/policy-rc.d.ours" || return 1
+	links | save "$root/links" && rm -f "$root/policy-rc.d.kept" || return 1
+	[ ! -e "$policy" ] || { cp -p "$policy" "$root/policy-rc.d.kept" && sync "$root/policy-rc.d.kept"; } || return 1
+	put "$root/policy-rc.d.ours" '' || return 1
 	printf '#!/bin/sh\n# Windlass is installing packages.\nexit 101\n' >"$policy" && chmod 755 "$policy"
 }
 
 hold_links() { # nor does it after a reboot: what enables it comes with the release
 	links | join -t "$tab" -v 2 "$root/links" - >"$scratch/new-links"
-	cat "$scratch/new-links" >>"$root/held"
+	cat "$scratch/new-links" >>"$root/held" && sync "$root/held" "$root"
 	cut -f 1 "$scratch/new-links" | xargs -r -d '\n' rm -f
 	rm -f "$root/links"
 }
@@ -792,21 +955,40 @@ install_packages() { # install_packages TURN
 	sed -n "s/^package$tab//p" "$1" | sort -u >"$scratch/packages"
 	xargs -r dpkg-query -W -f '${db:Status-Abbrev}\t${Package}\n' <"$scratch/packages" 2>/dev/null |
 		sed -n "s/^.i $tab//p" | sort -u | comm -23 "$scratch/packages" - >"$scratch/missing"
+	[ ! -e "$root/installing" ] || finish_installation
 	[ -s "$scratch/missing" ] || return 0
 	say "installing $(tr '\n' ' ' <"$scratch/missing")"
+	# What somebody else has left half done is theirs to finish.
+	ours=yes
+	[ -e "$root/installing" ] || dpkg_is_settled || ours=''
+	put "$root/installing" "$token" || unwritable
 	hold_services || end failed "cannot write $policy"
-	apt_install || { timeout -k 10 300 apt-get -q update && apt_install; } >>"$scratch/apt" 2>&1
+	apt_install <"$scratch/missing" || { timeout -k 10 300 apt-get -q update && apt_install <"$scratch/missing"; } >>"$scratch/apt" 2>&1
 	code=$?
 	restore_policy
+	[ -n "$ours" ] && ! dpkg_is_settled || rm -f "$root/installing"
 	[ "$code" = 0 ] && return 0
-	printf 'log\t%s\n' "$(tail -n 20 "$scratch/apt" | base64 -w 0)"
+	printf 'log\t%s\n' "$(tail -n 20 "$scratch/apt" | scrub_end 16384 | base64 -w 0)"
 	end failed "installing $(tr '\n' ' ' <"$scratch/missing"): $(grep '^E:' "$scratch/apt" | tail -n 2)"
 }
 
-apt_install() {
+dpkg_is_settled() { # dpkg's journal is empty, and no package is half way
+	[ -z "$(find /var/lib/dpkg/updates -name '[0-9]*')" ] && ! dpkg-query -W -f '${db:Status-Abbrev}\n' | grep -qE '^.([HUFWt]|.R)'
+}
+
+finish_installation() { # one of ours that was interrupted. If this fails, apt says why when a package is missing
+	say "finishing an interrupted installation"
+	hold_services || end failed "cannot write $policy"
+	timeout -k 10 900 dpkg --force-confdef --force-confold --configure -a </dev/null 9>&- >"$scratch/apt" 2>&1
+	# What was not unpacked yet, or only half.
+	dpkg_is_settled || apt_install --fix-broken --no-remove </dev/null
+	restore_policy
+	! dpkg_is_settled || rm -f "$root/installing"
+}
+
+apt_install() { # apt_install [OPTION…]: the packages on stdin
 	xargs timeout -k 10 900 apt-get -q -y --no-install-recommends -o DPkg::Lock::Timeout=60 \
-		-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install \
-		<"$scratch/missing" 9>&- >"$scratch/apt" 2>&1
+		-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@" install 9>&- >"$scratch/apt" 2>&1
 }
 
 # ---- Files with a URL: the release says where, and the manifest gets the digest of what came --------------
@@ -876,6 +1058,9 @@ ask() { # ask SCRIPT: sets said, or fails
 	timeout -k 2 30 sh -eu "$1" </dev/null >"$scratch/said" 2>"$scratch/err" 8>&- 9>&-
 	code=$?
 	said=$(tail -c 4096 "$scratch/said" | grep -a . | tail -n 1)
+	# The worker compares ids and names, so an answer stays as it is. Any other line is only shown.
+	printf '%s\n' "$said" | grep -qaxE '\s*(none|out|in)(\s+(id=\S+|position=[0-9]+|members=\S*))*\s*' ||
+		said=$(grep -a . "$scratch/said" | tail -n 1 | scrub 4096)
 	[ "$code" != 124 ] || echo "no answer within 30 seconds" >"$scratch/err"
 	[ "$code" = 0 ] || [ -s "$scratch/err" ] || echo "exit status $code" >"$scratch/err"
 	[ "$code" = 0 ]
@@ -903,7 +1088,7 @@ verb_state() { # verb_state NAME UNIT…
 	if ask "$scratch/state"; then
 		printf 'said\t%s\n' "$(printf %s "$said" | base64 -w 0)"
 	else
-		printf 'silent\t%s\n' "$(last_words | cut -c 1-300 | base64 -w 0)"
+		printf 'silent\t%s\n' "$(last_words | scrub 300 | base64 -w 0)"
 	fi
 	systemctl is-active -- "$@" | grep -qvE '^(active|activating|reloading)$' || printf 'runs\tyes\n'
 	! roll_is_near || printf 'roll\tyes\n'
@@ -983,15 +1168,17 @@ job_steps() {
 	true >"$scratch/changed"
 	while IFS=$tab read -r _ number limit label; do
 		say "$name: $label"
+		mark_log
 		WINDLASS_CHANGED=$scratch/changed timeout -k 5 "$limit" \
 			sh -c 'exec 8>&- 9>&-; while IFS= read -r own; do export "$own"; done <"$1/variables"; exec sh -eu "$1/script/$2"' \
 			step "$in" "$number" <"$in/input" >>"$printed" 2>>"$at/log"
 		code=$?
-		[ "$code" != 0 ] || continue
-		failed="$label: exit status $code"
-		[ "$code" != 124 ] || failed="$label: not done within $limit seconds"
-		[ "$code" != 75 ] || failed="$label: not yet"
-		say "failed: $failed"
+		case $code in
+		0) continue ;;
+		75) fail "$label: not yet" ;;
+		124) fail "$label: not done within $limit seconds" ;;
+		*) fail "$label: exit status $code" ;;
+		esac
 		return 1
 	done <"$scratch/steps"
 }
@@ -1053,7 +1240,7 @@ verb_inspect() { # stdin: files ("path TAB sha256 TAB secret|-"), questions ("nu
 		[ "$secret" = - ] && [ -f "$path" ] && [ "$(stat -Lc %s "$path")" -le 65536 ] && grep -qI '' "$path" || continue
 		# What others on this machine may not read is shown to nobody, and no line that may hold a password.
 		case $(stat -Lc %a "$path") in *[4567]) ;; *) continue ;; esac
-		printf 'text\t%s\t%s\n' "$path" "$(sed -E "/$confidential/I s/.*/(not shown: it may hold a password)/" "$path" | base64 -w 0)"
+		printf 'text\t%s\t%s\n' "$path" "$(sed -E "/$confidential/I s/.*/(not shown: it may hold a password)/" "$path" | scrub | base64 -w 0)"
 	done
 	[ ! -s "$in/questions" ] || unshare -m --propagation private sh "$self" asked "$in" 2>"$scratch/err" ||
 		end failed "cannot look at this machine: $(last_words)"
@@ -1081,7 +1268,7 @@ verb_asked() { # verb_asked DIR
 			code=$?
 			echo "$code" >"$scratch/code"
 			[ "$code" = 0 ] || tail -n 3 "$scratch/err"
-		} | { head -c 65536 && cat >/dev/null; } | base64 -w 0)
+		} | { scrub 65536 && cat >/dev/null; } | base64 -w 0)
 		answer_exit "answer$tab$number" "$output"
 	done <"$1/questions"
 	exit 0
@@ -1113,6 +1300,7 @@ verb_stage() { # verb_stage TOKEN
 	try "cannot unpack the release" tar -C "$in" -xzf - --no-same-owner --no-same-permissions
 	verify
 	read_turn "$in/turn"
+	list_secrets || unwritable
 	install_packages "$in/turn"
 	fetch_files
 	dress
@@ -1152,13 +1340,15 @@ shelve() { # moves what has arrived to where it counts
 	if [ "$got" != "$target" ]; then
 		rm -rf "$root/releases/$target.old"
 		mkdir "$in/release"
-		mv "$in/manifest" "$in/release.json" "$in/files" "$in/release/"
+		mv "$in/manifest" "$in/release.json" "$in/files" "$in/secrets" "$in/release/"
+		[ ! -f "$root/releases/$target/fence" ] || save "$in/release/fence" <"$root/releases/$target/fence"
 		[ ! -d "$root/releases/$target" ] || mv "$root/releases/$target" "$root/releases/$target.old"
 		try "cannot keep the release" mv "$in/release" "$root/releases/$target"
 		rm -rf "$root/releases/$target.old"
 	else
 		# What it says of itself may be new (the node's name), and counts from the confirmation on.
 		rm -rf "$in/manifest" "$in/files"
+		try "cannot keep the release" mv -f "$in/secrets" "$root/releases/$target/"
 	fi
 	rm -rf "$at"
 	try "cannot keep the attempt" mv "$in" "$at"
@@ -1166,21 +1356,44 @@ shelve() { # moves what has arrived to where it counts
 
 install_recover() { # at boot: go back if the machine went down before the release was confirmed
 	ln -sfn "$self" "$root/agent.new" && mv -fT "$root/agent.new" "$root/agent"
-	text="# Written by Windlass. It waits for no service and none waits for it, so that it may restart any.
+	# Every start of a service starts what sysinit.target wants and lacks, also in a turn: hence the condition.
+	install_unit windlass-recover-files.service sysinit.target "# Written by Windlass. No service may start with files that were not confirmed.
+[Unit]
+Description=Put back the files of the last confirmed Windlass release
+DefaultDependencies=no
+ConditionPathExists=!$in_use
+ConditionPathExists=$root/agent
+After=local-fs.target
+Wants=network-pre.target
+Before=sysinit.target network-pre.target windlass-firewall.service shutdown.target
+Conflicts=shutdown.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+TimeoutStartSec=5min
+Environment=WINDLASS_ROOT=$root
+ExecStart=/bin/sh $root/agent boot-files"
+	install_unit windlass-recover.service multi-user.target "# Written by Windlass. No service waits for it, so that it may restart any.
 [Unit]
 Description=Go back to the last confirmed Windlass release
 RequiresMountsFor=$root
 [Service]
 Type=simple
 Environment=WINDLASS_ROOT=$root
-ExecStart=/bin/sh $root/agent recover
-KillMode=process
+ExecStart=/bin/sh $root/agent boot-steps
+KillMode=process"
+	[ -s "$scratch/enable" ] || return 0
+	xargs systemctl enable -q <"$scratch/enable" 2>"$scratch/err" && sync -f "$unit_dir" 2>>"$scratch/err" ||
+		end failed "cannot enable windlass-recover.service: $(last_words)"
+}
+
+install_unit() { # install_unit NAME WANTED-BY TEXT: unless it is there and enabled; adds it to $scratch/enable
+	text="$3
 [Install]
-WantedBy=multi-user.target"
-	[ ! -f "$unit_file" ] || [ "$(cat "$unit_file")" != "$text" ] || return 0
-	(umask 022 && printf '%s\n' "$text" >"$unit_file.new" && mv -f "$unit_file.new" "$unit_file") 2>"$scratch/err" &&
-		systemctl enable -q windlass-recover.service 2>>"$scratch/err" ||
-		end failed "cannot install windlass-recover.service: $(last_words)"
+WantedBy=$2"
+	[ ! -L "$unit_dir/$2.wants/$1" ] || [ "$(cat "$unit_dir/$1" 2>/dev/null)" != "$text" ] || return 0
+	(umask 022 && put "$unit_dir/$1" "$text") 2>"$scratch/err" || end failed "cannot install $1: $(last_words)"
+	printf '%s\n' "$1" >>"$scratch/enable"
 }
 
 tidy() { # releases and attempts that nothing refers to
@@ -1195,7 +1408,9 @@ tidy() { # releases and attempts that nothing refers to
 		case "$kept$releases" in *" ${path##*/} "*) ;; *) rm -rf "$path" ;; esac
 	done
 	[ ! -d "$root/fetched" ] || find "$root/fetched" -type f -links 1 -delete
-	for path in "$root"/agent-*; do [ "$path" = "$self" ] || rm -f "$path"; done
+	# Another version may have staged, and is then the one that a boot calls.
+	linked=$(readlink "$root/agent")
+	for path in "$root"/agent-*; do [ "$path" = "$self" ] || [ "$path" = "$linked" ] || rm -f "$path"; done
 	[ "$(wc -l <"$root/journal")" -lt 20000 ] || { tail -n 10000 "$root/journal" >"$root/journal.new" && mv -f "$root/journal.new" "$root/journal"; }
 }
 
@@ -1213,6 +1428,8 @@ verb_check() {
 verb_inside() {
 	load "$1"
 	lists && mount -t tmpfs -o mode=1777 windlass /tmp && mkdir -m 700 /tmp/.windlass || exit 1
+	# The caller is still in the node's network namespace, but a check cannot see its process.
+	true >/tmp/.windlass/net && mount --bind "/proc/$PPID/ns/net" /tmp/.windlass/net || exit 1
 	while read -r dir; do
 		while [ ! -d "$dir/" ]; do dir=${dir%/*}; done
 		printf '%s/\n' "$dir"
@@ -1251,9 +1468,9 @@ run_checks() { # one process namespace each: nothing that a check starts outlive
 		[ ! -d "$script.d" ] || cp -R "$script.d/." .
 		output=$({
 			timeout -k 2 "$limit" env -i PATH="$PWD:$PATH" HOME=/root LC_ALL=C.UTF-8 WINDLASS_SSH_PORT="$arrived" \
-				unshare -p -f --mount-proc --kill-child sh -eu "$script" </dev/null 2>&1
+				WINDLASS_NODE_NETNS=/tmp/.windlass/net unshare -p -f --mount-proc --kill-child sh -eu "$script" </dev/null 2>&1
 			echo $? >"$scratch/code"
-		} | { head -c 65536 && cat >/dev/null; } | base64 -w 0)
+		} | { scrub 65536 && cat >/dev/null; } | base64 -w 0)
 		answer_exit "check$tab$number" "$output"
 	done <"$at/turn"
 }
@@ -1267,7 +1484,7 @@ answer_exit() { # answer_exit KEY OUTPUT
 verb_drain() {
 	guard
 	load "$2"
-	[ "$1" = undrain ] || { note_units && true >"$at/drained"; } || unwritable
+	[ "$1" = undrain ] || { note_units && cat /proc/sys/kernel/random/boot_id >"$at/drained"; } || unwritable
 	steps "$1" || {
 		tell_log
 		end failed "$failed"
@@ -1300,7 +1517,11 @@ verb_activate() { # verb_activate TOKEN SECONDS
 	prepare
 	arm "$2" || end failed "cannot arm the dead-man: systemd-run failed"
 	set_phase activating || unwritable
-	change_files 2>>"$at/log" || failed_back "putting the files in place: $(tail -n 1 "$at/log")"
+	mark_log
+	change_files 2>>"$at/log" || {
+		fail 'putting the files in place'
+		failed_back "$failed: $(quoted_log | tail -n 1)"
+	}
 	steps forward || failed_back "$failed"
 	changed_links "$at/links" | save "$at/relinked" || failed_back "cannot write to $root"
 	# The worker's time to come back begins now, however long the steps took.
@@ -1360,6 +1581,19 @@ rename_release() { # the release says what this attempt calls it; what it said b
 	save "$own" <"$at/release.json"
 }
 
+note_fence() { # it tells which node has the newest release. A turn may confirm the release that is in force already
+	get "$root/releases/$target/fence"
+	[ "$target" != "$base" ] || [ -f "$at/fence.old" ] || put "$at/fence.old" "$got" || return 1
+	get "$at/fence"
+	put "$root/releases/$target/fence" "$got"
+}
+
+restore_fence() {
+	[ -f "$at/fence.old" ] || return 0
+	get "$at/fence.old"
+	if [ -n "$got" ]; then put "$root/releases/$target/fence" "$got"; else rm -f "$root/releases/$target/fence"; fi
+}
+
 verb_confirm() {
 	guard
 	load "$1"
@@ -1367,8 +1601,9 @@ verb_confirm() {
 	confirmed) ;;
 	activated)
 		refuse_same_connection
-		rm -f "$at/reserve" "$root/held"
+		rm -f "$at/reserve" "$at/cause" "$root/held"
 		[ ! -f "$at/release.json" ] || rename_release || unwritable
+		note_fence || unwritable
 		put "$root/confirmed" "$token" && point previous "$base" && point current "$target" && sync -f "$root" &&
 			set_phase confirmed || unwritable
 		clear_name
@@ -1390,10 +1625,7 @@ verb_rollback() { # verb_rollback TOKEN REASON
 	staged)
 		retire "$2"
 		# It had no turn, or its drain failed: the roll went back all the same.
-		case $2 in
-		cancelled*) ;;
-		*) [ -z "$combination" ] || note failed "$combination" ;;
-		esac
+		is_blameless "$2" || [ -z "$combination" ] || note failed "$combination"
 		;;
 	confirmed)
 		refuse_beside_another "$token"
@@ -1411,9 +1643,9 @@ verb_rollback() { # verb_rollback TOKEN REASON
 
 retire() { # retire REASON: an attempt that has changed nothing
 	leave_no_trace
-	put "$at/reason" "$1" && set_phase rolled-back || {
+	put_reason "$at/reason" "$1" && set_phase rolled-back || {
 		make_room
-		put "$at/reason" "$1" && set_phase rolled-back
+		put_reason "$at/reason" "$1" && set_phase rolled-back
 	} || unwritable
 	disarm
 }
@@ -1457,8 +1689,7 @@ verb_deadman() { # verb_deadman TOKEN UNIT: a timer that was replaced by a later
 	end ok "$phase"
 }
 
-verb_recover() {
-	lock
+is_unfinished() { # loads the latest attempt: whether it must go back, and in $why the reason
 	get "$root/attempt"
 	[ -n "$got" ] && [ -f "$root/attempts/$got/phase" ] || end ok "there is nothing to do"
 	load "$got"
@@ -1466,12 +1697,46 @@ verb_recover() {
 	case $phase in
 	activated)
 		systemctl -q is-active "${got:-none}.timer" && end ok "the dead-man is armed"
-		back_or_stuck "the node went down before the release was confirmed"
+		why="the node went down before the release was confirmed"
 		;;
-	activating) back_or_stuck "the activation was interrupted" ;;
-	rolling-back | stuck) back_or_stuck "going back was interrupted" ;;
-	staged) leave_no_trace ;;
+	activating) why="the activation was interrupted" ;;
+	rolling-back | stuck) why="going back was interrupted" ;;
+	*) return 1 ;;
 	esac
+}
+
+verb_recover() {
+	lock
+	if is_unfinished; then back_or_stuck "$why"; elif [ "$phase" = staged ]; then leave_no_trace; fi
+	end ok "$phase"
+}
+
+verb_boot_files() { # every service waits for this, so it waits for none
+	lock 60
+	# An interrupted installation had enabled these, and the boot was planned before their links were taken away.
+	[ ! -s "$scratch/new-links" ] || sed -n "s,^[^$tab]*\.wants/\([^$tab]*\).*,\1,p" "$scratch/new-links" |
+		xargs -r -d '\n' systemctl --no-block stop --
+	is_unfinished || end ok "$phase"
+	begin_going_back "$why" && put_back 2>>"$at/log" || end failed "cannot put the files back; windlass-recover.service tries again"
+	! grep -q /systemd/ "$scratch/change" || systemctl daemon-reload
+	end ok "$phase"
+}
+
+verb_boot_steps() {
+	# A step cannot reload a service that is still starting.
+	timeout 120 systemctl is-system-running --wait >/dev/null
+	# What a service needs may come late: an address, another machine.
+	for pause in ${WINDLASS_BOOT_PAUSES:-5 10 20 40 80 160} ''; do
+		lock
+		is_unfinished || break
+		will_retry=$pause
+		if [ -z "$pause" ]; then back_or_stuck "$why"; else go_back "$why"; fi && break
+		say "trying again in $pause seconds"
+		exec 9>&-
+		sleep "$pause"
+	done
+	# A worker may have come since the boot, and taken the node out of service for its turn.
+	[ "$phase" != staged ] || grep -qsxFf /proc/sys/kernel/random/boot_id "$at/drained" || leave_no_trace
 	end ok "$phase"
 }
 
@@ -1480,7 +1745,7 @@ verb_run() { # verb_run SECONDS
 	output=$({
 		timeout -k 2 "$1" sh -eu "$scratch/script" </dev/null 2>&1
 		echo $? >"$scratch/code"
-	} | head -c 65536 | base64 -w 0)
+	} | scrub 65536 | base64 -w 0)
 	answer_exit exit "$output"
 	end ok
 }
@@ -1505,8 +1770,12 @@ without_requests() {
 			-e "$asked.*$answered" -e "$answered.*$asked"
 }
 
-tell_log() { # what the steps printed
-	[ ! -f "$at/log" ] || printf 'log\t%s\n' "$(without_requests <"$at/log" | tail -c 16384 | base64 -w 0)"
+quoted_log() { # what the step printed that failed
+	tail -c "+$((${quoted%-*} + 1))" "$at/log" | head -c "$((${quoted#*-} - ${quoted%-*}))"
+}
+
+tell_log() {
+	[ -z "$quoted" ] || printf 'log\t%s\n' "$(quoted_log 2>/dev/null | without_requests | scrub_end 16384 | base64 -w 0)"
 }
 
 # What programs write to their standard output is filed as `info`, and may be a stack trace. Those that know syslog say
@@ -1518,7 +1787,7 @@ verb_logs() { # verb_logs UNIT LINES
 	printf 'log\t%s\n' "$(journalctl -q -u "$1" -n 20000 --since "@$since" --no-pager -o short-iso \
 		_TRANSPORT=stdout + _TRANSPORT=journal + \
 		_TRANSPORT=syslog PRIORITY=0 PRIORITY=1 PRIORITY=2 PRIORITY=3 PRIORITY=4 2>/dev/null |
-		without_requests | count_equal | tail -n "$2" | tail -c 65536 | base64 -w 0)"
+		without_requests | count_equal | tail -n "$2" | scrub_end 65536 | base64 -w 0)"
 	end ok
 }
 
@@ -1566,8 +1835,10 @@ verb_read() { # verb_read '!p'|p: secret files are left out (!p), or nothing els
 verb_forget() {
 	guard
 	refuse_beside_another ''
-	systemctl disable -q windlass-recover.service 2>/dev/null
-	rm -f "$unit_file"
+	for unit in windlass-recover-files.service windlass-recover.service; do
+		systemctl disable -q --now "$unit" 2>/dev/null
+		rm -f "$unit_dir/$unit"
+	done
 	find "$root" -mindepth 1 -maxdepth 1 ! -name lock -exec rm -rf {} +
 	end ok
 }
@@ -1590,6 +1861,8 @@ main() {
 	case $verb in
 	status | inspect | listening | claim | forget | recover | job) "verb_$verb" ;;
 	glance) verb_status glance ;;
+	boot-files) verb_boot_files ;;
+	boot-steps) verb_boot_steps ;;
 	state) verb_state "$@" ;;
 	read) verb_read '!p' ;;
 	read-secret) verb_read p ;;

@@ -67,6 +67,12 @@ impl Bench {
         self.node().sh(script).unwrap()
     }
 
+    /// Kills the node and boots it again.
+    pub fn cut_power(&self) {
+        self.node().kill().unwrap();
+        self.node().start().unwrap();
+    }
+
     pub async fn status(&self) -> NodeState {
         self.nodes.status(&self.name).await.unwrap()
     }

@@ -117,5 +117,5 @@ async fn forgetting_a_node_keeps_its_files() {
     assert_eq!(bench.read(OLD), "old\n");
     let state = bench.status().await;
     assert_eq!((state.fence, state.cluster, state.current), (0, None, None));
-    assert!(!bench.exists("/etc/systemd/system/windlass-recover.service"));
+    assert_eq!(bench.sh("find /etc/systemd -name 'windlass-*'"), "");
 }

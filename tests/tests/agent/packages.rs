@@ -1,5 +1,7 @@
 //! Packages that a component needs and the node lacks, from a local repository.
 
+use std::time::Duration;
+
 use windlass::ports::{NodeError, NodeWriter};
 
 use super::bench::{Bench, OLD, fence, release, turn};
@@ -74,4 +76,58 @@ async fn a_package_that_cannot_be_had_is_an_error_with_apts_words() {
     );
     assert_eq!(bench.read("/usr/sbin/policy-rc.d"), "kept\n");
     assert!(!bench.exists("/etc/demo"));
+}
+
+/// The first time, the package's script hangs after it has enabled the service.
+fn hanging_repository() -> String {
+    let hang = "if mkdir /root/hangs; then sleep 1000; fi\\n";
+    let start = "echo $NEEDRESTART_SUSPEND >/root/suspended\\ninvoke-rc.d";
+    REPOSITORY
+        .replace("invoke-rc.d", &format!("{hang}{start}"))
+        .replace("echo kept >", "printf '#!/bin/sh\\n' | install /dev/stdin ")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "lab: needs root"]
+async fn an_installation_that_a_power_cut_interrupted_is_finished_with_services_held() {
+    let bench = Bench::boot();
+    bench.sh(&hanging_repository());
+    let one = release(&[(OLD, "old\n")]);
+    let mut first = turn(None, &one);
+    bench.roll("1-a", &first, &one).await;
+    first.packages = vec!["demo-daemon".into()];
+    let fence = fence(1);
+    tokio::select! {
+        staged = bench.nodes.stage(&fence, "1-b", &one, &first) => panic!("{staged:?}"),
+        () = async {
+            while !bench.exists("/root/hangs") {
+                tokio::time::sleep(Duration::from_millis(50)).await;
+            }
+        } => bench.cut_power(),
+    }
+    let worker = bench.other_worker();
+    worker.stage(&fence, "1-b", &one, &first).await.unwrap();
+    let status = bench.sh("dpkg-query -W -f '${Status}' demo-daemon");
+    assert_eq!(status, "install ok installed");
+    let unit = bench.sh("systemctl is-active demo-daemon; systemctl is-enabled demo-daemon; true");
+    assert_eq!(unit, "inactive\ndisabled");
+    assert_eq!(bench.read("/usr/sbin/policy-rc.d"), "#!/bin/sh\n");
+    assert_eq!(bench.read("/root/suspended"), "1\n");
+    assert!(!bench.exists("/var/lib/windlass/installing"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "lab: needs root"]
+async fn an_installation_that_somebody_else_left_half_done_is_left_to_them() {
+    let bench = Bench::boot();
+    bench.sh(REPOSITORY);
+    bench.sh("touch /var/lib/dpkg/updates/0000");
+    let one = release(&[(OLD, "old\n")]);
+    let mut first = turn(None, &one);
+    first.packages = vec!["demo-daemon".into()];
+    for token in ["1-a", "1-b"] {
+        let error = bench.nodes.stage(&fence(1), token, &one, &first).await;
+        let error = error.unwrap_err().to_string();
+        assert!(error.contains("dpkg was interrupted"), "{error}");
+    }
 }

@@ -2,6 +2,7 @@
 
 use windlass::ports::{NodeError, NodeReader, NodeWriter};
 use windlass_core::observed::{AttemptPhase, DriftKind};
+use windlass_core::release::Release;
 
 use super::bench::{Bench, NEW, OLD, ZONE, check, command, fence, path, release, turn, zone};
 
@@ -245,4 +246,46 @@ async fn probes_and_logs_come_from_the_node() {
         lines.iter().any(|line| line.contains("heard-it")),
         "{lines:?}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "lab: needs root"]
+async fn a_check_can_look_up_settings_in_the_nodes_network_namespace() {
+    let bench = Bench::boot();
+    let mut one = release(&[(OLD, "net.ipv4.conf.host0.rp_filter = 1\n")]);
+    let dry_run = format!("sysctl --dry-run --load {OLD}");
+    let entered = format!("${{WINDLASS_NODE_NETNS:+nsenter --net=$WINDLASS_NODE_NETNS}} {dry_run}");
+    one.meta.components[0].checks = vec![check(&dry_run, 20), check(&entered, 20)];
+    bench.stage("1-a", None, &one).await;
+    let checked = bench.nodes.check(&fence(1), "1-a", &bench.name).await;
+    let checked = checked.unwrap();
+    assert!(checked[0].output.contains("cannot stat"), "{checked:?}");
+    assert_eq!(checked[1].output, "net.ipv4.conf.host0.rp_filter = 1\n");
+    assert_eq!(checked[1].exit, Some(0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "lab: needs root"]
+async fn the_current_release_has_the_fence_of_the_turn_that_confirmed_it() {
+    let bench = Bench::boot();
+    let (nodes, name) = (&bench.nodes, &bench.name);
+    let (one, two) = (release(&[(OLD, "1\n")]), release(&[(OLD, "2\n")]));
+    let noted = || bench.read("/var/lib/windlass/current/fence");
+    let roll = async |number, base: Option<&Release>, target: &Release| {
+        let (fence, token, turn) = (fence(number), format!("{number}-a"), turn(base, target));
+        nodes.stage(&fence, &token, target, &turn).await.unwrap();
+        nodes.activate(&fence, &token, name, 60).await.unwrap();
+        nodes.confirm(&fence, &token, name).await.unwrap();
+        assert_eq!(noted(), format!("{number}\n"));
+    };
+    roll(3, None, &one).await;
+    roll(4, Some(&one), &one).await;
+    nodes.rollback(&fence(4), "4-a", name, "why").await.unwrap();
+    assert_eq!(noted(), "3\n");
+    roll(5, Some(&one), &two).await;
+    // Staging replaces the stored copy of the release that the node then goes back to.
+    let back = turn(Some(&two), &one);
+    nodes.stage(&fence(6), "6-a", &one, &back).await.unwrap();
+    nodes.rollback(&fence(6), "5-a", name, "why").await.unwrap();
+    assert_eq!(noted(), "3\n");
 }

@@ -35,7 +35,7 @@ for unit in web.socket web.service job.timer job.service linked.service many@1.s
     [ $active = active ] && [ -e /run/read-$name ] && read=$(cat /run/read-$name) || read=-
     echo "$unit $active $(systemctl is-enabled $unit 2>/dev/null) $read"
 done
-find /etc/systemd/system -type l ! -name windlass-recover.service -printf '%p %l\n' | sort
+find /etc/systemd/system -type l ! -name 'windlass-recover*' -printf '%p %l\n' | sort
 "#;
 
 const USED: &str = "many@1 web.socket web job.timer plain linked off stopped new";

@@ -13,6 +13,7 @@ use windlass_core::plan::Turn;
 use windlass_core::release::{Questions, Release};
 
 use super::manifest;
+use crate::secrets::registry;
 
 type Tar = tar::Builder<GzEncoder<Vec<u8>>>;
 
@@ -25,6 +26,7 @@ pub(super) fn pack(release: &Release, turn: &Turn) -> io::Result<Vec<u8>> {
     add(&mut tar, "manifest", manifest.as_bytes(), 0o600)?;
     add(&mut tar, "turn", turn_text.as_bytes(), 0o600)?;
     add(&mut tar, "release.json", &meta, 0o600)?;
+    add(&mut tar, "secrets", &secrets_of(release), 0o600)?;
     add_dir(&mut tar, "files")?;
     add_dir(&mut tar, "script")?;
     for path in release.meta.files.keys() {
@@ -53,6 +55,14 @@ pub(super) fn pack(release: &Release, turn: &Turn) -> io::Result<Vec<u8>> {
         }
     }
     tar.into_inner()?.finish()
+}
+
+/// What the node must leave out of its output, a line each. It learns no secret that its files do
+/// not hold.
+fn secrets_of(release: &Release) -> Vec<u8> {
+    let secret_files = release.meta.files.iter().filter(|(_, file)| file.secret);
+    let contents = secret_files.filter_map(|(path, _)| release.contents.get(path));
+    registry::lines_in(contents.map(|content| &**content))
 }
 
 /// Packs what `agent inspect` reads.

@@ -24,7 +24,7 @@ pub(super) enum End {
     Failed,
     Fenced,
     Busy,
-    /// The agent is not on the node yet.
+    /// The agent is not on the node yet, or is damaged.
     Missing,
 }
 
@@ -73,7 +73,7 @@ impl AgentResponse {
         text.lines().map(str::to_owned).collect()
     }
 
-    /// Why it failed, with the last line that the steps printed: mostly that says what to mend.
+    /// Why it failed, with the last line that the failed step printed: mostly that says what to mend.
     fn with_last_line(self) -> String {
         let log = self.log();
         let line = log.iter().rev().find(|line| !line.trim().is_empty());

@@ -74,6 +74,7 @@ pub fn render(
             &cache.decrypted,
             &mut materials,
         ));
+        secrets::registry::register(materials.secrets.values());
         findings.extend(secrets::by_secret(&model, &mut materials));
         findings.extend(secrets::ordered(directories, &model, &mut materials));
         findings.extend(secrets::examine(&model, &materials, Timestamp::now()));

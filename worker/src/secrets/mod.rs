@@ -8,6 +8,8 @@ mod certificate;
 pub mod generate;
 pub mod keys;
 mod load;
+#[doc(hidden)]
+pub mod registry;
 pub mod repository;
 mod stand_in;
 pub mod x509;

@@ -37,6 +37,8 @@ pub struct Suite {
     pub variable: Option<String>,
     #[serde(default)]
     debian_13: bool,
+    #[serde(default)]
+    on_demand: bool,
     #[serde(skip)]
     members: Vec<Test>,
 }
@@ -214,6 +216,11 @@ impl<'a> Job<'a> {
             kind: Kind::Filtered,
             is_repeat,
         })
+    }
+
+    /// CI and `make test-due` leave it out.
+    pub fn is_on_demand(&self) -> bool {
+        self.tests.iter().any(|(suite, _)| suite.on_demand)
     }
 
     pub fn inputs(&self) -> BTreeSet<&'a str> {

@@ -67,6 +67,7 @@ impl<'a> Runner<'a> {
 
     pub fn is_due(&self, job: &Job<'_>) -> bool {
         job.kind == Kind::Suite
+            && !job.is_on_demand()
             && !self
                 .lock
                 .has(&job.name, &job.digest(self.sources, |_| false))
@@ -236,7 +237,11 @@ fn execute(job: &Job<'_>, tests: &[(&Suite, &Test)]) -> Result<Outcome> {
         return Ok(Outcome::NotPrepared);
     }
     for image in images {
-        if !succeeds("tests/lab/base/build.sh", &[image], Stdio::null())? {
+        let is_built = match image {
+            "vm" => succeeds("tests/lab/vm/build.sh", &[], Stdio::null())?,
+            base => succeeds("tests/lab/base/build.sh", &[base], Stdio::null())?,
+        };
+        if !is_built {
             return Ok(Outcome::NotPrepared);
         }
     }

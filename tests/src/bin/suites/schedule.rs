@@ -18,7 +18,8 @@ pub fn order<'a, 'b>(
     runner: &Runner<'_>,
     sources: &Sources,
 ) -> Vec<&'a Job<'b>> {
-    let (mut due, mut others): (Vec<_>, Vec<_>) = jobs.iter().partition(|job| runner.is_due(job));
+    let scheduled = jobs.iter().filter(|job| !job.is_on_demand());
+    let (mut due, mut others): (Vec<_>, Vec<_>) = scheduled.partition(|job| runner.is_due(job));
     let seed = usize::from_str_radix(&sources.digest(|_| true, "")[..6], 16).unwrap_or(0);
     for list in [&mut due, &mut others] {
         let start = seed.checked_rem(list.len()).unwrap_or(0);
