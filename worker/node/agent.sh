@@ -93,7 +93,7 @@ policy=/usr/sbin/policy-rc.d
 beside='s,\([^/]*\)$,.windlass-new/\1,S'
 whole='--numeric-owner --acls --xattrs --xattrs-include=*'
 fence='' holder='' cluster='' was='' token='' at='' phase=none base=- target=- combination='' failed='' spared=''
-log_mark=0 quoted='' will_retry=''
+log_mark=0 quoted='' will_retry='' invitation=''
 
 # ---- Answers and small state -------------------------------------------------------------------------
 
@@ -215,7 +215,10 @@ known_secrets() { # of every release here: going back prints those of the old on
 		elif [ -f "$release/manifest" ]; then
 			key_like_words "$release"
 		fi
+		# A stage that broke off may have left half a line.
+		echo
 	done 2>/dev/null
+	[ -z "$invitation" ] || { awk "$key_finder" "$invitation" && cat "$invitation"; }
 }
 
 # Reads secrets, a line with a tab, and the text. It looks each place of the text up by its first four bytes, so that the
@@ -255,7 +258,10 @@ scrub() ( # scrub [BYTES]: so many bytes of stdin without secrets; one that begi
 	# No secret is longer than 64 KiB. The dot keeps newlines at the end.
 	text=$(head -c "$((bytes + 65536))" | tr -d '\000' && echo .)
 	[ "$text" != . ] || exit 0
-	{ known_secrets && printf '\t\n%s\n' "${text%.}"; } 2>/dev/null | awk -v left="$bytes" "$scrubber" ||
+	{
+		known_secrets
+		printf '\n\t\n%s\n' "${text%.}"
+	} 2>/dev/null | awk -v left="$bytes" "$scrubber" ||
 		printf '(not shown: awk failed, so secrets cannot be left out)'
 )
 
@@ -809,6 +815,8 @@ disarm() {
 	rm -f "$at/armed"
 }
 
+uptime_seconds() { cut -d . -f 1 /proc/uptime; }
+
 is_blameless() { # is_blameless REASON: someone stopped the roll, or the worker died. That says nothing against the release
 	case $1 in 'cancelled: '*) ;; *) return 1 ;; esac
 }
@@ -851,7 +859,7 @@ go_back() { # go_back REASON: as it was before this attempt. Every part of it ma
 		return 1
 	}
 	undo || {
-		[ -z "$will_retry" ] || return 1
+		[ -z "$will_retry" ] || [ "$(uptime_seconds)" -ge "$give_up" ] || return 1
 		put "$at/reason" "$cause; going back failed: $(printf %s "$failed" | scrub)"
 		set_phase stuck
 		return 1
@@ -1149,6 +1157,7 @@ verb_job() { # stdin: job, variables, input, script/; state and said, if it must
 	# shellcheck disable=SC2046 # names of units have no spaces
 	stopped $(of_job unit) >"/run/windlass-$name.stopped"
 	[ -z "$failed" ] || {
+		[ ! -s "$in/input" ] || invitation=$in/input
 		tell_log
 		end failed "$failed"
 	}
@@ -1725,12 +1734,14 @@ verb_boot_files() { # every service waits for this, so it waits for none
 verb_boot_steps() {
 	# A step cannot reload a service that is still starting.
 	timeout 120 systemctl is-system-running --wait >/dev/null
-	# What a service needs may come late: an address, another machine.
-	for pause in ${WINDLASS_BOOT_PAUSES:-5 10 20 40 80 160} ''; do
+	# What a service needs may come late: an address, another machine. But a member gets no job until this ends.
+	give_up=$(($(uptime_seconds) + 300))
+	for pause in ${WINDLASS_BOOT_PAUSES:-5 10 20 40 80} ''; do
 		lock
 		is_unfinished || break
 		will_retry=$pause
 		if [ -z "$pause" ]; then back_or_stuck "$why"; else go_back "$why"; fi && break
+		[ "$phase" != stuck ] || end failed "$(cat "$at/reason")"
 		say "trying again in $pause seconds"
 		exec 9>&-
 		sleep "$pause"

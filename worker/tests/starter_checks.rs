@@ -323,6 +323,27 @@ async fn rules_of_ufw_count_for_their_protocol_and_interface() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_rich_rule_of_firewalld_without_a_port_opens_all() -> Result<()> {
+    let closed_beside = async |rule: &str| {
+        let zone = format!(
+            "<zone>\n<rule family=\"ipv4\">\n<source address=\"10.8.0.0/24\"/>\n{rule}\n</rule>\n</zone>\n"
+        );
+        let unit = "/etc/systemd/system/multi-user.target.wants/firewalld.service";
+        closed_by(&[
+            (unit, "enabled\n"),
+            ("/etc/firewalld/firewalld.conf", "DefaultZone=public\n"),
+            ("/etc/firewalld/zones/public.xml", &zone),
+        ])
+        .await
+    };
+    assert_closed(&closed_beside("<accept/>").await?, &[]);
+    for rule in ["<drop/>", "<port port=\"9\" protocol=\"tcp\"/>\n<accept/>"] {
+        assert!(!closed_beside(rule).await?.is_empty(), "{rule}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn rules_of_firewalld_and_saved_rules_count_for_their_protocol_and_interface() -> Result<()> {
     let wanted = "/etc/systemd/system/multi-user.target.wants";
     let public = "<zone>\n<port port=\"22-500\" protocol=\"tcp\"/>\n<port protocol=\"udp\" port=\"53\"/>\n\

@@ -95,7 +95,9 @@ zones() {
 
 # takes PORT/PROTOCOL: whether one of the lines of `zones` lets somebody in there.
 takes() {
-    grep -oE 'target="ACCEPT"|<[^>]*>' | grep -E "target=\"ACCEPT\"|protocol=\"${1#*/}\"" |
+    # A rich rule that accepts and names no port counts like a zone that accepts all.
+    awk -v RS='</rule>' '{ print } /<rule/ { sub(/.*<rule/, ""); if (/<accept/ && !/<(port|service|protocol|icmp)/) print "target=\"ACCEPT\"" }' |
+        grep -oE 'target="ACCEPT"|<[^>]*>' | grep -E "target=\"ACCEPT\"|protocol=\"${1#*/}\"" |
         grep -oE 'target="ACCEPT"|port="[0-9-]+"' | awk -F '["-]' -v port="${1%/*}" '
         /^target/ || $2 + 0 <= port && port <= ($3 == "" ? $2 : $3) + 0 { found = 1 }
         END { exit !found }'
@@ -165,8 +167,18 @@ open() { # open PORT/PROTOCOL: whether ours lets everyone in
         END { exit !found }'
 }
 
+global_addresses() { # those of IPv4 on the interface of the default route that are not behind a router
+    device=$(ip -4 route show default | sed -n '1s/.* dev \([^ ]*\).*/\1/p')
+    [ -z "$device" ] || ip -o -4 address show dev "$device" scope global | awk '{ sub("/.*", "", $4) }
+        $4 !~ /^(10|192[.]168|172[.](1[6-9]|2[0-9]|3[01])|100[.](6[4-9]|[7-9][0-9]|1[01][0-9]|12[0-7]))[.]/ { print "address " $4 }'
+}
+
 takeover() {
     given=$(cat)
+    # Without an address in the definitions, ours judges the interface that leads out.
+    if ! printf '%s\n' "$given" | grep -q '^address '; then
+        given=$(printf '%s\n' "$given" && global_addresses)
+    fi
     # Rules that somebody has loaded count as they are now.
     live=$(mktemp)
     trap 'rm -f "$live"' EXIT

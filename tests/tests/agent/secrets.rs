@@ -64,6 +64,18 @@ fn log_of<T: std::fmt::Debug>(answer: Result<T, NodeError>) -> String {
     }
 }
 
+async fn a_broken_off_upload_changes_nothing(bench: &Bench) {
+    for broken_off in [
+        "printf half >secrets",
+        r"printf 'a\tsecret\tb\t/etc/gone\n' >manifest",
+    ] {
+        let incoming = "/var/lib/windlass/incoming";
+        bench.sh(&format!("mkdir {incoming}; cd {incoming}; {broken_off}"));
+        assert_eq!(run(bench, PRINT).await, SCRUBBED, "{broken_off}");
+        bench.sh(&format!("rm -r {incoming}"));
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "lab: needs root"]
 async fn checks_steps_gates_journals_jobs_and_questions_are_scrubbed() {
@@ -81,6 +93,7 @@ async fn checks_steps_gates_journals_jobs_and_questions_are_scrubbed() {
 
     bench.roll("1-b", &turn(None, &one), &one).await;
     assert_eq!(run(&bench, PRINT).await, SCRUBBED);
+    a_broken_off_upload_changes_nothing(&bench).await;
     let cut = run(&bench, "head -c 65533 /dev/zero | tr '\\0' .; echo horse").await;
     assert_eq!(cut.trim_start_matches('.'), "<secret>");
 
@@ -98,6 +111,9 @@ async fn checks_steps_gates_journals_jobs_and_questions_are_scrubbed() {
 
     let job = job(&one, &["echo an earlier step", &failing]);
     assert_eq!(log_of(nodes.carry_out(&job, &[]).await), SCRUBBED);
+    let join = self::job(&one, &["printf 'refused: '; cat; exit 1"]);
+    let refused = log_of(nodes.carry_out(&join, b"come in\n").await);
+    assert_eq!(refused, "refused: <secret>\n");
     let invite = Job {
         kind: JobKind::Invite(name.clone()),
         commands: vec![command("echo horse")],

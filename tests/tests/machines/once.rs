@@ -75,6 +75,8 @@ fn a_rollback_restores_the_newest_version_and_a_late_action_is_judged() -> Resul
         let said = cluster.says(&["roll", "--yes"])?.ended(1);
         said.names(&["these gates fail", "it works on vps1"]);
     }
+    let runs = lab.node("vps1").sh("grep -c ' 8$' /var/tmp/deployed")?;
+    assert_eq!(runs, "1", "a step that succeeded was repeated");
     deploy(&cluster, 1)?.ended(0);
     assert_eq!(in_force(&lab)?, "1");
     lab.node("vps1")

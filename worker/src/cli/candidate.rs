@@ -9,7 +9,7 @@ use windlass_core::members::Machines;
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
 use windlass_core::outcome::Outcome;
-use windlass_core::plan::{Plan, base_commit};
+use windlass_core::plan::{Plan, PlanningContext, base_commit};
 use windlass_core::report::site_health::SiteHealth;
 
 use super::members::{self, Kept};
@@ -130,13 +130,17 @@ impl Candidate {
         options: &PlanOptions,
     ) -> Plan {
         let base = |commit: &str| session.before(commit, &self.left);
-        let fences = self.release_fences.clone();
+        let before = base_commit(observed).and_then(|commit| session.defined(commit));
+        let components = Some(&*self.rendered.components);
+        let context = PlanningContext::new(&self.rendered.model, components)
+            .with_base(before.as_deref(), components)
+            .with_release_fences(self.release_fences.clone());
         plan::make_with(
             observed,
             &self.prepared,
             &self.rendered,
             options,
-            fences,
+            &context,
             base,
         )
     }

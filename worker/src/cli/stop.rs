@@ -4,7 +4,7 @@
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use windlass_core::ids::NodeName;
-use windlass_core::plan::{OnFailure, Plan};
+use windlass_core::plan::Plan;
 use windlass_core::roll::{RollState, TurnPhase};
 
 use super::output::Output;
@@ -52,22 +52,18 @@ pub(super) fn on_signals(cancel: CancellationToken, output: Output) {
 /// What happens to each node of a roll that the operator stops.
 pub(super) fn describe_stop(plan: &Plan, state: &RollState) -> String {
     let touched = |node: &&NodeName| state.nodes.get(*node).is_some_and(|node| node.touched);
-    let (mut back, mut done) = (Vec::new(), Vec::new());
+    let (mut back, mut done, mut kept) = (Vec::new(), Vec::new(), Vec::new());
     for node in plan.waves.iter().flatten().filter(touched) {
         match state.place(node) {
+            _ if state.keeps_release(plan, node) => kept.push(node.as_str()),
             TurnPhase::Confirmed => done.push(node.as_str()),
             TurnPhase::Back | TurnPhase::Stuck => {}
             _ => back.push(node.as_str()),
         }
     }
     // In the order in which they go back.
-    done.reverse();
-    let mut kept = Vec::new();
-    if plan.on_failure == OnFailure::Stop {
-        kept = done;
-    } else {
-        back.extend(done);
-    }
+    back.extend(done.into_iter().rev());
+    kept.reverse();
     let mut parts: Vec<String> = Vec::new();
     if let Some((first, rest)) = back.split_first() {
         let rest: String = rest.iter().map(|node| format!(", then {node}")).collect();

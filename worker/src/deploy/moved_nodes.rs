@@ -25,19 +25,20 @@ use crate::roll::observe;
 /// Machines that no longer exist must not delay a roll for longer.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// The inventory of the commit that most nodes hold, after querying the nodes of it that are
+/// The commit that most nodes hold and its inventory, after querying the nodes of it that are
 /// missing.
 pub(super) async fn before<F: Fleet>(
     pipeline: &Pipeline,
     fleet: &F,
     observed: &mut Observed,
     now: &RenderedCommit,
-) -> Option<Inventory> {
+) -> Option<(Arc<Model>, Inventory)> {
     let commit = plan::base_commit(observed)?.to_owned();
     let before = pipeline.defined(&commit).await?;
     let nodes = |old: &Model| fleet.nodes(old).ok().map(Arc::new);
     let left = query_old_addresses(&before, now, observed, nodes).await;
-    Some(inventory_with_removed(&before, left))
+    let inventory = inventory_with_removed(&before, left);
+    Some((before, inventory))
 }
 
 /// A commit's inventory with its removed nodes that still serve.

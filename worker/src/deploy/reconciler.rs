@@ -141,7 +141,7 @@ impl<F: Fleet> Reconciler<F> {
         let context = plan::PlanningContext::new(&rendered.model, Some(&rendered.components))
             .with_release_fences(fences);
         let mut plan = self
-            .plan(&prepared, rendered, &context, &mut observed, kind)
+            .plan(&prepared, rendered, context, &mut observed, kind)
             .await?;
         let inputs = (&prepared, rendered, &observed);
         self.add_objections(&mut plan, inputs, &*nodes).await?;
@@ -205,13 +205,15 @@ impl<F: Fleet> Reconciler<F> {
         &self,
         prepared: &PreparedCommit,
         rendered: &RenderedCommit,
-        context: &plan::PlanningContext,
+        context: plan::PlanningContext,
         observed: &mut Observed,
         kind: EventKind,
     ) -> Result<Plan, EventError> {
         let fleet = &self.roller.fleet;
         let (store, cluster, commit) = (&self.store, &self.cluster, &prepared.snapshot.commit);
-        let base = moved_nodes::before(&self.pipeline, fleet, observed, rendered).await;
+        let before = moved_nodes::before(&self.pipeline, fleet, observed, rendered).await;
+        let (model, base) = before.unzip();
+        let context = &context.with_base(model.as_deref(), Some(&rendered.components));
         let record = store.cluster(cluster).await?;
         let digest = rendered.bundle.digest;
         let tried = store.tried(cluster, digest).await?;

@@ -13,12 +13,12 @@ use windlass_core::members::{
     ComponentLook, ComponentMemory, ComponentView, DueStep, Machines, Standing, Wait, Watched,
 };
 use windlass_core::model::Model;
-use windlass_core::observed::Observed;
+use windlass_core::observed::{DueMark, Observed};
 use windlass_core::report;
 
 use super::jobs::{self, NotDone};
 use super::memory::Memory;
-use super::probing::{self, failing};
+use super::probing::{self, Ran, failing};
 use crate::ports::{NodeWriter, Prober};
 use crate::roll::{Probes, observe};
 
@@ -143,6 +143,13 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
     pub async fn round(&self, memory: &mut Memory) -> Round {
         let observed = observe::glance(self.probes.nodes, &self.machines.order).await;
         let mut looks = looks((self.machines, &observed), self.wanted);
+        let mut components = observed.states().flat_map(|it| it.components.values());
+        if components.any(|component| component.due.contains(&DueMark::Once)) {
+            let fences = observe::release_fences(self.probes.nodes, &observed).await;
+            for look in &mut looks {
+                look.set_release_fences(fences.clone());
+            }
+        }
         let (views, now) = (views(&looks), Timestamp::now());
         // For all at once, so that their answers settle also while an earlier component has steps.
         let actions: Vec<_> = looks
@@ -209,15 +216,18 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         let (words, founded) = (kind.words(node), look.standing(true, &[]).founded.is_some());
         self.listener.begins(component, &words);
         let mut deferred = look.deferred(node, kind);
-        let mut result = match &mut deferred {
+        let ran = match &mut deferred {
             Some(deferred) => probing::run_deferred(&self.probes, deferred).await,
-            None => jobs::perform(self.probes.nodes, (look, observed), (node, kind)).await,
+            None => jobs::perform(self.probes.nodes, (look, observed), (node, kind))
+                .await
+                .map(|()| Ran::Now),
         };
         // Probing changes nothing, and the next roll may bring the fix.
         drop(no_roll);
-        if let (Ok(()), Some(deferred)) = (&result, &deferred) {
-            result = probing::judge_deferred(&self.probes, deferred).await;
-        }
+        let result = match (ran, &deferred) {
+            (Ok(ran), Some(deferred)) => probing::judge_deferred(&self.probes, deferred, ran).await,
+            (ran, _) => ran.map(drop),
+        };
         match result {
             Ok(()) => {
                 self.listener

@@ -17,7 +17,8 @@ use crate::roll::Probes;
 const AT_ONCE: usize = 8;
 /// After a deferred step the gates must pass twice in a row, so far apart, within the deadline.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
-const GATE_DEADLINE: Duration = Duration::from_secs(30);
+/// For a gate without a deadline of its own.
+const GATE_SECONDS: u32 = 120;
 const MOST_NAMED: usize = 3;
 
 pub(super) async fn failing<'g, N: NodeWriter, P: Prober>(
@@ -38,36 +39,50 @@ pub(super) async fn failing<'g, N: NodeWriter, P: Prober>(
     failing
 }
 
-/// Finds the gates that do not count, then runs the step.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ran {
+    Now,
+    Earlier,
+}
+
+/// Finds the gates that do not count, then runs the step. One that has succeeded is not repeated:
+/// that would restart a slow service again and again.
 pub(super) async fn run_deferred<N: NodeWriter, P: Prober>(
     probes: &Probes<'_, N, P>,
     step: &mut DeferredStep<'_>,
-) -> Result<(), NotDone> {
+) -> Result<Ran, NotDone> {
     let job = step.job();
     let (_, mark) = probes.nodes.run(&job.node, &step.read_mark(), 10).await?;
-    if !step.restore(&mark) {
-        for (_, gate) in failing(probes, step.gates()).await {
-            step.excuse(&gate.label);
-        }
+    if step.restore(&mark) {
+        return Ok(Ran::Earlier);
+    }
+    for (_, gate) in failing(probes, step.gates()).await {
+        step.excuse(&gate.label);
     }
     probes.nodes.carry_out(&job, &[]).await?;
-    Ok(())
+    // Noted at once: a worker that dies while it probes must not excuse what the step broke.
+    probes.nodes.carry_out(&step.conclusion(false), &[]).await?;
+    Ok(Ran::Now)
 }
 
 pub(super) async fn judge_deferred<N: NodeWriter, P: Prober>(
     probes: &Probes<'_, N, P>,
     step: &DeferredStep<'_>,
+    ran: Ran,
 ) -> Result<(), NotDone> {
-    // Noted first: a worker that dies while it probes must not excuse what the step broke.
-    probes.nodes.carry_out(&step.conclusion(false), &[]).await?;
-    let (deadline, mut passed_before) = (Instant::now() + GATE_DEADLINE, false);
+    let (began, gates, mut passed_before) = (Instant::now(), step.gates(), false);
+    let is_overdue = |failed: &Watched| {
+        let gate = gates.iter().find(|(_, gate)| gate.label == failed.label);
+        let seconds = gate.and_then(|(_, gate)| gate.deadline);
+        ran == Ran::Earlier || began.elapsed().as_secs() >= seconds.unwrap_or(GATE_SECONDS).into()
+    };
     loop {
-        let failed = failing(probes, step.gates()).await;
+        let failed = failing(probes, gates.clone()).await;
         if failed.is_empty() && passed_before {
             probes.nodes.carry_out(&step.conclusion(true), &[]).await?;
             return Ok(());
         }
-        if !failed.is_empty() && Instant::now() > deadline {
+        if failed.iter().any(|(_, gate)| is_overdue(gate)) {
             let named = failed.iter().take(MOST_NAMED);
             let gates: Vec<String> = named
                 .map(|(_, gate)| format!("{}: {}", gate.label, gate.seen))

@@ -30,21 +30,19 @@ pub fn make(
     options: &PlanOptions,
     base: impl FnOnce(&str) -> Option<Inventory>,
 ) -> Plan {
-    make_with(observed, prepared, rendered, options, BTreeMap::new(), base)
+    let context = PlanningContext::new(&rendered.model, Some(&rendered.components));
+    make_with(observed, prepared, rendered, options, &context, base)
 }
 
-/// `release_fences`: as `observe::release_fences` read them.
 pub(crate) fn make_with(
     observed: &Observed,
     prepared: &PreparedCommit,
     rendered: &RenderedCommit,
     options: &PlanOptions,
-    release_fences: BTreeMap<NodeName, u64>,
+    context: &PlanningContext,
     base: impl FnOnce(&str) -> Option<Inventory>,
 ) -> Plan {
     let base = plan::base_commit(observed).and_then(base);
-    let context = PlanningContext::new(&rendered.model, Some(&rendered.components))
-        .with_release_fences(release_fences);
     plan::make_with(
         &plan::Input {
             retry: options.retry,
@@ -58,7 +56,7 @@ pub(crate) fn make_with(
                 Timestamp::now(),
             )
         },
-        &context,
+        context,
     )
 }
 

@@ -3,7 +3,7 @@
 //!
 //! Replaced secrets stay: a roll of an older commit may still be under way.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use parking_lot::RwLock;
@@ -12,7 +12,8 @@ use windlass_core::secrets::SecretText;
 /// Shorter lines would match all over a log. The agent has the same limit.
 const SHORTEST: usize = 4;
 
-static LINES: RwLock<BTreeSet<Vec<u8>>> = RwLock::new(BTreeSet::new());
+/// A line as a file may spell it → the plain lines, which a program prints after reading it.
+static LINES: RwLock<BTreeMap<Vec<u8>, BTreeSet<Vec<u8>>>> = RwLock::new(BTreeMap::new());
 
 /// Public for the tests of the agent, whose releases are not rendered.
 pub fn register<'a>(secrets: impl IntoIterator<Item = &'a SecretText>) {
@@ -21,7 +22,23 @@ pub fn register<'a>(secrets: impl IntoIterator<Item = &'a SecretText>) {
         .flat_map(|secret| secret.reveal().lines())
         .map(str::trim)
         .filter(|line| line.len() >= SHORTEST && !is_pem_boundary(line));
-    LINES.write().extend(lines.map(Vec::from));
+    let mut known = LINES.write();
+    for line in lines {
+        for spelling in spellings(line) {
+            let plain = known.entry(spelling.into_bytes()).or_default();
+            plain.insert(line.into());
+        }
+    }
+}
+
+/// As it is, and as the filters `json` and `shell_quote` escape it.
+fn spellings(line: &str) -> [String; 3] {
+    let json = serde_json::Value::from(line).to_string();
+    [
+        line.to_owned(),
+        json[1..json.len() - 1].to_owned(),
+        line.replace('\'', r"'\''"),
+    ]
 }
 
 fn is_pem_boundary(line: &str) -> bool {
@@ -34,7 +51,7 @@ pub(crate) fn lines_in<'a>(files: impl IntoIterator<Item = &'a [u8]>) -> Vec<u8>
     let lines = LINES.read();
     let pair = |bytes: &[u8]| usize::from(u16::from_be_bytes([bytes[0], bytes[1]]));
     let mut begins_a_line = vec![false; 1 << 16];
-    for line in lines.iter() {
+    for line in lines.keys() {
         begins_a_line[pair(line)] = true;
     }
     let mut found = BTreeSet::new();
@@ -43,8 +60,9 @@ pub(crate) fn lines_in<'a>(files: impl IntoIterator<Item = &'a [u8]>) -> Vec<u8>
             if begins_a_line[pair(start)] {
                 let candidates = lines
                     .range::<[u8], _>((Bound::Included(start), Bound::Unbounded))
-                    .take_while(|line| line.starts_with(start));
-                found.extend(candidates.filter(|line| file[offset..].starts_with(line)));
+                    .take_while(|(line, _)| line.starts_with(start))
+                    .filter(|(line, _)| file[offset..].starts_with(line));
+                found.extend(candidates.flat_map(|(line, plain)| plain.iter().chain([line])));
             }
         }
     }
@@ -75,5 +93,13 @@ mod tests {
             String::from_utf8(found).unwrap(),
             "qz first\nqz4!\nqzone\nqzone-and-more\n"
         );
+    }
+
+    #[test]
+    fn an_escaped_secret_is_listed_in_both_forms() {
+        register(&[r#"xy"json"#, "xy'shell"].map(SecretText::new));
+        let found = lines_in([br#"{"a": "xy\"json"} B='xy'\''shell'"#.as_slice()]);
+        let lines = [r#"xy"json"#, r"xy'\''shell", "xy'shell", r#"xy\"json"#];
+        assert_eq!(String::from_utf8(found).unwrap(), lines.join("\n") + "\n");
     }
 }

@@ -184,13 +184,17 @@ fn a_port_without_authentication_is_published_only_to_some() {
     let site = "hosts: [consul.example.org]\non: { role: consul }\nport: 8500\n";
     let forward = "listen: 8000-9000\non: { nodes: [vps1] }\nto: { node: vps2 }\n";
     let allow = "allow: [198.51.100.0/24]\n";
+    let local_site = site.replace("role: consul", "address: 127.0.0.1");
+    let local_forward = forward.replace("node: vps2", "address: localhost");
     for (path, text, guards) in [
         (
             "sites/x.yaml",
             site,
             &[allow, "auth: { users: people }\n"][..],
         ),
+        ("sites/x.yaml", &local_site, &[allow]),
         ("forwards/x.yaml", forward, &[allow]),
+        ("forwards/x.yaml", &local_forward, &[allow]),
     ] {
         let open = found(&database_cluster().with(&[(path, text)]), "WL229");
         assert!(

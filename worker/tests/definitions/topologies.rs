@@ -16,7 +16,7 @@ use windlass_core::ids::{NodeName, NodePath};
 use windlass_core::model::{self, Model};
 use windlass_core::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
 use windlass_core::outcome::Outcome;
-use windlass_core::plan::{self, Input, Inventory, Outline, Plan, PlanningContext};
+use windlass_core::plan::{self, Input, Inventory, OnNewerCommit, Outline, Plan, PlanningContext};
 use windlass_core::release::{Bundle, Release};
 use windlass_core::roll::{JournalEntry, RollEvent, RollState, RollStep, TurnAction, next};
 
@@ -38,6 +38,9 @@ struct Cluster {
     /// It has only an address in the mesh.
     at_home: Option<u32>,
     port: u16,
+    /// Added to the site's port, so that it misses the application's.
+    typo: u16,
+    policy: &'static str,
     text: &'static str,
     node_vars: BTreeMap<u32, &'static str>,
 }
@@ -66,6 +69,8 @@ impl Cluster {
             has_mesh,
             at_home,
             port: 8081,
+            typo: 0,
+            policy: "",
             text: "Hello",
             node_vars: BTreeMap::new(),
         }
@@ -90,14 +95,18 @@ impl Cluster {
 
     fn render(&self, starter: &Repository) -> (std::sync::Arc<Model>, Bundle) {
         let Self {
-            port, text, wave, ..
+            port,
+            text,
+            wave,
+            policy,
+            ..
         } = self;
         let order: Vec<String> = self.order.iter().map(|node| format!("n{node}")).collect();
         let internal = if self.has_mesh { "internal: mesh" } else { "" };
         let cluster = format!(
             "name: test\ndomain: example.org\nnetworks: {{ public: 192.0.2.0/24, mesh: 10.8.0.0/24 }}\n{internal}\n\
              order: {order:?}\nedge: {{ role: edge, network: public }}\n\
-             policy: {{ serial: [{wave}], limits: {{ backends: 100%, files: 100% }} }}\n\
+             policy: {{ {policy} serial: [{wave}], limits: {{ backends: 100%, files: 100% }} }}\n\
              components: {{ hello: {{ vars: {{ port: {port}, text: {text} }} }} }}\n"
         );
         let mut repository = starter.clone().with(&[("cluster.yaml", &cluster)]);
@@ -106,6 +115,7 @@ impl Cluster {
                 repository.with(&[(&format!("nodes/n{node}.yaml"), &self.node_file(node))]);
         }
         if !self.serving.is_empty() {
+            let port = port + self.typo;
             let site = format!(
                 "hosts: [www.example.org]\non: {{ role: web }}\nport: {port}\ndns: {{ manage: false }}\n"
             );
@@ -249,7 +259,8 @@ fn roll(old: &Cluster, new: &Cluster, rng: &mut TestRng) -> (Outcome, Vec<NodeNa
     );
     let mut input = Input::new(&outline, &after, "", &observed, Some(&base), at);
     input.incomplete = false;
-    let plan = plan::make_with(&input, &PlanningContext::new(&model, None));
+    let context = PlanningContext::new(&model, None).with_base(Some(&old_model), None);
+    let plan = plan::make_with(&input, &context);
     let mut machines = Machines(
         held.map(|(node, release)| (node.clone(), release))
             .collect(),
@@ -342,4 +353,37 @@ fn a_commit_that_breaks_one_instance_rolls_back_and_no_later_wave_begins() {
             .max();
         assert_eq!(last, wave(&format!("n{broken}")), "{told}");
     }
+}
+
+#[test]
+fn no_policy_leaves_an_edge_with_a_site_that_was_not_judged() {
+    for seed in 0..CASES / 2 {
+        let rng = &mut seeded(seed);
+        let mut old = Cluster::random(rng);
+        (old.policy, old.wave) = ("on_failure: stop, on_newer_commit: stop,", 1);
+        old.serving = [old.order[3]].into();
+        let mut new = old.clone();
+        (new.typo, new.text) = (1, "Goodbye");
+        let (outcome, _, plan) = roll(&old, &new, rng);
+        let told = format!("seed {seed}: {new:?}\n{outcome:?}");
+        let Outcome::RolledBack { kept, .. } = outcome else {
+            panic!("{told}");
+        };
+        let is_edge = |node: &NodeName| new.edges.contains(&number(node).parse().unwrap());
+        assert!(!kept.iter().any(is_edge), "{told}");
+        let waits = plan.on_newer_commit == OnNewerCommit::Wait;
+        assert_eq!(waits, new.edges != new.serving, "{told}");
+    }
+}
+
+#[test]
+fn an_instance_that_is_asked_at_a_new_address_is_not_excused() {
+    let rng = &mut seeded(0);
+    let mut old = Cluster::random(rng);
+    (old.edges, old.serving, old.at_home) = ([0, 1].into(), [0, 1].into(), None);
+    let mut new = old.clone();
+    let moved = "haproxy: { local_address: 127.0.0.2 }";
+    new.node_vars.insert(0, moved);
+    let (outcome, ..) = roll(&old, &new, rng);
+    assert!(matches!(outcome, Outcome::RolledBack { .. }), "{outcome:?}");
 }

@@ -1,8 +1,8 @@
 //! Judges what a turn left for later. Such a step runs outside of any roll and cannot be rolled
 //! back, so it counts as done only once the gates pass. Until then its mark stays on the node, with
-//! the gates that failed before its first run: on a retry, what it broke itself is not excused.
+//! the gates that failed before it ran. A retry only probes, and does not excuse what the step broke.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::job::{Job, JobKind};
 use super::look::ComponentLook;
@@ -62,9 +62,14 @@ impl<'a> ComponentLook<'a> {
         })
     }
 
+    #[doc(hidden)]
+    pub fn set_release_fences(&mut self, fences: BTreeMap<NodeName, u64>) {
+        self.release_fences = fences;
+    }
+
     /// Whether a node that confirmed a later roll has other files for the component's `once`.
     /// Running it here would then downgrade the cluster; it waits until this node has caught up.
-    pub(super) fn is_behind(&self, state: &NodeState) -> bool {
+    pub(super) fn is_behind(&self, node: &NodeName, state: &NodeState) -> bool {
         let files = |state: &NodeState| {
             let release = state.current.iter();
             let files = release.flat_map(|release| release.once_files(self.component));
@@ -76,12 +81,17 @@ impl<'a> ComponentLook<'a> {
                 .map(|(path, file)| (path.clone(), file.digest))
                 .collect::<Vec<_>>()
         };
-        let Some(fence) = state.confirmed_fence() else {
+        // An older agent recorded no fence with the release.
+        let fence_of = |node: &NodeName, state: &NodeState| {
+            let recorded = self.release_fences.get(node).copied();
+            recorded.or_else(|| state.confirmed_fence())
+        };
+        let Some(fence) = fence_of(node, state) else {
             return false;
         };
-        let mut holders = self.heard.values().filter(|heard| heard.held.is_some());
-        holders.any(|other| {
-            other.state.confirmed_fence() > Some(fence) && files(other.state) != files(state)
+        let mut holders = self.heard.iter().filter(|(_, heard)| heard.held.is_some());
+        holders.any(|(name, other)| {
+            fence_of(name, other.state) > Some(fence) && files(other.state) != files(state)
         })
     }
 }
@@ -100,7 +110,7 @@ impl<'a> DeferredStep<'a> {
         format!("cat {}", shell::mark_file(&self.job.component, self.mark))
     }
 
-    /// Returns whether the mark says which gates are excused, as it does after a first run.
+    /// Returns whether the mark says which gates are excused, as it does once the step has run.
     pub fn restore(&mut self, mark: &str) -> bool {
         let mut lines = mark.lines();
         let has_run = lines.next() == Some(HAS_RUN);

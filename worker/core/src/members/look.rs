@@ -83,6 +83,8 @@ pub struct ComponentLook<'a> {
     pub(super) stored: StoredNote,
     pub(super) table: Table<NodeName>,
     pub(super) now: Timestamp,
+    /// The fence of the roll that brought each node its release, where that was asked.
+    pub(super) release_fences: BTreeMap<NodeName, u64>,
 }
 
 impl<'a> ComponentLook<'a> {
@@ -147,6 +149,7 @@ impl<'a> ComponentLook<'a> {
             },
             stored,
             now,
+            release_fences: BTreeMap::new(),
         };
         let answers = observed.nodes.keys();
         look.table.answers = answers.map(|n| (n.clone(), look.answer(n))).collect();

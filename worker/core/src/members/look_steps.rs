@@ -141,7 +141,8 @@ impl<'a> ComponentLook<'a> {
                 && !heard.state.is_changing();
             if is_ready && heard.is_due(DueMark::Apply) {
                 all.extend(is_whole.then(|| (node.clone(), JobKind::Apply)));
-            } else if is_ready && heard.is_due(DueMark::Once) && !self.is_behind(heard.state) {
+            } else if is_ready && heard.is_due(DueMark::Once) && !self.is_behind(node, heard.state)
+            {
                 all.push((node.clone(), JobKind::Once));
             }
         }

@@ -25,6 +25,8 @@ pub struct PlanningContext {
     pub(super) local: BTreeMap<NodeName, IpAddr>,
     /// The fence of the roll that brought each node its release.
     pub(super) release_fences: BTreeMap<NodeName, u64>,
+    /// That of the commit which the nodes hold.
+    base: Option<Box<Self>>,
 }
 
 #[derive(Debug, Clone)]
@@ -70,6 +72,29 @@ impl PlanningContext {
     pub fn with_release_fences(mut self, fences: BTreeMap<NodeName, u64>) -> Self {
         self.release_fences = fences;
         self
+    }
+
+    /// `base`: the commit that the nodes hold, if it can be read.
+    #[must_use]
+    pub fn with_base(mut self, base: Option<&Model>, components: Option<&Components>) -> Self {
+        self.base = base.map(|model| Box::new(Self::new(model, components)));
+        self
+    }
+
+    /// Whether `from` asks the instance on `node` at another address or for another answer than
+    /// before. If that fails before the roll, it does not show that the instance was down.
+    pub(super) fn changes_probe(&self, site: &str, from: &NodeName, node: &NodeName) -> bool {
+        let probe = |context: &Self| {
+            let request = &context.health.get(site)?.request;
+            let address = if from == node {
+                context.local.get(node)
+            } else {
+                context.routes.get(&(from.clone(), node.clone()))
+            };
+            Some((*address?, request.scheme, request.statuses.clone()))
+        };
+        let before = self.base.as_deref().and_then(probe);
+        before.is_some_and(|before| Some(before) != probe(self))
     }
 }
 

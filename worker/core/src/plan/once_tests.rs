@@ -1,8 +1,13 @@
 //! Where `once` runs in a rollback, when nodes hold different commits.
 
-use super::fixtures::{PlanFixture, bundle, component, node, release, state};
+use std::collections::BTreeMap;
+
+use super::fixtures::{PlanFixture, bundle, cluster, component, node, now, release, state};
 use super::{Plan, PlanningContext};
 use crate::fence::next_generation;
+use crate::ids::ComponentName;
+use crate::members::{ComponentLook, JobKind, Machines};
+use crate::observed::{DueMark, NodeObservation, Observed};
 use crate::release::Release;
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
@@ -63,4 +68,32 @@ fn a_failed_catch_up_leaves_the_cluster_as_the_others_have_it() {
 #[test]
 fn without_recorded_fences_the_majority_counts() {
     assert_eq!(undoing(&plan([2, 3, 3], 4, false)), ["b", "c"]);
+}
+
+/// No node's latest turn stands confirmed here, as after a rollback.
+#[test]
+fn between_rolls_it_waits_on_a_node_that_is_behind() {
+    let job: ComponentName = "job".parse().unwrap();
+    let due = |held: [u8; 3]| {
+        let (mut observed, mut fences) = (Observed::default(), BTreeMap::new());
+        for (name, version) in NAMES.into_iter().zip(held) {
+            let mut state = Box::new(state(Some(&with(name, version))));
+            (state.attempt, state.standing) = (None, None);
+            let marks = &mut state.components.entry(job.clone()).or_default().due;
+            marks.extend((name == "c").then_some(DueMark::Once));
+            let seen = NodeObservation::State(state);
+            observed.nodes.insert(node(name), seen);
+            fences.insert(node(name), u64::from(version));
+        }
+        let machines = Machines {
+            cluster: vec![cluster()],
+            order: NAMES.map(node).to_vec(),
+            ..Machines::default()
+        };
+        let mut look = ComponentLook::new(&job, (&machines, &observed), None, now());
+        look.set_release_fences(fences);
+        look.due(true, |_, _| true)
+    };
+    assert_eq!(due([3, 3, 2]), []);
+    assert_eq!(due([2, 2, 3]), [(node("c"), JobKind::Once)]);
 }

@@ -9,12 +9,13 @@ use std::net::SocketAddr;
 
 use super::context::{PlanningContext, SiteCheck};
 use super::input::Input;
-use super::value::Plan;
+use super::value::{Plan, Turn};
 use crate::finding::Location;
 use crate::gate::{Gate, GateScope, Probe, Source, SourceKind};
 use crate::gates::url;
 use crate::ids::{ComponentName, NodeName};
 use crate::members::shell;
+use crate::model::OnNewerCommit;
 use crate::release::Protocol;
 
 /// A site whose application runs on nodes.
@@ -37,13 +38,19 @@ struct SiteGates<'a> {
     sites: BTreeMap<&'a Location, ServedSite<'a>>,
     /// (node, TCP port) → the component that listens there.
     listeners: BTreeMap<(&'a NodeName, u16), &'a ComponentName>,
+    /// The components whose actions a node's turn leaves for later.
+    deferred: BTreeSet<(&'a NodeName, &'a ComponentName)>,
 }
 
 pub(super) fn fit(input: &Input<'_>, context: &PlanningContext, plan: &mut Plan) {
-    let gates = SiteGates::new(input, context);
+    let gates = SiteGates::new(input, context, plan);
     gates.fit_edges(plan);
     gates.add_local_probes(plan);
     gates.add_probes_from_edges(plan);
+    // The next roll would excuse a site that this one had broken and not judged.
+    if confirms_unjudged(plan) {
+        plan.on_newer_commit = OnNewerCommit::Wait;
+    }
 }
 
 /// The sources of a gate that asks an edge for a site, with the line of the site's port.
@@ -70,8 +77,19 @@ fn takes_part(plan: &Plan, node: &NodeName) -> bool {
     plan.turns.contains_key(node) || plan.unchanged.contains_key(node)
 }
 
+fn deferred<'a>(input: &Input<'a>, plan: &Plan) -> BTreeSet<(&'a NodeName, &'a ComponentName)> {
+    let mut deferred = BTreeSet::new();
+    for (node, release) in &input.bundle.releases {
+        let commands = plan.turns.get(node).map_or(&[][..], |turn| &turn.forward);
+        let names = release.meta.components.iter().map(|it| &it.name);
+        let names = names.filter(|name| shell::defers(commands, name));
+        deferred.extend(names.map(|name| (node, name)));
+    }
+    deferred
+}
+
 impl<'a> SiteGates<'a> {
-    fn new(input: &'a Input<'a>, context: &'a PlanningContext) -> Self {
+    fn new(input: &'a Input<'a>, context: &'a PlanningContext, plan: &Plan) -> Self {
         let applications = &input.outline.inventory.applications;
         let mut sites: BTreeMap<&Location, ServedSite<'_>> = BTreeMap::new();
         for ((node, port), names) in applications {
@@ -114,18 +132,21 @@ impl<'a> SiteGates<'a> {
             context,
             sites,
             listeners,
+            deferred: deferred(input, plan),
         }
     }
 
     /// Whether the instance runs with its new release in this roll. A component that waits for a
-    /// clustered service starts only after the roll.
+    /// clustered service starts only after the roll, and may be behind a new instance's port
+    /// without offering it.
     fn is_available(&self, plan: &Plan, site: &ServedSite<'_>, node: &NodeName) -> bool {
         let listener = self.listeners.get(&(node, site.port));
-        let is_deferred = plan
-            .turns
-            .get(node)
-            .zip(listener)
-            .is_some_and(|(turn, name)| shell::defers(&turn.forward, name));
+        let is_new = !self.is_known(site, node);
+        let release = self.input.bundle.releases.get(node).into_iter();
+        let is_deferred = release
+            .flat_map(|release| &release.meta.components)
+            .filter(|it| listener == Some(&&it.name) || is_new && it.members.is_none())
+            .any(|it| self.deferred.contains(&(node, &it.name)));
         takes_part(plan, node) && !is_deferred
     }
 
@@ -219,7 +240,9 @@ impl<'a> SiteGates<'a> {
                     let address = SocketAddr::new(*ip, site.port);
                     let name = format!("site {} at {address}", site.name);
                     let gate = gate(component, &name, node, check.request.to(address));
-                    add(plan, node, gate, site, self.is_known(site, node));
+                    let is_known = self.is_known(site, node)
+                        && !self.context.changes_probe(site.name, node, node);
+                    add(plan, node, gate, site, is_known);
                 }
             }
         }
@@ -238,8 +261,9 @@ impl<'a> SiteGates<'a> {
             else {
                 continue;
             };
-            let is_known = self.is_known(site, node);
             for (edge, component) in site.edges.iter().filter(|(edge, _)| **edge != node) {
+                let is_known =
+                    self.is_known(site, node) && !self.context.changes_probe(site.name, edge, node);
                 let changes = plan.turns.contains_key(*edge) || plan.turns.contains_key(node);
                 if changes
                     && (is_known || !site.nodes.contains(edge))
@@ -275,4 +299,29 @@ fn add(plan: &mut Plan, node: &NodeName, gate: Gate, site: &ServedSite<'_>, is_k
     if plan.add_gate(node, gate, is_known) {
         plan.sources.insert(subject, site.sources.to_vec());
     }
+}
+
+impl Turn {
+    /// The nodes whose turns its changed proxy waits for: until then a site's gate cannot judge it.
+    pub(crate) fn awaited<'a>(&'a self, plan: &'a Plan) -> impl Iterator<Item = &'a NodeName> {
+        let changed: BTreeSet<_> = self.changes.iter().map(|it| &it.component).collect();
+        self.gates
+            .iter()
+            .filter(move |gate| {
+                matches!(gate.probe, Probe::Http(_)) && changed.contains(&gate.component)
+            })
+            .flat_map(|gate| &gate.needs)
+            .filter(|node| plan.turns.contains_key(*node))
+    }
+}
+
+/// Whether an edge is confirmed before its sites can be judged.
+fn confirms_unjudged(plan: &Plan) -> bool {
+    let waves: BTreeMap<&NodeName, usize> = (plan.waves.iter().enumerate())
+        .flat_map(|(index, wave)| wave.iter().map(move |node| (node, index)))
+        .collect();
+    plan.turns.iter().any(|(edge, turn)| {
+        turn.awaited(plan)
+            .any(|node| waves.get(node) > waves.get(edge))
+    })
 }

@@ -1,6 +1,8 @@
 //! Rules between what components offer and the definitions: a member needs the mesh that it
 //! replicates in, and a port without authentication must not be published to everyone.
 
+use std::net::IpAddr;
+
 use tera::Value;
 use tera::value::Key;
 
@@ -8,6 +10,8 @@ use super::inputs::Inputs;
 use crate::codes::components as codes;
 use crate::finding::Finding;
 use crate::ids::NodeName;
+use crate::model::names::Host;
+use crate::model::{Model, Node, Placement};
 use crate::release::OfferedPort;
 
 /// Entries have `network`.
@@ -78,25 +82,42 @@ pub(super) fn published_without_authentication(
         );
         Some(Finding::error(codes::UNAUTHENTICATED, message))
     };
+    let edges = model.nodes_of(&Placement::Role(model.cluster.edge.role.clone()));
     let sites = model.sites.values().filter_map(|site| {
         let port = site.port.as_ref().filter(|_| !site.is_guarded())?;
         offered.iter().find(|(offered, _)| *offered == port.get())?;
-        let finding = finding(&model.instances(site), port.get()..=port.get())?;
+        let mut nodes = model.instances(site);
+        for host in site.addresses() {
+            nodes.extend(nodes_at(model, host, &edges));
+        }
+        let finding = finding(&nodes, port.get()..=port.get())?;
         let hint = "add `allow: [ADDRESS]` or `auth: { users: SECRET }` to the site";
         Some(finding.at(site.place(port)).hint(hint))
     });
-    let forwards = model.forwards.values().filter_map(|forward| {
-        let node = forward
-            .to
-            .node
-            .as_ref()
-            .filter(|_| forward.allow.is_none())?;
+    let open = model.forwards.values().filter(|it| it.allow.is_none());
+    let forwards = open.filter_map(|forward| {
+        let nodes = match (&forward.to.node, &forward.to.address) {
+            (Some(node), _) => vec![&node.value],
+            (None, host) => nodes_at(model, host.as_ref()?, &model.nodes_of(&forward.on)),
+        };
         let finding = forward.listen.iter().find_map(|listen| {
             let target = forward.to.port.map(|port| port.get()..=port.get());
-            finding(&[&node.value], target.unwrap_or(listen.first..=listen.last))
+            finding(&nodes, target.unwrap_or(listen.first..=listen.last))
         })?;
         let hint = "add `allow: [ADDRESS]` to the forward";
-        Some(finding.at(forward.place(node)).hint(hint))
+        Some(finding.at(forward.place(&forward.to)).hint(hint))
     });
     sites.chain(forwards).collect()
+}
+
+/// The nodes that are reached when those of `from` connect to the host.
+fn nodes_at<'a>(model: &'a Model, host: &Host, from: &[&'a NodeName]) -> Vec<&'a NodeName> {
+    let text = host.to_string();
+    let address = text.parse::<IpAddr>().ok().map(|ip| ip.to_canonical());
+    if text == "localhost" || address.is_some_and(|ip| ip.is_loopback() || ip.is_unspecified()) {
+        return from.to_vec();
+    }
+    let has_it = |node: &Node| node.addresses.values().any(|it| Some(it.value) == address);
+    let nodes = model.nodes.iter().filter(|(_, node)| has_it(node));
+    nodes.map(|(name, _)| name).collect()
 }

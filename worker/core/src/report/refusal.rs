@@ -9,7 +9,6 @@ use super::node_list::{MOST_NAMES, node_list};
 use crate::codes::{Code, plan as codes};
 use crate::finding::{Finding, Findings, Severity};
 use crate::ids::NodeName;
-use crate::plan::RETRIED;
 use crate::reason::Advice;
 
 /// Further reasons are counted, not shown.
@@ -118,7 +117,7 @@ fn reason(finding: &Finding, retry: &str) -> Reason {
     let hint = finding.hint.as_deref();
     let mut steps: Vec<Step> = Vec::new();
     match hint {
-        Some(hint) if hint.contains(RETRIED) && !retry.is_empty() => {
+        Some(_) if finding.code == codes::QUARANTINED && !retry.is_empty() => {
             let step = Step::new("Commit a correction, or try the same again:");
             steps.push(step.command(retry));
         }

@@ -213,10 +213,21 @@ pub(super) fn must_go_back(plan: &Plan, state: &RollState, name: &NodeName) -> b
         return false;
     };
     let affected = node.touched && !node.is_over();
-    let keeps = node.phase == TurnPhase::Confirmed
-        && plan.on_failure == OnFailure::Stop
-        && !state.condemned.contains(name);
-    affected && !keeps
+    affected && !state.keeps_release(plan, name)
+}
+
+impl RollState {
+    /// Whether the node keeps its new release if the roll fails now. An edge does not while the
+    /// node that its sites depend on lacks its own.
+    #[doc(hidden)]
+    pub fn keeps_release(&self, plan: &Plan, name: &NodeName) -> bool {
+        let is_confirmed = |node: &NodeName| self.place(node) == TurnPhase::Confirmed;
+        let is_judged = |turn: &Turn| turn.awaited(plan).all(is_confirmed);
+        plan.on_failure == OnFailure::Stop
+            && is_confirmed(name)
+            && !self.condemned.contains(name)
+            && plan.turns.get(name).is_none_or(is_judged)
+    }
 }
 
 /// First the nodes in the middle of their turn, then the confirmed ones, the last one first and one

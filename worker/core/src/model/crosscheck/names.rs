@@ -8,6 +8,7 @@ use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Findings, Location};
 use crate::model::{Placement, Wave};
+use crate::yaml::nearest;
 
 /// The hint for a node that `order` lists and that has no file.
 const GONE: &str = "remove it from `order` too. If the machine still serves, restore its file with `retired: true` and roll that first";
@@ -81,9 +82,10 @@ pub(super) fn nodes_exist(view: &View<'_>, findings: &mut Findings) {
         if !model.nodes.contains_key(&node.value) {
             let finding = missing(node.as_str(), cluster.place(node));
             // The file was probably deleted first: the hint says how to retire a node.
-            findings.push(match finding.hint.as_deref() {
-                Some(hint) if hint.starts_with("there") => finding.hint(GONE),
-                _ => finding,
+            let known = model.nodes.keys().map(|node| node.as_str());
+            findings.push(match nearest(node.as_str(), known) {
+                None => finding.hint(GONE),
+                Some(_) => finding,
             });
         }
     }
