@@ -56,9 +56,8 @@ fn default_per_hour() -> At<u16> {
     At::nowhere(10)
 }
 
-/// Leaves room for a slow call: by default Uptime Kuma raises the alarm after 61 seconds.
 fn default_every() -> Seconds {
-    Seconds::new(50)
+    Seconds::new(60)
 }
 
 impl NotifyConfig {
@@ -112,7 +111,7 @@ pub(super) fn check(config: &At<NotifyConfig>, file: &str, findings: &mut Findin
     if let Some(heartbeat) = &config.heartbeat
         && heartbeat.every.get() == 0
     {
-        let mistake = TargetMistake::new("`every` must be longer than 0 s", "write `every: 50s`");
+        let mistake = TargetMistake::new("`every` must be longer than 0 s", "write `every: 60s`");
         wrong(heartbeat.with(()), mistake);
     }
 }

@@ -45,7 +45,7 @@ pub(crate) async fn run(
             if verdict > allowed || !delivers(&store).await {
                 continue;
             }
-            let next = tokio::time::sleep(Duration::from_secs(config.every.get().into()));
+            let next = tokio::time::sleep(pause(config.every.get()));
             if let Err(error) = call(&config, &options).await {
                 tracing::warn!(error = error.why, "cannot call the heartbeat");
             }
@@ -57,8 +57,23 @@ pub(crate) async fn run(
     stop.cancelled().await;
 }
 
+/// A monitor with the same interval raises the alarm for a call that is a second late.
+fn pause(every_seconds: u32) -> Duration {
+    Duration::from_secs(every_seconds.into()) * 5 / 6
+}
+
 /// A target that accepts nothing cannot report that itself.
 async fn delivers(store: &Store) -> bool {
     let oldest = store.oldest_notification().await;
     oldest.is_ok_and(|time| time.is_none_or(|time| Timestamp::now().duration_since(time) < LATE))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_monitor_that_waits_a_minute_is_called_in_time() {
+        assert_eq!(pause(60), Duration::from_secs(50));
+    }
 }

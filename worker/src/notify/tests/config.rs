@@ -113,11 +113,3 @@ fn a_wrong_rule_is_reported_at_its_line() {
         "{error}"
     );
 }
-
-#[test]
-fn the_default_heartbeat_suits_a_monitor_that_waits_a_minute() {
-    let config = parsed("notify: { heartbeat: { url_file: a } }").unwrap();
-    let heartbeat = config.notify.unwrap().value.heartbeat.unwrap();
-    // The margin that the manual asks for.
-    assert!(heartbeat.every.get() + 10 <= 60);
-}
