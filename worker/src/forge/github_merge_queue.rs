@@ -24,7 +24,7 @@ struct Commit {
     sha: String,
 }
 
-pub(super) struct QueueEntry {
+pub(super) struct MergeQueueEntry {
     request: u64,
     commit: String,
 }
@@ -67,7 +67,7 @@ impl GitHub {
     pub(super) async fn merge_queue(
         &self,
         branch: &str,
-    ) -> Result<Option<Vec<QueueEntry>>, ForgeError> {
+    ) -> Result<Option<Vec<MergeQueueEntry>>, ForgeError> {
         let parts: Vec<String> = branch.split('/').map(escaped).collect();
         let path = format!("git/matching-refs/{PREFIX}/{}/pr-", parts.join("/"));
         // A queue builds at most 100 commits at once.
@@ -80,7 +80,7 @@ impl GitHub {
         let prefix = format!("refs/{PREFIX}/{branch}/pr-");
         let entries = references.into_iter().filter_map(|reference| {
             let (number, _) = reference.r#ref.strip_prefix(&prefix)?.split_once('-')?;
-            Some(QueueEntry {
+            Some(MergeQueueEntry {
                 request: number.parse().ok()?,
                 commit: reference.object.sha,
             })

@@ -182,10 +182,10 @@ fn a_member_cannot_lose_the_mesh_that_it_replicates_in() {
 #[test]
 fn a_port_without_authentication_is_published_only_to_some() {
     let site = "hosts: [consul.example.org]\non: { role: consul }\nport: 8500\n";
-    let forward = "listen: 8000-9000\non: { nodes: [vps1] }\nto: { node: vps2 }\n";
+    let forward = "listen: 8400-8410\non: { nodes: [vps1] }\nto: { node: vps2, network: public }\n";
     let allow = "allow: [198.51.100.0/24]\n";
     let local_site = site.replace("role: consul", "address: 127.0.0.1");
-    let local_forward = forward.replace("node: vps2", "address: localhost");
+    let local_forward = forward.replace("node: vps2, network: public", "address: 127.0.0.1");
     for (path, text, guards) in [
         (
             "sites/x.yaml",

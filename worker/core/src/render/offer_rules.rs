@@ -1,8 +1,6 @@
 //! Rules between what components offer and the definitions: a member needs the mesh that it
 //! replicates in, and a port without authentication must not be published to everyone.
 
-use std::net::IpAddr;
-
 use tera::Value;
 use tera::value::Key;
 
@@ -112,9 +110,8 @@ pub(super) fn published_without_authentication(
 
 /// The nodes that are reached when those of `from` connect to the host.
 fn nodes_at<'a>(model: &'a Model, host: &Host, from: &[&'a NodeName]) -> Vec<&'a NodeName> {
-    let text = host.to_string();
-    let address = text.parse::<IpAddr>().ok().map(|ip| ip.to_canonical());
-    if text == "localhost" || address.is_some_and(|ip| ip.is_loopback() || ip.is_unspecified()) {
+    let address = host.ip().map(|ip| ip.to_canonical());
+    if address.is_some_and(|ip| ip.is_loopback() || ip.is_unspecified()) {
         return from.to_vec();
     }
     let has_it = |node: &Node| node.addresses.values().any(|it| Some(it.value) == address);

@@ -51,7 +51,8 @@ impl Offered {
         let mut findings = Findings::default();
         let offering = offering(inputs, engines, nodes, &mut findings);
         let declared = inputs.components.offered.iter().map(String::as_str);
-        let names = declared.chain([PORTS]);
+        // The firewall reads meshes, also in a repository that has no component for one.
+        let names = declared.chain([PORTS, MESHES]);
         let mut lists: Lists<'_> = names.map(|name| (name, List::default())).collect();
         for own in &offering {
             for entry in inline_templates::offers(&own.folder.definition.offers) {
