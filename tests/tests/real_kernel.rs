@@ -100,7 +100,10 @@ impl Trial {
         let wireguard = trial.path("cluster/components/wireguard");
         fs::rename(starter.join("components/wireguard"), &wireguard)?;
         let definition = fs::read_to_string(wireguard.join("component.yaml"))?;
-        let alone = definition.replace("after: [base]\n", "");
+        // Without wireguard-go, only the kernel can make the interface.
+        let alone = definition
+            .replace("after: [base]\n", "")
+            .replace(" wireguard-go,", "");
         fs::write(wireguard.join("component.yaml"), alone)?;
         // They are about the starter's nodes.
         fs::remove_dir_all(wireguard.join("tests"))?;
