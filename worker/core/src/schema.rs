@@ -6,11 +6,13 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
-use serde_json::Value;
+use serde_json::{Map, Value, json};
 
 use crate::codes::CodeEntry;
 use crate::component::format::Component;
 use crate::component::test_case::TestCase;
+use crate::component::variables::{declaration_schema, spellings, table, variable_schema};
+use crate::component::{Components, Folder};
 use crate::finding::Findings;
 use crate::ids::NodeName;
 use crate::model::{Certificate, Cluster, Forward, Node, Site, Zone};
@@ -31,7 +33,7 @@ pub fn all() -> Vec<(&'static str, Value)> {
         ("zone.json", schema_of::<Zone>()),
         ("forward.json", schema_of::<Forward>()),
         ("certificate.json", schema_of::<Certificate>()),
-        ("component.json", schema_of::<Component>()),
+        ("component.json", component()),
         ("component-test.json", schema_of::<TestCase>()),
         ("plan.json", schema_of::<Plan>()),
         ("preview.json", schema_of::<Preview>()),
@@ -47,6 +49,93 @@ pub fn all() -> Vec<(&'static str, Value)> {
         ("explanation.json", schema_of::<CodeEntry>()),
         ("findings.json", schema_of::<Findings>()),
     ]
+}
+
+fn component() -> Value {
+    let reference = "#/definitions/VarType";
+    let mut schema = schema_of::<Component>();
+    schema["definitions"]["VarType"] = declaration_schema(reference);
+    schema["properties"]["var_types"] = json!({
+        "description": "What each variable of `vars` and `definition_vars` takes.",
+        "type": "object",
+        "additionalProperties": { "$ref": reference },
+    });
+    schema
+}
+
+/// Adds the components' variables to the schemas of the files that set them. `are_all`: a variable
+/// that these components lack is a mistake, and not one of an owner's changed copy.
+#[doc(hidden)]
+pub fn add_variables(
+    schemas: &mut [(&'static str, Value)],
+    components: &Components,
+    are_all: bool,
+) {
+    for (file, schema) in schemas {
+        for folder in components.iter() {
+            let lines = &folder.definition.definition_vars;
+            let names: Vec<&String> = match *file {
+                "cluster.json" | "node.json" => folder.definition.vars.keys().collect(),
+                "site.json" => lines.sites.keys().collect(),
+                "forward.json" => lines.forwards.keys().collect(),
+                "zone.json" => lines.zones.keys().collect(),
+                _ => Vec::new(),
+            };
+            if names.is_empty() {
+                continue;
+            }
+            let has_signs = matches!(*file, "cluster.json" | "node.json");
+            let keys = variables(folder, &names, has_signs, &mut schema["definitions"]);
+            let vars = json!({ "properties": keys, "additionalProperties": !are_all });
+            let (key, value) = match *file {
+                "cluster.json" => (
+                    "components",
+                    json!({ "properties": { "vars": vars }, "additionalProperties": false }),
+                ),
+                _ => ("vars", vars),
+            };
+            schema["properties"][key]["properties"][folder.name().as_str()] = value;
+        }
+    }
+}
+
+/// The keys that set these variables. They refer to schemas that are added to `definitions`.
+fn variables(
+    folder: &Folder,
+    names: &[&String],
+    has_signs: bool,
+    definitions: &mut Value,
+) -> Map<String, Value> {
+    let mut keys = Map::new();
+    for (number, name) in names.iter().enumerate() {
+        let (mut schema, has_entries) = variable_schema(&folder.var_types, name);
+        if let Some(default) = folder.definition.vars.get(*name).filter(|_| has_signs) {
+            schema["default"] = default.clone();
+        }
+        // A reference is a URL, which not every name can stand in.
+        let is_word = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        let label = if is_word {
+            (*name).clone()
+        } else {
+            format!("-{number}")
+        };
+        let definition = format!("{}.{label}", folder.name());
+        let count = if has_signs && has_entries { 3 } else { 1 };
+        for key in spellings(name).into_iter().take(count) {
+            keys.insert(
+                key,
+                json!({ "$ref": format!("#/definitions/{definition}") }),
+            );
+        }
+        definitions[definition] = schema;
+    }
+    keys
+}
+
+/// The manual's table of a component's variables, in Markdown.
+#[doc(hidden)]
+pub fn variable_table(folder: &Folder) -> String {
+    table(&folder.definition, &folder.var_types)
 }
 
 fn schema_of<T: JsonSchema>() -> Value {

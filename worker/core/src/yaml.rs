@@ -14,6 +14,7 @@ mod explain;
 mod kindly;
 mod nearest;
 mod phrasebook;
+mod places;
 mod read;
 mod reread;
 mod shape;
@@ -26,6 +27,7 @@ mod words;
 
 pub use at::At;
 pub use nearest::{did_you_mean, nearest};
+pub(crate) use places::FilePlaces;
 pub use tree::locate;
 pub(crate) use tree::{locate_key, single_values};
 pub(crate) use typed::ascii_name;

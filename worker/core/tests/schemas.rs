@@ -9,7 +9,12 @@ fn committed_schemas_are_current() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../schemas");
     let bless = std::env::var_os("BLESS").is_some();
     let mut stale = Vec::new();
+    // These have the starter's variables too: `definitions` in the worker's tests compares them.
+    let with_variables = ["cluster", "node", "site", "forward", "zone"];
     for (name, schema) in windlass_core::schema::all() {
+        if with_variables.contains(&name.trim_end_matches(".json")) {
+            continue;
+        }
         let current = serde_json::to_string_pretty(&schema).unwrap() + "\n";
         let file = folder.join(name);
         if bless {

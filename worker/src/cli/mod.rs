@@ -99,7 +99,10 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
 fn run(cli: &Cli, output: &Output, files: &BuiltInFiles) -> anyhow::Result<Exit> {
     match &cli.command {
         CliCommand::Init { dir } => init::run(output, &files.starter, dir),
-        CliCommand::Schema { out, name } => schema::run(output, out.as_deref(), name.as_deref()),
+        CliCommand::Schema { out, name } => {
+            let schemas = schema::with_variables(output, &cli.global.repo, &files.starter)?;
+            schema::run(output, &schemas, out.as_deref(), name.as_deref())
+        }
         CliCommand::Explain { code } => explain::run(output, code.as_deref()),
         CliCommand::HelpTopic { topic } => Ok(manual::topic(output, files, topic)),
         CliCommand::Man { out } => manual::man(output, out),

@@ -3,15 +3,51 @@
 use std::path::Path;
 
 use anyhow::Context as _;
+use include_dir::Dir;
+use serde_json::Value;
+use windlass_core::component;
+use windlass_core::snapshot::Snapshot;
 
 use super::Exit;
 use super::output::Output;
+use crate::git::checkout::snapshot_worktree;
 
-pub(super) fn run(output: &Output, out: Option<&Path>, name: Option<&str>) -> anyhow::Result<Exit> {
-    let schemas = crate::schema::all();
+/// All schemas, with the variables of the checkout's components; outside a checkout, the starter's.
+pub(super) fn with_variables(
+    output: &Output,
+    checkout: &Path,
+    starter: &Dir<'_>,
+) -> anyhow::Result<Vec<(&'static str, Value)>> {
+    let is_checkout = checkout.join("cluster.yaml").is_file();
+    let snapshot = if is_checkout {
+        snapshot_worktree(checkout)?
+    } else {
+        Snapshot::of_texts("starter", texts(starter))
+    };
+    let (components, findings) = component::load(&snapshot);
+    if findings.has_errors() {
+        output.note("The variables of components with errors are left out; `windlass check` shows the errors.");
+    }
+    let mut schemas = crate::schema::all();
+    windlass_core::schema::add_variables(&mut schemas, &components, is_checkout);
+    Ok(schemas)
+}
+
+fn texts<'d>(folder: &'d Dir<'_>) -> Vec<(&'d str, &'d str)> {
+    let files = folder.files();
+    let files = files.filter_map(|file| file.path().to_str().zip(file.contents_utf8()));
+    files.chain(folder.dirs().flat_map(texts)).collect()
+}
+
+pub(super) fn run(
+    output: &Output,
+    schemas: &[(&str, Value)],
+    out: Option<&Path>,
+    name: Option<&str>,
+) -> anyhow::Result<Exit> {
     if let Some(dir) = out {
         std::fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
-        for (file, schema) in &schemas {
+        for (file, schema) in schemas {
             let path = dir.join(file);
             std::fs::write(
                 &path,

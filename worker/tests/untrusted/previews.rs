@@ -137,6 +137,9 @@ async fn what_changes_nothing_a_conflict_and_a_broken_request_are_told_as_such()
 async fn a_value_that_haproxy_rejects_is_named_with_its_line() {
     let world = SandboxFixture::new();
     let asked = world.request(1, |world| {
+        // Without its type the value reaches HAProxy as it is written.
+        let haproxy = "components/haproxy/component.yaml";
+        world.edit(haproxy, "\n  timeout: {", "\n  # timeout: {");
         let vars = "    vars:\n";
         let wrong = format!("{vars}      timeout: 60 s\n");
         world.edit("cluster.yaml", vars, &wrong);

@@ -49,4 +49,10 @@ super::codes! {
         "The node has an address in the mesh and is a member of a clustered service there, but lacks the component that connects it. Rolling this out would cut the members off from each other. Give it the mesh's role again. To take a node out of the mesh, remove it from the clustered service first and roll that out.";
     UNAUTHENTICATED = "WL229", "a port without authentication would be public",
         "The component lists this port under `offers.unauthenticated`: whoever reaches it can use it without a password. A site on it needs `allow` or `auth`, and a forward needs `allow`.";
+    WRONG_VAR = "WL230", "a value that the variable does not take",
+        "`var_types` in a component's component.yaml says what each of its variables takes, down to the keys of entries in lists. The program behind the component would ignore or misread this value. The message says what to write; `windlass help variables` lists the variables of the starter's components.";
+    LOST_ENTRIES = "WL231", "an override drops entries that it inherits",
+        "A list or map in cluster.yaml replaces the component's default, and one in a node's file replaces that of cluster.yaml. Write `open+: [587]` to add to the inherited entries, or `open=: [587]` to say that you mean to replace them. `windlass help variables` has the details.";
+    BAD_VAR_TYPE = "WL232", "a mistake in `var_types`",
+        "Each entry of `var_types` names a variable of `vars` or `definition_vars` and gives its type. `windlass help component-yaml` lists the types and their keys.";
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::format::Component;
 use super::secret_entry::SecretEntry;
+use super::variables::VarTypes;
 use crate::finding::Location;
 use crate::ids::{ComponentName, Digest, NodeName};
 use crate::model::{Defined, Model, Node};
@@ -19,6 +20,8 @@ pub struct Folder {
     pub(crate) files: BTreeMap<String, Arc<[u8]>>,
     /// Of everything that rendering takes from the folder.
     pub(crate) digest: Digest,
+    /// The defaults in `definition` have the normal form of these.
+    pub(crate) var_types: VarTypes,
 }
 
 impl Folder {

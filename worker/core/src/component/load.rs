@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use rayon::prelude::*;
 
+use super::file::ComponentFile;
 use super::folder::Folder;
-use super::format::Component;
-use super::{order, validate};
+use super::{order, validate, variables};
 use crate::codes::components as codes;
 use crate::codes::definitions::NOT_TEXT;
 use crate::finding::{Finding, Findings, Location};
@@ -134,7 +134,10 @@ fn read(name: &str, files: Files) -> Result<Folder, Findings> {
             .at(Location::file(file))
             .hint(hint)]));
     };
-    let definition: Component = yaml::parse(&file, bytes)?;
+    let ComponentFile {
+        mut definition,
+        var_types,
+    } = yaml::parse(&file, bytes)?;
     if definition.name.as_str() != name {
         let finding = Finding::error(
             codes::BAD_COMPONENT_VALUE,
@@ -147,6 +150,7 @@ fn read(name: &str, files: Files) -> Result<Folder, Findings> {
             .at(definition.name.location(&file))
             .hint(format!("write `name: {name}`, or rename the folder"))]));
     }
+    let var_types = variables::declare(&file, bytes, &mut definition, &var_types)?;
     let parts = files
         .iter()
         .flat_map(|(name, bytes)| [name.as_bytes(), bytes.as_ref()]);
@@ -156,5 +160,6 @@ fn read(name: &str, files: Files) -> Result<Folder, Findings> {
         file,
         files,
         digest,
+        var_types,
     })
 }

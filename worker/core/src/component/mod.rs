@@ -4,6 +4,7 @@
 
 pub mod actions;
 pub mod definition_vars;
+mod file;
 mod folder;
 pub mod format;
 mod load;
@@ -17,6 +18,7 @@ pub mod test_case;
 #[cfg(test)]
 mod tests;
 mod validate;
+pub(crate) mod variables;
 
 pub use folder::Folder;
 pub use load::{Components, load};

@@ -80,6 +80,14 @@ impl<T> Defined<T> {
         value.location(&self.file)
     }
 
+    /// The value, copied first if another model shares it.
+    pub(crate) fn make_mut(&mut self) -> &mut T
+    where
+        T: Clone,
+    {
+        Arc::make_mut(&mut self.value)
+    }
+
     /// The file as a whole.
     pub fn whole(&self) -> Location {
         Location::file(&*self.file)

@@ -22,6 +22,7 @@ use super::release::NodeRelease;
 use super::roles::unused_roles;
 use super::secret_exposure::exposed;
 use super::sources::{Places, sources};
+use super::typed_vars::typed;
 use super::unread::{how_to_update, unread};
 use super::users::unusable_users;
 use super::vars::{at_override, overrides};
@@ -42,6 +43,14 @@ pub struct RenderResult {
 pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     let engines = engines(inputs.components, cache);
     let mut findings: Findings = engines.values().flat_map(|c| c.findings.clone()).collect();
+    // Before the values change their form, because it leads to the lines as they are written.
+    findings.extend(own_lines(&inputs));
+    let (model, found) = typed(&inputs);
+    findings.extend(found);
+    let inputs = Inputs {
+        model: &model,
+        ..inputs
+    };
     findings.extend(before_rendering(&inputs, &engines));
     if findings.has_errors() {
         return refused(findings);
@@ -106,7 +115,6 @@ fn before_rendering(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Findings {
         findings.extend(uncarried(inputs, engines));
         findings.extend(unused_roles(inputs));
     }
-    findings.extend(own_lines(inputs));
     findings.extend(unusable_users(inputs));
     findings.extend(malformed(inputs));
     findings

@@ -15,7 +15,7 @@ use crate::model;
 use crate::release::Release;
 use crate::secrets::{RenderSecrets, SecretText};
 use crate::snapshot::{Snapshot, SnapshotEntry};
-use crate::yaml::{self, At, nearest};
+use crate::yaml::{self, At, FilePlaces, nearest};
 
 /// The cluster to which a test adds its own definitions.
 pub const BASE: [(&str, &str); 4] = [
@@ -139,7 +139,7 @@ impl Test<'_> {
         let snapshot = self.snapshot(own);
         let loaded = model::load(&snapshot);
         let Some(model) = loaded.model else {
-            return Err(self.cannot(&loaded.findings));
+            return Err(self.cannot(&loaded.findings, |_| None));
         };
         let materials = RenderSecrets::none(SecretText::new(STAND_IN_CERTIFICATE));
         let inputs = Inputs {
@@ -150,7 +150,8 @@ impl Test<'_> {
         };
         let rendered = render(inputs, &mut RenderCache::default());
         let Some(mut bundle) = rendered.bundle else {
-            return Err(self.cannot(&rendered.findings));
+            let line = |error: &Finding| self.line_of_variable(own, &snapshot, error);
+            return Err(self.cannot(&rendered.findings, line));
         };
         let node = &self.case.given.node;
         bundle.releases.remove(&node.value).ok_or_else(|| {
@@ -195,18 +196,33 @@ impl Test<'_> {
         snapshot
     }
 
-    /// The test's definitions do not render: one finding for each reason, placed at the test.
-    fn cannot(&self, findings: &Findings) -> Findings {
+    /// Where the test's file has the variable that was refused in the `given` definitions.
+    fn line_of_variable(
+        &self,
+        repository: &Snapshot,
+        given: &Snapshot,
+        error: &Finding,
+    ) -> Option<Location> {
+        let at = error
+            .at
+            .as_ref()
+            .filter(|_| error.code == codes::WRONG_VAR)?;
+        self.case.given.definitions.as_ref()?.get(&at.file)?;
+        let mut path = Vec::from(["given", "definitions", &at.file].map(str::to_owned));
+        path.extend(FilePlaces::new(&at.file, given.file(&at.file)?).path_to(at)?);
+        Some(FilePlaces::new(self.file, repository.file(self.file)?).of(&path))
+    }
+
+    /// The test's definitions do not render: one finding for each reason, placed at the test, and
+    /// at the reason's `line` there if that is known.
+    fn cannot(&self, findings: &Findings, line: impl Fn(&Finding) -> Option<Location>) -> Findings {
         let errors = findings
             .iter()
             .filter(|found| found.severity == Severity::Error);
         let finding = |error: &Finding| {
             let message = format!("{:?} cannot be run: {}", self.case.name, error.message);
-            let finding = Finding::error(codes::COMPONENT_TEST_BROKEN, message).at(self
-                .case
-                .given
-                .node
-                .location(self.file));
+            let at = line(error).unwrap_or_else(|| self.case.given.node.location(self.file));
+            let finding = Finding::error(codes::COMPONENT_TEST_BROKEN, message).at(at);
             let finding = match &error.at {
                 Some(place) => finding.related(place.clone(), "in the test's definitions"),
                 None => finding,

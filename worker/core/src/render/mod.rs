@@ -55,6 +55,7 @@ mod shared_context;
 mod sources;
 #[cfg(test)]
 mod tests;
+mod typed_vars;
 mod unread;
 mod users;
 mod values;

@@ -4,6 +4,7 @@
 
 use std::sync::OnceLock;
 
+use serde_json::Value as Json;
 use tera::Value;
 use tera::value::Key;
 
@@ -12,6 +13,7 @@ use super::inline_templates::split_each;
 use super::inputs::Inputs;
 use crate::component::Folder;
 use crate::component::placed_value::PlacedValue;
+use crate::component::variables::spellings;
 use crate::finding::Location;
 use crate::model::{Defined, Node};
 use crate::yaml::{self, At};
@@ -85,27 +87,76 @@ impl<'a> OwnerLines<'a> {
     fn variable(&self, variable: &str, rest: &[&str]) -> Option<Location> {
         let cluster = &self.inputs.model.cluster;
         let name = self.folder.name();
+        let default = self.folder.definition.vars.get(variable);
+        let of_cluster = cluster
+            .components
+            .get(name)
+            .and_then(|it| it.vars.get(variable));
         let of_node = self.node.vars.get(name.as_str());
-        let is_nodes = of_node.is_some_and(|own| own.get(variable).is_some());
-        let (file, written, steps) = if is_nodes {
-            let steps = vec!["vars", name.as_str(), variable];
-            (&self.node.file, &self.of_node, steps)
-        } else {
-            cluster.components.get(name)?.vars.get(variable)?;
-            let steps = vec!["components", name.as_str(), "vars", variable];
-            (&cluster.file, self.of_cluster, steps)
-        };
-        let bytes = self.inputs.snapshot.file(file)?;
-        let written = written.get_or_init(|| yaml::parse(file, bytes).ok());
-        let mut steps = steps.into_iter();
-        let mut at = steps.try_fold(written.as_ref()?, |at, step| at.below(step))?;
-        for step in rest {
-            let Some(below) = at.below(step) else { break };
-            at = below;
+        if of_node.is_some_and(|vars| vars.get(variable).is_some()) {
+            let file = &self.node.file;
+            let vars = self.written(file, &self.of_node, &["vars", name.as_str()])?;
+            if let Some(part) = part(vars, variable, of_cluster.or(default), rest) {
+                return located(file, part);
+            }
         }
-        let (line, column) = at.place()?;
-        Some(Location::new(&**file, line, column))
+        of_cluster?;
+        let keys = ["components", name.as_str(), "vars"];
+        let vars = self.written(&cluster.file, self.of_cluster, &keys)?;
+        located(&cluster.file, part(vars, variable, default, rest)?)
     }
+
+    fn written<'r>(
+        &self,
+        file: &str,
+        read: &'r ReadOnce,
+        keys: &[&str],
+    ) -> Option<&'r PlacedValue> {
+        let bytes = self.inputs.snapshot.file(file)?;
+        let document = read
+            .get_or_init(|| yaml::parse(file, bytes).ok())
+            .as_ref()?;
+        keys.iter().try_fold(document, |at, key| at.below(key))
+    }
+}
+
+/// The part of a variable that `rest` leads to, as far as it is written. `None` where the file only
+/// adds to the inherited value, and the part is of that.
+fn part<'v>(
+    vars: &'v PlacedValue,
+    variable: &str,
+    inherited: Option<&Json>,
+    rest: &[&str],
+) -> Option<&'v PlacedValue> {
+    let [plain, replacing, adding] = spellings(variable);
+    let mut rest = Vec::from_iter(rest.iter().map(|step| (*step).to_owned()));
+    let whole = vars.below(&plain).or_else(|| vars.below(&replacing));
+    let mut at = whole.or_else(|| vars.below(&adding))?;
+    match (inherited.filter(|_| whole.is_none()), rest.first_mut()) {
+        (Some(Json::Array(items)), Some(index)) => {
+            *index = index
+                .parse::<usize>()
+                .ok()?
+                .checked_sub(items.len())?
+                .to_string();
+        }
+        (Some(Json::Object(entries)), Some(key)) if entries.contains_key(key.as_str()) => {
+            *key = spellings(key)
+                .into_iter()
+                .find(|key| at.below(key).is_some())?;
+        }
+        _ => {}
+    }
+    for step in &rest {
+        let Some(below) = at.below(step) else { break };
+        at = below;
+    }
+    Some(at)
+}
+
+fn located(file: &str, value: &PlacedValue) -> Option<Location> {
+    let (line, column) = value.place()?;
+    Some(Location::new(file, line, column))
 }
 
 fn name_of(item: &Value) -> Option<&str> {

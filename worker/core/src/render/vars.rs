@@ -11,6 +11,7 @@ use super::inputs::Inputs;
 use super::values::{from_json, named};
 use crate::codes::components as codes;
 use crate::component::Folder;
+use crate::component::variables::{like_default, spellings};
 use crate::finding::{Finding, Findings, Location};
 use crate::model::{Defined, Model, Node};
 use crate::snapshot::Snapshot;
@@ -45,21 +46,15 @@ pub(super) fn vars(
     )
 }
 
-/// Where the default is a list, one value is a list of one. Where it is an empty list or map, so is
-/// a key with nothing below it.
+/// Variables with a type have their form already.
 fn like_defaults<'a>(
     folder: &'a Folder,
-    own: &'a Map<String, Json>,
+    overrides: &'a Map<String, Json>,
 ) -> impl Iterator<Item = (String, Json)> + 'a {
-    own.iter().map(|(key, value)| {
-        let value = match (folder.definition.vars.get(key), value) {
-            (Some(Json::Array(list)), Json::Null) if list.is_empty() => Json::Array(Vec::new()),
-            (Some(Json::Object(map)), Json::Null) if map.is_empty() => Json::Object(Map::new()),
-            (_, Json::Null | Json::Array(_)) => value.clone(),
-            (Some(Json::Array(_)), one) => Json::Array(vec![one.clone()]),
-            _ => value.clone(),
-        };
-        (key.clone(), value)
+    overrides.iter().map(|(key, value)| {
+        let default = folder.definition.vars.get(key);
+        let default = default.filter(|_| folder.var_types.get(key).is_none());
+        (key.clone(), like_default(default, value))
     })
 }
 
@@ -217,7 +212,9 @@ pub(super) fn at_override(
         let default = folder.definition.vars.get(variable)?;
         let mut files = files.iter().rev().filter(|file| ***file != folder.file);
         let line = files.find_map(|file| {
-            locate_key(file, snapshot.file(file)?, &keys_of(file, folder, variable))
+            let bytes = snapshot.file(file)?;
+            let mut keys = spellings(variable).into_iter();
+            keys.find_map(|key| locate_key(file, bytes, &keys_of(file, folder, &key)))
         })?;
         Some((at, variable, default, line))
     };

@@ -157,7 +157,7 @@ pub(crate) fn locate_key(file: &str, bytes: &[u8], keys: &[&str]) -> Option<Loca
     Some(map.named(last)?.0.location(file))
 }
 
-fn document(file: &str, bytes: &[u8]) -> Option<Placed> {
+pub(super) fn document(file: &str, bytes: &[u8]) -> Option<Placed> {
     read(&between_values(text(file, &as_text(bytes)).ok()?)).ok()
 }
 

@@ -1,0 +1,21 @@
+//! The key `var_types` of component.yaml: what a component's variables take, the one form in which
+//! templates get them, and how an override meets the value above it.
+
+mod declaration;
+mod editor;
+mod lost;
+mod overlay;
+mod problem;
+mod reader;
+mod scalar;
+mod table;
+mod var_type;
+mod wording;
+
+pub(super) use declaration::declare;
+pub(crate) use editor::{declaration_schema, variable_schema};
+pub(crate) use overlay::{Layer, like_default, spellings};
+pub(crate) use problem::findings_in;
+pub(crate) use reader::VarReader;
+pub(crate) use table::table;
+pub(crate) use var_type::VarTypes;
