@@ -206,51 +206,6 @@ fn with_galera() -> Result<Snapshot> {
     Ok(snapshot)
 }
 
-/// Why the snapshot is refused with these variables in cluster.yaml; empty if it is not.
-fn refusal(snapshot: Snapshot, component: &str, vars: &str) -> Result<String> {
-    let set = format!("\ncomponents:\n  {component}: {{ vars: {vars} }}\n");
-    let snapshot = replaced(snapshot, "cluster.yaml", "\ncomponents:\n", &set)?;
-    let error = bundle(&snapshot).err();
-    Ok(error.map(|error| error.to_string()).unwrap_or_default())
-}
-
-#[test]
-fn only_a_boolean_decides_about_sudo() -> Result<()> {
-    let refused = |sudo: &str| {
-        let users = format!("{{ users: [{{ name: tom, sudo: {sudo} }}] }}");
-        refusal(starter()?, "base", &users)
-    };
-    for sudo in ["no", "off", "'false'", "'ALL=(root) /bin/ls'", "1", "[ls]"] {
-        let why = refused(sudo)?;
-        let words = ["tom in cluster.yaml", "write `sudo: false`"];
-        assert!(words.iter().all(|it| why.contains(it)), "{sudo}: {why}");
-    }
-    for sudo in ["true", "false", "null"] {
-        assert_eq!(refused(sudo)?, "");
-    }
-    Ok(())
-}
-
-#[test]
-fn settings_that_galera_relies_on_are_refused_in_every_spelling() -> Result<()> {
-    for (variable, name) in [
-        ("settings", "datadir"),
-        ("settings", "loose-DataDir"),
-        ("settings", "datad"),
-        ("settings", "skip-wsrep-on"),
-        ("live", "datadir"),
-        ("live", "wsrep-cluster-address"),
-    ] {
-        let vars = format!("{{ {variable}: {{ {name}: x }} }}");
-        let why = refusal(with_galera()?, "galera", &vars)?;
-        let words = format!("remove `{name}` from `{variable}` of galera in cluster.yaml");
-        assert!(why.contains(&words), "{vars}: {why}");
-    }
-    let usual = "{ settings: { skip-name-resolve: 1, log_error: x, wsrep_provider_options: x } }";
-    assert_eq!(refusal(with_galera()?, "galera", usual)?, "");
-    Ok(())
-}
-
 /// By default systemd gives up after five starts, which an address that comes late uses up.
 #[test]
 fn units_that_restart_never_give_up() -> Result<()> {

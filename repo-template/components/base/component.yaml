@@ -3,15 +3,51 @@ description: What every machine has; packages, people and kernel settings.
 on: all
 
 vars:
-  # People: { name: mia, groups: [adm], shell: /bin/bash, ssh_keys: ["ssh-ed25519 AAAA…"], sudo: true }
-  # `sudo` is true (every command, without a password) or false.
-  # Their keys work with the component sshd. Who is taken off the list loses keys and sudo; the account stays.
   users: []
-  # Kernel settings: key: value
   sysctl:
     net.ipv4.tcp_syncookies: 1
     net.ipv4.conf.all.accept_redirects: 0
     net.ipv4.conf.all.send_redirects: 0
+
+var_types:
+  users:
+    description: People. Their keys work with the component sshd. A person who is taken off the list loses keys and sudo; the account stays.
+    unique: name
+    list:
+      keys:
+        name:
+          description: The login name.
+          type: text
+          required: true
+          pattern: '[A-Za-z0-9_][A-Za-z0-9_.@-]{0,31}'
+          example: mia
+          refuse: [{ pattern: '^(ALL|[0-9]+)$', hint: 'choose another name, because sudo or useradd would not take it for one' }]
+        groups:
+          description: Further groups; missing ones are created.
+          list: { type: text, pattern: '[A-Za-z0-9_][A-Za-z0-9_.@-]{0,31}', example: adm }
+        shell: { description: 'The login shell; without the key, /bin/bash.', type: text, pattern: '/[!-~]+', example: /bin/sh }
+        ssh_keys:
+          description: Lines of authorized_keys.
+          list:
+            type: text
+            pattern: '#.*|(.* )?(ssh|ecdsa|sk)-[!-~]+[ \t]+[A-Za-z0-9+/]+=*([ \t].*)?'
+            example: ssh-ed25519 AAAA mia@home
+            hint: each item is one public key, as in a .pub file
+        sudo:
+          description: Allows every command as root, without a password.
+          type: boolean
+          default: false
+          hint: '`sudo: true` allows every command as root. For single commands, add a file in /etc/sudoers.d to `files` of a component'
+      hint: to take away a person's keys and sudo, delete the whole entry
+  sysctl:
+    description: Kernel settings.
+    pattern: '-?[A-Za-z0-9_][A-Za-z0-9_./*:@+-]*'
+    example: { vm.swappiness: 10 }
+    map:
+      type: text
+      example: 1
+      hint: 'a name is written whole, with its dots, and several numbers as one text: `net.ipv4.tcp_rmem: 4096 131072 6291456`'
+      refuse: [{ pattern: '^(?i-u:true|false|yes|no)$', hint: the kernel takes `1` and `0` }]
 
 # For everyone; add what you cannot live without.
 packages: [ca-certificates, curl, iproute2, procps, sudo]

@@ -4,14 +4,27 @@ on: { role: dns-primary }
 after: [base, firewall]
 
 vars:
-  # Zones whose parent you know to have no DS records for them: the machine's resolver is not asked when they are new.
   unsigned: []
-  # Networks whose addresses of this node it listens on, besides 127.0.0.1 and the cluster's `internal`; empty: all of its addresses.
   networks: []
-  # And on these, in BIND's words: [192.168.1.50]. An address that a router or provider translates is `listen` of the node.
   listen: []
-  # Who may ask it, in BIND's words.
   allow_query: [any]
+
+var_types:
+  unsigned:
+    description: Zones whose parent you know to have no DS records for them. The node's resolver is not queried when they are new.
+    list: hostname
+  networks:
+    description: "Networks in which it listens on the node's address, besides 127.0.0.1 and the cluster's `internal`. Empty: all of the node's addresses."
+    list: network_name
+  listen:
+    description: Further addresses to listen on. An address that a router or provider translates belongs in `listen` of the node.
+    list: &addresses
+      either:
+        - network
+        - choice: [any, none, localhost, localnets]
+        - { type: text, pattern: '! ?[A-Za-z0-9.:/]+|[0-9]+(\.[0-9]+){0,2}/[0-9]+|key [A-Za-z0-9._"-]+', example: '!192.0.2.7' }
+  allow_query: { description: The clients that may query it., list: *addresses }
+  zone: { description: 'In a zone: lines of its `zone` statement in named.conf.', type: lines }
 
 # What a zone may set below `vars.bind-primary`.
 definition_vars:

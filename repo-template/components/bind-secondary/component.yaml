@@ -4,12 +4,23 @@ on: { role: dns-secondary }
 after: [base, firewall]
 
 vars:
-  # Networks whose addresses of this node it listens on, besides 127.0.0.1 and the cluster's `internal`; empty: all of its addresses.
   networks: []
-  # And on these, in BIND's words: [192.168.1.50]. An address that a router or provider translates is `listen` of the node.
   listen: []
-  # Equal answers a second to one network; 0: no limit.
   rate_limit: 100
+
+var_types:
+  networks:
+    description: "Networks in which it listens on the node's address, besides 127.0.0.1 and the cluster's `internal`. Empty: all of the node's addresses."
+    list: network_name
+  listen:
+    description: Further addresses to listen on. An address that a router or provider translates belongs in `listen` of the node.
+    list:
+      either:
+        - network
+        - choice: [any, none, localhost, localnets]
+        - { type: text, pattern: '! ?[A-Za-z0-9.:/]+|[0-9]+(\.[0-9]+){0,2}/[0-9]+', example: '!192.0.2.7' }
+  rate_limit: { description: 'Equal answers per second to one network; 0: no limit.', type: integer, min: 0, max: 1000 }
+  zone: { description: 'In a zone: lines of its `zone` statement in named.conf.', type: lines }
 
 # What a zone may set below `vars.bind-secondary`.
 definition_vars:

@@ -5,12 +5,17 @@ on: { role: consul-dns }
 after: [bind-secondary]
 
 vars:
-  # The zone of these names. Empty: `cluster.` before the cluster's domain.
   domain: ""
-  # Seconds for which resolvers keep an answer, and so a node that is down.
   ttl: 1
-  # The network of the names that begin with `private.`, which everybody can look up. Empty: no such names.
   private: ""
+
+var_types:
+  domain: { description: "The zone of these names. Empty: `cluster.` before the cluster's domain.", type: hostname, empty: true }
+  ttl: { description: 'How long resolvers keep an answer, and so a node that is down.', type: duration, unit: s, max: 7d }
+  private:
+    description: 'The network of the names that begin with `private.`, which everybody can look up. Empty: no such names.'
+    type: network_name
+    empty: true
 
 offers:
   live_zones: [{ name: '{{ vars.domain if vars.domain else "cluster." ~ cluster.domain }}' }]

@@ -4,12 +4,26 @@ on: { role: consul }
 after: [base, firewall]
 
 vars:
-  # Debian has no Consul. Where the nodes fetch it, the digest of that download, and the program's path inside it.
   url: ""
   sha256: ""
   inside: consul
-  # The private network in which the servers speak. Only their gossip is encrypted.
   network: mesh
+
+var_types:
+  url:
+    description: Where the nodes download Consul, which Debian does not have. Required.
+    type: text
+    pattern: '[a-z]+://[!-~]+'
+    example: https://example.org/consul.zip
+    empty: true
+  sha256:
+    description: The digest of that download. Required.
+    type: text
+    pattern: '[0-9a-fA-F]{64}'
+    hint: it has 64 hexadecimal digits, as `sha256sum` prints them
+    empty: true
+  inside: { description: "The program's path in the download; `usr/bin/consul` for a Debian package.", type: text }
+  network: { description: 'The private network of the servers; only IPv4. Only their gossip is encrypted.', type: network_name }
 
 secrets: [{ name: gossip, make: random }]
 

@@ -4,25 +4,64 @@ on: all
 after: [base, netfilter]
 
 vars:
-  # Ports open to everyone, besides SSH and those that components offer: 25, "51820/udp", "6000-6010/tcp". Names such as
-  # http work too, but no preview shows that they open.
   open: []
-  # Open to some: { port: 5432, from: 198.51.100.0/24, protocol: tcp }
   allow: []
-  # Sources of which nothing new is taken: ["198.51.100.7", "2001:db8:bad::/48"]. Mind not to deny the worker:
-  # the node would go back by itself, but the roll has failed.
   deny: []
-  # Networks whose addresses of this node are public; those in others (a VPN's) stay as they are. Empty: the networks
-  # where sites are published. What comes in on the interface that has such an address is judged, whatever address
-  # it is for. Where none has it, behind a router, or the node has no such address, it is the interface that leads out,
-  # and private networks stay as they are.
   networks: []
-  # Interfaces that are public instead, with all their addresses and for all their neighbours: [eth0]
   interfaces: []
-  # Leave it: where sshd listens stands in the node's file, as `ssh.listen`. A port here wins.
   ssh_port: null
-  # Leave it: the rules are written once for each of these, and both files are loaded.
   families: [v4, v6]
+
+var_types:
+  open:
+    description: Open to everyone, besides SSH and the ports that components offer. No preview shows that a service name or a protocol opens.
+    list:
+      example: 51820/udp
+      hint: to open a port to some sources only, use `allow`
+      either:
+        - ports
+        - choice: &portless [vrrp, gre, esp, ah, ipip, ipencap, ipv6, igmp, ospf, pim, eigrp]
+        - { type: text, pattern: '[a-z][a-z0-9-]*(/(tcp|udp))?|[0-9:]+/(sctp|dccp|udplite)', example: http }
+  allow:
+    description: Open to some sources. A rule has `port`, or a protocol without ports.
+    list:
+      example: { port: 5432, from: 198.51.100.0/24 }
+      either:
+        - keys:
+            from: &from
+              description: The sources.
+              list: { type: network, hint: 'every source is `[0.0.0.0/0, "::/0"]`' }
+              required: true
+            port:
+              description: The ports.
+              required: true
+              list:
+                example: 5432
+                hint: 'the protocol has a key of its own: `protocol: udp`'
+                either: [port_range, { type: text, pattern: '[a-z][a-z0-9-]*', example: http }]
+            protocol:
+              description: With `port`.
+              list: { choice: [tcp, udp, sctp, dccp, udplite, 6, 17], hint: 'a rule for a protocol without ports, such as vrrp, has no `port`' }
+              default: tcp
+        - keys:
+            from: *from
+            protocol:
+              description: Without `port`. `all` opens everything to the sources.
+              required: true
+              list: { either: [{ choice: *portless }, { choice: [icmp, l2tp, all] }, { type: integer, min: 1, max: 255 }] }
+  deny:
+    description: Sources whose new connections are dropped. Denying the worker fails the roll, and the node rolls back.
+    list: network
+  networks:
+    description: "The interfaces with the node's addresses in these networks are public. Empty: the networks where sites are published."
+    list: network_name
+  interfaces:
+    description: Interfaces that are public instead, with all their addresses and for all their neighbours.
+    list: { type: text, pattern: '[A-Za-z0-9_][A-Za-z0-9_.@-]{0,14}\+?|\+', example: eth0 }
+  ssh_port: { description: "Leave it unset: sshd's port is `ssh.listen` in the node's file. A port here wins.", type: port }
+  families:
+    description: 'Leave it: the rules are written once for each of these, and both files are loaded.'
+    list: { choice: [v4, v6] }
 
 offers:
   # Whatever listens there is not the firewall.
@@ -104,7 +143,11 @@ takeover:
       {% endif -%}
       {% endfor -%}
       {% for rule in vars.allow -%}
-      port {{ rule.port }}/{{ rule.protocol | default(value="tcp") }}
+      {% for protocol in rule.protocol -%}
+      {% for port in rule.port | default(value=[]) -%}
+      port {{ port }}/{{ protocol }}
+      {% endfor -%}
+      {% endfor -%}
       {% endfor -%}
 
 apply:

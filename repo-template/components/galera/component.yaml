@@ -4,14 +4,61 @@ on: { role: galera }
 after: [base, firewall]
 
 vars:
-  # The private network in which the nodes replicate and applications connect. Nothing is encrypted here.
   network: mesh
-  # For InnoDB's buffer pool.
   memory: 256M
-  # Settings of MariaDB that need a restart: { innodb_log_file_size: 256M }.
   settings: {}
-  # Settings that take effect at once, by SET GLOBAL.
   live: { max_connections: 151 }
+
+var_types:
+  network:
+    description: The private network in which the nodes replicate and applications connect; only IPv4. Galera encrypts nothing there.
+    type: network_name
+  memory: { description: InnoDB's buffer pool., type: size, min: 5M }
+  settings:
+    description: MariaDB settings that need a restart. `wsrep_provider_options` are joined with those of the component.
+    example: { innodb_log_file_size: 256M }
+    pattern: &name '[A-Za-z][A-Za-z0-9_.-]*'
+    map: &value { either: [text, number], example: true, hint: '`true` sets a flag' }
+    # MariaDB ignores case, takes `-` for `_`, and knows prefixes and abbreviations. So do these patterns.
+    matching: &special
+      '(?i)^(loose.)?wsrep.provider.o':
+        type: text
+        example: gcache.size=1G; gcs.fc_limit=64
+        refuse:
+          - pattern: '(gmcast\.listen_addr|base_(host|port|dir)|ist\.recv_(addr|bind)|pc\.(bootstrap|recovery|ignore_sb|ignore_quorum))[ =]'
+            hint: remove the options for addresses, ports, the directory and the quorum. The component keeps replication on the private address, and decides which node bootstraps
+      '(?i)^(loose.)?binlog.f': { choice: [ROW], hint: Galera replicates rows only }
+      '(?i)^(loose.)?default.sto': { choice: [InnoDB], hint: Galera replicates no other tables }
+      '(?i)^(loose.)?innodb.autoinc': { choice: [2], hint: Galera needs it to apply writes in parallel }
+      '(?i)^(loose.)?innodb.flush.log.at.tr': { choice: [1, 3], hint: recovery from a power cut relies on every commit being on the disk }
+      # MariaDB would read `10m` as mega, not minutes.
+      '(?i)^(wait|interactive|connect|net.read|net.write|(innodb.)?lock.wait|idle.[a-z_-]*transaction).timeout$|^binlog.expire.logs.seconds$': { type: duration, unit: s }
+      '(?i)^[a-z_-]*(.size|.packet)$': { either: [integer, size, boolean], example: 64M }
+    refuse:
+      - &datadir
+        pattern: '(?i)^((loose|skip|disable|enable|maximum|autoset).)*(data(d|$)|wsrep.data)'
+        hint: remove it, because a node whose directory changes in a roll loses sight of its data. Move the data on the node, and set `datadir` in a file there (`windlass help galera`)
+      - &bootstrap
+        pattern: '(?i)wsrep.(new|rec|start)'
+        hint: remove it, because Windlass decides which node bootstraps the cluster, and from which position
+      - &replication
+        pattern: '(?i)wsrep.(on$|provider$|cluster|node|sst.(m|a|r))|^(skip|disable).wsrep$'
+        hint: remove it. The component sets how the members find, recognise and resynchronise each other
+      - &listening
+        pattern: '(?i)^((loose|skip|disable|enable).)*(bind|port$|sock|networking)'
+        hint: remove it. The component listens on port 3306 of 127.0.0.1 and of the node's address in `network`, and on the usual socket
+  live:
+    description: MariaDB settings that take effect by `SET GLOBAL`, without a restart.
+    example: { sort_buffer_size: 4M }
+    pattern: *name
+    map: *value
+    matching: *special
+    refuse:
+      - *datadir
+      - *bootstrap
+      - *replication
+      - *listening
+      - { pattern: '(?i)wsrep.provider.o', hint: 'move it to `settings`, where it is joined with the options of the component' }
 
 offers:
   ports:
@@ -33,7 +80,7 @@ files:
     content: |
       [mariadbd]
       {% for name, value in vars.live -%}
-      {{ name }} = {{ value }}
+      {{ name }} = {{ "ON" if value | str | lower == "yes" else "OFF" if value | str | lower == "no" else value }}
       {% endfor -%}
 
 checks:

@@ -4,29 +4,45 @@ on: { role: edge }
 after: [base, firewall, hello]
 
 vars:
-  # Addresses to listen on, for ports 80 and 443 and for forwards; "*" is every IPv4 address. IPv6 is
-  # added by itself on nodes whose sites are published at an IPv6 address.
   listen: ["*"]
-  # Where this node's own instances of sites listen. Other nodes' are reached in the cluster's `internal` network,
-  # or at their edge address.
   local_address: 127.0.0.1
   maxconn: 4000
-  # For how long a client or an application may be silent within a request.
   timeout: 60s
   forward_timeout: 1h
   check_interval: 2s
-  # How long a replaced worker may finish its requests.
   hard_stop_after: 60s
-  # 302 is forgotten by browsers, 301 is not: change to 301 when you are sure.
   redirect_code: 302
-  # "address:port" of whatever answers /.well-known/acme-challenge/, or a list where several workers do; empty: 404.
   acme_server: ""
-  # Adds /metrics to 127.0.0.1:8404, which has /healthz and /stats.
   prometheus: false
-  # What visitors of sites without a page of their own see while no instance is healthy.
   maintenance_text: We are working on it. Please try again in a minute.
-  # Who is asked for targets that are names: [192.0.2.53]. Empty: those of the machine's /etc/resolv.conf.
   nameservers: []
+
+var_types:
+  listen:
+    description: Addresses for ports 80 and 443 and for forwards; `"*"` is every IPv4 address. IPv6 is added on nodes whose sites are published at an IPv6 address.
+    list: { either: [{ type: address, brackets: true }, { choice: ["*", localhost] }] }
+  local_address:
+    description: Where this node's own instances of sites listen. Other nodes are reached in the cluster's `internal` network, or at their edge address.
+    either: [{ type: address, brackets: true }, hostname]
+  maxconn: { description: The most connections at once., type: integer, min: 0, max: 10000000 }
+  # HAProxy's own unit is the millisecond, so a large number may well mean that.
+  timeout: { description: How long a client or an application may be silent within a request., type: duration, max: 24d, unit_from: 5000 }
+  forward_timeout: { description: How long a connection of a forward may be idle., type: duration, max: 24d, unit_from: 5000 }
+  check_interval: { description: The time between health checks of an instance., type: duration, min: 1ms, max: 24d, unit_from: 100 }
+  hard_stop_after: { description: How long a replaced HAProxy process may finish its requests., type: duration, max: 24d, unit_from: 5000 }
+  redirect_code:
+    description: The status of redirects; a site may set its own. Browsers forget a 302 and remember a 301.
+    choice: [301, 302, 303, 307, 308]
+  acme_server:
+    description: 'Where /.well-known/acme-challenge/ is answered: `acme.listen` of each worker. Empty: status 404.'
+    list: { type: endpoint, empty: true, example: "198.51.100.20:8402" }
+  prometheus: { description: 'Adds /metrics to 127.0.0.1:8404, which has /healthz and /stats.', type: boolean }
+  maintenance_text: { description: What visitors of a site without its own page see while no instance is healthy., type: lines }
+  nameservers: { description: "Resolvers for targets that are names. Empty: those of the node's /etc/resolv.conf.", list: address }
+  backend: { description: 'In a site or forward: lines of its backend.', type: lines }
+  frontend: { description: 'In a site: lines of both frontends.', type: lines }
+  server: { description: 'In a site or forward: options of each of its servers.', type: lines }
+  crt_list: { description: 'In a site: options for its hosts in the crt-list.', type: lines }
 
 carries: [http, tcp]
 secrets: [sites.auth]
@@ -58,8 +74,7 @@ definition_vars:
     crt_list:
       refuse: [{ pattern: '[\[\]]', hint: write the options without brackets }, *comment]
     # For its redirects: to https, of `redirect_from`, and to a URL.
-    redirect_code:
-      refuse: [{ pattern: '^([^3]|3[^0]|30[^12378]|....|..?$)', hint: 'write 301, 302, 303, 307 or 308' }]
+    redirect_code: {}
   forwards:
     backend: *lines
     server: *options

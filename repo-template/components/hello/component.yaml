@@ -4,9 +4,15 @@ on: { role: web }
 after: [base, firewall]
 
 vars:
-  # The port of sites/www.yaml.
   port: 8081
   text: Hello!
+
+var_types:
+  port: { description: The port of sites/www.yaml., type: port }
+  text:
+    description: The greeting.
+    type: text
+    refuse: [{ pattern: '^([^"\\]|\\.)*("|\\$)', hint: 'put a backslash before each `"` and `\`, because the text stands in quotes in HAProxy''s configuration' }]
 
 offers:
   # Other nodes of the edge ask it as a site, which the firewall knows by itself.

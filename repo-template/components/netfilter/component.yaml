@@ -4,8 +4,16 @@ on: all
 after: [base]
 
 vars:
-  # Services that empty the packet filter or fill it anew when they start or stop. The firewall comes back after them.
   services: [nftables, netfilter-persistent, firewalld]
+
+var_types:
+  services:
+    description: Services that flush or reload the packet filter when they start or stop. The firewall is restored after them.
+    list:
+      type: text
+      pattern: '[A-Za-z0-9_][A-Za-z0-9_.@:-]*'
+      example: nftables
+      refuse: [{ pattern: '\.service$', hint: write the name without `.service` }]
 
 files:
   - each: service in vars.services

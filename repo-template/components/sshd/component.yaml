@@ -4,10 +4,14 @@ on: all
 after: [base]
 
 vars:
-  # Who may log in; empty: every user with a key. The worker's own user must be among them.
   allow_users: []
-  # Leave it: where sshd listens stands in the node's file, as `ssh.listen`. A port here wins.
   port: null
+
+var_types:
+  allow_users:
+    description: "The users that may log in, as in sshd's `AllowUsers`; the worker's user must be among them. Empty: every user with a key."
+    list: { type: text, pattern: '[A-Za-z0-9_.*?$!-]+(@[A-Za-z0-9_.*?:/,!-]+)?', example: mia }
+  port: { description: "Leave it unset: sshd's port is `ssh.listen` in the node's file. A port here wins.", type: port }
 
 offers:
   ports: [{ each: port in node.ssh.listen, when: not vars.port, port: "{{ port }}", for: everyone }]

@@ -6,15 +6,22 @@ after: [base]
 precedes: [firewall]
 
 vars:
-  # The network of cluster.yaml in which each node has its address.
   network: mesh
-  # Networks in which nodes dial each other. Empty: those where sites are published.
   via: []
   port: 655
   mtu: 1400
-  # Faster where packets get lost. But tinc 1.0 may keep the older of two keys that came by different ways, and then two
-  # nodes that are connected do not hear each other until the keys expire.
   udp: false
+
+var_types:
+  network: { description: The network in which each node has its mesh address. Only IPv4 is tested., type: network_name }
+  via:
+    description: 'Networks in which nodes dial each other, the preferred one first. Empty: those where sites are published.'
+    list: network_name
+  port: { description: The port on which the node listens., type: port }
+  mtu: { description: The MTU of the mesh interface., type: integer, min: 576, max: 65535 }
+  udp:
+    description: UDP is faster on a line that loses packets. But tinc 1.0 may then keep an outdated key, and two nodes do not hear each other until one restarts.
+    type: boolean
 
 secrets: [{ name: tinc, make: rsa, each: node }]
 

@@ -6,12 +6,18 @@ after: [base]
 precedes: [firewall]
 
 vars:
-  # The network of cluster.yaml in which each node has its address.
   network: mesh
-  # Networks in which nodes dial each other, the first that both have. Empty: those where sites are published.
   via: []
   port: 51820
   mtu: 1420
+
+var_types:
+  network: { description: The network in which each node has its mesh address. Only IPv4 is tested., type: network_name }
+  via:
+    description: 'Networks in which nodes dial each other, the preferred one first. Empty: those where sites are published.'
+    list: network_name
+  port: { description: The port on which the node listens., type: port }
+  mtu: { description: The MTU of the mesh interface., type: integer, min: 576, max: 65535 }
 
 secrets: [{ name: wireguard, make: wireguard, each: node }]
 

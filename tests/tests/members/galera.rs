@@ -226,7 +226,7 @@ fn whole_life_with_restarts_a_new_member_and_one_that_is_given_up() -> Result<()
     cluster.replace(GALERA, "memory: 32M", "memory: 33X")?;
     roll(&cluster, "Mistype")?
         .ended(1)
-        .names(&["Unknown suffix"]);
+        .names(&["`memory` takes a size"]);
     cluster.replace(GALERA, "memory: 33X", "memory: 48M")?;
     roll(&cluster, "Give it more memory")?.ended(0);
     let after = runs(&lab, "mariadb")?;

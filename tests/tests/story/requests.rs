@@ -21,7 +21,11 @@ pub(crate) fn open(day: &Day) -> Result<()> {
     let logged = format!("logger 'reloading haproxy'\n{enable}");
     day.edits(9, RELOAD, (enable, &logged))?;
     day.fake.open(10, "alice", &[("README.md", "Words.\n")]);
-    day.edits(11, CLUSTER, (policy, &with("haproxy", "timeout: 60 s")))?;
+    day.edits(
+        11,
+        CLUSTER,
+        (policy, &with("haproxy", "local_address: nowhere.invalid")),
+    )?;
     day.fake
         .open(12, "mallory", &[("README.md", "Other words.\n")]);
     Ok(())

@@ -21,3 +21,5 @@ mod together;
 mod topologies;
 #[cfg(test)]
 mod traffic;
+#[cfg(test)]
+mod variables;

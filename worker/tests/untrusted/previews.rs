@@ -141,7 +141,7 @@ async fn a_value_that_haproxy_rejects_is_named_with_its_line() {
         let haproxy = "components/haproxy/component.yaml";
         world.edit(haproxy, "\n  timeout: {", "\n  # timeout: {");
         let vars = "    vars:\n";
-        let wrong = format!("{vars}      timeout: 60 s\n");
+        let wrong = format!("{vars}      local_address: nowhere.invalid\n");
         world.edit("cluster.yaml", vars, &wrong);
     });
     let mut told = String::new();

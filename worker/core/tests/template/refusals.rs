@@ -63,18 +63,18 @@ fn with(vars: &str) -> Snapshot {
 
 #[test]
 fn a_changed_value_is_found() {
-    let (base, result) = (with("      timeout: 60s\n"), with("      timeout: 60 s\n"));
+    let (base, result) = (with("      timeout: 60s\n"), with("      timeout: 61s\n"));
     let found = ("cluster.yaml:39:16".to_owned(), 1);
-    assert_eq!(leads(&base, &result, "timeout client 60 s"), found);
+    assert_eq!(leads(&base, &result, "timeout client 61s"), found);
 }
 
 #[test]
 fn a_new_value_is_found_with_and_without_a_base() {
-    let result = with("      timeout: 60 s\n      maxconn: 7\n");
+    let result = with("      timeout: 61s\n      maxconn: 7\n");
     let found = ("cluster.yaml:39:16".to_owned(), 1);
-    assert_eq!(leads(&starter(), &result, "timeout client 60 s"), found);
+    assert_eq!(leads(&starter(), &result, "timeout client 61s"), found);
     assert_eq!(
-        leads(&Snapshot::default(), &result, "timeout client 60 s"),
+        leads(&Snapshot::default(), &result, "timeout client 61s"),
         found
     );
 }
@@ -113,7 +113,7 @@ fn where_no_value_alone_is_the_cause_nothing_is_led() {
         leads(&unchanged, &unchanged, "retries 3"),
         (template.clone(), 0)
     );
-    let mut result = with("      timeout: 60 s\n");
+    let mut result = with("      timeout: 61s\n");
     result = edited(&result, TEMPLATE, "retries 3", "retries many");
     assert_eq!(
         leads(&starter(), &result, "retries many"),
