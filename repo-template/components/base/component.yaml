@@ -11,7 +11,7 @@ vars:
 
 var_types:
   users:
-    description: People. Their keys work with the component sshd. A person who is taken off the list loses keys and sudo; the account stays.
+    description: People. Their keys work with the component sshd. A person who is taken off the list loses keys, sudo and groups; the account stays.
     unique: name
     list:
       keys:
@@ -25,7 +25,7 @@ var_types:
         groups:
           description: Further groups; missing ones are created.
           list: { type: text, pattern: '[A-Za-z0-9_][A-Za-z0-9_.@-]{0,31}', example: adm }
-        shell: { description: 'The login shell; without the key, /bin/bash.', type: text, pattern: '/[!-~]+', example: /bin/sh }
+        shell: { description: 'The login shell. Without the key, a new user gets /bin/bash and an existing one keeps theirs.', type: text, pattern: '/[!-~]+', example: /bin/sh }
         ssh_keys:
           description: Lines of authorized_keys.
           list:
@@ -66,7 +66,8 @@ files:
       {% endfor -%}
   - each: user in vars.users
     when: user.sudo | default(value=false)
-    path: /etc/sudoers.d/windlass-{{ user.name }}
+    # sudo skips files with a dot in their name.
+    path: /etc/sudoers.d/windlass-{{ user.name | replace(from=".", to="+") }}
     content: |
       {{ user.name }} ALL=(ALL:ALL) NOPASSWD: ALL
     mode: "0440"

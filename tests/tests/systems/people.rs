@@ -83,6 +83,35 @@ fn people_kernel_settings_and_logins_are_as_the_definitions_say() -> Result<()> 
 
 #[test]
 #[ignore = "lab: needs root"]
+fn groups_and_a_shell_are_taken_back_and_those_given_by_hand_stay() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
+    let cluster = rolled_out(&lab)?;
+    let vps1 = lab.node("vps1");
+    let after = |users: &str| {
+        set(
+            &cluster,
+            "vps1",
+            &format!("{{ base: {{ users: [{users}] }} }}"),
+        )?;
+        roll(&cluster)?;
+        vps1.sh(
+            "echo $(id -nG jo.lind | tr ' ' '\\n' | sort) $(getent passwd jo.lind | cut -d : -f 7)",
+        )
+    };
+    let first = "{ name: jo.lind, sudo: true, groups: [adm, docker] }";
+    assert_eq!(after(first)?, "adm docker jo.lind /bin/bash");
+    assert_eq!(vps1.sh("runuser -u jo.lind -- sudo -n id -u")?, "0");
+    vps1.sh("usermod -aG video,audio -s /bin/sh jo.lind")?;
+    let second = "{ name: jo.lind, groups: [adm, audio], shell: /usr/sbin/nologin }";
+    assert_eq!(after(second)?, "adm audio jo.lind video /usr/sbin/nologin");
+    let third = "{ name: jo.lind, groups: [adm] }";
+    assert_eq!(after(third)?, "adm audio jo.lind video /bin/sh");
+    assert_eq!(after("")?, "audio jo.lind video /bin/sh");
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
 fn nobody_comes_in_by_password_whatever_the_image_says() -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
     let vps1 = lab.node("vps1");

@@ -19,7 +19,7 @@ expect:
   - file: /etc/windlass/users
     contains:
       - |
-        mia /bin/bash adm,docker
+        mia - adm,docker
         bo /bin/sh
   - file: /etc/ssh/authorized_keys.d/mia
     contains: [ssh-ed25519 AAAA mia@home]
