@@ -16,6 +16,12 @@ vars:
   prometheus: false
   maintenance_text: We are working on it. Please try again in a minute.
   nameservers: []
+  trusted_proxies: []
+  visitor_header: X-Forwarded-For
+  proxy_protocol: false
+  trusted_headers: []
+  buffer_size: 16K
+  global: ""
 
 var_types:
   listen:
@@ -39,6 +45,19 @@ var_types:
   prometheus: { description: 'Adds /metrics to 127.0.0.1:8404, which has /healthz and /stats.', type: boolean }
   maintenance_text: { description: What visitors of a site without its own page see while no instance is healthy., type: lines }
   nameservers: { description: "Resolvers for targets that are names. Empty: those of the node's /etc/resolv.conf.", list: address }
+  trusted_proxies:
+    description: A CDN or load balancer in front of the edge, whose word on the visitor's address and scheme counts.
+    list: { either: [network, network_name], example: 203.0.113.128/25 }
+  visitor_header: { description: The header in which trusted proxies name the visitor., type: text, pattern: '[A-Za-z0-9-]+' }
+  proxy_protocol: { description: Trusted proxies send the PROXY protocol instead of headers., type: boolean }
+  trusted_headers:
+    description: Headers that reach applications from trusted proxies, and from nobody else.
+    list: { type: text, pattern: '[A-Za-z0-9-]+', example: Remote-User }
+  buffer_size: { description: 'Limits the headers of a request or an answer, less 1 KiB.', type: size, unit: B, min: 16K, max: 1M }
+  global:
+    description: Further lines of the section `global`.
+    type: lines
+    example: tune.http.maxhdr 200
   backend: { description: 'In a site or forward: lines of its backend.', type: lines }
   frontend: { description: 'In a site: lines of both frontends.', type: lines }
   server: { description: 'In a site or forward: options of each of its servers.', type: lines }
@@ -59,9 +78,12 @@ definition_vars:
         - &acl
           pattern: '^acl\s+(acme|windlass-\S*)(\s|$)'
           hint: choose another name, because HAProxy would join it with an acl of the component
+        - &visitor
+          pattern: '(?i)^http-request\s+set-src\s+\S*hdr(_ip)?\(\S*(forwarded|-ip)'
+          hint: 'that header is removed before this line. List the proxy in cluster.yaml: `components: { haproxy: { vars: { trusted_proxies: [ADDRESS] } } }`'
     # Lines of both frontends. They see the requests of all sites, so they need a condition.
     frontend:
-      refuse: [*section, *acl]
+      refuse: [*section, *acl, *visitor]
       unique:
         - pattern: '^acl\s+(\S+)'
           hint: rename one, because HAProxy joins all acl lines of one name in a frontend
@@ -111,6 +133,8 @@ files:
     template: paths.lst.tera
   - path: /etc/haproxy/redirect.lst
     template: redirect.lst.tera
+  - path: /etc/haproxy/challenges.lst
+    template: challenges.lst.tera
   - path: /etc/haproxy/crt-list.txt
     template: crt-list.txt.tera
   - path: /etc/haproxy/errors/maintenance.html

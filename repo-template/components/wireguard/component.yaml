@@ -10,6 +10,7 @@ vars:
   via: []
   port: 51820
   mtu: 1420
+  devices: []
 
 var_types:
   network: { description: The network in which each node has its mesh address. Only IPv4 is tested., type: network_name }
@@ -18,6 +19,25 @@ var_types:
     list: network_name
   port: { description: The port on which the node listens., type: port }
   mtu: { description: The MTU of the mesh interface., type: integer, min: 576, max: 65535 }
+  devices:
+    description: Machines in the mesh that are no nodes, such as a laptop or a NAS.
+    unique: name
+    list:
+      keys:
+        name: { description: Names its file on the nodes., type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_.-]{0,62}', example: laptop, required: true }
+        address: { description: A free address of the mesh., type: address, example: 10.83.0.100, required: true }
+        public_key:
+          description: What `wg pubkey` prints.
+          type: text
+          pattern: '[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]='
+          hint: '`wg pubkey` prints it'
+          required: true
+        endpoint:
+          description: Where the nodes dial it. Without the key, it dials them.
+          type: text
+          pattern: '([0-9.]+|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}'
+          example: 192.168.1.20:51820
+          hint: a name will not do, because the mesh starts before DNS answers
 
 secrets: [{ name: wireguard, make: wireguard, each: node }]
 
@@ -25,6 +45,7 @@ offers:
   # A node at home comes from an address that nobody knows.
   ports: [{ port: "{{ vars.port }}/udp", for: everyone }]
   meshes: [{ network: "{{ vars.network }}", interface: wg-mesh }]
+  devices: [{ each: device in vars.devices, name: "{{ device.name }}", network: "{{ vars.network }}", address: "{{ device.address }}" }]
 
 # wireguard-go runs only where the kernel has no WireGuard, as in many containers.
 packages: [wireguard-tools, wireguard-go, iproute2, iputils-ping]
@@ -38,6 +59,9 @@ files:
     template: link.tera
   - path: /etc/windlass/wireguard/peers
     template: peers.tera
+  - each: device in vars.devices
+    path: /etc/windlass/wireguard/devices/{{ device.name }}.conf
+    template: device.conf.tera
   - path: /usr/local/sbin/windlass-wireguard
     source: windlass-wireguard
     mode: "0755"

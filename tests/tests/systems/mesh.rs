@@ -140,6 +140,31 @@ impl<'a> Mesh<'a> {
         Ok(())
     }
 
+    /// vps3 plays it, with the file that a node wrote for it.
+    fn a_device_comes_and_goes(&self) -> Result<()> {
+        let (vps1, device) = (self.lab.node("vps1"), self.lab.node("vps3"));
+        let key = device.sh("wg genkey | tee /root/key | wg pubkey")?;
+        let entry = format!("{{ name: laptop, address: 10.8.0.200, public_key: \"{key}\" }}");
+        let (file, listed) = (
+            "components/wireguard/component.yaml",
+            format!("devices: [{entry}]"),
+        );
+        self.cluster.replace(file, "devices: []", &listed)?;
+        self.cluster.commit("Add a laptop")?;
+        roll(&self.cluster)?;
+        let settings = vps1.sh("cat /etc/windlass/wireguard/devices/laptop.conf")?;
+        let settings = settings.replace("PrivateKey =", "PrivateKey = $(cat /root/key)");
+        device.sh(&format!(
+            "cat >/root/laptop.conf <<END\n{settings}\nEND\nsystemd-run -qr -p Type=oneshot wg-quick up /root/laptop.conf"
+        ))?;
+        wait_until(SOON, || FIRST.iter().all(|name| self.reaches("vps3", name)))?;
+        self.cluster.replace(file, &listed, "devices: []")?;
+        self.cluster.commit("Take the laptop out")?;
+        roll(&self.cluster)?;
+        assert!(!self.reaches("vps3", "vps1"));
+        Ok(())
+    }
+
     fn zones_go_through_it(&self) -> Result<()> {
         self.cluster.append("cluster.yaml", "internal: mesh\n")?;
         self.cluster.commit("Speak through the mesh")?;
@@ -174,6 +199,7 @@ fn wireguard_carries_a_cluster() -> Result<()> {
     let in_userspace = vps1.sh("pgrep -x wireguard-go").is_ok();
     assert_eq!(in_userspace, has_module.is_err());
     mesh.nodes_come_and_go_without_a_lost_packet()?;
+    mesh.a_device_comes_and_goes()?;
     mesh.zones_go_through_it()?;
     mesh.two_alone_come_back_from_a_power_cut()
 }

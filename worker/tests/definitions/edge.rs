@@ -40,6 +40,8 @@ const ZONE: &str =
 
 /// Each answers with where it listens and what it was asked.
 const APPLICATIONS: &str = r#"
+global
+    tune.bufsize 65536
 defaults
     mode http
     timeout client 30s
@@ -53,6 +55,7 @@ frontend applications
     bind 10.8.0.22:6000-6010
     http-request redirect scheme https code 301 if { dst_port 8090 } !{ req.hdr(x-forwarded-proto) https }
     http-request redirect location /login if { dst_port 8096 } { path / }
+    http-request return status 200 content-type text/plain lf-string "%[req.hdrs]" if { path /headers }
     http-request return status 404 if { dst_port 8092 } { path /api }
     http-request return status 200 content-type text/plain lf-string "%fi:%fp %[pathq] HTTP/%[req.ver] from=%ci sni=%[ssl_fc_sni] prefix=%[req.hdr(x-forwarded-prefix)] login=%[req.hdr(authorization)];"
 "#;

@@ -2,6 +2,8 @@
 //! what a started HAProxy answers.
 
 #[cfg(test)]
+mod devices;
+#[cfg(test)]
 mod edge;
 #[cfg(test)]
 mod effects;
@@ -23,3 +25,5 @@ mod topologies;
 mod traffic;
 #[cfg(test)]
 mod variables;
+#[cfg(test)]
+mod visitors;

@@ -55,4 +55,10 @@ super::codes! {
         "A list or map in cluster.yaml replaces the component's default, and one in a node's file replaces that of cluster.yaml. Write `open+: [587]` to add to the inherited entries, or `open=: [587]` to say that you mean to replace them. `windlass help variables` has the details.";
     BAD_VAR_TYPE = "WL232", "a mistake in `var_types`",
         "Each entry of `var_types` names a variable of `vars` or `definition_vars` and gives its type. `windlass help component-yaml` lists the types and their keys.";
+    UNREACHABLE_PATH = "WL260", "no request can reach a site's path",
+        "The edge sends `/.well-known/acme-challenge/` to the worker for every name that the worker proves over HTTP. An application can answer challenges only for other names, or when the worker proves the name through DNS.";
+    MESH_DEVICE = "WL261", "a device's address does not fit the mesh",
+        "A device that is no node needs an address in the mesh's network that no node and no other device has. Otherwise it would get nothing, or the traffic of another machine.";
+    NOBODY_IN_MESH = "WL262", "a target in the mesh belongs to no machine",
+        "The site or forward leads to an address in the mesh that no node and no device has, so every connection fails. List the machine in the variable `devices` of `wireguard`, or correct the address.";
 }

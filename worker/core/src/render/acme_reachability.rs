@@ -1,27 +1,76 @@
-//! Checks that the edge nodes know where to pass HTTP-01 requests. An edge without the worker's
-//! address answers them with 404, which would otherwise show only when an order fails.
+//! Which HTTP-01 requests the edge passes to the worker, and checks that they get there. An edge
+//! without the worker's address answers them with 404, which would show only when an order fails.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde_json::Value as Json;
+use tera::Value;
 
 use super::inputs::Inputs;
+use super::values::{Named, object, texts};
 use super::vars::var;
 use crate::codes::components as codes;
 use crate::finding::{Finding, Location};
 use crate::model::names::CertName;
-use crate::model::{Certificate, Defined};
+use crate::model::{Certificate, Defined, Model};
 use crate::yaml::At;
 
 /// The variable of the edge's component that holds the worker's address for HTTP-01 requests.
 const ANSWERS: &str = "acme_server";
 
+const CHALLENGE_PATH: &str = "/.well-known/acme-challenge";
+
+/// The names that the worker proves over HTTP, each with its certificate.
+fn proven_over_http(model: &Model) -> impl Iterator<Item = (&Defined<Certificate>, &At<CertName>)> {
+    let certificates = model.certificates.values();
+    certificates
+        .filter(|it| it.acme.is_some() && !model.by_dns(it))
+        .flat_map(|it| it.names.iter().map(move |name| (it, name)))
+}
+
+/// The template value `challenges`.
+pub(super) fn challenges(model: &Model) -> Arc<Named> {
+    let mut files = BTreeSet::from([Arc::clone(&model.cluster.file)]);
+    let mut names = BTreeSet::new();
+    for (certificate, name) in proven_over_http(model) {
+        files.insert(Arc::clone(&certificate.file));
+        names.insert(name.as_str());
+    }
+    let value = object([
+        ("by_worker", Value::from(model.cluster.acme.is_some())),
+        ("names", texts(names)),
+    ]);
+    Named::new(Value::from(value), Vec::from_iter(files))
+}
+
+/// A warning for each path of a site whose requests all go to the worker.
+pub(super) fn unreachable_paths(model: &Model) -> Vec<Finding> {
+    let proven: BTreeMap<&str, &Defined<Certificate>> = proven_over_http(model)
+        .map(|(certificate, name)| (name.as_str(), certificate))
+        .collect();
+    let is_challenge = |path: &str| {
+        let rest = path.strip_prefix(CHALLENGE_PATH);
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
+    let findings = model.sites.values().filter_map(|site| {
+        let path = site.paths().find(|path| is_challenge(path.as_str()))?;
+        let mut hosts = site.hosts.iter();
+        let (host, certificate) = hosts.find_map(|host| proven.get_key_value(host.as_str()))?;
+        let message = format!(
+            "no request for {host} reaches this path: the worker orders that name's certificate, and gets its challenges"
+        );
+        let hint = "let the worker use DNS-01 (`challenge: dns`), or let the application use a name without `tls`";
+        let finding = Finding::warning(codes::UNREACHABLE_PATH, message).at(site.place(path));
+        Some(finding.related(certificate.whole(), "it is ordered here").hint(hint))
+    });
+    findings.collect()
+}
+
 /// An error where a certificate needs HTTP-01 and an edge node has the variable empty.
 pub(super) fn unanswered(inputs: &Inputs<'_>) -> Option<Finding> {
     let model = inputs.model;
-    let mut asked = model
-        .certificates
-        .values()
-        .filter(|own| own.acme.is_some() && !model.by_dns(own))
-        .flat_map(|own| own.names.iter().map(move |name| (own, name)));
+    let mut asked = proven_over_http(model);
     let (certificate, name) = asked.next()?;
     let (component, nodes) = silent(inputs)?;
     let more = match asked.count() {

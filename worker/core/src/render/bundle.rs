@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rayon::prelude::*;
 
-use super::acme_reachability::unanswered;
+use super::acme_reachability::{unanswered, unreachable_paths};
 use super::cache::{Compiled, Engines, RenderCache};
 use super::carriers::uncarried;
 use super::certificates::{missing, pending, pending_hosts};
@@ -107,6 +107,7 @@ fn before_rendering(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Findings {
     let mut findings = Findings::default();
     findings.extend(overrides(inputs));
     findings.extend(unanswered(inputs));
+    findings.extend(unreachable_paths(inputs.model));
     findings.extend(unread(inputs));
     findings.extend(zone_values::unread::unread(inputs, how_to_update));
     findings.extend(unread_listen(inputs, how_to_update));

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use rayon::prelude::*;
 use tera::Context;
 
+use super::acme_reachability::challenges;
 use super::cache::Engines;
 use super::inputs::Inputs;
 use super::node_values::{cluster, node_value, nodes};
@@ -58,6 +59,7 @@ pub(super) struct SharedContext<'a> {
     cluster: Arc<Named>,
     nodes: Arc<Named>,
     definitions: Arc<Named>,
+    challenges: Arc<Named>,
     certificates: Arc<Named>,
     /// `certificates` without their PEM, for commands.
     public_certificates: Arc<Named>,
@@ -87,6 +89,7 @@ impl<'a> SharedContext<'a> {
             cluster: cluster(model),
             nodes: nodes(model),
             definitions: definitions(model),
+            challenges: challenges(model),
             certificates: certificates(&inputs, true),
             public_certificates: certificates(&inputs, false),
             routes,
@@ -120,6 +123,7 @@ impl<'a> SharedContext<'a> {
             ("nodes", Arc::clone(&self.nodes)),
             ("zones", self.zones.on(name)),
             ("certificates", Arc::clone(&self.certificates)),
+            ("challenges", Arc::clone(&self.challenges)),
             ("definitions", Arc::clone(&self.definitions)),
         ]);
         scope.extend(self.routes.iter().map(|(list, own)| (*list, own.on(name))));

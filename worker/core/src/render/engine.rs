@@ -18,8 +18,9 @@ use crate::yaml::{At, nearest, within};
 pub(super) const MAX_OUTPUT: usize = 16 * 1024 * 1024;
 
 /// The names that every template sees.
-const NAMES: [&str; 16] = [
+const NAMES: [&str; 17] = [
     "certificates",
+    "challenges",
     "cluster",
     "component",
     "definitions",

@@ -34,6 +34,7 @@ mod inputs;
 mod keys;
 #[cfg(test)]
 mod members_tests;
+mod mesh_devices;
 mod node_values;
 mod offer_rules;
 mod offered;

@@ -18,7 +18,7 @@ pub(super) const MESHES: &str = "meshes";
 pub(super) const UNAUTHENTICATED: &str = "unauthenticated";
 
 /// A value of an offer's entry as text, since a template gives a port as one too.
-fn field(entry: &Value, key: &'static str) -> Option<String> {
+pub(super) fn field(entry: &Value, key: &'static str) -> Option<String> {
     Some(entry.as_map()?.get(&Key::Str(key))?.to_string())
 }
 

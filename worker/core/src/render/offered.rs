@@ -11,6 +11,7 @@ use super::cache::Engines;
 use super::context::NodeScope;
 use super::inline_templates::{self, OfferTexts, split_each};
 use super::inputs::Inputs;
+use super::mesh_devices;
 use super::offer_rules::{
     MESHES, UNAUTHENTICATED, members_outside_mesh, published_without_authentication,
 };
@@ -78,6 +79,8 @@ impl Offered {
         }
         let entries = |name| lists.get(name).map_or(&[][..], |list| &list.values);
         findings.extend(members_outside_mesh(inputs, &ports, entries(MESHES)));
+        let devices = entries(mesh_devices::LIST);
+        findings.extend(mesh_devices::check(inputs, entries(MESHES), devices));
         let open = entries(UNAUTHENTICATED);
         findings.extend(published_without_authentication(inputs, open));
         let values = values(inputs, engines, lists, &mut findings);

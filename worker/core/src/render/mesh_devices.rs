@@ -1,0 +1,121 @@
+//! Addresses in a mesh that are no node's: each device has its own, and each target has a machine.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use tera::Value;
+
+use super::inputs::Inputs;
+use super::offer_rules::field;
+use crate::codes::components as codes;
+use crate::finding::{Finding, Location};
+use crate::model::Model;
+use crate::yaml::locate;
+
+/// Entries have `name`, `network` and `address`, and come from the variable of the same name.
+pub(super) const LIST: &str = "devices";
+
+/// By address: the name of the node or device that has it.
+type Holders = BTreeMap<IpAddr, String>;
+
+pub(super) fn check(inputs: &Inputs<'_>, meshes: &[Value], devices: &[Value]) -> Vec<Finding> {
+    let model = inputs.model;
+    let mut holders = Holders::new();
+    for (name, node) in &model.nodes {
+        holders.extend(
+            node.addresses
+                .values()
+                .map(|it| (it.value, name.to_string())),
+        );
+    }
+    let networks: BTreeSet<String> = meshes
+        .iter()
+        .filter_map(|it| field(it, "network"))
+        .collect();
+    let mut seen = BTreeSet::new();
+    let mut findings = Vec::new();
+    for device in devices {
+        let [Some(name), Some(network), Some(address)] =
+            ["name", "network", "address"].map(|key| field(device, key))
+        else {
+            continue;
+        };
+        // Every node of the mesh lists it.
+        if !networks.contains(&network) || !seen.insert((name.clone(), address.clone())) {
+            continue;
+        }
+        let ip = address
+            .parse()
+            .ok()
+            .filter(|ip| is_in(model, &network, *ip));
+        let message = match ip.map(|ip| holders.insert(ip, name.clone())) {
+            Some(None) => continue,
+            Some(Some(holder)) => format!("{name} cannot have {address}: {holder} has it"),
+            None => format!("{name} has {address}, which is not in the network `{network}`"),
+        };
+        let hint = format!("give it a free address of `networks.{network}` in cluster.yaml");
+        let finding = Finding::error(codes::MESH_DEVICE, message).hint(hint);
+        findings.push(finding.at(place(inputs, device, &name)));
+    }
+    findings.extend(targets_without_machine(model, &networks, &holders));
+    findings
+}
+
+fn is_in(model: &Model, network: &str, ip: IpAddr) -> bool {
+    let ranges = model.cluster.networks.get(network);
+    ranges.is_some_and(|ranges| ranges.iter().any(|range| range.contains(&ip)))
+}
+
+/// The device's entry in the node's file, or else in cluster.yaml.
+fn place(inputs: &Inputs<'_>, device: &Value, name: &str) -> Location {
+    let model = inputs.model;
+    let [component, node] = ["component", "node"].map(|key| field(device, key).unwrap_or_default());
+    let of_node = model.nodes.get(node.as_str()).and_then(|node| {
+        let vars = node.vars.get(&component)?.as_object()?;
+        Some((&node.file, format!("/vars/{component}"), vars))
+    });
+    let of_cluster = model.cluster.components.get(component.as_str()).map(|it| {
+        let pointer = format!("/components/{component}/vars");
+        (&model.cluster.file, pointer, &it.vars)
+    });
+    let found = [of_node, of_cluster]
+        .into_iter()
+        .flatten()
+        .find_map(|layer| {
+            let (file, pointer, vars) = layer;
+            let (key, list) = vars
+                .iter()
+                .find(|(key, _)| key.trim_end_matches(['+', '=']) == LIST)?;
+            let index = list.as_array()?.iter().rposition(|it| it["name"] == name)?;
+            let pointer = format!("{pointer}/{key}/{index}/address");
+            Some(locate(file, inputs.snapshot.file(file)?, &pointer))
+        });
+    found.unwrap_or_else(|| model.cluster.whole())
+}
+
+fn targets_without_machine(
+    model: &Model,
+    meshes: &BTreeSet<String>,
+    holders: &Holders,
+) -> Vec<Finding> {
+    let sites = model.sites.values().flat_map(|site| {
+        let hosts = site.addresses().iter();
+        hosts.map(|host| (host.ip(), site.place(host)))
+    });
+    let forwards = model.forwards.values().filter_map(|forward| {
+        let host = forward.to.address.as_ref()?;
+        Some((host.ip(), forward.place(host)))
+    });
+    let findings = sites.chain(forwards).filter_map(|(ip, place)| {
+        let ip = ip.filter(|ip| !holders.contains_key(ip))?;
+        let mesh = meshes.iter().find(|network| is_in(model, network, ip))?;
+        let message = format!("no node and no device has {ip} in the network `{mesh}`");
+        let hint = "correct the address, or add the machine to the variable `devices` of wireguard";
+        Some(
+            Finding::warning(codes::NOBODY_IN_MESH, message)
+                .at(place)
+                .hint(hint),
+        )
+    });
+    findings.collect()
+}
