@@ -8,6 +8,7 @@ mod account;
 mod admin;
 mod at_rest;
 mod ca_file;
+mod caa_monitor;
 mod certificate_files;
 mod credentials;
 mod dns01;
@@ -39,6 +40,8 @@ mod transport;
 pub use crate::secrets::x509::LeafCertificate;
 pub use admin::{Reason, revoke, roll_account_key};
 pub use ca_file::trust_also;
+#[doc(hidden)]
+pub use caa_monitor::CaaMonitor;
 pub use certificate_files::CertificateFiles;
 pub use credentials::AcmeCredentials;
 pub use dns01::Dns01Records;

@@ -22,8 +22,8 @@ use windlass_core::secrets::{RenderSecrets, SecretText};
 use windlass_core::snapshot::Snapshot;
 
 use crate::acme::{
-    AcmeCredentials, LeafCertificate, NoRenewalInfo, OrderResult, OrderRunner, PublishIssued,
-    RenewalInfo, named_roots,
+    AcmeCredentials, CaaMonitor, LeafCertificate, NoRenewalInfo, OrderResult, OrderRunner,
+    PublishIssued, RenewalInfo, named_roots,
 };
 use crate::certificates::{issued, rolled as rolled_commit};
 use crate::git::source::GitSource;
@@ -50,6 +50,7 @@ pub(crate) struct Renewer<A> {
     /// those of the repository.
     pub(crate) directories: Directories,
     pub(crate) decrypted: DecryptedCache,
+    pub(crate) caa: CaaMonitor,
 }
 
 impl<A: PublishIssued> Renewer<A> {
@@ -106,7 +107,16 @@ impl<A: PublishIssued> Renewer<A> {
         self.order_runner.announce().await?;
         let OrderRunner { journal, files, .. } = &self.order_runner;
         journal.forget_all_but(&names, files).await?;
+        Box::pin(self.warn_of_caa(&model, &snapshot)).await;
         next
+    }
+
+    async fn warn_of_caa(&self, model: &model::Model, snapshot: &Snapshot) {
+        for finding in self.caa.new_findings(model, snapshot).await {
+            let at = finding.at.map(|at| format!("{}:{}", at.file, at.line));
+            let (code, hint) = (finding.code.as_str(), finding.hint);
+            tracing::warn!(cluster = %self.cluster, code, at, hint, "{}", finding.message);
+        }
     }
 
     /// Publishes new certificates at intervals while `work` runs.

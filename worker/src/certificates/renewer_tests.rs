@@ -121,6 +121,7 @@ impl Cluster {
         let own = self.world.orderer();
         let mirror = Mirror::new(self.world.path().join("mirror.git"), remote, String::new());
         Renewer {
+            caa: CaaMonitor::default(),
             source: GitSource::new(mirror),
             order_runner: OrderRunner {
                 journal: own.journal,

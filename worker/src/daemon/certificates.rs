@@ -15,8 +15,8 @@ use super::deploy_handler::DeployHandler;
 use super::operator_requests::open_store;
 use super::queues;
 use crate::acme::{
-    CertificateFiles, Dns01Records, Http01Preflight, OrderJournal, OrderRunner, Resolver,
-    SharedOrders,
+    CaaMonitor, CertificateFiles, Dns01Records, Http01Preflight, OrderJournal, OrderRunner,
+    Resolver, SharedOrders,
 };
 use crate::certificates::CertificateManager;
 use crate::certificates::issued_event::{self, IssuedPublisher};
@@ -143,6 +143,7 @@ pub(super) fn start_renewals(
             ..Directories::default()
         },
         decrypted: DecryptedCache::default(),
+        caa: CaaMonitor::default(),
     };
     let (next_sender, next) = watch::channel(Timestamp::now());
     let handler = RenewalHandler {

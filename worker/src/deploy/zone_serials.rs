@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use futures_util::future::join_all;
 use windlass_core::gate::Probe;
 use windlass_core::ids::{NodeName, NodePath};
+use windlass_core::model::names::DomainName;
 use windlass_core::plan::{ChangeKind, Plan};
 use windlass_core::release::{Bundle, FileMeta};
 
@@ -26,11 +27,11 @@ pub async fn add_known_serials(plan: &mut Plan, bundle: &Bundle, prober: &impl P
             .filter(|it| it.serial && is_new(it.kind));
         let queries = new.filter_map(|change| {
             let zone = zone(&change.path, release.meta.files.get(&change.path)?)?;
-            let servers = servers(plan, bundle, node, zone);
+            let servers = servers(plan, bundle, node, &zone);
             Some(async move {
                 let serials = servers
                     .into_iter()
-                    .map(|server| prober.serial(server, zone));
+                    .map(|server| prober.serial(server, &zone));
                 let serials = join_all(serials).await.into_iter().flatten();
                 Some((change.path.clone(), serials.reduce(later)?))
             })
@@ -46,17 +47,16 @@ pub async fn add_known_serials(plan: &mut Plan, bundle: &Bundle, prober: &impl P
 }
 
 /// The zone definition that the file was rendered from. With several, the one that its path names.
-fn zone<'a>(path: &NodePath, file: &'a FileMeta) -> Option<&'a str> {
+fn zone(path: &NodePath, file: &FileMeta) -> Option<String> {
     let inputs = file.inputs.iter();
     let zones = inputs.filter_map(|input| input.strip_prefix("zones/")?.strip_suffix(".yaml"));
-    let zones: Vec<&str> = zones.collect();
-    match zones.as_slice() {
-        [one] => Some(one),
-        several => {
-            let named = several.iter().filter(|zone| path.as_str().contains(**zone));
-            named.max_by_key(|zone| zone.len()).copied()
-        }
+    // A file may have another spelling of its zone's name.
+    let names = zones.filter_map(|zone| zone.parse::<DomainName>().ok());
+    let mut zones: Vec<String> = names.map(String::from).collect();
+    if zones.len() > 1 {
+        zones.retain(|zone| path.as_str().contains(zone));
     }
+    zones.into_iter().max_by_key(String::len)
 }
 
 /// The name servers that other nodes' gates query for the zone. A node without a release serves

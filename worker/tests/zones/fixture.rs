@@ -111,12 +111,13 @@ fn printed(output: &Output) -> String {
 }
 
 /// The records of a zone file as named-checkzone reads them, as strict as the component has it.
-pub(crate) fn compiled(zone: &str, text: &str) -> Result<Vec<String>> {
+pub(crate) fn compiled(zone: &str, text: &str, checks_names: bool) -> Result<Vec<String>> {
     let file = tempfile::NamedTempFile::new()?;
     std::fs::write(&file, text)?;
-    let strictest = "-i local -k fail -m fail -M fail -n fail -r fail -S fail -T warn -D -o -";
+    let strictest = "-i local -m fail -M fail -n fail -r fail -S fail -T warn -D -o -";
     let output = Command::new("named-checkzone")
         .args(strictest.split(' '))
+        .args(["-k", if checks_names { "fail" } else { "ignore" }])
         .arg(zone)
         .arg(file.path())
         .output()?;

@@ -91,7 +91,11 @@ fn a_zone_that_loads_passes_named_checkzone() -> Result<()> {
         }
         put(&mut snapshot, &path, &zone);
         let path = format!("/etc/bind/zones/{name}.db");
-        compiled(name, &file(&bundle(&snapshot)?, "homelab", &path)?)?;
+        let bundle = bundle(&snapshot)?;
+        let config = file(&bundle, "homelab", "/etc/bind/named.conf")?;
+        let mut statements = config.split("\nzone \"");
+        let is_lax = statements.any(|it| it.starts_with(name) && it.contains("check-names ignore"));
+        compiled(name, &file(&bundle, "homelab", &path)?, !is_lax)?;
     }
     assert!(taken > ROUNDS * RECORDS / 10, "only {taken} records loaded");
     Ok(())

@@ -56,9 +56,9 @@ fn a_pasted_value_means_what_it_means_in_a_zone_file() -> Result<()> {
     let bare = bundle(&starter_with(&[(ZONE, &HEAD.replace("records:", ""))])?)?;
     let lines = PASTED.map(|(name, kind, value)| format!("{name} IN {kind} {value}\n"));
     let by_hand = file(&bare, "homelab", ZONE_FILE)? + &lines.concat();
-    let ours = compiled("example.org", &file(&ours, "homelab", ZONE_FILE)?)?;
+    let ours = compiled("example.org", &file(&ours, "homelab", ZONE_FILE)?, true)?;
     assert!(ours.len() > PASTED.len());
-    assert_eq!(ours, compiled("example.org", &by_hand)?);
+    assert_eq!(ours, compiled("example.org", &by_hand, true)?);
     Ok(())
 }
 

@@ -9,6 +9,7 @@ use crate::ids::{Digest, NodeName};
 use crate::model::acme::{Authority, KeyType, Ordered};
 use crate::model::http_routing::{RoutedAddress, Routing, reach_through};
 use crate::model::names::{CertName, DomainName, HostName, Label};
+use crate::model::spelling::mail_address;
 use crate::model::zone::Zone;
 use crate::model::{
     Certificate, Challenge, Model, Placement, address_in, address_of, derive, zone_of,
@@ -161,7 +162,7 @@ pub fn desired(model: &Model) -> Vec<DesiredCertificate> {
             key: ordered.key.unwrap_or(acme.key),
             profile: ordered.profile.clone().or_else(|| acme.profile.clone()),
             authorities: authorities(ordered, acme.authorities.iter().map(|at| &at.value)),
-            contact: acme.contact.iter().map(|at| at.value.clone()).collect(),
+            contact: acme.contact.iter().map(|at| mail_address(at)).collect(),
             sshd: sshd(model),
         }
     })

@@ -68,9 +68,9 @@ super::codes! {
     EMPTY_LIST = "WL139", "a list that must have something in it",
         "Without an entry the definition has no effect.";
     OWNER_NAME = "WL140", "a record's name is no name",
-        "Names of hosts (A, AAAA, MX) have a-z, 0-9 and `-`; others may have `_` as well. BIND refuses zones that break this.";
+        "A name has letters, digits, `-` and `_`, at most 63 characters between two dots and 253 in all. Letters beyond ASCII are published in their `xn--` form.";
     OUT_OF_ZONE = "WL141", "a record outside its zone",
-        "Name servers ignore it with a warning, so the record would not exist. Put it into the zone that holds the name. The same holds below a delegation or a DNAME: resolvers never ask this zone for such a name.";
+        "Name servers ignore it with a warning, so the record would not exist. Put it into the zone that holds the name. The same holds below a delegation, another zone of the repository or a DNAME: resolvers never ask this zone for such a name.";
     RECORD_VALUE = "WL142", "a record's value does not fit its type",
         "An A record holds an IPv4 address, an MX record a preference and a name, and so on. A value may be pasted from a zone file, with parentheses, quotes and comments; a TXT value without quotes is taken whole. Values of rarer types are checked by the name server's own program.";
     MISSING_DOT = "WL143", "a name without the dot at its end",
@@ -92,7 +92,7 @@ super::codes! {
     HEALTH = "WL151", "a health check that cannot pass",
         "HTTP statuses go from 100 to 599.";
     DANGLING = "WL152", "an alias of a name that does not exist",
-        "The target lies in a zone of this repository, but there is no record: whoever asks gets NXDOMAIN.";
+        "Followed through all aliases, the target lies in a zone of this repository, but there is no record: whoever asks gets NXDOMAIN. Or the target can exist nowhere: an address with a dot at its end, or a name without a domain.";
     NO_ACME = "WL153", "a certificate that nobody orders",
         "A site with `tls: {}` gets a certificate that the worker orders, and so does a certificate with `acme`. For that `acme` in `cluster.yaml` must name the authorities to order from. Otherwise name a certificate of `certificates/`, whose chain and key the worker is given as a file.";
     CERTIFICATE_TAKEN = "WL154", "two certificates of the same name",
@@ -125,4 +125,22 @@ super::codes! {
         "A secret stands in `secrets/<name>.age`, armored (text, as `age --armor` and `windlass secret set` write it). Templates name it as `secrets.<name>`, so the name has letters, digits and `_`. One of a single node is `secrets/<name>.<node>.age`.\n\nThe public half of a key stands in `keys/<name>.pub`, as `windlass secret make` derives it.";
     RECIPIENT = "WL172", "a secret that is not encrypted for the recipients",
         "`secrets.recipients` in `cluster.yaml` says who can read the secrets: the worker, and the people who change them. After a change there, `windlass secret rotate` encrypts all of them anew. Whoever was a recipient before can still read the old files in Git's history: replace the secrets themselves where that matters.";
+    ALIAS_LOOP = "WL173", "aliases that never end",
+        "Resolvers follow CNAME and DNAME records for about eleven steps, and then answer SERVFAIL. A loop may lead through several zones, or through a wildcard: `*` as an alias of a name that has no record is an alias of itself.";
+    DELEGATION = "WL174", "a delegation that does not fit its zone",
+        "Resolvers find a zone by the NS records of the zone above it, and a server within the zone by the addresses there (glue). So a zone below another one of the repository needs NS records in that one, with the names of its `nameservers`. Without them, each server that has only the upper zone answers that the names do not exist.";
+    POLICY_TWICE = "WL175", "two mail policies of one kind at one name",
+        "A name has at most one TXT record each for SPF, DMARC, DKIM, MTA-STS, TLSRPT and BIMI. With two, receivers use neither, or for DKIM either. Merge what a provider asks for into the record that exists. Other TXT records may share a name.";
+    POLICY_UNUSABLE = "WL176", "a mail policy that receivers cannot use",
+        "Receivers drop a policy whose version or terms are misspelt. An SPF record also fails if it includes a name without one, or needs more than 10 lookups (RFC 7208). Only includes within the repository's zones are followed, so receivers may count more.";
+    NEVER_ASKED = "WL177", "a record that no client asks for",
+        "Clients look for some records at fixed names: DMARC at `_dmarc`, SRV at `_service._protocol`, TLSA at `_port._protocol`, DS at a delegation. SPF is read from TXT records alone. A wildcard, and the target of a CNAME of this repository, may hold any of them.";
+    CONTRADICTION = "WL178", "records of one name that contradict each other",
+        "An MX or SRV record with the target `.` says that there is no such service, so it must stand alone. An HTTPS or SVCB record with the priority 0 is an alias, and clients ignore the others. A name has at most one DNAME.";
+    CAA_FORBIDS = "WL179", "CAA records that forbid an order",
+        "A certificate authority must refuse a name whose CAA records do not list it (RFC 8659). The name's own records count, also through an alias, or else the nearest ones above it; for a wildcard `issuewild` replaces `issue`. `windlass check` knows the names of well-known authorities. The worker reads those of every authority from its directory, and logs this warning.";
+    UNUSUAL_HOST = "WL180", "a host name that clients refuse",
+        "DNS can hold the name, but browsers and gates cannot ask for it: it ends in a number, or its `xn--` label encodes no valid name. A label that ends in `-` works without TLS only.";
+    UNCERTIFIABLE = "WL181", "a name that a certificate authority refuses",
+        "Public authorities issue only for names below a registered domain whose labels have letters, digits and `-`. One refused name fails the order for all names of its certificate. A wildcard certificate covers a host whose first label has `_`. An authority of your own has its own rules.";
 }

@@ -129,3 +129,11 @@ pub struct Ordered {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub authorities: Vec<At<Label>>,
 }
+
+impl Ordered {
+    /// Whether the certificate may be ordered from this authority of the cluster.
+    pub(super) fn asks(&self, authority: &Authority) -> bool {
+        let mut named = self.authorities.iter();
+        self.authorities.is_empty() || named.any(|name| name.value == authority.name)
+    }
+}

@@ -193,12 +193,21 @@ where
     for result in results {
         match result {
             Ok((name, value)) => {
-                definitions.insert(name, value);
+                let place = value.whole();
+                let first = definitions.insert(name, value);
+                findings.extend(first.map(|first| spelt_twice(place, first.whole())));
             }
             Err(errors) => findings.extend(errors),
         }
     }
     definitions
+}
+
+/// The name of a zone has several spellings.
+fn spelt_twice(place: Location, first: Location) -> Finding {
+    let message = format!("{} defines the same name in another spelling", first.file);
+    let finding = Finding::error(codes::BAD_FILE_NAME, message).at(place);
+    finding.hint("merge the two files")
 }
 
 /// A valid name that is like this one.

@@ -37,6 +37,7 @@ mod renamed;
 pub mod retired;
 pub mod scalars;
 mod site_certificates;
+pub(crate) mod spelling;
 pub mod zone;
 
 pub use acme::{Acme, Authority, Challenge, Eab, KeyType};
@@ -45,6 +46,8 @@ pub use cache::ModelCache;
 pub use cluster::{
     Cluster, Drift, OnDivergence, OnFailure, OnNewerCommit, Policy, Unreachable, Wave,
 };
+#[doc(hidden)]
+pub use crosscheck::caa_exclusions;
 pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placement, Site, Target};
 pub(crate) use files::brought_kinds;
 pub use files::{brought_folders, is_read};

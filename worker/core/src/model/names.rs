@@ -10,8 +10,32 @@ use std::ops::Deref;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
+use super::spelling;
+
+/// Editors know the alphabet only, because IDNA is no regular expression.
+const DOTTED: &str = r"^([A-Za-z0-9_.-]|[^\x00-\x7f])+$";
+const WITH_WILDCARD: &str = r"^(\*\.)?([A-Za-z0-9_.-]|[^\x00-\x7f])+$";
+const WITH_ADDRESS: &str = r"^([A-Za-z0-9_.:-]|[^\x00-\x7f])+$";
+
+/// What a check returns: nothing if the text is kept as it is written, else its usual spelling.
+trait Checked {
+    fn text(self, written: String) -> String;
+}
+
+impl Checked for () {
+    fn text(self, written: String) -> String {
+        written
+    }
+}
+
+impl Checked for String {
+    fn text(self, _: String) -> String {
+        self
+    }
+}
+
 macro_rules! checked_text {
-    ($(#[$doc:meta])* $name:ident, $check:path, $pattern:literal) => {
+    ($(#[$doc:meta])* $name:ident, $check:path, $pattern:expr) => {
         $(#[$doc])*
         #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(try_from = "String", into = "String")]
@@ -25,8 +49,7 @@ macro_rules! checked_text {
         impl TryFrom<String> for $name {
             type Error = String;
             fn try_from(value: String) -> Result<Self, String> {
-                $check(&value)?;
-                Ok(Self(value))
+                Ok(Self($check(&value)?.text(value)))
             }
         }
         impl std::str::FromStr for $name {
@@ -69,20 +92,20 @@ checked_text!(
     Label, check_label, "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"
 );
 checked_text!(
-    /// A host's full name in lower case, without a dot at its end.
-    HostName, check_host, r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)+$"
+    /// A host's full name, kept in lower case and ASCII, without a dot at its end.
+    HostName, check_host, DOTTED
 );
 checked_text!(
-    /// A domain name; unlike a host's it may have `_` in its labels.
-    DomainName, check_domain, r"^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*$"
+    /// A domain name; unlike a host's it may be a single label.
+    DomainName, check_domain, DOTTED
 );
 checked_text!(
-    /// A host name, or `*.` before one.
-    CertName, check_cert_name, r"^(\*\.)?[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)+$"
+    /// A host name, also of a single label, or `*.` before one.
+    CertName, check_cert_name, WITH_WILDCARD
 );
 checked_text!(
     /// An IP address or a host name.
-    Host, check_address, r"^[0-9a-z.:-]+$"
+    Host, check_address, WITH_ADDRESS
 );
 checked_text!(
     /// A user on a node.
@@ -97,17 +120,13 @@ fn shown(value: &str) -> String {
     format!("{:?}", value.chars().take(80).collect::<String>())
 }
 
-fn ldh(label: &str, also: &str) -> bool {
+fn is_label(label: &str, also: &str) -> bool {
     let allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || also.contains(c);
-    !label.is_empty()
-        && label.len() <= 63
-        && !label.starts_with('-')
-        && !label.ends_with('-')
-        && label.chars().all(|c| c == '-' || allowed(c))
+    (1..=63).contains(&label.len()) && !label.starts_with('-') && label.chars().all(allowed)
 }
 
 fn check_label(value: &str) -> Result<(), String> {
-    if ldh(value, "") {
+    if is_label(value, "-") && !value.ends_with('-') {
         return Ok(());
     }
     Err(format!(
@@ -116,35 +135,40 @@ fn check_label(value: &str) -> Result<(), String> {
     ))
 }
 
-fn check_dotted(value: &str, also: &str, what: &str) -> Result<(), String> {
-    let why = if value.ends_with('.') {
-        "write it without the dot at its end"
-    } else if value.chars().any(|c| c.is_ascii_uppercase()) {
-        "write it in lower case"
-    } else if value.len() > 253 {
-        "it has more than 253 characters"
-    } else if !value.is_ascii() {
-        "write it in its ASCII form (xn--…)"
-    } else if !value.split('.').all(|label| ldh(label, also)) {
-        "its labels may only have a-z, 0-9 and, within, `-`"
+/// The name as DNS has it. `prefix` may stand before its labels.
+fn check_dotted(value: &str, prefix: &str, what: &str) -> Result<String, String> {
+    let invalid = |why: &str| format!("{} is not a valid {what}: {why}", shown(value));
+    let name = spelling::absolute(value);
+    let name = name.ok_or_else(|| invalid("it has characters that no name may have"))?;
+    let mut labels = name.strip_prefix(prefix).unwrap_or(&name).split('.');
+    if name.len() > 253 {
+        Err(invalid("it has more than 253 characters in its ASCII form"))
+    } else if labels.clone().any(|label| label.len() > 63) {
+        Err(invalid(
+            "a label has more than 63 characters in its ASCII form",
+        ))
+    } else if !labels.all(|label| is_label(label, "-_")) || name.ends_with('-') {
+        Err(invalid(
+            "its labels may only have letters, digits, `_` and, within, `-`",
+        ))
     } else {
-        return Ok(());
-    };
-    Err(format!("{} is not a valid {what}: {why}", shown(value)))
+        Ok(name)
+    }
 }
 
-fn check_host(value: &str) -> Result<(), String> {
-    check_dotted(value, "", "host name")?;
-    if !value.contains('.') {
-        return Err(format!(
-            "{} is not a full host name: its domain is missing",
-            shown(value)
-        ));
+fn without_domain(value: &str) -> String {
+    format!(
+        "{} is not a full host name: its domain is missing",
+        shown(value)
+    )
+}
+
+fn check_host(value: &str) -> Result<String, String> {
+    let name = check_cert_name(value).and_then(|_| check_dotted(value, "", "host name"))?;
+    if !name.contains('.') {
+        return Err(without_domain(value));
     }
-    if value.parse::<IpAddr>().is_ok() {
-        return Err(format!("{} is an address, not a host name", shown(value)));
-    }
-    Ok(())
+    Ok(name)
 }
 
 /// Whether a name is that of a reverse zone of less than 256 addresses, `0/27.2.0.192.in-addr.arpa`
@@ -156,25 +180,32 @@ pub(super) fn is_classless(name: &str) -> bool {
     parts.is_some_and(|(first, rest)| is_number(first) && rest.split('.').all(is_number))
 }
 
-fn check_domain(value: &str) -> Result<(), String> {
+fn check_domain(value: &str) -> Result<String, String> {
     if is_classless(value) && value.len() <= 253 {
-        return Ok(());
+        return Ok(value.to_owned());
     }
-    check_dotted(value, "_", "domain name")
+    check_dotted(value, "", "domain name")
 }
 
-fn check_cert_name(value: &str) -> Result<(), String> {
-    check_host(value.strip_prefix("*.").unwrap_or(value))
+fn check_cert_name(value: &str) -> Result<String, String> {
+    let name = check_dotted(value, "*.", "host name")?;
+    let base = name.trim_start_matches("*.");
+    if base.parse::<IpAddr>().is_ok() {
+        return Err(format!("{} is an address, not a host name", shown(value)));
+    }
+    // No browser asks DNS for these.
+    if name == "localhost" || !base.contains('.') && spelling::ends_in_number(base) {
+        return Err(without_domain(value));
+    }
+    Ok(name)
 }
 
-fn check_address(value: &str) -> Result<(), String> {
-    if value.parse::<IpAddr>().is_ok() || check_dotted(value, "", "host name").is_ok() {
-        return Ok(());
+fn check_address(value: &str) -> Result<String, String> {
+    if value.parse::<IpAddr>().is_ok() {
+        return Ok(value.to_owned());
     }
-    Err(format!(
-        "{} is neither an IP address nor a host name",
-        shown(value)
-    ))
+    check_dotted(value, "", "host name")
+        .map_err(|_| format!("{} is neither an IP address nor a host name", shown(value)))
 }
 
 fn check_user(value: &str) -> Result<(), String> {
@@ -262,6 +293,7 @@ impl HostPattern {
     /// A name that it stands for.
     pub fn example(&self) -> Cow<'_, str> {
         match self.0.0.strip_prefix('*') {
+            Some(rest) if ANY_LABEL.len() + rest.len() > 253 => format!("w{rest}").into(),
             Some(rest) => format!("{ANY_LABEL}{rest}").into(),
             None => self.as_str().into(),
         }
@@ -403,8 +435,8 @@ mod tests {
     #[test]
     fn names_refuse_what_a_configuration_file_could_misread() {
         for bad in [
-            "", "a", "a..b", "-a.b", "a.b-", "A.b", "a b.c", "a.b\n", "a.b;c", "a.b.", "*.a.b",
-            "ä.b", "1.2.3.4",
+            "", "a", "a..b", "-a.b", "a.b-", "a b.c", "a.b\n", "a.b;c", "a.b..", "*.a.b", "ä；.b",
+            "1.2.3.4",
         ] {
             assert!(bad.parse::<HostName>().is_err(), "{bad:?}");
         }

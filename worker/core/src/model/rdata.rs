@@ -12,9 +12,9 @@ mod text;
 pub(super) mod wire;
 mod words;
 
-pub(crate) use names::{Pointer, is_name, owner};
+pub(crate) use names::{Pointer, is_host, is_name, owner};
 pub(crate) use problem::Problem;
-pub(crate) use text::unquoted;
+pub(crate) use text::{joined, unquoted};
 
 use super::names::DomainName;
 use super::zone::RecordType;
@@ -79,7 +79,7 @@ pub(crate) fn rdata(kind: RecordType, value: &str, zone: &DomainName) -> Result<
         RecordType::Other(_) => other(kind, &words, zone)?,
         _ => strict(kind, &words, zone)?,
     };
-    read.ok_or_else(|| unfit(form(kind)))
+    read.ok_or_else(|| unfit(names::other_type(kind, value).unwrap_or_else(|| form(kind))))
 }
 
 /// Finds `name IN TXT "…"` in the place of a value, which would be published as the text.
@@ -141,12 +141,16 @@ fn other(kind: RecordType, words: &[&str], zone: &DomainName) -> Result<Option<R
     {
         return Ok(Some(rdata));
     }
-    let is_name = |word: &&&str| word.ends_with('.') && !word.contains('"');
-    let mut absolute = words.iter().filter(is_name);
-    if let Some(problem) = absolute.find_map(|word| names::not_ascii(word)) {
-        return Err(problem);
-    }
-    let words: Vec<String> = words.iter().map(|word| words::printable(word)).collect();
+    let written = |word: &&str| {
+        if word.ends_with('.') && !word.contains('"') && !word.is_ascii() {
+            return Ok(words::printable(&names::ascii(word)?));
+        }
+        Ok(words::printable(word))
+    };
+    let words = words
+        .iter()
+        .map(written)
+        .collect::<Result<Vec<String>, Problem>>()?;
     Ok((!words.is_empty()).then(|| Rdata::plain(words.join(" "))))
 }
 
@@ -160,10 +164,7 @@ fn pointing(
     let Some(word) = words.get(index) else {
         return Ok(None);
     };
-    if let Some(problem) = names::not_ascii(word) {
-        return Err(problem);
-    }
-    let Some(pointer) = names::pointer(word, zone) else {
+    let Some(pointer) = names::pointer(&names::ascii(word)?, zone) else {
         return Ok(None);
     };
     let to_host = matches!(

@@ -106,10 +106,11 @@ fn names_for(model: &Model, group: Group, host: &HostName) -> Vec<CertName> {
         Some((_, above)) if host.as_str() != zone.as_str() => above,
         _ => zone.as_str(),
     };
-    let apex = format!("{zone}").parse::<CertName>();
-    let wildcard = format!("*.{above}").parse::<CertName>();
-    match wildcard {
-        Ok(wildcard) => apex.into_iter().chain([wildcard]).collect(),
-        Err(_) => vec![own],
+    // Clients take no wildcard for a whole top-level domain.
+    let full = |name: &CertName| name.base().as_str().contains('.');
+    let apex = zone.as_str().parse().ok().filter(full);
+    match format!("*.{above}").parse().ok().filter(full) {
+        Some(wildcard) => apex.into_iter().chain([wildcard]).collect(),
+        None => vec![own],
     }
 }

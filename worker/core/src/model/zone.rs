@@ -112,7 +112,7 @@ pub fn file_name(zone: &DomainName) -> String {
 /// A mail address as the SOA has it (`hostmaster.example.org.`); `None` where it is none.
 pub fn soa_contact(address: &str) -> Option<String> {
     let (user, domain) = address.split_once('@')?;
-    let domain = DomainName::try_from(domain.to_ascii_lowercase()).ok()?;
+    let domain: DomainName = domain.parse().ok()?;
     let allowed = |c: char| c.is_ascii_alphanumeric() || "._+-".contains(c);
     let fits = !user.is_empty() && user.len() <= 63 && user.chars().all(allowed);
     fits.then(|| format!("{}.{domain}.", user.replace('.', "\\.")))

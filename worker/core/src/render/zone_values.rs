@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tera::Value;
 
+mod lax_names;
 pub(super) mod unread;
 
 use super::values::{Files, Named, digest, object, own_vars, text, texts};
@@ -11,6 +12,7 @@ use crate::ids::{Digest, NodeName};
 use crate::model::names::DomainName;
 use crate::model::rdata::soa;
 use crate::model::record_set::RecordSet;
+use crate::model::spelling::mail_address;
 use crate::model::zone::{Secondaries, file_name};
 use crate::model::{Defined, Model, Zone, derive, peer_address};
 
@@ -110,7 +112,7 @@ fn zone_value(model: &Model, name: &DomainName, zone: &Zone, records: &[RecordSe
         ("name", text(name)),
         ("file_name", text(file_name(name))),
         ("ttl", seconds(zone.ttl.get())),
-        ("contact", text(&zone.contact)),
+        ("contact", text(mail_address(&zone.contact))),
         ("primary", texts(&primary)),
         ("secondaries", texts(&secondaries)),
         ("other_secondaries", other_secondaries(&zone.secondaries)),
@@ -127,6 +129,9 @@ fn zone_value(model: &Model, name: &DomainName, zone: &Zone, records: &[RecordSe
             Value::from(model.dynamic_zone().as_ref() == Some(name)),
         ),
     ]);
+    if lax_names::first(name, records).is_some() {
+        value.insert("lax_names".into(), Value::from(true));
+    }
     if !zone.vars.is_empty() {
         value.insert("vars".into(), own_vars(&zone.vars));
     }

@@ -148,10 +148,7 @@ pub(super) fn ordered(view: &View<'_>, findings: &mut Findings) {
 fn too_many(acme: &Acme, ordered: &Ordered, certificate: &Defined<Certificate>) -> Option<Finding> {
     let names = certificate.names.len();
     let profile = ordered.profile.as_ref().or(acme.profile.as_ref());
-    let asked = |own: &&At<Authority>| {
-        let mut named = ordered.authorities.iter();
-        ordered.authorities.is_empty() || named.any(|name| name.value == own.name)
-    };
+    let asked = |authority: &&At<Authority>| ordered.asks(authority);
     let of_profile = acme.authorities.iter().filter(asked).find_map(|own| {
         let mut all = MAX_BY_PROFILE.iter();
         let (_, profile, most) = all.find(|(host, name, _)| {

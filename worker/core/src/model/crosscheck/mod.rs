@@ -11,36 +11,47 @@ mod access;
 mod acme;
 mod addresses;
 mod aliases;
+mod caa;
 mod certificates;
 mod challenge;
+mod dead_ends;
+mod delegations;
 mod forwards;
+mod futile;
 mod guards;
 mod hosts;
 mod loops;
+mod mail_policies;
 mod names;
 mod order;
 mod policy;
 mod ports;
+mod public_authorities;
 mod records;
+mod resolver;
 mod retired;
 mod sites;
+mod spf;
 mod ssh;
 mod targets;
 mod unknown;
+mod unusual_hosts;
 mod view;
 mod zones;
 
 pub(super) use acme::taken;
+pub use caa::caa_exclusions;
 use view::View;
 
 type Check = fn(&View<'_>, &mut Findings);
 
 /// Checks of what is there. They are right even if other files could not be read.
-const ALWAYS: [Check; 21] = [
+const ALWAYS: [Check; 23] = [
     access::clients,
     acme::authorities,
     addresses::networks,
     addresses::duplicates,
+    caa::form,
     certificates::coverage,
     forwards::targets_are_whole,
     hosts::belong_to_one,
@@ -57,24 +68,31 @@ const ALWAYS: [Check; 21] = [
     ssh::ways_in,
     ssh::ports,
     ssh::host_keys,
+    unusual_hosts::browsers,
     zones::timers,
 ];
 
 /// Checks for something missing. If a file could not be read, they would blame the wrong ones.
-const ONLY_COMPLETE: [Check; 24] = [
+const ONLY_COMPLETE: [Check; 31] = [
     access::passwords,
     acme::ordered,
     acme::provable,
     addresses::edge_is_published,
     aliases::are_served,
     aliases::fail_over,
+    caa::well_known,
     challenge::zone,
     challenge::names,
     certificates::exist,
+    dead_ends::targets,
+    delegations::children,
+    delegations::lame,
+    futile::records,
     hosts::holders_decide,
     guards::cover,
     guards::inherited,
     loops::targets_lead_away,
+    mail_policies::texts,
     names::nodes_exist,
     names::roles_exist,
     order::names_every_node,
@@ -85,6 +103,7 @@ const ONLY_COMPLETE: [Check; 24] = [
     ssh::jumps,
     targets::resolve,
     targets::dots,
+    unusual_hosts::authorities,
     zones::servers,
 ];
 

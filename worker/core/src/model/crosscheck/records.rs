@@ -41,7 +41,7 @@ pub(super) fn values(view: &View<'_>, findings: &mut Findings) {
             }));
         }
         findings.extend(keys_of_unsigned(zone));
-        unheard::records(zone, findings);
+        unheard::records(view, zone, findings);
         for record in &zone.zone.records {
             findings.extend(cut_at_comma(record).map(|value| {
                 let message = "this comma ends the value before it, and begins another record";

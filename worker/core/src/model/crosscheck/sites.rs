@@ -214,13 +214,22 @@ pub(super) fn zones_exist(view: &View<'_>, findings: &mut Findings) {
             .held()
             .filter(|host| zone_of(view.model, host).is_none())
         {
+            let hint = if host.as_str().contains('.') {
+                "add the zone, or write `dns: { manage: false }` where its DNS is elsewhere"
+                    .to_owned()
+            } else {
+                let domain = &view.model.cluster.domain;
+                format!(
+                    "write `{host}.{domain}`, or `dns: {{ manage: false }}` if visitors type the short name"
+                )
+            };
             findings.push(
                 Finding::warning(
                     codes::HOST_WITHOUT_ZONE,
                     format!("no zone of this repository holds {host}"),
                 )
                 .at(site.place(host))
-                .hint("add the zone, or write `dns: { manage: false }` where its DNS is elsewhere"),
+                .hint(hint),
             );
         }
     }

@@ -1,44 +1,42 @@
 //! Checks the names that records point to: named-checkzone accepts a target without its dot, a
 //! delegation without glue and a mail server that is an alias.
 
-use super::view::{Parsed, View, ZoneView};
+use std::net::Ipv4Addr;
+
+use super::view::{Pointing, View, ZoneView};
 use crate::codes::definitions as codes;
-use crate::finding::{Finding, Findings, Location};
+use crate::finding::{Finding, Findings, Location, Severity};
 use crate::model::RecordType;
 use crate::model::names::is_under;
-use crate::model::rdata::{Pointer, is_name};
+use crate::model::rdata::is_host;
 use crate::model::record_set::{RecordSet, relative};
-use crate::yaml::At;
 
 /// A relative target with a dot in it is almost always an absolute name without its last dot.
 pub(super) fn dots(view: &View<'_>, findings: &mut Findings) {
     for zone in view.zones.values() {
-        for Pointing {
-            value,
-            parsed,
-            pointer,
-        } in pointing(zone)
-        {
-            let Some(written) = without_its_dot(zone, parsed, pointer) else {
+        for pointing in zone.pointing() {
+            let Some(written) = without_its_dot(view, zone, &pointing) else {
                 continue;
             };
-            findings.push(
-                Finding::error(
-                    codes::MISSING_DOT,
-                    format!(
-                        "`{written}` has no dot at its end: it would become `{}`",
-                        pointer.name
-                    ),
-                )
-                .at(zone.zone.place(value))
-                .hint(format!("write `{written}.`")),
-            );
+            let (kind, name) = (pointing.parsed.record.kind.value, &pointing.pointer.name);
+            let finding = if written.parse::<Ipv4Addr>().is_ok() {
+                let message =
+                    format!("{kind} records point to a name, and `{written}` is an address");
+                Finding::error(codes::RECORD_VALUE, message).hint(match kind {
+                    RecordType::Cname => "write `type: A`",
+                    _ => "give the address a name with an A record, and write that name here",
+                })
+            } else {
+                let message =
+                    format!("`{written}` has no dot at its end: it would become `{name}`");
+                Finding::error(codes::MISSING_DOT, message).hint(format!("write `{written}.`"))
+            };
+            findings.push(finding.at(zone.zone.place(pointing.value)));
         }
     }
 }
 
-/// Targets in the repository's zones exist, and those of MX, NS and SRV have addresses of their
-/// own.
+/// The targets of MX, NS and SRV records in the repository's zones have addresses of their own.
 pub(super) fn resolve(view: &View<'_>, findings: &mut Findings) {
     for zone in view.zones.values() {
         for nameserver in &zone.zone.nameservers {
@@ -51,61 +49,39 @@ pub(super) fn resolve(view: &View<'_>, findings: &mut Findings) {
             };
             findings.extend(target.problem(view, zone));
         }
-        for Pointing {
-            value,
-            parsed,
-            pointer,
-        } in pointing(zone)
-        {
-            // `dots` reports the others.
-            if without_its_dot(zone, parsed, pointer).is_none() {
-                let kind = parsed.record.kind.value;
-                let place = zone.zone.place(value);
-                let target = Target {
-                    kind,
-                    owner: &parsed.owner,
-                    name: &pointer.name,
-                    place,
-                };
-                findings.extend(target.problem(view, zone));
-                findings.extend(target.reverse_to_no_host(zone));
-            }
+        // `dots` reports the others.
+        let pointing = zone.pointing();
+        for pointing in pointing.filter(|it| without_its_dot(view, zone, it).is_none()) {
+            let target = Target {
+                kind: pointing.parsed.record.kind.value,
+                owner: &pointing.parsed.owner,
+                name: &pointing.pointer.name,
+                place: zone.zone.place(pointing.value),
+            };
+            findings.extend(target.problem(view, zone));
+            findings.extend(target.reverse_to_no_host(zone));
         }
     }
 }
 
-/// A value of a zone's own records that points to a name.
-struct Pointing<'z, 'a> {
-    value: &'a At<String>,
-    parsed: &'z Parsed<'a>,
-    pointer: &'z Pointer,
-}
-
-fn pointing<'z, 'a>(zone: &'z ZoneView<'a>) -> impl Iterator<Item = Pointing<'z, 'a>> {
-    zone.records.iter().flat_map(|parsed| {
-        parsed.values.iter().filter_map(move |(value, rdata)| {
-            let pointer = rdata.target.as_ref()?;
-            Some(Pointing {
-                value,
-                parsed,
-                pointer,
-            })
-        })
-    })
-}
-
-/// A relative name with a dot is intended if the zone has or delegates that name, or if it ends
-/// like no domain does: `_sip._udp`.
-fn without_its_dot<'p>(
+/// A relative name with a dot is intended if the zone has or delegates that name, if a zone below
+/// holds it, or if it ends like no domain does: `_sip._udp`.
+pub(super) fn without_its_dot<'p>(
+    view: &View<'_>,
     zone: &ZoneView<'_>,
-    parsed: &Parsed<'_>,
-    pointer: &'p Pointer,
+    pointing: &Pointing<'p, '_>,
 ) -> Option<&'p str> {
+    let Pointing {
+        parsed, pointer, ..
+    } = *pointing;
     let written = pointer.dotted.as_deref()?;
     let name = relative(&pointer.name, zone.name);
     let is_subtree = parsed.record.kind.value == RecordType::Dname && zone.parents.contains(&name);
     let is_service = written.rsplit('.').next()?.starts_with('_');
-    let is_known = zone.owners.contains_key(&name) || zone.cut(&name).is_some();
+    let is_below = view
+        .zone_of(&pointer.name)
+        .is_some_and(|home| home.name != zone.name);
+    let is_known = zone.owners.contains_key(&name) || zone.cut(&name).is_some() || is_below;
     (!is_known && !is_subtree && !is_service).then_some(written)
 }
 
@@ -121,7 +97,7 @@ impl Target<'_> {
     fn problem(&self, view: &View<'_>, zone: &ZoneView<'_>) -> Option<Finding> {
         let home = self.home(view, zone)?;
         // Only the worker knows the records of the challenge zone.
-        if view.model.dynamic_zone().as_ref() == Some(home.name) {
+        if home.is_dynamic {
             return None;
         }
         let name = relative(self.name, home.name);
@@ -139,9 +115,6 @@ impl Target<'_> {
         let answering = source.filter(|source| self.kind != RecordType::Ns || *source == name);
         let has = |kind| home.set(answering?, kind);
         match self.kind {
-            RecordType::Cname | RecordType::Ptr => {
-                (source.is_none() && redirection.is_none()).then(|| self.dangling())
-            }
             RecordType::Mx | RecordType::Ns | RecordType::Srv => {
                 let address = has(RecordType::A).or_else(|| has(RecordType::Aaaa));
                 let is_addressed = address.is_some();
@@ -149,11 +122,16 @@ impl Target<'_> {
                 if let Some(alias) = redirection.or(alias) {
                     return Some(self.aliased(alias));
                 }
-                let is_excused = match self.kind {
-                    RecordType::Ns => is_reported_for_edge(view, &name),
-                    _ => !is_here && source.is_some(),
-                };
-                (!is_addressed && !is_excused).then(|| self.unaddressed())
+                let is_server = self.kind == RecordType::Ns;
+                if is_addressed || is_server && is_reported_for_edge(view, &name) {
+                    return None;
+                }
+                let mut finding = self.unaddressed();
+                // A name server refuses the zone only for a target within it.
+                if !is_server && !is_here && source.is_some() {
+                    finding.severity = Severity::Warning;
+                }
+                Some(finding)
             }
             _ => None,
         }
@@ -176,21 +154,12 @@ impl Target<'_> {
         let trees = ["in-addr.arpa", "ip6.arpa"];
         let is_reverse = trees.iter().any(|tree| is_under(zone.name.as_str(), tree));
         let of_address = self.kind == RecordType::Ptr && !self.owner.contains("._dns-sd._udp");
-        (is_reverse && of_address && !is_name(self.name, true)).then(|| {
+        (is_reverse && of_address && !is_host(self.name)).then(|| {
             let message = format!("{} is not the name of a host", self.name);
             Finding::error(codes::RECORD_VALUE, message)
                 .at(self.place.clone())
-                .hint("write the host's full name of a-z, 0-9 and `-`, with a dot at its end")
+                .hint("write the host's full name, with a dot at its end")
         })
-    }
-
-    fn dangling(&self) -> Finding {
-        Finding::warning(
-            codes::DANGLING,
-            format!("there is no record at {}", self.name),
-        )
-        .at(self.place.clone())
-        .hint("add the name to its zone, or point elsewhere")
     }
 
     fn aliased(&self, alias: &RecordSet) -> Finding {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::finding::Location;
 use crate::model::names::DomainName;
-use crate::model::rdata::{self, Problem, Rdata};
+use crate::model::rdata::{self, Pointer, Problem, Rdata};
 use crate::model::record_set::{RecordSet, relative, upwards};
 use crate::model::{Defined, Model, Record, RecordType, Zone, derive};
 use crate::snapshot::Snapshot;
@@ -14,6 +14,8 @@ pub(super) struct View<'a> {
     pub(super) model: &'a Model,
     pub(super) snapshot: &'a Snapshot,
     pub(super) zones: BTreeMap<&'a str, ZoneView<'a>>,
+    /// The names that CNAME records point to.
+    aliased: BTreeSet<String>,
 }
 
 pub(super) struct ZoneView<'a> {
@@ -26,6 +28,8 @@ pub(super) struct ZoneView<'a> {
     pub(super) owners: BTreeMap<String, Vec<RecordSet>>,
     /// The names that longer ones end in.
     pub(super) parents: BTreeSet<String>,
+    /// Whether it is the zone for challenges.
+    pub(super) is_dynamic: bool,
 }
 
 pub(super) struct Parsed<'a> {
@@ -35,18 +39,48 @@ pub(super) struct Parsed<'a> {
     pub(super) values: Vec<(&'a At<String>, Rdata)>,
 }
 
+/// One value of a zone's own records.
+pub(super) struct RecordValue<'z> {
+    pub(super) owner: &'z str,
+    pub(super) kind: RecordType,
+    /// As zone files write it.
+    pub(super) text: &'z str,
+    pub(super) place: Location,
+}
+
+/// A value of a zone's own records that points to a name.
+pub(super) struct Pointing<'z, 'a> {
+    pub(super) value: &'a At<String>,
+    pub(super) parsed: &'z Parsed<'a>,
+    pub(super) pointer: &'z Pointer,
+}
+
 impl<'a> View<'a> {
     pub(super) fn new(model: &'a Model, snapshot: &'a Snapshot) -> Self {
         let mut derived = derive::zones(model);
+        let sets = derived.values().flatten();
+        let aliased = sets
+            .filter(|set| set.kind == RecordType::Cname)
+            .flat_map(|set| &set.values)
+            .map(|target| target.trim_end_matches('.').to_owned())
+            .collect();
+        let dynamic = model.dynamic_zone();
         let zones = model.zones.iter().map(|(name, zone)| {
-            let sets = derived.remove(name).unwrap_or_default();
-            (name.as_str(), ZoneView::new(name, zone, sets))
+            let mut view = ZoneView::new(name, zone, derived.remove(name).unwrap_or_default());
+            view.is_dynamic = dynamic.as_ref() == Some(name);
+            (name.as_str(), view)
         });
         Self {
             model,
             snapshot,
             zones: zones.collect(),
+            aliased,
         }
+    }
+
+    /// Whether the records of this name are answers for other names too.
+    pub(super) fn answers_for_others(&self, name: &str) -> bool {
+        name.starts_with('*') || self.aliased.contains(name)
     }
 
     /// The zone that holds a name: the longest that it ends in.
@@ -64,6 +98,7 @@ impl<'a> ZoneView<'a> {
             problems: Vec::new(),
             owners: BTreeMap::new(),
             parents: BTreeSet::new(),
+            is_dynamic: false,
         };
         for set in sets {
             let above = upwards(&set.name).skip(1);
@@ -97,6 +132,41 @@ impl<'a> ZoneView<'a> {
             owner,
             values,
         });
+    }
+
+    /// Without the dot at its end.
+    pub(super) fn absolute(&self, owner: &str) -> String {
+        match owner {
+            "@" => self.name.to_string(),
+            _ => format!("{owner}.{}", self.name),
+        }
+    }
+
+    pub(super) fn values(&self) -> impl Iterator<Item = RecordValue<'_>> {
+        self.records.iter().flat_map(move |parsed| {
+            parsed.values.iter().map(move |(value, rdata)| RecordValue {
+                owner: &parsed.owner,
+                kind: parsed.record.kind.value,
+                text: &rdata.text,
+                place: self.zone.place(value),
+            })
+        })
+    }
+
+    pub(super) fn values_of(&self, kind: RecordType) -> impl Iterator<Item = RecordValue<'_>> {
+        self.values().filter(move |value| value.kind == kind)
+    }
+
+    pub(super) fn pointing(&self) -> impl Iterator<Item = Pointing<'_, 'a>> {
+        self.records.iter().flat_map(|parsed| {
+            parsed.values.iter().filter_map(move |(value, rdata)| {
+                Some(Pointing {
+                    value,
+                    parsed,
+                    pointer: rdata.target.as_ref()?,
+                })
+            })
+        })
     }
 
     pub(super) fn set(&self, owner: &str, kind: RecordType) -> Option<&RecordSet> {

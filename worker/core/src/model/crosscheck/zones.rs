@@ -7,6 +7,7 @@ use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
 use crate::model::RecordType;
 use crate::model::challenge::{KEY_NAME, KEY_SECRET};
+use crate::model::rdata::is_name;
 use crate::model::rdata::soa::Soa;
 use crate::model::record_set::relative;
 use crate::model::zone::soa_contact;
@@ -48,6 +49,18 @@ pub(super) fn servers(view: &View<'_>, findings: &mut Findings) {
     for zone in view.zones.values() {
         servers_of_others(view, zone, findings);
         idle_name_servers(view, zone, findings);
+        let hosts = zone.zone.nameservers.iter();
+        findings.extend(
+            hosts
+                .filter(|host| !is_name(host.as_str(), true))
+                .map(|host| {
+                    let message =
+                        format!("registries and resolvers refuse {host} as a name server");
+                    let finding =
+                        Finding::error(codes::ZONE_SERVERS, message).at(zone.zone.place(host));
+                    finding.hint("choose a name of letters, digits and, within, `-`")
+                }),
+        );
     }
 }
 

@@ -1,11 +1,12 @@
-//! The names in records: owners, and the names that values point to. Name servers refuse a zone for
-//! one name of a host that has more than letters, digits and `-`.
+//! The names in records: owners, and the names that values point to. Mail and name servers need names
+//! of letters, digits and `-`; other hosts may have `_` too.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use super::problem::{Problem, shown};
 use crate::codes::definitions as codes;
-use crate::model::names::{DomainName, is_under};
+use crate::model::names::{DomainName, HostName, is_under};
+use crate::model::spelling;
 use crate::model::zone::RecordType;
 
 /// The name that a value points to.
@@ -21,15 +22,13 @@ pub(crate) struct Pointer {
 pub(crate) fn owner(name: &str, kind: RecordType, zone: &DomainName) -> Result<String, Problem> {
     let shown = || shown(name);
     let zone = zone.as_str();
-    if let Some(problem) = not_ascii(name) {
-        let code = codes::OWNER_NAME;
-        return Err(Problem { code, ..problem });
-    }
+    let code = codes::OWNER_NAME;
+    let name = &ascii(name).map_err(|problem| Problem { code, ..problem })?;
     let absolute = if name == "@" {
         zone.to_owned()
     } else if let Some(absolute) = name.strip_suffix('.') {
-        absolute.to_ascii_lowercase()
-    } else if is_under(&name.to_ascii_lowercase(), zone) {
+        absolute.to_owned()
+    } else if is_under(name, zone) {
         let shown = shown();
         return Err(Problem::new(
             codes::MISSING_DOT,
@@ -37,7 +36,7 @@ pub(crate) fn owner(name: &str, kind: RecordType, zone: &DomainName) -> Result<S
             format!("write it relative to the zone, or with a dot at its end: `{shown}.`"),
         ));
     } else {
-        format!("{}.{zone}", name.to_ascii_lowercase())
+        format!("{name}.{zone}")
     };
     let below = absolute.strip_prefix("*.").unwrap_or(&absolute);
     let of_host = matches!(kind, RecordType::A | RecordType::Aaaa | RecordType::Mx);
@@ -48,12 +47,15 @@ pub(crate) fn owner(name: &str, kind: RecordType, zone: &DomainName) -> Result<S
     if name.is_empty() {
         return invalid("write `\"@\"` for the zone itself");
     }
-    if absolute.len() > 253 || (name != "@" && !is_name(below, of_host)) {
-        return invalid(if of_host {
-            "use a-z, 0-9 and, within, `-`; `@` is the zone itself; `*` may only come first"
-        } else {
-            "use a-z, 0-9, `-` and `_`; `@` is the zone itself; `*` may only come first"
-        });
+    let is_valid = if of_host {
+        is_host(below)
+    } else {
+        is_name(below, false)
+    };
+    if absolute.len() > 253 || (name != "@" && !is_valid) {
+        return invalid(
+            "use letters, digits, `-` and `_`; `@` is the zone itself; `*` may only come first",
+        );
     }
     match kind {
         _ if !is_under(&absolute, zone) => Err(Problem::new(
@@ -83,14 +85,19 @@ pub(crate) fn is_name(name: &str, of_host: bool) -> bool {
             && label.len() <= 63
             && label.bytes().all(is_allowed)
             && !label.starts_with('-')
-            && !label.ends_with('-')
+            && !(of_host && label.ends_with('-'))
     };
     name.len() <= 253 && name.split('.').all(label)
 }
 
+/// Whether clients take the name for a host's, also if name servers must be told to.
+pub(crate) fn is_host(name: &str) -> bool {
+    is_name(name, false) && !name.contains('/')
+}
+
 /// `None` if the word is no name.
 pub(super) fn pointer(word: &str, zone: &DomainName) -> Option<Pointer> {
-    let lower = word.to_ascii_lowercase();
+    let lower = spelling::ascii(word)?;
     let (name, is_dotted) = match lower.strip_suffix('.') {
         Some(absolute) => (absolute.to_owned(), false),
         None if lower == "@" => (zone.as_str().to_owned(), false),
@@ -102,9 +109,13 @@ pub(super) fn pointer(word: &str, zone: &DomainName) -> Option<Pointer> {
 
 /// Why a word cannot be the name of a server, although it may be a name.
 pub(super) fn not_a_host(kind: RecordType, word: &str, pointer: &Pointer) -> Option<Problem> {
+    let is_valid = match kind {
+        RecordType::Srv => is_host(&pointer.name),
+        _ => is_name(&pointer.name, true),
+    };
     let hint = if word.trim_end_matches('.').parse::<Ipv4Addr>().is_ok() {
         "give the address a name with an A record, and write that name here"
-    } else if !pointer.name.is_empty() && !is_name(&pointer.name, true) {
+    } else if !pointer.name.is_empty() && !is_valid {
         "write a name of a-z, 0-9 and `-`; one outside this zone has a dot at its end"
     } else {
         return None;
@@ -114,21 +125,30 @@ pub(super) fn not_a_host(kind: RecordType, word: &str, pointer: &Pointer) -> Opt
     Some(Problem::of_value(message, hint))
 }
 
-/// Answers a name with letters beyond ASCII with the form that DNS has for it.
-pub(super) fn not_ascii(name: &str) -> Option<Problem> {
-    if name.is_ascii() {
-        return None;
+/// The form that DNS has for a name.
+pub(super) fn ascii(name: &str) -> Result<String, Problem> {
+    spelling::ascii(name).ok_or_else(|| {
+        let message = format!("`{}` has characters that no name may have", shown(name));
+        Problem::of_value(message, "write it with letters, digits and `-`")
+    })
+}
+
+/// The type that was meant, where a value has the form of another.
+pub(super) fn other_type(kind: RecordType, value: &str) -> Option<&'static str> {
+    let value = value.trim();
+    let address = value.trim_end_matches('.').parse::<IpAddr>().ok();
+    let is_full_name = value
+        .parse::<HostName>()
+        .is_ok_and(|it| !spelling::ends_in_number(it.as_str()));
+    match (kind, address) {
+        (RecordType::Aaaa, Some(IpAddr::V4(_))) => Some("`type: A`"),
+        (RecordType::A | RecordType::Cname, Some(IpAddr::V6(_))) => Some("`type: AAAA`"),
+        (RecordType::A | RecordType::Aaaa, None) if is_full_name => {
+            Some("an address, or `type: CNAME` and the name with a dot at its end")
+        }
+        (RecordType::Cname, None) if value.contains("://") => {
+            Some("only the host's name; a site with `redirect` leads to a URL")
+        }
+        _ => None,
     }
-    // Encoding takes quadratic time, and no name is longer.
-    let ascii = (name.len() <= 1024).then(|| idna::domain_to_ascii(name).ok());
-    let ascii = ascii.flatten().filter(|ascii| {
-        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.*".contains(&byte);
-        !ascii.is_empty() && ascii.bytes().all(is_plain)
-    });
-    let message = format!("`{}` has characters that DNS does not have", shown(name));
-    let hint = match ascii {
-        Some(ascii) => format!("write `{ascii}`"),
-        None => "write it with a-z, 0-9 and `-`".to_owned(),
-    };
-    Some(Problem::of_value(message, hint))
 }

@@ -96,12 +96,7 @@ fn what_is_refused_is_answered() {
         ("A", "192.0.2.1;192.0.2.2", "`values`"),
         ("A", r"\# 3 c00002", "IPv4"),
         ("CNAME", "a (b)", "one name"),
-        (
-            "CNAME",
-            "Bücher.example.net.",
-            "write `xn--bcher-kva.example.net.`",
-        ),
-        ("HTTPS", "1 bücher alpn=h2", "write `xn--bcher-kva`"),
+        ("CNAME", "“shop.example.net.”", "letters"),
         ("HTTPS", "1 . ( alpn=h2", "whole value"),
         ("HTTPS", "1 . ) (", "whole value"),
         ("HTTPS", "1 . alpn=\"h2", "whole value"),
@@ -144,15 +139,15 @@ fn a_text_that_was_pasted_badly_is_doubted() {
 }
 
 #[test]
-fn an_owner_with_umlauts_is_answered_with_its_ascii_form() {
+fn an_owner_with_umlauts_gets_its_ascii_form() {
     let zone = "example.org".parse().unwrap();
     for (name, ascii) in [
         ("bücher", "xn--bcher-kva"),
         ("_dmarc.Bücher", "_dmarc.xn--bcher-kva"),
         ("*.bücher", "*.xn--bcher-kva"),
     ] {
-        let problem = owner(name, RecordType::Txt, &zone).unwrap_err();
-        assert_eq!(problem.hint, format!("write `{ascii}`"));
+        let absolute = owner(name, RecordType::Txt, &zone).unwrap();
+        assert_eq!(absolute, format!("{ascii}.example.org"));
     }
 }
 

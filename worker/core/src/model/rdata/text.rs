@@ -103,6 +103,11 @@ pub(super) fn caa(value: &str) -> Option<String> {
     (is_tag && text.len() <= MOST).then(|| format!("{flags} {tag} {}", quoted(&text)))
 }
 
+/// The strings of a checked value as their readers join them.
+pub(crate) fn joined(value: &str) -> String {
+    String::from_utf8_lossy(&unquoted(value).unwrap_or_default().concat()).into_owned()
+}
+
 pub(crate) fn unquoted(value: &str) -> Option<Vec<Vec<u8>>> {
     let mut strings = Vec::new();
     let mut bytes = value.bytes();

@@ -3,10 +3,11 @@
 
 use memchr::memmem;
 
+use super::lax_names;
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::finding::{Finding, Location};
-use crate::model::{Placement, RecordType};
+use crate::model::{Model, Placement, RecordType, derive};
 use crate::render::inputs::Inputs;
 
 /// Something that a zone says, and the template value that has it.
@@ -58,6 +59,7 @@ pub(in crate::render) fn unread(
             });
         }
     }
+    all.extend(lax(inputs.model));
     let old = all.iter().filter_map(|said| {
         let component = too_old(inputs, said)?.name().as_str();
         let message = format!("the component `{component}` ignores {}", said.what);
@@ -65,6 +67,21 @@ pub(in crate::render) fn unread(
         Some(finding.hint(how_to_update(component)))
     });
     old.collect()
+}
+
+fn lax(model: &Model) -> Vec<Said<'_>> {
+    let zones = derive::zones(model);
+    let said = model.zones.iter().filter_map(|(name, zone)| {
+        Some(Said {
+            what: "that this host name is beyond RFC 1123, so that BIND refuses the zone",
+            value: "lax_names",
+            place: lax_names::first(name, zones.get(name)?)?.from.clone(),
+            on: &zone.primary,
+            // Other name servers do not check names.
+            part: "named-checkzone",
+        })
+    });
+    said.collect()
 }
 
 /// A component that serves the zone on a node where none reads the value.

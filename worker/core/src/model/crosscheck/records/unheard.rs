@@ -1,12 +1,13 @@
 //! Finds what is defined and never answered: a site whose host has an older record, and records
-//! below a delegation or a DNAME. Name servers load both without a warning.
+//! below a delegation, another zone or a DNAME. Name servers load both without a warning.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
-use crate::model::crosscheck::view::{View, ZoneView};
+use crate::model::crosscheck::view::{Parsed, View, ZoneView};
+use crate::model::names::is_under;
 use crate::model::record_set::{RecordSet, relative};
 use crate::model::{RecordType, derive};
 
@@ -94,7 +95,7 @@ fn addresses<'v>(view: &'v View<'_>, mut name: &'v str) -> Option<BTreeSet<IpAdd
 }
 
 /// Own records that resolvers never ask this zone for.
-pub(super) fn records(zone: &ZoneView<'_>, findings: &mut Findings) {
+pub(super) fn records(view: &View<'_>, zone: &ZoneView<'_>, findings: &mut Findings) {
     let sets = zone.owners.values().flatten();
     let servers = sets.filter(|set| set.kind == RecordType::Ns);
     let servers = servers.flat_map(|set| &set.values);
@@ -110,6 +111,7 @@ pub(super) fn records(zone: &ZoneView<'_>, findings: &mut Findings) {
         };
         let cut = zone.cut(owner).filter(|cut| !belongs_above(cut));
         let Some(cover) = cut.or_else(|| zone.redirection(owner)) else {
+            findings.extend(in_zone_below(view, zone, parsed));
             continue;
         };
         let (above, to) = (&cover.name, cover.values.join(", "));
@@ -128,4 +130,31 @@ pub(super) fn records(zone: &ZoneView<'_>, findings: &mut Findings) {
                 .hint("move the record there, or remove it"),
         );
     }
+}
+
+/// A zone of the repository hides the names that it holds, also where nothing delegates it.
+fn in_zone_below(view: &View<'_>, zone: &ZoneView<'_>, parsed: &Parsed<'_>) -> Option<Finding> {
+    let (name, kind) = (zone.absolute(&parsed.owner), parsed.record.kind.value);
+    let below = view.zone_of(&name).filter(|home| home.name != zone.name)?;
+    let belongs_above = match kind {
+        RecordType::A | RecordType::Aaaa => {
+            below.zone.nameservers.iter().any(|it| it.as_str() == name)
+        }
+        RecordType::Ds => name == below.name.as_str(),
+        _ => false,
+    };
+    // `records` has judged what is below a delegation of that zone.
+    let cut = zone.cut(&parsed.owner);
+    let is_delegated =
+        cut.is_some_and(|cut| is_under(below.name.as_str(), &zone.absolute(&cut.name)));
+    if belongs_above || is_delegated {
+        return None;
+    }
+    let message = format!(
+        "the {kind} record of `{}` is hidden: the name belongs to the zone {}",
+        parsed.owner, below.name
+    );
+    let finding = Finding::warning(codes::OUT_OF_ZONE, message);
+    let hint = format!("move the record to {}, or remove it", below.zone.file);
+    Some(finding.at(zone.zone.place(&parsed.record.name)).hint(hint))
 }

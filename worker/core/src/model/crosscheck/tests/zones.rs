@@ -7,7 +7,7 @@ use crate::model::example::put;
 #[test]
 fn record_names_and_values_have_their_form() {
     finds(
-        &zone_with("  - { name: x_y, type: A, value: 192.0.2.1 }"),
+        &zone_with("  - { name: x+y, type: A, value: 192.0.2.1 }"),
         &[("WL140", ZONE, 10)],
     );
     finds(
@@ -324,6 +324,7 @@ fn the_zone_for_challenges_stays_with_the_nodes() {
 fn the_path_of_a_file_is_the_name_of_its_zone() {
     let text =
         "contact: a@example.org\nprimary: { role: dns-primary }\nnameservers: [vps1.example.org]
+secondaries: { role: dns-secondary }
 records: [{ name: '7', type: PTR, value: mail.example.org. }]\n";
     let classless = with("zones/0/27.2.0.192.in-addr.arpa.yaml", text);
     finds(&classless, &[]);
