@@ -30,7 +30,17 @@ definition_vars:
       refuse: [{ pattern: '^(zone|view|options|key|acl|logging)\s.*\{', hint: it begins a statement of its own. These belong into components/bind-secondary/named.conf.tera }]
 
 offers:
-  ports: [{ port: [53/udp, 53], for: everyone }]
+  # Only where named listens, so that a resolver may have port 53 in another network.
+  ports:
+    - { port: [53/udp, 53], for: everyone, when: vars.networks | length == 0 }
+    - each: address in node.addresses
+      when: vars.networks | length > 0 and (address.key in vars.networks or address.key == cluster.internal | default(value=""))
+      port: [53/udp, 53]
+      on: "{{ address.key }}"
+      for: everyone
+    - { port: [53/udp, 53], on: local, when: vars.networks | length > 0 }
+    # The addresses of `listen` belong to no known network.
+    - { port: [53/udp, 53], for: everyone, listens: false, when: vars.networks | length > 0 and vars.listen | length > 0 }
 
 packages: [bind9, bind9-utils, bind9-dnsutils]
 # Base64, as `tsig-keygen -a hmac-sha256 xfer` makes it; the same for all servers.

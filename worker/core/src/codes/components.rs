@@ -55,6 +55,10 @@ super::codes! {
         "A list or map in cluster.yaml replaces the component's default, and one in a node's file replaces that of cluster.yaml. Write `open+: [587]` to add to the inherited entries, or `open=: [587]` to say that you mean to replace them. `windlass help variables` has the details.";
     BAD_VAR_TYPE = "WL232", "a mistake in `var_types`",
         "Each entry of `var_types` names a variable of `vars` or `definition_vars` and gives its type. `windlass help component-yaml` lists the types and their keys.";
+    FEW_MEMBERS = "WL250", "a clustered service that survives no failure",
+        "A component with `members` serves while more than half of them are in. Of two, whichever fails takes the majority with it, so the service is down twice as often as on one machine. Three members survive one failure, five survive two.";
+    MEMBER_INTERRUPTED = "WL251", "an action that interrupts another component's clustered service",
+        "A roll restarts a member only while a majority stays in without it, and waits until it is in again. That holds for the actions of the component with `members` alone. Another component that restarts or stops the unit may take the whole service down. Put its files into the clustered component, or use that component's variables.";
     UNREACHABLE_PATH = "WL260", "no request can reach a site's path",
         "The edge sends `/.well-known/acme-challenge/` to the worker for every name that the worker proves over HTTP. An application can answer challenges only for other names, or when the worker proves the name through DNS.";
     MESH_DEVICE = "WL261", "a device's address does not fit the mesh",

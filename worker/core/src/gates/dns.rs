@@ -11,7 +11,7 @@ use crate::finding::{Finding, Location};
 use crate::gate::{DnsExpect, Probe};
 use crate::model::names::Label;
 use crate::model::scalars::Port;
-use crate::model::{Zone, address_in};
+use crate::model::{RecordType, Zone, address_in, spelling};
 use crate::yaml::At;
 
 /// Either `zone` with `expect`, or `name`, `type` and `answer`.
@@ -62,21 +62,27 @@ impl GateKind for DnsGate {
             .then_some("a dns gate has either `zone` and `expect`, or `name`, `type` and `answer`")
     }
 
+    fn templates(&self) -> Vec<(&'static str, &At<String>)> {
+        self.name.iter().map(|at| ("name", at)).collect()
+    }
+
+    fn expectations(&self) -> Vec<(String, At<String>)> {
+        let answers = self.answer.iter().enumerate();
+        let placed = answers.filter_map(|(index, answer)| {
+            Some((answer_key(index), self.name.as_ref()?.with(answer.clone())))
+        });
+        placed.collect()
+    }
+
     fn resolve(&self, node: &GateNode<'_>) -> Result<Vec<ResolvedProbe>, Finding> {
         if let (Some(name), Some(kind)) = (&self.name, &self.kind) {
-            let probe = Probe::Dns {
-                server: node.socket(self.on.as_ref(), name, self.port.get())?,
-                name: name.value.clone(),
-                rtype: kind.value.clone(),
-                expect: DnsExpect::Answer(self.answer.clone()),
-            };
-            let label = format!("{kind} of {name}");
-            return Ok(vec![ResolvedProbe::new(label, probe)]);
+            return Ok(vec![self.of_name(node, name, kind)?]);
         }
         let (Some(at), Some(expect)) = (&self.zone, self.expect) else {
             return Ok(Vec::new());
         };
         let zones = &node.model.zones;
+        let at = &at.with(spelling::absolute(at).unwrap_or_else(|| at.value.clone()));
         let is_chosen = node.chosen("zone", at, zones.keys().map(|name| name.as_str()))?;
         let chosen = zones.iter().filter(|(name, _)| is_chosen(name.as_str()));
         chosen
@@ -88,7 +94,39 @@ impl GateKind for DnsGate {
     }
 }
 
+fn answer_key(index: usize) -> String {
+    format!("answer[{index}]")
+}
+
 impl DnsGate {
+    fn of_name(
+        &self,
+        node: &GateNode<'_>,
+        at: &At<String>,
+        kind: &At<String>,
+    ) -> Result<ResolvedProbe, Finding> {
+        if let Err(why) = kind.parse::<RecordType>() {
+            return Err(node.unresolved(kind, why));
+        }
+        let written = node.rendering.text("name")?;
+        let converted = spelling::ascii(&written).filter(|_| !written.is_ascii());
+        let name = converted.unwrap_or(written);
+        if name.is_empty() || !name.bytes().all(|byte| byte.is_ascii_graphic()) {
+            let finding = node.unresolved(at, format!("{name:?} is not a name"));
+            return Err(finding.hint("write the full name, such as www.example.org"));
+        }
+        let answers = self.answer.iter().enumerate();
+        let answers = answers.map(|(index, it)| node.rendering.expectation(&answer_key(index), it));
+        let label = format!("{kind} of {name}");
+        let probe = Probe::Dns {
+            server: node.socket(self.on.as_ref(), at, self.port.get())?,
+            name,
+            rtype: kind.value.clone(),
+            expect: DnsExpect::Answer(answers.collect::<Result<_, _>>()?),
+        };
+        Ok(ResolvedProbe::new(label, probe))
+    }
+
     /// The probe for a zone that this node serves; `None` where it does not.
     fn of_zone(
         &self,

@@ -92,6 +92,10 @@ impl GateEntry {
         self.kinds().flat_map(GateKind::templates).chain(label)
     }
 
+    pub(crate) fn expectations(&self) -> impl Iterator<Item = (String, At<String>)> {
+        self.kinds().flat_map(GateKind::expectations)
+    }
+
     /// Its place in the component's file.
     pub(crate) fn place(&self, file: &str) -> Location {
         let mut places = self.kinds().filter_map(|kind| kind.place(file));

@@ -64,6 +64,12 @@ impl GateKind for HttpGate {
         self.url.iter().map(|at| ("url", at)).collect()
     }
 
+    fn expectations(&self) -> Vec<(String, At<String>)> {
+        let at = self.site.as_ref().or(self.url.as_ref());
+        let body = at.zip(self.body.clone());
+        Vec::from_iter(body.map(|(at, body)| ("body".to_owned(), at.with(body))))
+    }
+
     fn resolve(&self, node: &GateNode<'_>) -> Result<Vec<ResolvedProbe>, Finding> {
         match (&self.site, &self.url) {
             (Some(at), _) => self.of_sites(node, at),
@@ -74,6 +80,12 @@ impl GateKind for HttpGate {
 }
 
 impl HttpGate {
+    fn expected_body(&self, node: &GateNode<'_>) -> Result<Option<String>, Finding> {
+        let body = self.body.as_ref();
+        body.map(|body| node.rendering.expectation("body", body))
+            .transpose()
+    }
+
     fn of_sites(
         &self,
         node: &GateNode<'_>,
@@ -83,12 +95,13 @@ impl HttpGate {
         let is_chosen = node.chosen("site", at, sites.keys().map(|name| name.as_str()))?;
         let address = node.address(self.on.as_ref(), at)?;
         let chosen = sites.iter().filter(|(name, _)| is_chosen(name.as_str()));
+        let body = self.expected_body(node)?;
         let probes = SiteProbes {
             node,
             by_host: SitesByHost::new(node.model),
             address,
             status: self.status.as_deref(),
-            body: self.body.as_ref(),
+            body: body.as_ref(),
             verify: self.verify,
         };
         Ok(chosen.flat_map(|(_, site)| probes.of(site)).collect())
@@ -103,7 +116,7 @@ impl HttpGate {
         let probe = HttpProbe {
             connect: node.socket(self.on.as_ref(), at, port)?,
             status: self.status.clone().unwrap_or_else(|| vec![200]),
-            body: self.body.clone(),
+            body: self.expected_body(node)?,
             verify: self.verify,
             url: url.clone(),
             leeway: HttpLeeway::default(),

@@ -21,6 +21,11 @@ pub(crate) trait GateKind {
         Vec::new()
     }
 
+    /// The texts that it looks for in an answer, with their keys. They have the place of the gate.
+    fn expectations(&self) -> Vec<(String, At<String>)> {
+        Vec::new()
+    }
+
     /// What it asks of a node; nothing where the node serves nothing of the kind.
     fn resolve(&self, node: &GateNode<'_>) -> Result<Vec<ResolvedProbe>, Finding>;
 }

@@ -17,6 +17,9 @@ pub(crate) trait Rendering {
     /// The text below this key of the gate, with the results of its template expressions.
     fn text(&self, key: &str) -> Result<String, Finding>;
 
+    /// The same for one of the gate's expectations, which stays `written` if it is no template.
+    fn expectation(&self, key: &str, written: &str) -> Result<String, Finding>;
+
     /// The certificate that a host of the site is served with; `None` means plain HTTP.
     fn certificate<'a>(&'a self, site: &'a Site, host: &HostName) -> Option<&'a str>;
 

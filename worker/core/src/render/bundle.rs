@@ -15,6 +15,7 @@ use super::engine::Engine;
 use super::files::RenderedFile;
 use super::inputs::Inputs;
 use super::keys::malformed;
+use super::member_rules::at_risk;
 use super::node_values::unread_listen;
 use super::offered::Offered;
 use super::own_lines::own_lines;
@@ -113,6 +114,7 @@ fn before_rendering(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Findings {
     findings.extend(unread_listen(inputs, how_to_update));
     // A component's test renders it alone, and what the others carry or use is not its business.
     if inputs.components.is_complete() {
+        findings.extend(at_risk(inputs));
         findings.extend(uncarried(inputs, engines));
         findings.extend(unused_roles(inputs));
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use tera::{Context, ErrorKind, Tera};
 
-use super::{filters, inline_templates, offered_lists};
+use super::{filters, gate_texts, inline_templates, offered_lists};
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::finding::{Finding, Findings, Location};
@@ -97,9 +97,17 @@ impl Engine {
         for (name, at, condition) in inline_templates::texts(&folder.definition) {
             engine.gather_text(folder, name, at, condition, &mut sources);
         }
+        let items = inline_templates::items(&folder.definition);
+        let (expected, literal) = gate_texts::expectations(folder, |name, word| {
+            NAMES.contains(&word) || items.get(name).is_some_and(|items| items.contains(word))
+        });
+        for (name, at) in expected {
+            engine.gather_text(folder, name, &at, false, &mut sources);
+        }
         let texts = sources.clone();
         engine.compile(sources, &mut findings);
         engine.look_up_names(folder, &mut findings);
+        findings.extend(literal);
         let used = engine.texts.values().flat_map(|text| &text.uses);
         let listed = inline_templates::lists(&folder.definition);
         engine.reads = used
@@ -254,6 +262,10 @@ impl Engine {
     pub(super) fn uses(&self, name: &str) -> impl Iterator<Item = &str> {
         let uses = self.texts.get(name).map(|text| &text.uses);
         uses.into_iter().flatten().map(String::as_str)
+    }
+
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.texts.contains_key(name)
     }
 
     pub(super) fn render(&self, name: &str, context: &Context) -> Result<String, Finding> {

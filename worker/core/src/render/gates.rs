@@ -217,6 +217,13 @@ impl Rendering for GateRendering<'_> {
         self.gates.engine.render(&name, self.context)
     }
 
+    fn expectation(&self, key: &str, written: &str) -> Result<String, Finding> {
+        if self.gates.engine.has(&format!("{}.{key}", self.prefix)) {
+            return self.text(key);
+        }
+        Ok(written.to_owned())
+    }
+
     fn certificate<'a>(&'a self, site: &'a Site, host: &HostName) -> Option<&'a str> {
         self.gates.inputs.certificate(site, host)
     }

@@ -67,6 +67,18 @@ fn gates<'a>(list: &str, gates: &'a [GateEntry]) -> Vec<Entry<'a>> {
     all
 }
 
+/// What gates look for in answers: the template's name, the key, the text.
+pub(super) fn expectations(component: &Component) -> Vec<(String, String, At<String>)> {
+    let mut texts = Vec::new();
+    for (list, entries) in component.gate_lists() {
+        for (index, gate) in entries.iter().enumerate() {
+            let named = |(key, text)| (format!("{list}[{index}].{key}"), key, text);
+            texts.extend(gate.expectations().map(named));
+        }
+    }
+    texts
+}
+
 /// An entry of `offers`.
 pub(super) struct OfferTexts<'a> {
     /// The name of its list.
@@ -154,7 +166,9 @@ pub(super) fn items(component: &Component) -> BTreeMap<String, BTreeSet<String>>
             let Some((item, _)) = gate.each.as_ref().and_then(|each| split_each(each)) else {
                 continue;
             };
-            for key in gate.templates().map(|(key, _)| key).chain(["when"]) {
+            let keys = gate.templates().map(|(key, _)| key).chain(["when"]);
+            let expected = gate.expectations().map(|(key, _)| key);
+            for key in keys.map(str::to_owned).chain(expected) {
                 let own = items.entry(format!("{list}[{index}].{key}")).or_default();
                 own.insert(item.to_owned());
             }

@@ -27,11 +27,14 @@ mod filters;
 mod fuzz_tests;
 #[cfg(test)]
 mod gate_tests;
+mod gate_texts;
 mod gate_values;
 mod gates;
 mod inline_templates;
 mod inputs;
 mod keys;
+mod lame_delegations;
+mod member_rules;
 #[cfg(test)]
 mod members_tests;
 mod mesh_devices;

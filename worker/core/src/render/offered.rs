@@ -11,9 +11,10 @@ use super::cache::Engines;
 use super::context::NodeScope;
 use super::inline_templates::{self, OfferTexts, split_each};
 use super::inputs::Inputs;
+use super::lame_delegations::{LIVE_ZONES, without_zone};
 use super::mesh_devices;
 use super::offer_rules::{
-    MESHES, UNAUTHENTICATED, members_outside_mesh, published_without_authentication,
+    MESHES, UNAUTHENTICATED, field, members_outside_mesh, published_without_authentication,
 };
 use super::offers::{Offer, OfferMaker, Offering};
 use super::owner_lines::ReadOnce;
@@ -74,7 +75,7 @@ impl Offered {
                     .or_default()
                     .values
                     .push(offer.value);
-                ports.extend(offer.port);
+                ports.extend(offer.port.map(|claim| claim.port));
             }
         }
         let entries = |name| lists.get(name).map_or(&[][..], |list| &list.values);
@@ -83,6 +84,11 @@ impl Offered {
         findings.extend(mesh_devices::check(inputs, entries(MESHES), devices));
         let open = entries(UNAUTHENTICATED);
         findings.extend(published_without_authentication(inputs, open));
+        let live = entries(LIVE_ZONES).iter();
+        findings.extend(without_zone(
+            inputs.model,
+            live.filter_map(|it| field(it, "name")),
+        ));
         let values = values(inputs, engines, lists, &mut findings);
         (Self { ports, values }, findings)
     }
@@ -151,7 +157,7 @@ fn on_node<'a>(
         }
     }
     let ports = offers.iter().filter_map(|offer| offer.port.as_ref());
-    let listening: Vec<&OfferedPort> = ports.filter(|port| port.listens).collect();
+    let listening: Vec<_> = ports.filter(|claim| claim.port.listens).collect();
     findings.extend(collisions(&listening));
     (offers, findings)
 }

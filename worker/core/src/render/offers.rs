@@ -9,6 +9,7 @@ use super::engine::Engine;
 use super::inline_templates::offer;
 use super::inputs::Inputs;
 use super::owner_lines::{OwnerLines, ReadOnce};
+use super::port_collisions::PortClaim;
 use super::values::{from_json, named, object, text};
 use crate::codes::definitions as codes;
 use crate::component::Folder;
@@ -34,7 +35,7 @@ pub(super) struct Offer<'a> {
     pub(super) list: &'a str,
     /// As templates see it.
     pub(super) value: Value,
-    pub(super) port: Option<OfferedPort>,
+    pub(super) port: Option<PortClaim>,
 }
 
 pub(super) struct OfferMaker<'a> {
@@ -161,7 +162,7 @@ impl<'a> OfferMaker<'a> {
                 .of(written, entry.each.as_ref(), view.item.as_ref());
             let at = owners.unwrap_or_else(|| self.offering.folder.place(written));
             match port_range(&read) {
-                Ok(range) => Ok(self.port(range, on.clone(), audience, entry.listens, at)),
+                Ok(range) => Ok(self.port(range, on.clone(), audience, entry, at)),
                 Err(finding) => Err(finding.at(at)),
             }
         };
@@ -191,7 +192,7 @@ impl<'a> OfferMaker<'a> {
         range: PortRange,
         on: Option<String>,
         (to, to_value): &(Audience, Value),
-        listens: bool,
+        entry: &PortEntry,
         at: Location,
     ) -> Offer<'a> {
         let port = if range.first == range.last {
@@ -210,20 +211,23 @@ impl<'a> OfferMaker<'a> {
         if let Some(on) = &on {
             value.insert("on".into(), text(on));
         }
+        let written = entry.port.iter().next();
+        let written = written.map_or_else(|| at.clone(), |it| self.offering.folder.place(it));
+        let port = OfferedPort {
+            node: self.node.name.clone(),
+            component: component.clone(),
+            protocol: range.protocol,
+            first: range.first,
+            last: range.last,
+            on,
+            to: to.clone(),
+            listens: entry.listens,
+            at,
+        };
         Offer {
             list: PORTS,
             value: Value::from(value),
-            port: Some(OfferedPort {
-                node: self.node.name.clone(),
-                component: component.clone(),
-                protocol: range.protocol,
-                first: range.first,
-                last: range.last,
-                on,
-                to: to.clone(),
-                listens,
-                at,
-            }),
+            port: Some(PortClaim { port, written }),
         }
     }
 

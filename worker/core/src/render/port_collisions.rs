@@ -3,31 +3,38 @@
 use std::collections::BTreeMap;
 
 use crate::codes::definitions as codes;
-use crate::finding::Finding;
+use crate::finding::{Finding, Location};
 use crate::release::OfferedPort;
 
-/// `ports`: all on which components listen on one node, in their order. The later component has the
+pub(super) struct PortClaim {
+    pub(super) port: OfferedPort,
+    /// Its entry in component.yaml, whereas the port's place may be the owner's line.
+    pub(super) written: Location,
+}
+
+/// `claims`: all on which components listen on one node, in their order. The later component has the
 /// finding, once for each of its ports.
-pub(super) fn collisions(ports: &[&OfferedPort]) -> Vec<Finding> {
-    let mut by_port: Vec<(usize, &OfferedPort)> = ports.iter().copied().enumerate().collect();
-    by_port.sort_by_key(|(_, own)| (own.protocol, own.first));
+pub(super) fn collisions(claims: &[&PortClaim]) -> Vec<Finding> {
+    let ports = claims.iter().map(|claim| &claim.port);
+    let mut by_port: Vec<(usize, &OfferedPort)> = ports.enumerate().collect();
+    by_port.sort_by_key(|(_, port)| (port.protocol, port.first));
     let mut reaching: Vec<(usize, &OfferedPort)> = Vec::new();
-    let mut taken: BTreeMap<usize, (&OfferedPort, &OfferedPort)> = BTreeMap::new();
-    for (index, own) in by_port {
-        reaching.retain(|(_, other)| other.protocol == own.protocol && other.last >= own.first);
+    let mut taken: BTreeMap<usize, usize> = BTreeMap::new();
+    for (index, port) in by_port {
+        reaching.retain(|(_, other)| other.protocol == port.protocol && other.last >= port.first);
         for (before, other) in &reaching {
-            if own.component != other.component && meet(own, other) {
-                let pair = if *before < index {
-                    (*other, own)
-                } else {
-                    (own, *other)
-                };
-                taken.entry(index.max(*before)).or_insert(pair);
+            if port.component != other.component && meet(port, other) {
+                taken
+                    .entry(index.max(*before))
+                    .or_insert_with(|| index.min(*before));
             }
         }
-        reaching.push((index, own));
+        reaching.push((index, port));
     }
-    taken.into_values().map(finding).collect()
+    let pairs = taken.into_iter();
+    pairs
+        .map(|(second, first)| finding(claims[first], claims[second]))
+        .collect()
 }
 
 /// Who listens on all networks listens on each, and on the machine itself.
@@ -35,16 +42,28 @@ fn meet(one: &OfferedPort, other: &OfferedPort) -> bool {
     one.on.is_none() || other.on.is_none() || one.on == other.on
 }
 
-fn finding((first, second): (&OfferedPort, &OfferedPort)) -> Finding {
-    let message = format!(
-        "the port {} is taken by the component `{}`",
-        second.port(),
-        first.component
+fn finding(first: &PortClaim, second: &PortClaim) -> Finding {
+    let (port, holder, other) = (
+        second.port.port(),
+        &first.port.component,
+        &second.port.component,
     );
-    Finding::error(codes::PORT_COLLISION, message)
-        .at(second.at.clone())
-        .related(first.at.clone(), "taken here")
-        .in_component(&second.component)
-        .on(&second.node)
-        .hint("choose another port, or let each listen on a network of its own (`on`)")
+    let finding = if first.port.at == second.port.at {
+        let message = format!(
+            "the components `{holder}` and `{other}` both listen on the port {port} for this"
+        );
+        Finding::error(codes::PORT_COLLISION, message)
+            .related(first.written.clone(), format!("`{holder}` takes it here"))
+            .related(second.written.clone(), format!("`{other}` takes it here"))
+            .hint("let only one of them serve it: narrow the other's `when`, or write `listens: false` if it does not listen")
+    } else {
+        let message = format!("the port {port} is taken by the component `{holder}`");
+        Finding::error(codes::PORT_COLLISION, message)
+            .related(first.port.at.clone(), "taken here")
+            .hint("choose another port, or let each listen on a network of its own (`on`)")
+    };
+    finding
+        .at(second.port.at.clone())
+        .in_component(other)
+        .on(&second.port.node)
 }

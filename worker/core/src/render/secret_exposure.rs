@@ -36,5 +36,16 @@ pub(super) fn exposed(folder: &Folder, engine: &Engine) -> Findings {
             findings.push(finding.in_component(folder.name()).hint(hint));
         }
     }
+    for (name, key, at) in inline_templates::expectations(&folder.definition) {
+        if uses_secrets(&name) {
+            let message = format!("`{key}` cannot use secrets: plans and reports show it");
+            let finding = Finding::error(codes::SECRET_SHOWN, message).at(folder.place(&at));
+            findings.push(
+                finding
+                    .in_component(folder.name())
+                    .hint("expect something else"),
+            );
+        }
+    }
     findings
 }

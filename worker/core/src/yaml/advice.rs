@@ -39,6 +39,8 @@ struct Spot<'a> {
     /// That value, or an item of it.
     value: &'a Placed,
     is_item: bool,
+    /// The key above `key`, as it is written.
+    parent: &'a str,
     shape: Shape<'a>,
     is_confidential: bool,
 }
@@ -136,6 +138,7 @@ impl<'a> Adviser<'a> {
             entry: None,
             value: self.tree,
             is_item: false,
+            parent: "",
             shape: self.shape.clone(),
             is_confidential: false,
         };
@@ -151,6 +154,7 @@ impl<'a> Adviser<'a> {
                 &spot.path,
                 if map.keys().contains(&key) { key } else { "*" },
             );
+            spot.parent = spot.key();
             spot.above = std::mem::replace(&mut spot.path, path);
             (spot.entry, spot.is_item, spot.shape) = (Some(entry), false, map.below(key));
             spot.is_confidential |= is_confidential(key);
@@ -202,7 +206,7 @@ impl<'a> Adviser<'a> {
             true => "there is no such key here".to_owned(),
             false => format!("there is no key `{key}` here"),
         };
-        let hint = self.other_word(spot, allowed, is_hidden);
+        let hint = of_component(spot).or_else(|| self.other_word(spot, allowed, is_hidden));
         let hint = hint.unwrap_or_else(|| did_you_mean(key, allowed));
         let finding = Finding::error(codes::UNKNOWN_KEY, message);
         finding.at(self.key_place(spot)).hint(hint)
@@ -319,6 +323,24 @@ impl<'a> Adviser<'a> {
         }
         (!is_told).then(|| phrase.sample(&spot.above, &Typed::default()))
     }
+}
+
+/// For what cluster.yaml says of a component, and only the component itself can say.
+fn of_component(spot: &Spot<'_>) -> Option<String> {
+    let what = match spot.key() {
+        _ if spot.above != "components.*" => return None,
+        "on" | "role" | "roles" | "nodes" | "hosts" | "enabled" | "disabled" => {
+            "give its role to the nodes that should have it, or change `on`".to_owned()
+        }
+        key @ ("after" | "precedes" | "carries" | "offers" | "units" | "files" | "checks"
+        | "takeover" | "apply" | "drain" | "undrain" | "remove" | "before" | "gates"
+        | "watch" | "members" | "secrets" | "definition_vars") => format!("write `{key}`"),
+        _ => return None,
+    };
+    let name: String = spot.parent.escape_debug().take(80).collect();
+    Some(format!(
+        "only `vars` is set here: {what} in components/{name}/component.yaml"
+    ))
 }
 
 /// `general` is what the parser or the type says.
