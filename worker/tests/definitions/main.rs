@@ -2,7 +2,13 @@
 //! what a started HAProxy answers.
 
 #[cfg(test)]
+mod caa;
+#[cfg(test)]
+mod component_rules;
+#[cfg(test)]
 mod devices;
+#[cfg(test)]
+mod dns_data;
 #[cfg(test)]
 mod edge;
 #[cfg(test)]
@@ -13,6 +19,8 @@ mod fixture;
 mod gates;
 #[cfg(test)]
 mod generated;
+#[cfg(test)]
+mod host_names;
 #[cfg(test)]
 mod mistakes;
 #[cfg(test)]
