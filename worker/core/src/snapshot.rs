@@ -7,9 +7,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 mod attributes;
+mod markers;
 mod text;
 
 use attributes::Attributes;
+#[doc(hidden)]
+pub use markers::conflict_marker;
+pub(crate) use markers::first_marker;
 pub use text::as_text;
 pub(crate) use text::not_text;
 

@@ -40,11 +40,11 @@ super::codes! {
     UNANSWERED = "WL219", "a certificate whose authority would ask in vain",
         "A certificate that is proven over HTTP needs a way for the authority's question from every edge node to the worker. The component `haproxy` sends `/.well-known/acme-challenge/` to its variable `acme_server`, and answers 404 where that is empty. Set it in cluster.yaml, `components: { haproxy: { vars: { acme_server: \"ADDRESS:PORT\" } } }`, to the address of `acme.listen` in worker.yaml as the edge nodes reach it. Names that are proven through DNS do not need it.";
     UNREAD = "WL225", "a key that no component reads",
-        "Components are copies that belong to you, so a new key of the definitions may be unknown to an old one: what it says would have no effect there. `windlass init DIR` writes today's components. To keep your own changes, let Git merge: on a branch from the commit that added your copy, replace the folder by the new one and commit; then merge that branch.\n\nA component of your own sees every site and forward in `routes`, and says by `carries` which it serves. `sites` and `forwards` leave out those with `path`, `allow`, `auth` and other keys that they cannot say.";
+        "Components are copies that belong to you, so a new key of the definitions may be unknown to an old one: what it says would have no effect there. `windlass component update` merges today's components into your copies, and keeps your own changes.\n\nA component of your own sees every site and forward in `routes`, and says by `carries` which it serves. `sites` and `forwards` leave out those with `path`, `allow`, `auth` and other keys that they cannot say.";
     OWN_LINE = "WL226", "a line of your own that cannot stand there",
         "`vars` of a site, forward or zone puts lines into a component's files. `definition_vars` in its component.yaml says which variables there are, and which lines would harm other sites: one that begins a section swallows the lines after it, and a name that two files use may be joined into one. The real program judges all other lines.";
     UNUSED_ROLE = "WL227", "a role that nothing uses",
-        "No component, site, forward, zone or quorum names this role, and no template or variable mentions it. Usually it is misspelt, or its component is missing from the repository. With a misspelt role the node loses what the right one gave it: a database member is removed from its cluster.";
+        "No component, site, forward, zone or quorum names this role, and no template or variable mentions it. Usually it is misspelt, or its component is missing from the repository: `windlass component list` shows those that can be added. With a misspelt role the node loses what the right one gave it: a database member is removed from its cluster.";
     OUTSIDE_MESH = "WL228", "a member lacks the mesh that it replicates in",
         "The node has an address in the mesh and is a member of a clustered service there, but lacks the component that connects it. Rolling this out would cut the members off from each other. Give it the mesh's role again. To take a node out of the mesh, remove it from the clustered service first and roll that out.";
     UNAUTHENTICATED = "WL229", "a port without authentication would be public",
@@ -55,6 +55,14 @@ super::codes! {
         "A list or map in cluster.yaml replaces the component's default, and one in a node's file replaces that of cluster.yaml. Write `open+: [587]` to add to the inherited entries, or `open=: [587]` to say that you mean to replace them. `windlass help variables` has the details.";
     BAD_VAR_TYPE = "WL232", "a mistake in `var_types`",
         "Each entry of `var_types` names a variable of `vars` or `definition_vars` and gives its type. `windlass help component-yaml` lists the types and their keys.";
+    CONFLICT_MARKER = "WL240", "a file has an unresolved merge conflict",
+        "A line begins with one of Git's conflict markers, left by a merge or by `windlass component update`. In a script or a template the markers would reach the nodes. Keep the lines that you want and delete the markers. If a node really needs such a line, let a template write it from an expression.";
+    INSECURE_COPY = "WL241", "a copy of a component lacks a security fix",
+        "Components are copies in your repository, so a new program does not change them. This program contains a newer version, which closes a security hole or prevents data loss. `windlass component diff --new NAME` shows it, and `windlass component update NAME` merges it with your own changes. This warning never stops a roll.";
+    UNTYPED_COPY = "WL242", "a copy of a component declares no variable types",
+        "The copy is older than the type declarations of Windlass' components, so any value passes for its variables: a text where a boolean is meant, or a number without its unit. `windlass component update` brings the declarations.";
+    BROKEN_ORIGIN = "WL243", "a component's .origin cannot be read",
+        "`components/NAME/.origin` records the files that a copy began with, as the base for `windlass component update`. Restore it from Git. If you delete it, the update looks for the base in Git's history. No node depends on this file.";
     FEW_MEMBERS = "WL250", "a clustered service that survives no failure",
         "A component with `members` serves while more than half of them are in. Of two, whichever fails takes the majority with it, so the service is down twice as often as on one machine. Three members survive one failure, five survive two.";
     MEMBER_INTERRUPTED = "WL251", "an action that interrupts another component's clustered service",

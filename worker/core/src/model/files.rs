@@ -183,7 +183,7 @@ fn pointer(path: &str) -> Finding {
 
 /// Whether an authority's `root` is in the folder of this file. The text is searched, because this
 /// is also needed for a cluster.yaml that cannot be parsed.
-fn holds_root(cluster: &str, path: &str) -> bool {
+pub(super) fn holds_root(cluster: &str, path: &str) -> bool {
     let Some((folder, _)) = path.split_once('/') else {
         return false;
     };

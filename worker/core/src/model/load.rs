@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 
 use super::cache::{ModelCache, ParsedFiles};
 use super::references::References;
-use super::{Cluster, Defined, Model, Node, crosscheck, custom_kinds, files};
+use super::{Cluster, Defined, Model, Node, conflicts, crosscheck, custom_kinds, files};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::ClusterName;
@@ -46,6 +46,7 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
     }
     let mut findings = Findings::default();
     files::survey(snapshot, &mut findings);
+    findings.extend(conflicts::unresolved(snapshot));
     let mut model = model(snapshot, cache, &mut findings);
     if let Some(model) = &mut model {
         findings.extend(crosscheck::taken(model));

@@ -12,6 +12,7 @@ mod addresses;
 mod cache;
 pub mod challenge;
 pub mod cluster;
+mod conflicts;
 mod crosscheck;
 mod custom_kinds;
 pub mod definitions;
