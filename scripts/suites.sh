@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 target=${CARGO_TARGET_DIR:-target}
 
 # Cargo notices a changed file of the starter or the manual, but not a new one.
-if [ -e "$target/debug/windlass" ] && [ -n "$(find repo-template docs -type d -newer "$target/debug/windlass")" ]; then
+if [ -e "$target/debug/windlass" ] && [ -n "$(find repo-template docs worker/catalog -type d -newer "$target/debug/windlass")" ]; then
     touch worker/src/main.rs
 fi
 

@@ -43,3 +43,43 @@ pub(crate) struct RenderSummary {
     /// How many secret files were left out, because `--with-secrets` was not given.
     pub(crate) secrets_left_out: usize,
 }
+
+/// A component of the repository, or one that the program can add.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct ListedComponent {
+    pub(crate) name: String,
+    pub(crate) state: CopyState,
+    /// Whether a current or outdated copy differs from its base.
+    pub(crate) modified: bool,
+    /// The first release with the files that the copy began with; null if no release has them.
+    pub(crate) base: Option<String>,
+    /// No base is recorded, so `base` is the most similar release.
+    pub(crate) base_is_guessed: bool,
+    /// Of an available component.
+    pub(crate) description: Option<String>,
+    pub(crate) missing_fixes: Vec<MissingFix>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum CopyState {
+    /// Based on this program's component.
+    Current,
+    /// Based on an older one.
+    Outdated,
+    /// Written by a newer program.
+    Newer,
+    /// Not a copy of one of the program's components.
+    Yours,
+    /// In the program, and not in the repository.
+    Available,
+}
+
+/// Something that an update of the copy corrects.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct MissingFix {
+    pub(crate) id: String,
+    /// Whether the problem is a security hole, or can lose data.
+    pub(crate) security: bool,
+    pub(crate) problem: String,
+}

@@ -11,6 +11,7 @@ pub mod certificates;
 pub mod check;
 pub mod cli;
 pub mod config;
+mod copies;
 pub mod daemon;
 pub mod deploy;
 mod dns_client;

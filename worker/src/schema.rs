@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::certificates::{CertificateStatus, CertificateView};
 use crate::inbound::commands::{EventSelection, WakeRequest, WakeResult};
-use crate::json_output::{ClusterStatus, RenderSummary};
+use crate::json_output::{ClusterStatus, ListedComponent, RenderSummary};
 use crate::queue::{
     BulkResult, CertificateDue, CertificatesIssued, Event, OperatorRequest, QueueEntry,
     ReplicationEvent, RequestChanged,
@@ -33,6 +33,7 @@ pub fn own() -> Vec<(&'static str, Value)> {
         ("certificate-state.json", schema_of::<CertificateView>()),
         ("certificates.json", schema_of::<Vec<CertificateView>>()),
         ("certificates-seen.json", schema_of::<CertificateStatus>()),
+        ("components.json", schema_of::<Vec<ListedComponent>>()),
         ("status.json", schema_of::<ClusterStatus>()),
         ("summary.json", schema_of::<ClusterSummary>()),
         ("rendered.json", schema_of::<RenderSummary>()),

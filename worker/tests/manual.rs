@@ -75,8 +75,13 @@ fn init_writes_the_starter_of_this_checkout() -> Result<()> {
     let dir = tempfile::tempdir()?;
     printed(dir.path(), &["init", "."])?;
     let starter = Path::new(env!("CARGO_MANIFEST_DIR")).join("repo-template/");
+    // What `init` leaves out arrives by `component add`.
+    for component in fs::read_dir(starter.join("components"))? {
+        let name = component?.file_name();
+        printed(dir.path(), &["component", "add", &name.to_string_lossy()])?;
+    }
     let compared = Command::new("diff")
-        .arg("-r")
+        .args(["-r", "--exclude=.origin"])
         .args([&starter, dir.path()])
         .output()?;
     assert!(
@@ -94,6 +99,7 @@ fn every_command_for_people_has_a_man_page() -> Result<()> {
     let page = |name: &str| fs::read_to_string(dir.path().join(name));
     assert!(page("windlass.1")?.contains("stuck: a person must act"));
     assert!(page("windlass-event-dead-replay.1")?.contains("\\-\\-all"));
+    assert!(page("windlass-component-update.1")?.contains("\\-\\-base"));
     assert!(page("windlass-help-topic.1").is_err());
     Ok(())
 }

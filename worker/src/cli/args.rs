@@ -14,7 +14,7 @@ use super::secret::SecretCommand;
 /// What `help` becomes where a topic follows it.
 pub(super) const TOPIC_COMMAND: &str = "help-topic";
 
-const AFTER_HELP: &str =
+pub(super) const AFTER_HELP: &str =
     "The manual: `windlass help guide` is the first day, `windlass help topics` lists all pages.
 
 Exit codes:
@@ -314,18 +314,17 @@ pub struct RollArgs {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use clap::CommandFactory;
+    use crate::cli::program::command_line;
 
     #[test]
     fn the_command_line_is_consistent() {
-        Cli::command().debug_assert();
+        command_line().debug_assert();
     }
 
     /// `--help` teaches: no command, argument or option is there without a word about it.
     #[test]
     fn everything_on_the_command_line_is_explained() {
-        let mut commands: Vec<_> = Cli::command().get_subcommands().cloned().collect();
+        let mut commands: Vec<_> = command_line().get_subcommands().cloned().collect();
         while let Some(command) = commands.pop() {
             let name = command.get_name();
             assert!(command.get_about().is_some(), "{name}");

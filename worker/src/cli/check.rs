@@ -3,13 +3,19 @@
 
 use windlass_core::report::check;
 
-use super::Exit;
 use super::session::{Checkout, bundle_of};
+use super::{BuiltInFiles, Exit, outdated};
 
-pub(super) async fn run(session: &Checkout<'_>, rev: Option<&str>) -> anyhow::Result<Exit> {
-    let prepared = session.check(rev).await?;
+pub(super) async fn run(
+    session: &Checkout<'_>,
+    files: &BuiltInFiles,
+    rev: Option<&str>,
+) -> anyhow::Result<Exit> {
+    let mut prepared = session.check(rev).await?;
+    let outdated = outdated::advise(files, &prepared.snapshot, &mut prepared.findings)?;
     let findings = &prepared.findings;
-    let message = check::message(bundle_of(&prepared), findings);
+    let mut message = check::message(bundle_of(&prepared), findings);
+    message.about.extend(outdated);
     if !session
         .output
         .annotated(findings, &message.headline.plain())?

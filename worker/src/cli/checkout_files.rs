@@ -16,6 +16,7 @@ pub(crate) static FILES: LazyLock<BuiltInFiles> = LazyLock::new(|| {
 fn read(root: &Path) -> io::Result<BuiltInFiles> {
     Ok(BuiltInFiles {
         starter: read_dir(&root.join("repo-template"), "")?,
+        catalog: read_dir(&root.join("catalog"), "")?,
         manual: read_dir(&root.join("docs"), "")?,
         extra_pages: [
             File::new("changelog.md", fs::read(root.join("CHANGELOG.md"))?.leak()),

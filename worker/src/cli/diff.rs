@@ -19,8 +19,8 @@ use windlass_core::report::message::Message;
 use windlass_core::report::terminal::Layout;
 use windlass_core::report::{alike, commands};
 
-use super::Exit;
 use super::session::Checkout;
+use super::{BuiltInFiles, Exit, outdated};
 use crate::git::merge::Merged;
 use crate::pipeline::offline_plan;
 use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
@@ -33,6 +33,7 @@ type Diffs = BTreeMap<NodeName, Vec<FileDiff>>;
 
 pub(super) async fn run(
     session: &Checkout<'_>,
+    files: &BuiltInFiles,
     base: Option<&str>,
     head: Option<&str>,
 ) -> anyhow::Result<Exit> {
@@ -59,10 +60,12 @@ pub(super) async fn run(
         return refused(session, preview, &new);
     }
     let diffs = compared(&mut preview, before, &rendered, &plan);
-    let message = Message {
+    let mut message = Message {
         options: Vec::new(),
         ..described(&preview)
     };
+    let provenance = outdated::provenance(files, &old.snapshot, &new.snapshot)?;
+    message.about.extend(provenance);
     let verdict = message.headline.plain();
     if session.output.annotated(&new.findings, &verdict)? {
         return Ok(Exit::Done);

@@ -8,6 +8,7 @@ use super::BuiltInFiles;
 /// Through links, which `cargo package` follows.
 pub(crate) static FILES: BuiltInFiles = BuiltInFiles {
     starter: include_dir!("$CARGO_MANIFEST_DIR/repo-template"),
+    catalog: include_dir!("$CARGO_MANIFEST_DIR/catalog"),
     manual: include_dir!("$CARGO_MANIFEST_DIR/docs"),
     extra_pages: [
         File::new("changelog.md", include_bytes!("../../CHANGELOG.md")),

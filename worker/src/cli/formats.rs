@@ -1,12 +1,13 @@
 //! Which command has which formats. They are checked with the arguments, so that a wrong format is
 //! refused before a node changes.
 
-use clap::CommandFactory as _;
 use clap::error::ErrorKind;
 
-use super::args::{Cli, CliCommand, DeadCommand, EventCommand};
+use super::args::{CliCommand, DeadCommand, EventCommand};
 use super::cert::CertCommand;
+use super::component::ComponentCommand;
 use super::options::Format;
+use super::program::{AnyCommand, CommandLine, command_line};
 use super::secret::SecretCommand;
 
 /// What a command prints.
@@ -20,9 +21,14 @@ enum Prints {
 }
 
 /// The command line, unless it asks for a format that its command does not have.
-pub(super) fn accept(cli: Cli) -> Result<Cli, clap::Error> {
+pub(super) fn accept(cli: CommandLine) -> Result<CommandLine, clap::Error> {
     let format = cli.global.format;
-    let why = match (prints(&cli.command), format) {
+    let prints = match &cli.command {
+        AnyCommand::Public(command) => prints(command),
+        AnyCommand::Component(ComponentCommand::List) => Prints::Value,
+        AnyCommand::Component(_) => Prints::Words,
+    };
+    let why = match (prints, format) {
         (_, Format::Text)
         | (Prints::Value | Prints::Findings, Format::Json)
         | (Prints::Findings, _) => return Ok(cli),
@@ -33,7 +39,7 @@ pub(super) fn accept(cli: Cli) -> Result<Cli, clap::Error> {
             "sarif, junit and github are formats of `check` and `diff`"
         }
     };
-    Err(Cli::command().error(ErrorKind::ArgumentConflict, why))
+    Err(command_line().error(ErrorKind::ArgumentConflict, why))
 }
 
 fn prints(command: &CliCommand) -> Prints {
@@ -84,7 +90,7 @@ mod tests {
     use super::*;
 
     fn accepted(line: &str) -> bool {
-        let cli = Cli::try_parse_from(line.split(' ')).unwrap();
+        let cli = CommandLine::try_parse_from(line.split(' ')).unwrap();
         accept(cli).is_ok()
     }
 

@@ -2,22 +2,24 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
-use include_dir::Dir;
+use include_dir::{Dir, DirEntry};
+use windlass_core::component::ORIGIN_FILE;
 use windlass_core::report::message::{Level, Message, Step, Text};
 use windlass_core::report::terminal::Layout;
 
-use super::Exit;
 use super::output::Output;
 use super::typed::quoted;
+use super::{BuiltInFiles, Exit};
+use crate::copies::origin;
 use crate::git::checkout;
 
 /// Git ignores a hook that is not executable, and the files in the program have no modes.
 const HOOK: &str = "hooks/post-receive";
 
-pub(super) fn run(output: &Output, starter: &Dir<'_>, dir: &Path) -> anyhow::Result<Exit> {
+pub(super) fn run(output: &Output, files: &BuiltInFiles, dir: &Path) -> anyhow::Result<Exit> {
     if dir.exists()
         && dir
             .read_dir()
@@ -27,13 +29,13 @@ pub(super) fn run(output: &Output, starter: &Dir<'_>, dir: &Path) -> anyhow::Res
     {
         bail!("{} is not empty; give a new or empty folder", dir.display());
     }
-    write(starter, dir)?;
+    write(files, dir)?;
     let layout = Layout {
         // The steps are typed in the new folder.
         given: "",
         ..output.layout()
     };
-    output.text(&layout.message(&next_steps(starter, dir)));
+    output.text(&layout.message(&next_steps(&files.starter, dir)));
     Ok(Exit::Done)
 }
 
@@ -67,15 +69,37 @@ fn next_steps(starter: &Dir<'_>, dir: &Path) -> Message {
         .step(Step::new("Change the nodes, one by one:").command("windlass roll"))
 }
 
-/// Writes the template's files; creates `dir` if it is missing.
-fn write(starter: &Dir<'_>, dir: &Path) -> anyhow::Result<()> {
+/// Writes the template's files, without the components that only `component add` brings; creates
+/// `dir` if it is missing.
+fn write(files: &BuiltInFiles, dir: &Path) -> anyhow::Result<()> {
     fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
-    starter
-        .extract(dir)
-        .with_context(|| format!("cannot write into {}", dir.display()))?;
+    let catalog = files.components()?;
+    let left_out: Vec<PathBuf> = catalog
+        .names()
+        .filter(|name| !catalog.index.init.contains(*name))
+        .map(|name| Path::new("components").join(name))
+        .collect();
+    let failed = || format!("cannot write into {}", dir.display());
+    extract(&files.starter, &left_out, dir).with_context(failed)?;
+    for name in &catalog.index.init {
+        let path = dir.join("components").join(name).join(ORIGIN_FILE);
+        fs::write(path, origin::text(&catalog, name, None)?).with_context(failed)?;
+    }
     let hook = dir.join(HOOK);
     fs::set_permissions(&hook, Permissions::from_mode(0o755))
         .with_context(|| format!("cannot make {} executable", hook.display()))
+}
+
+fn extract(from: &Dir<'_>, left_out: &[PathBuf], to: &Path) -> std::io::Result<()> {
+    fs::create_dir_all(to.join(from.path()))?;
+    for entry in from.entries() {
+        match entry {
+            DirEntry::Dir(inner) if left_out.iter().any(|path| path == inner.path()) => {}
+            DirEntry::Dir(inner) => extract(inner, left_out, to)?,
+            DirEntry::File(file) => fs::write(to.join(file.path()), file.contents())?,
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -99,7 +123,7 @@ mod tests {
     fn within_a_repository_no_second_one_is_advised() {
         let root = tempfile::tempdir().unwrap();
         let dir = root.path().join("infra/edge");
-        write(&FILES.starter, &dir).unwrap();
+        write(&FILES, &dir).unwrap();
         let advises_init = || {
             Layout::default()
                 .message(&next_steps(&FILES.starter, &dir))
@@ -116,7 +140,7 @@ mod tests {
     #[test]
     fn git_can_run_the_hook() {
         let dir = tempfile::tempdir().unwrap();
-        write(&FILES.starter, dir.path()).unwrap();
+        write(&FILES, dir.path()).unwrap();
         let mode = fs::metadata(dir.path().join(HOOK)).unwrap().permissions();
         assert_eq!(mode.mode() & 0o777, 0o755);
     }

@@ -5,18 +5,18 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use anyhow::Context as _;
-use clap::CommandFactory as _;
 use include_dir::{Dir, File};
 use windlass_core::report::message::{Level, Message, Step, Text};
 
 use super::Exit;
-use super::args::{Cli, TOPIC_COMMAND};
+use super::args::TOPIC_COMMAND;
 use super::built_in::BuiltInFiles;
 use super::output::Output;
+use super::program::command_line;
 
 /// The command line, with `help TOPIC` turned into a command: clap's `help` knows only commands.
 pub(super) fn with_topic(mut words: Vec<OsString>) -> Vec<OsString> {
-    let cli = Cli::command();
+    let cli = command_line();
     let is_command = |word: &OsString| word == "help" || cli.find_subcommand(word).is_some();
     let is_topic = |word: &OsString| !is_command(word) && !word.to_string_lossy().starts_with('-');
     let mut from_command = words
@@ -51,7 +51,7 @@ pub(super) fn topic(output: &Output, files: &BuiltInFiles, topic: &str) -> Exit 
 
 pub(super) fn man(output: &Output, out: &Path) -> anyhow::Result<Exit> {
     std::fs::create_dir_all(out)
-        .and_then(|()| clap_mangen::generate_to(Cli::command(), out))
+        .and_then(|()| clap_mangen::generate_to(command_line(), out))
         .with_context(|| format!("cannot write into {}", out.display()))?;
     output.note(&format!("man pages written to {}", out.display()));
     Ok(Exit::Done)
@@ -79,7 +79,7 @@ fn page<'a>(files: &'a BuiltInFiles, topic: &str) -> Option<&'a File<'a>> {
 }
 
 fn topics(files: &BuiltInFiles) -> String {
-    let cli = Cli::command();
+    let cli = command_line();
     let mut text = "`windlass help TOPIC` prints a page of the manual, in Markdown:\n\n".to_owned();
     for page in pages(files).filter(|page| !page.path().starts_with("decisions")) {
         let name = name(page.path()).unwrap_or_default();

@@ -8,6 +8,7 @@ pub mod cert;
 mod check;
 #[cfg(feature = "checkout-files")]
 mod checkout_files;
+mod component;
 mod diff;
 mod doctor;
 mod drift;
@@ -27,9 +28,11 @@ mod manual;
 mod members;
 mod notify;
 mod options;
+mod outdated;
 mod outlook;
 mod output;
 mod owner_line;
+mod program;
 mod progress;
 mod render;
 mod roll;
@@ -47,20 +50,23 @@ mod worker;
 #[doc(hidden)]
 pub use built_in::BuiltInFiles;
 pub use exit::Exit;
+#[doc(hidden)]
+pub use program::command_line;
 
-use clap::{CommandFactory as _, Parser as _};
+use clap::Parser as _;
 use std::process::ExitCode;
 use windlass_core::report::escape::clean_lines;
 
 use crate::pipeline::render_guard;
 use crate::preview::sandbox_child;
 use adopt::Allowed;
-use args::{Cli, CliCommand};
+use args::CliCommand;
 #[cfg(feature = "checkout-files")]
 use checkout_files::FILES;
 #[cfg(not(feature = "checkout-files"))]
 use embedded_files::FILES;
 use output::Output;
+use program::{AnyCommand, CommandLine};
 use session::Checkout;
 
 /// Runs the program as the command line says.
@@ -73,7 +79,7 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     // One TLS provider for the whole program. An error only means that it is installed already.
     drop(rustls::crypto::ring::default_provider().install_default());
     let words = manual::with_topic(std::env::args_os().collect());
-    let cli = match Cli::try_parse_from(words).and_then(formats::accept) {
+    let cli = match CommandLine::try_parse_from(words).and_then(formats::accept) {
         Ok(cli) => cli,
         Err(error) => {
             let usage = error.use_stderr();
@@ -96,9 +102,15 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     }
 }
 
-fn run(cli: &Cli, output: &Output, files: &BuiltInFiles) -> anyhow::Result<Exit> {
-    match &cli.command {
-        CliCommand::Init { dir } => init::run(output, &files.starter, dir),
+fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Result<Exit> {
+    let command = match &cli.command {
+        AnyCommand::Public(command) => command,
+        AnyCommand::Component(command) => {
+            return component::run(output, files, &cli.global.repo, command);
+        }
+    };
+    match command {
+        CliCommand::Init { dir } => init::run(output, files, dir),
         CliCommand::Schema { out, name } => {
             let schemas = schema::with_variables(output, &cli.global.repo, &files.starter)?;
             schema::run(output, &schemas, out.as_deref(), name.as_deref())
@@ -108,7 +120,7 @@ fn run(cli: &Cli, output: &Output, files: &BuiltInFiles) -> anyhow::Result<Exit>
         CliCommand::Man { out } => manual::man(output, out),
         CliCommand::Completions { shell } => {
             let mut script = Vec::new();
-            clap_complete::generate(*shell, &mut Cli::command(), "windlass", &mut script);
+            clap_complete::generate(*shell, &mut command_line(), "windlass", &mut script);
             output.text(&String::from_utf8_lossy(&script));
             Ok(Exit::Done)
         }
@@ -133,18 +145,22 @@ fn run(cli: &Cli, output: &Output, files: &BuiltInFiles) -> anyhow::Result<Exit>
             commit,
             config,
         } => worker::accept_rewind(output, &config.config, cluster, commit),
-        command => on_checkout(command, &Checkout::new(&cli.global, output)),
+        command => on_checkout(command, &Checkout::new(&cli.global, output), files),
     }
 }
 
 /// The commands that read a cluster repository; they need the asynchronous runtime.
 #[tokio::main]
-async fn on_checkout(command: &CliCommand, session: &Checkout<'_>) -> anyhow::Result<Exit> {
+async fn on_checkout(
+    command: &CliCommand,
+    session: &Checkout<'_>,
+    files: &BuiltInFiles,
+) -> anyhow::Result<Exit> {
     if !changes_something(command) {
         stop::at_once(session.output.clone());
     }
     match command {
-        CliCommand::Check { rev } => check::run(session, rev.as_deref()).await,
+        CliCommand::Check { rev } => check::run(session, files, rev.as_deref()).await,
         CliCommand::Render {
             out,
             node,
@@ -152,7 +168,7 @@ async fn on_checkout(command: &CliCommand, session: &Checkout<'_>) -> anyhow::Re
             rev,
         } => render::run(session, out, node.as_deref(), *with_secrets, rev.as_deref()),
         CliCommand::Diff { base, head } => {
-            diff::run(session, base.as_deref(), head.as_deref()).await
+            diff::run(session, files, base.as_deref(), head.as_deref()).await
         }
         CliCommand::Plan { what, diff } => roll::plan(session, what, *diff).await,
         CliCommand::Roll { what, yes } => roll::roll(session, what, *yes).await,
@@ -162,7 +178,7 @@ async fn on_checkout(command: &CliCommand, session: &Checkout<'_>) -> anyhow::Re
             node,
             confirm,
         } => members::bootstrap(session, (component, node), confirm.as_deref()).await,
-        CliCommand::Status => status::run(session).await,
+        CliCommand::Status => status::run(session, files).await,
         CliCommand::Drift => drift::run(session).await,
         CliCommand::Adopt {
             node,

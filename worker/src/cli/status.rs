@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::{Timestamp, Zoned};
+use windlass_core::finding::Findings;
 use windlass_core::members::{ComponentLook, Machines, Standing};
 use windlass_core::model::{Drift, Model};
 use windlass_core::observed::{AttemptPhase, NodeState};
@@ -15,7 +16,7 @@ use super::cert::report_findings;
 use super::held::held_commit;
 use super::members::defined;
 use super::session::Checkout;
-use super::{Exit, examples, history};
+use super::{BuiltInFiles, Exit, examples, history, outdated};
 use crate::certificates::{self, CertificateView};
 use crate::json_output::ClusterStatus;
 use crate::members;
@@ -25,7 +26,7 @@ use crate::ports::SiteProber;
 use crate::probe::own_site_health;
 use crate::roll::Probes;
 
-pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
+pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow::Result<Exit> {
     let Some((model, best)) = session.known_nodes()? else {
         return Ok(Exit::Findings);
     };
@@ -67,6 +68,7 @@ pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
         text(session, &facts, &status)
     };
     session.output.result(&status, || text)?;
+    mention_outdated(session, files)?;
     let observed = &status.observed;
     if observed.states().any(is_stuck) {
         return Ok(Exit::Stuck);
@@ -83,6 +85,18 @@ pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     } else {
         Exit::Findings
     })
+}
+
+/// Changes neither the JSON nor the exit code.
+fn mention_outdated(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow::Result<()> {
+    let output = session.output;
+    let mut warnings = Findings::default();
+    let line = outdated::advise(files, &*session.snapshot(None)?, &mut warnings)?;
+    if let Some(line) = line.filter(|_| !output.is_json()) {
+        output.text(&format!("\n{}", output.layout().paragraph(&line)));
+    }
+    report_findings(output, [&warnings]);
+    Ok(())
 }
 
 fn is_stuck(state: &NodeState) -> bool {

@@ -1,6 +1,7 @@
 //! Reads definitions from Git's objects, without a checkout: nothing in a repository is followed,
 //! executed or written to disk.
 
+pub(crate) mod blobs;
 pub mod checkout;
 mod conflict;
 mod credit;

@@ -6,6 +6,8 @@ mod caa;
 #[cfg(test)]
 mod component_rules;
 #[cfg(test)]
+mod copies;
+#[cfg(test)]
 mod devices;
 #[cfg(test)]
 mod dns_data;

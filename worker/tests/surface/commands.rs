@@ -1,7 +1,7 @@
 //! Each command with its options, their values and variables, as `--help` shows them.
 
-use clap::{Arg, ArgAction, Command, CommandFactory as _};
-use windlass::cli::args::Cli;
+use clap::{Arg, ArgAction, Command};
+use windlass::cli::command_line;
 
 use super::record::{self, Lines};
 
@@ -10,7 +10,7 @@ const PROGRAM: &str = "windlass";
 /// `hidden` adds what is accepted although no help shows it.
 fn today(hidden: bool) -> Lines {
     let mut all = Lines::new();
-    let mut program = Cli::command();
+    let mut program = command_line();
     program.build();
     take(&program, PROGRAM, hidden, &mut all);
     all

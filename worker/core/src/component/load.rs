@@ -15,6 +15,10 @@ use crate::ids::{ComponentName, Digest};
 use crate::snapshot::{Snapshot, SnapshotEntry, not_text};
 use crate::yaml;
 
+/// Records what a folder is a copy of. It is no part of the component, so it changes no release.
+#[doc(hidden)]
+pub const ORIGIN_FILE: &str = ".origin";
+
 /// All components, each after those that it names in `after`.
 #[derive(Debug, Clone, Default)]
 pub struct Components {
@@ -108,6 +112,9 @@ fn by_folder(snapshot: &Snapshot) -> BTreeMap<&str, Files> {
         let Some((folder, name)) = below.and_then(|below| below.split_once('/')) else {
             continue;
         };
+        if name == ORIGIN_FILE {
+            continue;
+        }
         let files = folders.entry(folder).or_default();
         if let SnapshotEntry::File(bytes) = entry
             && !name.starts_with("tests/")

@@ -21,4 +21,6 @@ mod validate;
 pub(crate) mod variables;
 
 pub use folder::Folder;
+#[doc(hidden)]
+pub use load::ORIGIN_FILE;
 pub use load::{Components, load};

@@ -66,7 +66,7 @@ fn unknown(folders: &[Arc<Folder>], known: &BTreeSet<String>) -> Vec<Finding> {
                     .in_component(folder.name());
                 let near = nearest(name.as_str(), known.iter().map(String::as_str));
                 findings.push(finding.hint(near.map_or_else(
-                    || "add the component (`windlass init DIR` writes the starter's), or remove it from `after`".to_owned(),
+                    || format!("add the component (`windlass component add {name}`, if Windlass has it), or remove it from `after`"),
                     |near| format!("did you mean `{near}`?"),
                 )));
             }

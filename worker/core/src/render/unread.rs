@@ -38,12 +38,5 @@ pub(super) fn unread(inputs: &Inputs<'_>) -> Vec<Finding> {
 
 /// How to get today's copies of the starter's components, given with blanks between them.
 pub(super) fn how_to_update(component: &str) -> String {
-    let folders: Vec<String> = component
-        .split(' ')
-        .map(|name| format!("components/{name}"))
-        .collect();
-    format!(
-        "take {} from a new starter repository (`windlass init DIR`), with any new folder named in `after`; `windlass explain WL225` says how Git keeps your own changes",
-        folders.join(" and ")
-    )
+    format!("run `windlass component update {component}`, which keeps your own changes")
 }

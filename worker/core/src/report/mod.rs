@@ -31,5 +31,8 @@ pub mod times;
 mod unified_diff;
 pub mod word_diff;
 
+#[doc(hidden)]
+pub use unified_diff::file_patch;
+
 #[cfg(test)]
 mod tests;

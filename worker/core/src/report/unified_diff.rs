@@ -45,6 +45,22 @@ pub(super) fn unified(old: &str, new: &str) -> (usize, usize, String) {
     (added, removed, text)
 }
 
+/// The difference of one file as `git diff` prints it. `None`: that side has no such file.
+#[doc(hidden)]
+pub fn file_patch(path: &str, old: Option<&[u8]>, new: Option<&[u8]>, colour: bool) -> String {
+    let path = super::escape::clean(path);
+    if [old, new].iter().flatten().any(|bytes| bytes.contains(&0)) {
+        return format!("Binary file {path} differs\n");
+    }
+    let [from, to] = [("a", old), ("b", new)].map(|(side, bytes)| {
+        bytes.map_or_else(|| "/dev/null".to_owned(), |_| format!("{side}/{path}"))
+    });
+    let [old, new] = [old, new].map(|bytes| String::from_utf8_lossy(bytes.unwrap_or_default()));
+    let (_, _, hunks) = unified(&old, &new);
+    let lines = hunks.lines().map(|line| painted(line, colour) + "\n");
+    format!("--- {from}\n+++ {to}\n{}", lines.collect::<String>())
+}
+
 /// The head of the section that the first changed line is in, if it stands above the hunk.
 fn hidden_head<'t>(ops: &[DiffOp], old: &[&'t str], new: &[&'t str]) -> Option<&'t str> {
     let begin = ops.first()?;

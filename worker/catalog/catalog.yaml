@@ -1,0 +1,85 @@
+# What the program knows about repo-template/components, beside their files.
+
+# `windlass init` copies these. Every other component arrives only by `windlass component add`.
+init:
+  - base
+  - bind-primary
+  - bind-secondary
+  - consul
+  - consul-dns
+  - firewall
+  - galera
+  - haproxy
+  - hello
+  - netfilter
+  - sshd
+  - tinc
+  - wireguard
+
+# `add` also brings these, beside those in the component's `after`.
+needs:
+  consul-dns: [consul]
+
+# `update` of one of these also updates the others that the repository has.
+together:
+  - [firewall, netfilter, tinc, wireguard]
+  - [consul, consul-dns]
+
+# What older copies lack. `after` is the last of releases/ without the fix: for a new entry, the newest there.
+# `check` warns of the kinds `security` and `types`; `other` only appears in `list` and `update`.
+# Never rename or remove an id: `.origin` lists them, and an unknown id marks a copy from a newer program.
+fixes:
+  - id: container-ports
+    components: [firewall]
+    after: "0.1.0"
+    kind: security
+    problem: ports that Docker and other containers publish are open to everyone
+    action: Published container ports are closed now. Open those that must stay public.
+  - id: cloud-init-passwords
+    components: [sshd]
+    after: "0.1.0"
+    kind: security
+    problem: password logins stay on where cloud-init enables them
+    action: Password logins are off now. Make sure that everyone has a key.
+  - id: requests-in-reports
+    components: [bind-primary, bind-secondary, haproxy]
+    after: "0.1.0"
+    kind: other
+    problem: failure reports can quote visitors' addresses and requests
+  - id: sudo-no
+    components: [base]
+    after: "0.2.0"
+    kind: security
+    problem: "`sudo: no` gives a user root"
+  - id: no-public-address
+    components: [firewall]
+    after: "0.2.0"
+    kind: security
+    problem: a node without a public address has no firewall
+    action: Nodes without a public address are filtered now. Open the ports that they must still offer.
+  - id: galera-datadir
+    components: [galera]
+    after: "0.2.0"
+    kind: security
+    problem: a database outside /var/lib/mysql counts as empty and is overwritten
+  - id: consul-long-absence
+    components: [consul]
+    after: "0.2.0"
+    kind: other
+    problem: a server does not start after a week's absence
+  - id: forged-headers
+    components: [haproxy]
+    after: "0.2.0-post1"
+    kind: security
+    problem: clients can forge X-Real-IP and similar headers for the applications
+  - id: revoked-groups
+    components: [base]
+    after: "0.2.0-post1"
+    kind: security
+    problem: users stay in groups that were removed from their definition
+  - id: variable-types
+    components:
+      [base, bind-primary, bind-secondary, consul, consul-dns, firewall, galera, haproxy, hello, netfilter, sshd, tinc, wireguard]
+    after: "0.2.0-post1"
+    kind: types
+    problem: variables have no declared types, so a wrong value can pass unnoticed

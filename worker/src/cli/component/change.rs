@@ -1,0 +1,85 @@
+//! `windlass component add` and `update`: carry a plan out, unless something is in its way.
+
+use anyhow::{Context as _, Result};
+
+use super::report;
+use crate::cli::Exit;
+use crate::cli::output::Output;
+use crate::copies::advice::outdated_line;
+use crate::copies::installed::{Lineage, installed};
+use crate::copies::update::{CopyUpdater, FolderChange, GivenBases, UpdateObstacle, UpdatePlan};
+use crate::git::checkout;
+
+pub(super) fn add(
+    output: &Output,
+    updater: &CopyUpdater<'_, '_>,
+    names: &[String],
+) -> Result<Exit> {
+    let mut obstacles = Vec::new();
+    for copy in names.iter().filter_map(|name| updater.copy(name)) {
+        let name = copy.name.clone();
+        match copy.lineage {
+            Lineage::Unrelated => obstacles.push(UpdateObstacle::InTheWay {
+                path: format!("components/{name}"),
+            }),
+            _ => output.note(&format!("The repository already has {name}.")),
+        }
+    }
+    let changes = updater.add(names.to_vec())?;
+    carry_out(output, updater, UpdatePlan { changes, obstacles }, &[])
+}
+
+pub(super) fn update(
+    output: &Output,
+    updater: &CopyUpdater<'_, '_>,
+    names: &[String],
+    bases: &GivenBases,
+) -> Result<Exit> {
+    let given = bases.by_name.iter();
+    let given = given.map(|(name, base)| format!("--base={name}={base}"));
+    let arguments: Vec<String> = names.iter().cloned().chain(given).collect();
+    carry_out(output, updater, updater.update(names, bases)?, &arguments)
+}
+
+/// `arguments`: those to repeat in a proposed `update`.
+fn carry_out(
+    output: &Output,
+    updater: &CopyUpdater<'_, '_>,
+    mut plan: UpdatePlan<'_>,
+    arguments: &[String],
+) -> Result<Exit> {
+    let (repo, layout) = (updater.repo, output.layout());
+    if plan.obstacles.is_empty() {
+        let changes = plan.changes.iter();
+        plan.obstacles = changes.filter_map(|change| change.obstacle(repo)).collect();
+    }
+    if !plan.obstacles.is_empty() {
+        output.text(&layout.message(&report::refused(&plan.obstacles, arguments)));
+        return Ok(Exit::Findings);
+    }
+    for change in &plan.changes {
+        change.write(repo).with_context(|| {
+            let name = &change.name;
+            format!("components/{name} is only partly written; `git status` shows what changed")
+        })?;
+    }
+    let snapshot = checkout::snapshot_worktree(repo)?;
+    let ignored: Vec<String> = (plan.changes.iter())
+        .flat_map(FolderChange::writes)
+        .map(|(path, _)| path)
+        .filter(|path| !snapshot.entries.contains_key(path))
+        .collect();
+    let copies = installed(updater.catalog, &snapshot)?;
+    let mut message = report::done(updater.catalog, &plan.changes, &ignored);
+    message.about.extend(outdated_line(&copies));
+    message.about.extend(report::newer(&copies));
+    let fixes = report::fixes(&plan.changes);
+    let fixes: String = fixes.iter().map(|fix| layout.paragraph(fix)).collect();
+    output.text(&layout.with_details(&message, &fixes));
+    let mut changes = plan.changes.iter();
+    Ok(if changes.all(|change| change.after.conflicts.is_empty()) {
+        Exit::Done
+    } else {
+        Exit::Findings
+    })
+}

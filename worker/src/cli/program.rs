@@ -1,0 +1,34 @@
+//! The whole command line. `args::CliCommand` is public and can be matched exhaustively, so commands
+//! that are newer than that enum are added here.
+
+use clap::{CommandFactory as _, Parser, Subcommand};
+
+use super::args::{AFTER_HELP, CliCommand};
+use super::component::ComponentCommand;
+use super::options::Global;
+
+/// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
+/// checked before, proven after, or nothing has changed.
+#[derive(Debug, Parser)]
+#[command(name = "windlass", version, after_help = AFTER_HELP, max_term_width = 100)]
+pub(super) struct CommandLine {
+    #[command(flatten)]
+    pub(super) global: Global,
+    #[command(subcommand)]
+    pub(super) command: AnyCommand,
+}
+
+#[derive(Debug, Subcommand)]
+pub(super) enum AnyCommand {
+    #[command(flatten)]
+    Public(CliCommand),
+    /// Lists, adds and updates the repository's copies of Windlass' components; see `windlass help updating`.
+    #[command(subcommand, display_order = 4)]
+    Component(ComponentCommand),
+}
+
+/// Every command and option, for help, man pages and completions.
+#[doc(hidden)]
+pub fn command_line() -> clap::Command {
+    CommandLine::command()
+}
