@@ -72,6 +72,8 @@ suites:
       - worker/core/src/schema.rs
       - worker/core/src/snapshot
       - worker/core/src/yaml
+      - worker/catalog/
+      - worker/src/copies/
       - worker/src/json_output.rs
       - worker/src/lib.rs
       - worker/src/main.rs

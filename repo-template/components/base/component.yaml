@@ -32,7 +32,7 @@ var_types:
             type: text
             pattern: '#.*|(.* )?(ssh|ecdsa|sk)-[!-~]+[ \t]+[A-Za-z0-9+/]+=*([ \t].*)?'
             example: ssh-ed25519 AAAA mia@home
-            hint: each item is one public key, as in a .pub file
+            hint: write a list, with one public key in each item
         sudo:
           description: Allows every command as root, without a password.
           type: boolean

@@ -21,7 +21,7 @@ var_types:
       either:
         - ports
         - choice: &portless [vrrp, gre, esp, ah, ipip, ipencap, ipv6, igmp, ospf, pim, eigrp]
-        - { type: text, pattern: '[a-z][a-z0-9-]*(/(tcp|udp))?|[0-9:]+/(sctp|dccp|udplite)', example: http }
+        - { type: text, pattern: '[a-z][a-z0-9-]*(/(tcp|udp))?|[0-9:]+/(sctp|dccp|udplite)', example: http, refuse: [{ pattern: '^(tcp|udp|icmp|icmpv6|all|any)$', hint: 'write a port with its protocol, as in `53/udp`; ICMP is always open' }] }
   allow:
     description: Open to some sources. A rule has `port`, or a protocol without ports.
     list:

@@ -33,6 +33,7 @@ var_types:
       '(?i)^(loose.)?innodb.flush.log.at.tr': { choice: [1, 3], hint: recovery from a power cut relies on every commit being on the disk }
       # MariaDB would read `10m` as mega, not minutes.
       '(?i)^(wait|interactive|connect|net.read|net.write|(innodb.)?lock.wait|idle.[a-z_-]*transaction).timeout$|^binlog.expire.logs.seconds$': { type: duration, unit: s }
+      '(?i)^(long.query|max.statement).time$': { either: [number, { type: duration, unit: s }] }
       '(?i)^[a-z_-]*(.size|.packet)$': { either: [integer, size, boolean], example: 64M }
     refuse:
       - &datadir

@@ -12,7 +12,7 @@ var_types:
   text:
     description: The greeting.
     type: text
-    refuse: [{ pattern: '^([^"\\]|\\.)*("|\\$)', hint: 'put a backslash before each `"` and `\`, because the text stands in quotes in HAProxy''s configuration' }]
+    refuse: [{ pattern: '^([^"\\]|\\.)*(["$]|\\$)', hint: 'put a backslash before each `"`, `$` and `\`, because the text stands in quotes in HAProxy''s configuration' }]
 
 offers:
   # Other nodes of the edge ask it as a site, which the firewall knows by itself.

@@ -35,7 +35,7 @@ var_types:
         endpoint:
           description: Where the nodes dial it. Without the key, it dials them.
           type: text
-          pattern: '([0-9.]+|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}'
+          pattern: '(((25[0-5]|2[0-4][0-9]|1?[0-9]?[0-9])\.){3}(25[0-5]|2[0-4][0-9]|1?[0-9]?[0-9])|\[[0-9A-Fa-f:]+\]):[1-6]?[0-9]{1,4}'
           example: 192.168.1.20:51820
           hint: a name will not do, because the mesh starts before DNS answers
 

@@ -142,7 +142,7 @@ impl<'c> CopyUpdater<'_, 'c> {
         Ok(plan)
     }
 
-    fn goes_with(&self, name: &String, names: &[String]) -> bool {
+    pub(crate) fn goes_with(&self, name: &String, names: &[String]) -> bool {
         let mut groups = self.catalog.index.together.iter();
         groups.any(|group| group.contains(name) && names.iter().any(|name| group.contains(name)))
     }

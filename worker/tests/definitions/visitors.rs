@@ -32,11 +32,13 @@ fn request<'a>(headers: &[&'a str], url: &'a str) -> Vec<&'a str> {
 #[test]
 #[ignore = "lab: needs root"]
 fn no_header_that_a_client_forges_reaches_the_application() {
-    let edge = started(&repository(&[], &[("app", "")]));
+    let vars = ["trusted_headers: [X-Login]", "visitor_header: X-Visitor"];
+    let edge = started(&repository(&vars, &[("app", "")]));
     let names = "X-Real-IP X_Real_IP X-Forwarded-For x_forwarded-for Forwarded X-Forwarded-Proto X-Forwarded-Host \
         X-Forwarded-Port X-Forwarded-Prefix X-Forwarded-Ssl X-Forwarded-User X-Original-URL X-Rewrite-URL \
         X-Original-Forwarded-For True-Client-IP CF-Connecting-IP X-Client-IP Client-IP X-Cluster-Client-IP Proxy \
-        Remote-User X-Auth-Request-Email X-WebAuth-User X-SSL-Client-DN X-Scheme Front-End-Https";
+        Remote-User X-Auth-Request-Email X-WebAuth-User X-SSL-Client-DN X-Scheme Front-End-Https \
+        X-Azure-ClientIP X-Original-For X-Accel-Mapping X-Login X-Visitor";
     let forged: Vec<String> = names.split(' ').map(|it| format!("{it}: forged")).collect();
     let mut headers: Vec<&str> = forged.iter().map(String::as_str).collect();
     headers.extend(["X-Requested-With: kept", "Proxy-Name: kept"]);

@@ -105,7 +105,9 @@ impl DnsGate {
         at: &At<String>,
         kind: &At<String>,
     ) -> Result<ResolvedProbe, Finding> {
-        if let Err(why) = kind.parse::<RecordType>() {
+        if let Err(why) = kind.parse::<RecordType>()
+            && !kind.eq_ignore_ascii_case("ANY")
+        {
             return Err(node.unresolved(kind, why));
         }
         let written = node.rendering.text("name")?;

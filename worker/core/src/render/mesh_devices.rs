@@ -10,9 +10,8 @@ use super::offer_rules::field;
 use crate::codes::components as codes;
 use crate::finding::{Finding, Location};
 use crate::model::Model;
-use crate::yaml::locate;
 
-/// Entries have `name`, `network` and `address`, and come from the variable of the same name.
+/// Entries have `name`, `network` and `address`.
 pub(super) const LIST: &str = "devices";
 
 /// By address: the name of the node or device that has it.
@@ -55,7 +54,7 @@ pub(super) fn check(inputs: &Inputs<'_>, meshes: &[Value], devices: &[Value]) ->
         };
         let hint = format!("give it a free address of `networks.{network}` in cluster.yaml");
         let finding = Finding::error(codes::MESH_DEVICE, message).hint(hint);
-        findings.push(finding.at(place(inputs, device, &name)));
+        findings.push(finding.at(place(inputs, device, &address)));
     }
     findings.extend(targets_without_machine(model, &networks, &holders));
     findings
@@ -66,31 +65,31 @@ fn is_in(model: &Model, network: &str, ip: IpAddr) -> bool {
     ranges.is_some_and(|ranges| ranges.iter().any(|range| range.contains(&ip)))
 }
 
-/// The device's entry in the node's file, or else in cluster.yaml.
-fn place(inputs: &Inputs<'_>, device: &Value, name: &str) -> Location {
+/// The last line that names the address in the node's file, or else in cluster.yaml. The model has
+/// the variables merged, without their places.
+fn place(inputs: &Inputs<'_>, device: &Value, address: &str) -> Location {
     let model = inputs.model;
-    let [component, node] = ["component", "node"].map(|key| field(device, key).unwrap_or_default());
-    let of_node = model.nodes.get(node.as_str()).and_then(|node| {
-        let vars = node.vars.get(&component)?.as_object()?;
-        Some((&node.file, format!("/vars/{component}"), vars))
+    let node = field(device, "node").and_then(|node| model.nodes.get(node.as_str()));
+    // A node's file also has its own addresses.
+    let node = node.filter(|it| {
+        it.addresses
+            .values()
+            .all(|it| it.value.to_string() != address)
     });
-    let of_cluster = model.cluster.components.get(component.as_str()).map(|it| {
-        let pointer = format!("/components/{component}/vars");
-        (&model.cluster.file, pointer, &it.vars)
-    });
-    let found = [of_node, of_cluster]
+    let files = node
+        .map(|it| &it.file)
         .into_iter()
-        .flatten()
-        .find_map(|layer| {
-            let (file, pointer, vars) = layer;
-            let (key, list) = vars
-                .iter()
-                .find(|(key, _)| key.trim_end_matches(['+', '=']) == LIST)?;
-            let index = list.as_array()?.iter().rposition(|it| it["name"] == name)?;
-            let pointer = format!("{pointer}/{key}/{index}/address");
-            Some(locate(file, inputs.snapshot.file(file)?, &pointer))
-        });
-    found.unwrap_or_else(|| model.cluster.whole())
+        .chain([&model.cluster.file]);
+    let mut found = files.filter_map(|file| {
+        let text = std::str::from_utf8(inputs.snapshot.file(file)?).ok()?;
+        let names_it = |line: &str| {
+            line.split([' ', ',', '}', '"', '\''])
+                .any(|it| it == address)
+        };
+        let lines = (1..).zip(text.lines()).filter(|(_, line)| names_it(line));
+        Some(Location::new(file.to_string(), lines.last()?.0, 1))
+    });
+    found.next().unwrap_or_else(|| model.cluster.whole())
 }
 
 fn targets_without_machine(

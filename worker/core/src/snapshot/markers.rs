@@ -23,8 +23,15 @@ pub(crate) fn first_marker(bytes: &[u8]) -> Option<u32> {
             let next = rest.get(marker.len());
             matches!(before.last(), None | Some(b'\n'))
                 && matches!(next, None | Some(b' ' | b'\r' | b'\n'))
+                && !is_banner(&rest[marker.len()..])
         })
     });
     let (before, _) = bytes.split_at(first.min().filter(|_| !bytes.contains(&0))?);
     u32::try_from(memchr::memchr_iter(b'\n', before).count() + 1).ok()
+}
+
+/// A banner closes its line with arrows or bars, which Git's labels do not.
+fn is_banner(rest: &[u8]) -> bool {
+    let label = rest.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    matches!(label.trim_ascii_end().last(), Some(b'<' | b'>' | b'|'))
 }

@@ -26,6 +26,15 @@ pub(super) fn add(
         }
     }
     let changes = updater.add(names.to_vec())?;
+    let added: Vec<String> = changes.iter().map(|change| change.name.clone()).collect();
+    for copy in updater.copies {
+        if copy.is_outdated && updater.goes_with(&copy.name, &added) {
+            output.note(&format!(
+                "Run `windlass component update {}` before you roll: your copy may not work with what is added.",
+                copy.name
+            ));
+        }
+    }
     carry_out(output, updater, UpdatePlan { changes, obstacles }, &[])
 }
 

@@ -134,7 +134,7 @@ fn conflict_markers_are_refused_in_every_file_that_is_used() {
         ("components/base/windlass-users.orig", conflict),
         (
             "components/base/motd",
-            "Welcome\n=======\n>>>>>>>>>> x\n <<<<<<< y\n",
+            "Welcome\n=======\n>>>>>>>>>> x\n <<<<<<< y\n>>>>>>> Staff only <<<<<<<\n",
         ),
         ("components/base/blob", "\0\n<<<<<<< x\n"),
     ]);

@@ -152,7 +152,12 @@ impl ScalarType {
 
     fn quantity(&self, text: &str) -> Result<Value, Misfit> {
         let amount = self.kind.amount(text).ok_or(Misfit::Form)?;
-        let bare = text.parse::<u64>().ok().zip(self.unit_from);
+        let bare = text
+            .strip_suffix(".0")
+            .unwrap_or(text)
+            .parse::<u64>()
+            .ok()
+            .zip(self.unit_from);
         if bare.is_some_and(|(number, limit)| number >= limit) {
             return Err(Misfit::NeedsUnit);
         }

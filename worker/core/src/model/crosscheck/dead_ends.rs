@@ -62,7 +62,7 @@ fn never_registered(
     } else if spelling::ends_in_number(name) {
         let hint = "write a name; an address needs `type: A`".to_owned();
         ("ends in a number, as no domain does", hint)
-    } else if !name.contains('.') && kind != RecordType::Dname {
+    } else if !name.contains('.') && name != "localhost" && kind != RecordType::Dname {
         let hint = format!("write `{name}` without the dot for {name}.{}", zone.name);
         ("has no domain", hint)
     } else {
