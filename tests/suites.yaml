@@ -403,6 +403,7 @@ suites:
     image: core
     tests:
       - "windlass::definitions traffic::"
+      - "windlass::definitions visitors::"
       - windlass::zones
       - windlass check::runner::tests::hostile::many_processes_
     inputs:

@@ -46,7 +46,7 @@ fn no_header_that_a_client_forges_reaches_the_application() {
     let told = [
         "x-real-ip: 203.0.113.99",
         "x-forwarded-for: 203.0.113.99",
-        "x-forwarded-proto: http\r",
+        "x-forwarded-proto: http%0D",
         "x-requested-with: kept",
         "proxy-name: kept",
     ];
@@ -81,7 +81,7 @@ fn only_a_trusted_proxy_names_the_visitor() {
         (
             PROXY,
             "10.1.1.1, 198.51.100.7, 203.0.113.49",
-            "x-forwarded-for: 198.51.100.7\r",
+            "x-forwarded-for: 198.51.100.7%0D",
         ),
         (PROXY, "198.51.100.7, 203.0.113.99", " 403"),
         (PROXY, "198.51.100.7, unknown", " 403"),
