@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::public_authorities;
-use super::resolver::{Answer, resolve};
+use super::resolver::{LookupAnswer, resolve};
 use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
@@ -163,7 +163,7 @@ fn exclusions(view: &View<'_>, identities: &dyn Fn(&Authority) -> Vec<String>) -
 fn relevant<'v>(view: &'v View<'_>, name: &CertName) -> Option<&'v RecordSet> {
     for name in upwards(name.base().as_str()) {
         let answer = resolve(view, name);
-        if matches!(answer, Answer::Elsewhere | Answer::Endless) {
+        if matches!(answer, LookupAnswer::Elsewhere | LookupAnswer::Endless) {
             return None;
         }
         if let Some(set) = answer.set(RecordType::Caa) {

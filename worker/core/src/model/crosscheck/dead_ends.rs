@@ -3,7 +3,7 @@
 
 use std::net::Ipv4Addr;
 
-use super::resolver::{Answer, resolve};
+use super::resolver::{LookupAnswer, resolve};
 use super::targets::without_its_dot;
 use super::view::{Pointing, View, ZoneView};
 use crate::codes::definitions as codes;
@@ -77,8 +77,8 @@ fn dead_end(view: &View<'_>, pointing: &Pointing<'_, '_>) -> Option<Finding> {
     let missing = match pointing.parsed.record.kind.name() {
         "DNAME" => return dead_subtree(view, name),
         "CNAME" | "PTR" | "HTTPS" | "SVCB" | "AFSDB" | "KX" | "RT" => match resolve(view, name) {
-            Answer::Missing(missing) => missing,
-            Answer::Endless => return Some(endless(name)),
+            LookupAnswer::Missing(missing) => missing,
+            LookupAnswer::Endless => return Some(endless(name)),
             _ => return None,
         },
         _ => return None,
@@ -95,8 +95,8 @@ fn dead_end(view: &View<'_>, pointing: &Pointing<'_, '_>) -> Option<Finding> {
 fn dead_subtree(view: &View<'_>, name: &str) -> Option<Finding> {
     let below = format!("{ANY_LABEL}.{name}");
     match resolve(view, &below) {
-        Answer::Endless => return Some(endless(name)),
-        Answer::Missing(missing) if missing == below => {}
+        LookupAnswer::Endless => return Some(endless(name)),
+        LookupAnswer::Missing(missing) if missing == below => {}
         _ => return None,
     }
     let home = view.zone_of(name)?;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::resolver::{Answer, resolve};
+use super::resolver::{LookupAnswer, resolve};
 use super::spf;
 use super::view::{RecordValue, View, ZoneView};
 use crate::codes::definitions as codes;
@@ -135,7 +135,7 @@ fn unusable(view: &View<'_>, policy: MailPolicy, name: &str, text: &str) -> Opti
         ("`p` is no policy".to_owned(), hint.to_owned())
     } else if policy == MailPolicy::MtaSts {
         let host = format!("mta-sts.{}", name.strip_prefix("_mta-sts.")?);
-        if !matches!(resolve(view, &host), Answer::Missing(_)) {
+        if !matches!(resolve(view, &host), LookupAnswer::Missing(_)) {
             return None;
         }
         let hint = "add a site of that name with `tls`, which serves /.well-known/mta-sts.txt";

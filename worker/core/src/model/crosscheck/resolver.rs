@@ -8,7 +8,7 @@ use crate::model::{RecordType, derive};
 const MOST_ALIASES: usize = 11;
 
 /// Where the aliases of a name end.
-pub(super) enum Answer<'v> {
+pub(super) enum LookupAnswer<'v> {
     Records(&'v [RecordSet]),
     /// At a name of `edge.aliases`, which has addresses and nothing else.
     Edge,
@@ -21,10 +21,10 @@ pub(super) enum Answer<'v> {
 
 enum Step<'v> {
     Alias(String),
-    End(Answer<'v>),
+    End(LookupAnswer<'v>),
 }
 
-impl<'v> Answer<'v> {
+impl<'v> LookupAnswer<'v> {
     pub(super) fn set(&self, kind: RecordType) -> Option<&'v RecordSet> {
         match self {
             Self::Records(sets) => sets.iter().find(|set| set.kind == kind),
@@ -39,7 +39,7 @@ impl<'v> Answer<'v> {
 }
 
 /// `name` is absolute, without the dot at its end.
-pub(super) fn resolve<'v>(view: &'v View<'_>, name: &str) -> Answer<'v> {
+pub(super) fn resolve<'v>(view: &'v View<'_>, name: &str) -> LookupAnswer<'v> {
     let mut name = name.to_owned();
     for _ in 0..=MOST_ALIASES {
         match step(view, &name) {
@@ -47,31 +47,31 @@ pub(super) fn resolve<'v>(view: &'v View<'_>, name: &str) -> Answer<'v> {
             Step::End(answer) => return answer,
         }
     }
-    Answer::Endless
+    LookupAnswer::Endless
 }
 
 fn step<'v>(view: &'v View<'_>, name: &str) -> Step<'v> {
     if derive::is_edge_alias(view.model, name) {
-        return Step::End(Answer::Edge);
+        return Step::End(LookupAnswer::Edge);
     }
     let Some(zone) = view.zone_of(name) else {
-        return Step::End(Answer::Elsewhere);
+        return Step::End(LookupAnswer::Elsewhere);
     };
     let owner = relative(name, zone.name);
     // Only the worker knows the records of the challenge zone.
     if zone.is_dynamic || zone.cut(&owner).is_some() {
-        return Step::End(Answer::Elsewhere);
+        return Step::End(LookupAnswer::Elsewhere);
     }
     if let Some(dname) = zone.redirection(&owner) {
         let below = name.strip_suffix(&zone.absolute(&dname.name));
         return Step::Alias(format!("{}{}", below.unwrap_or_default(), target(dname)));
     }
     let Some(sets) = zone.source(&owner).and_then(|name| zone.owners.get(name)) else {
-        return Step::End(Answer::Missing(name.to_owned()));
+        return Step::End(LookupAnswer::Missing(name.to_owned()));
     };
     match sets.iter().find(|set| set.kind == RecordType::Cname) {
         Some(alias) => Step::Alias(target(alias).to_owned()),
-        None => Step::End(Answer::Records(sets)),
+        None => Step::End(LookupAnswer::Records(sets)),
     }
 }
 

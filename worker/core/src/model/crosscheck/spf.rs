@@ -3,7 +3,7 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use super::resolver::{Answer, resolve};
+use super::resolver::{LookupAnswer, resolve};
 use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::Finding;
@@ -130,7 +130,7 @@ fn follow(view: &View<'_>, text: &str, lookups: &mut usize) -> Result<(), SpfFau
             continue;
         };
         let answer = resolve(view, name.trim_end_matches('.'));
-        if name.contains('%') || matches!(answer, Answer::Elsewhere) {
+        if name.contains('%') || matches!(answer, LookupAnswer::Elsewhere) {
             continue;
         }
         let included = answer.set(RecordType::Txt).and_then(among);
