@@ -186,7 +186,10 @@ fn with_acme_server(sites: &[(&str, &str)]) -> Repository {
 #[ignore = "lab: needs root"]
 fn challenges_go_to_whoever_orders_the_name() {
     let sites = [("mail", ""), ("given", TLS), ("ordered", "tls: true\n")];
-    let by_worker = with_acme_server(&sites).edited("cluster.yaml", "components:\n", ACME);
+    let known = "hosts: [www.example.org]\npath: /.well-known\nredirect: https://example.net\n";
+    let by_worker = with_acme_server(&sites)
+        .with(&[("sites/known.yaml", known)])
+        .edited("cluster.yaml", "components:\n", ACME);
     let by_other = with_acme_server(&sites[..2]);
     for (repository, given) in [
         (by_worker.waiting_for("ordered"), ":8091 "),
@@ -198,6 +201,7 @@ fn challenges_go_to_whoever_orders_the_name() {
             ("mail", ":8094 "),
             ("ordered", ":8093 "),
             ("away", ":8093 "),
+            ("www", ":8093 "),
             ("no-site", ":8093 "),
         ] {
             let url = format!("http://{host}.example.org{CHALLENGE}/token");
