@@ -9,10 +9,16 @@ use anyhow::{Context, Result};
 use super::command::run;
 use super::node::Node;
 use super::slot::state_dir;
+use super::spec::Base;
 
 const HOST_KEY: &str = "etc/ssh/ssh_host_ed25519_key";
 /// The base image's `admin`.
 const ADMIN: u32 = 1000;
+/// On a host with cgroup v1, systemd-nspawn mounts the controllers read-only.
+const DOCKER_CGROUPS: &str = "[Service]
+ExecStartPre=-sh -c 'for c in cpu cpuacct cpuset memory devices freezer blkio pids; do \
+mount -o remount,bind,rw /sys/fs/cgroup/$$c 2>/dev/null; done'
+";
 
 /// Made by us, so that its public half is known before the node is: host keys are pinned.
 pub(super) fn make_host_key(node: &Node) -> Result<String> {
@@ -54,6 +60,10 @@ pub(super) fn write(node: &Node, all: &[Node]) -> Result<()> {
         node.lab()
     );
     put(&root, "etc/systemd/network/10-host0.network", &network)?;
+    if node.base() == Base::Stack {
+        let drop_in = "etc/systemd/system/docker.service.d/lab.conf";
+        put(&root, drop_in, DOCKER_CGROUPS)?;
+    }
     let key = fs::read_to_string(state_dir(node.lab()).join("key.pub"))?;
     put(&root, "root/.ssh/authorized_keys", &key)?;
     let admins = put(&root, "home/admin/.ssh/authorized_keys", &key)?;

@@ -21,6 +21,23 @@ pub fn lab() -> Result<Lab> {
     })
 }
 
+/// Machines with Docker, GlusterFS and the registry.
+pub fn stack_lab(names: &[&str]) -> Result<Lab> {
+    Lab::boot(&LabSpec {
+        base: Base::Stack,
+        disk: Disk::Host,
+        ..LabSpec::only(names)
+    })
+}
+
+/// Copies components that `windlass init` leaves out.
+pub fn add(cluster: &Cluster, components: &[&str]) -> Result<()> {
+    for component in components {
+        cluster.says(&["component", "add", component])?.ended(0);
+    }
+    Ok(())
+}
+
 /// The starter with these components alone, and without sites: quick to roll.
 pub fn bare(lab: &Lab, kept: &[&str]) -> Result<Cluster> {
     let cluster = Cluster::make(lab)?;
