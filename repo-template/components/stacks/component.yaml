@@ -1,0 +1,183 @@
+name: stacks
+description: Runs the Compose files of stacks/ in the swarm. `windlass help applications` says how to begin.
+on: { role: swarm }
+after: [swarm]
+wants: [galera, databases, db-proxy, gluster, registry, registry-trust]
+precedes: [haproxy]
+
+vars:
+  deadline: 2m
+  drain: 30s
+  notice: 5s
+  keep: 2
+
+var_types:
+  deadline: { description: The time in which a new container must be healthy., type: duration, unit: s, min: 5s, max: 20m }
+  drain: { description: The longest wait for requests under way before an instance is replaced., type: duration, unit: s, max: 2m }
+  notice:
+    description: The time that the edge needs to notice that an instance is down or up; a little over twice its `check_interval`.
+    type: duration
+    unit: s
+    max: 1m
+  keep: { description: How many earlier releases of each stack keep their images on the nodes., type: integer, min: 1, max: 20 }
+
+secrets: [stacks.*, registries.password, offers.registries.secret]
+
+offers:
+  ports:
+    - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
+      when: node.name in service.value.nodes
+      port: "{{ port.published }}/{{ port.protocol }}"
+      for: all
+  shows:
+    - each: stack in definitions.stacks
+      what: stack {{ stack.key }}
+      value: "{{ stack.value.version }}"
+      removed: its volumes stay
+    - each: &services [stack in definitions.stacks, service in stack.value.services]
+      when: service.value.image is not ending_with(pat=":" ~ stack.value.version)
+      what: service {{ service.key }} of stack {{ stack.key }}
+      value: "{{ service.value.image }}"
+  cautions:
+    - each: [stack in definitions.stacks, service in stack.value.services, 'folder in ["services", "secrets"]']
+      when: service.value.kind in ["published", "internal"] and service.value.nodes == [node.name]
+      path: /etc/windlass/stacks/{{ stack.key }}/{{ folder }}/{{ service.key }}.json
+      text: "{{ service.key }} of the stack {{ stack.key }} runs only on {{ node.name }}, so it is down while it is replaced."
+
+packages: [python3, iptables, iproute2]
+units: [windlass-stacks]
+
+files:
+  - { path: /usr/local/sbin/windlass-stacks, source: windlass-stacks, mode: "0755" }
+  - { path: /usr/local/lib/windlass/windlass_stacks/__init__.py, source: windlass_stacks/__init__.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/cli.py, source: windlass_stacks/cli.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/definitions.py, source: windlass_stacks/definitions.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/deploy.py, source: windlass_stacks/deploy.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/docker.py, source: windlass_stacks/docker.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/drain.py, source: windlass_stacks/drain.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/errors.py, source: windlass_stacks/errors.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/health.py, source: windlass_stacks/health.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/images.py, source: windlass_stacks/images.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/instances.py, source: windlass_stacks/instances.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/jobs.py, source: windlass_stacks/jobs.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/queries.py, source: windlass_stacks/queries.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/records.py, source: windlass_stacks/records.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/services.py, source: windlass_stacks/services.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/spec.py, source: windlass_stacks/spec.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/volumes.py, source: windlass_stacks/volumes.py }
+  - { path: /etc/systemd/system/windlass-stacks.service, source: windlass-stacks.service }
+  - { path: /etc/windlass/stacks/node.json, template: node.json.tera }
+  - { path: /etc/windlass/stacks/sites.json, template: sites.json.tera }
+  - { path: /etc/windlass/stacks/logins.json, template: logins.json.tera, secret: true }
+  - each: stack in definitions.stacks
+    path: /etc/windlass/stacks/{{ stack.key }}/stack.json
+    template: stack.json.tera
+  - each: *services
+    path: /etc/windlass/stacks/{{ stack.key }}/services/{{ service.key }}.json
+    content: "{{ service.value | json(pretty=true) }}\n"
+  # Apart, so that a preview can show the differences of the rest.
+  - each: *services
+    path: /etc/windlass/stacks/{{ stack.key }}/secrets/{{ service.key }}.json
+    template: secrets.json.tera
+    secret: true
+  - each: *services
+    when: &scheduled service.value.kind == "scheduled" and node.name in service.value.nodes
+    path: /etc/systemd/system/windlass-job-{{ stack.key }}_{{ service.key }}.timer
+    content: |
+      [Timer]
+      OnCalendar={{ service.value.schedule }}
+      AccuracySec=1s
+      [Install]
+      WantedBy=timers.target
+  - each: *services
+    when: *scheduled
+    path: /etc/systemd/system/windlass-job-{{ stack.key }}_{{ service.key }}.service
+    content: |
+      [Service]
+      Type=oneshot
+      ExecStart=/usr/local/sbin/windlass-stacks job --timer {{ stack.key }} {{ service.key }}
+
+checks:
+  - label: the program and the stacks can be read
+    run: windlass-stacks check
+    on: node
+
+apply:
+  - when: /etc/systemd/system/windlass-stacks.service
+    start: windlass-stacks
+  - label: pull images and run migrations
+    when: &deployed
+      - /etc/windlass/stacks/*/**
+      - /etc/windlass/stacks/node.json
+      - /etc/windlass/stacks/logins.json
+      - /usr/local/lib/windlass/windlass_stacks/*
+    once: first
+    run: windlass-stacks prepare
+    finding: &finding '(?m)^error: (?<message>.+)'
+    timeout: 30m
+  - label: replace containers
+    when: *deployed
+    run: windlass-stacks switch
+    finding: *finding
+    timeout: 30m
+  - label: schedule jobs
+    when: /etc/systemd/system/windlass-job-*
+    run: sh timers.sh
+  - label: remove unused services
+    when: *deployed
+    once: true
+    run: windlass-stacks prune
+    finding: *finding
+    timeout: 10m
+
+gates:
+  - each: stack in definitions.stacks
+    when: '[name for name, service in stack.value.services if service.kind == "published" and node.name in service.nodes] | length > 0'
+    label: the instance of {{ stack.key }} is healthy
+    command: windlass-stacks status --local {{ stack.key }}
+
+watch:
+  - each: stack in definitions.stacks
+    when: '[name for name, service in stack.value.services if node.name in service.nodes] | length > 0'
+    application: "{{ stack.key }}"
+    label: the stack {{ stack.key }} is healthy
+    command: windlass-stacks status {{ stack.key }}
+
+tasks:
+  logs:
+    description: Show the output of a stack on all nodes. After `--` it takes `--follow` and `--tail N`.
+    args: &selection
+      stack: &stack { type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_.-]*', example: shop, required: true }
+      service: { type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_.-]*', example: web }
+    run: windlass-stacks logs "$@" "$stack" "$service"
+  exec:
+    description: Run the command after `--`, or a shell, in a container.
+    args: *selection
+    terminal: true
+    run: exec windlass-stacks exec "$stack" "$service" "$@"
+  restart:
+    description: Replace the containers, one node at a time.
+    args: *selection
+    on_each: true
+    run: windlass-stacks restart "$stack" "$service"
+  job:
+    description: Run a scheduled job now.
+    args: { stack: *stack, service: *stack }
+    run: windlass-stacks job "$stack" "$service"
+  digests:
+    description: Show each image's deployed digest, and the one that its tag has in the registry now.
+    args: { stack: *stack }
+    run: windlass-stacks digests "$stack"
+  moved:
+    description: Allow the next roll to move the stack's volumes to another node, after you copied their data.
+    args: { stack: *stack }
+    confirm: Services that move start with whatever their volumes hold on the new node.
+    run: windlass-stacks moved "$stack"
+
+# Volumes and images stay.
+remove:
+  - stop: windlass-stacks
+  - label: unschedule jobs
+    run: sh timers.sh
+  - label: remove this node's services
+    run: sh remove.sh {{ node.name }}

@@ -1,0 +1,1 @@
+"""Runs Compose stacks in Docker Swarm, node by node."""

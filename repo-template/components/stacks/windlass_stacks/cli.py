@@ -1,0 +1,94 @@
+"""The command line, for the component's actions, gates, units and tasks."""
+
+import argparse
+import fcntl
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+
+from . import deploy, docker, drain, instances, jobs, queries, volumes
+from .definitions import load, load_all
+from .docker import DockerError
+from .errors import StepError
+from .spec import STACK
+
+STEPS = {"prepare": deploy.prepare, "switch": deploy.switch, "prune": deploy.prune}
+
+
+def _parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="windlass-stacks")
+    verbs = parser.add_subparsers(dest="verb", required=True)
+    for verb in (*STEPS, "check", "drain", "undrain"):
+        verbs.add_parser(verb)
+    of_stack = {verb: verbs.add_parser(verb) for verb in ("status", "digests", "moved", "logs", "exec", "restart", "job")}
+    for verb, subparser in of_stack.items():
+        subparser.add_argument("stack")
+        if verb in ("logs", "exec", "restart", "job"):
+            subparser.add_argument("service")
+    of_stack["status"].add_argument("--local", action="store_true", help="only what is bound to this node")
+    of_stack["logs"].add_argument("-n", "--tail", type=int, default=100)
+    of_stack["logs"].add_argument("-f", "--follow", action="store_true")
+    of_stack["exec"].add_argument("words", nargs=argparse.REMAINDER)
+    of_stack["job"].add_argument("--timer", action="store_true")
+    return parser
+
+
+@contextmanager
+def _exclusive() -> Iterator[None]:
+    """A roll and a restart would open each other's ports."""
+    with open("/run/windlass-stacks.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def _drain_node() -> None:
+    with suppress(DockerError):
+        for service in (service for stack in load_all() for service in stack.services):
+            if service.kind == "published" and service.may_run_here:
+                instances.await_peer(service)
+    drain.drain(docker.find("containers/json", label=STACK))
+
+
+def _run(arguments: argparse.Namespace) -> int:
+    match arguments.verb:
+        case "status":
+            return queries.status(load(arguments.stack), arguments.local)
+        case "logs":
+            queries.logs(load(arguments.stack), arguments.service, max(arguments.tail, 1), arguments.follow)
+        case "exec":
+            queries.execute(load(arguments.stack), arguments.service, arguments.words)
+        case "digests":
+            queries.digests(load(arguments.stack))
+        case "job":
+            jobs.trigger(load(arguments.stack).select(arguments.service)[0], arguments.timer)
+        case "moved":
+            print(f"Forgot where {volumes.forget(arguments.stack)} volumes of {arguments.stack} are. Now run `windlass retry`.")
+        case "restart":
+            with _exclusive():
+                stack = load(arguments.stack)
+                for service in stack.select(arguments.service):
+                    deploy.restart(stack, service)
+        case "check":
+            load_all()
+        case "drain":
+            _drain_node()
+        case "undrain":
+            drain.refuse_connections([])
+        case step:
+            with _exclusive():
+                STEPS[step](load_all())
+    return 0
+
+
+def main(words: list[str]) -> int:
+    try:
+        return _run(_parser().parse_args(words))
+    except StepError as error:
+        sys.stdout.flush()
+        print(*(f"  | {line}" for line in error.output), f"error: {error}", sep="\n", file=sys.stderr)
+        return error.status
+    except OSError as error:
+        print(f"error: {error}", file=sys.stderr)
+        return 1
+    except KeyboardInterrupt:
+        return 130

@@ -1,0 +1,129 @@
+"""What Windlass rendered for this node."""
+
+import json
+import re
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from urllib.parse import quote
+
+from .docker import Json
+from .errors import StepError
+
+FOLDER = Path("/etc/windlass/stacks")
+# In rendered texts `$$` is a dollar sign and `${name}` a secret.
+REFERENCE = re.compile(r"\$\$|\$\{([^}]+)\}")
+# Shorter values would mask ordinary words in logs.
+SHORTEST_MASKED = 4
+
+
+def read(name: str) -> Json:
+    content: Json = json.loads((FOLDER / name).read_text(encoding="utf-8"))
+    return content
+
+
+@cache
+def node() -> Json:
+    return read("node.json")
+
+
+@dataclass(frozen=True)
+class Service:
+    stack: str
+    # As `windlass check` normalised it; docs/compose.md lists the keys.
+    compose: Json
+    secrets: dict[str, str]
+    # The writer policy of the stack's database, if it has one.
+    writer: str
+
+    def __str__(self) -> str:
+        return f"{self.stack}: {self.name} ({short_image(self.compose['image'])})"
+
+    @property
+    def name(self) -> str:
+        return str(self.compose["name"])
+
+    @property
+    def kind(self) -> str:
+        return str(self.compose["kind"])
+
+    @property
+    def nodes(self) -> list[str]:
+        return list(self.compose["nodes"])
+
+    @property
+    def may_run_here(self) -> bool:
+        return node()["name"] in self.nodes
+
+    @property
+    def is_bound(self) -> bool:
+        """Whether each of its nodes has a Swarm service of its own."""
+        return self.kind == "published" or (self.kind == "internal" and self.compose["pinned"])
+
+    def swarm_name(self, node_name: str) -> str:
+        return f"{self.stack}_{self.name}" + (f"_{node_name}" if self.is_bound else "")
+
+    def expand(self, text: str) -> str:
+        return REFERENCE.sub(lambda found: self.secrets[found[1]] if found[1] else "$", text)
+
+    def mask(self, text: str) -> str:
+        for name, value in sorted(self.secrets.items(), key=lambda item: -len(item[1])):
+            for part in (*value.splitlines(), quote(value, safe="")):
+                if len(part) >= SHORTEST_MASKED:
+                    text = text.replace(part, f"${{{name}}}")
+        return text
+
+
+@dataclass(frozen=True)
+class Stack:
+    name: str
+    # Dependencies come before the services that need them.
+    services: list[Service]
+
+    @property
+    def home(self) -> str | None:
+        """The only node that runs any of it. Such a stack changes in that node's turn alone."""
+        names = {name for service in self.services for name in service.nodes}
+        return names.pop() if len(names) == 1 else None
+
+    def select(self, name: str) -> list[Service]:
+        """The service of that name, or all without one."""
+        found = [service for service in self.services if name in ("", service.name)]
+        if name and not found:
+            raise StepError(f"{self.name} has no service {name!r}; it has {', '.join(s.name for s in self.services)}")
+        return found
+
+
+def stack_names() -> list[str]:
+    return sorted(path.parent.name for path in FOLDER.glob("*/stack.json"))
+
+
+def load(name: str) -> Stack:
+    if name not in stack_names():
+        raise StepError(f"there is no stack {name!r}; there are: {', '.join(stack_names()) or 'none'}")
+    stack = read(f"{name}/stack.json")
+    services = [
+        Service(name, read(f"{name}/services/{service}.json"), _secrets(name, service), stack["writer"])
+        for service in stack["order"]
+    ]
+    return Stack(name, services)
+
+
+def load_all() -> list[Stack]:
+    return [load(name) for name in stack_names()]
+
+
+def _secrets(stack: str, service: str) -> dict[str, str]:
+    file = read(f"{stack}/secrets/{service}.json")
+    # A secret that was typed or piped in ends with a line break that is no part of it.
+    named = {name: value.removesuffix("\n") if value.count("\n") == 1 else value for name, value in file["named"]}
+    return named | dict(file["private"])
+
+
+def short_image(image: str) -> str:
+    return image.split("@")[0].rsplit("/", 1)[-1]
+
+
+def version_of(image: str) -> str:
+    _, _, tag = short_image(image).partition(":")
+    return tag or image.rpartition(":")[2][:12]

@@ -1,0 +1,99 @@
+"""Docker's Engine API. Unlike `docker stack deploy` it is the same on Debian 12 and 13, and drops no key."""
+
+import http.client
+import json
+import socket
+import struct
+from collections.abc import Iterator, Mapping
+from typing import Any
+from urllib.parse import urlencode
+
+from .errors import StepError
+
+Json = dict[str, Any]
+SOCKET = "/run/docker.sock"
+
+
+class DockerError(StepError):
+    """`code` is the HTTP status, or 0 if Docker did not answer."""
+
+    def __init__(self, message: str, code: int = 0) -> None:
+        super().__init__(f"Docker: {message}")
+        self.code = code
+
+
+class _Connection(http.client.HTTPConnection):
+    def connect(self) -> None:
+        self.sock = socket.socket(socket.AF_UNIX)
+        self.sock.settimeout(self.timeout)
+        self.sock.connect(SOCKET)
+
+
+def request(
+    method: str,
+    path: str,
+    query: Mapping[str, object] | None = None,
+    body: Json | None = None,
+    login: str = "",
+    timeout: float | None = 30,
+) -> http.client.HTTPResponse:
+    # Without a version in the path, the daemon uses its own.
+    target = f"{path}?{urlencode(query)}" if query else path
+    headers = {"Content-Type": "application/json"}
+    if login:
+        headers["X-Registry-Auth"] = login
+    connection = _Connection("docker", timeout=timeout)
+    try:
+        connection.request(method, target, json.dumps(body) if body else None, headers)
+        response = connection.getresponse()
+        if response.status < 400:
+            return response
+        text = response.read().decode(errors="replace")
+    except (OSError, http.client.HTTPException) as error:
+        raise DockerError(f"no answer at {SOCKET}: {error}") from error
+    message = json.loads(text)["message"] if text.startswith("{") else text
+    raise DockerError(message.split("desc = ")[-1].strip(), response.status)
+
+
+def call(method: str, path: str, query: Mapping[str, object] | None = None, body: Json | None = None, login: str = "") -> Json:
+    answer: Json = json.loads(request(method, path, query, body, login).read() or "{}")
+    return answer
+
+
+def find(kind: str, **filters: str) -> list[Json]:
+    query = {"filters": json.dumps({name: [value] for name, value in filters.items()})}
+    found: list[Json] = json.load(request("GET", f"/{kind}", query))
+    return found
+
+
+def inspect(path: str) -> Json | None:
+    try:
+        return call("GET", path)
+    except DockerError as error:
+        if error.code != 404:
+            raise
+        return None
+
+
+def remove_unused(path: str) -> bool:
+    """Returns whether it is gone: Docker refuses to remove what is in use."""
+    try:
+        request("DELETE", path).read()
+    except DockerError as error:
+        return error.code == 404
+    return True
+
+
+def log_lines(task: Json, tail: int, follow: bool = False) -> Iterator[tuple[str, str]]:
+    """Time and text of each line of a task, on whichever node it ran."""
+    query = {"stdout": 1, "stderr": 1, "timestamps": 1, "tail": tail, "follow": int(follow)}
+    stream = request("GET", f"/tasks/{task['ID']}/logs", query, timeout=None if follow else 10)
+    chunks = iter(stream) if task["Spec"]["ContainerSpec"].get("TTY") else _frames(stream)
+    for chunk in chunks:
+        time, _, text = chunk.decode(errors="replace").partition(" ")
+        yield time, text.rstrip("\r\n")
+
+
+def _frames(stream: http.client.HTTPResponse) -> Iterator[bytes]:
+    while len(header := stream.read(8)) == 8:
+        yield stream.read(struct.unpack(">4xI", header)[0])

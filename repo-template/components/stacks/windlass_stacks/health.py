@@ -1,0 +1,59 @@
+"""Probes one instance as its sites define it. Through the edge, other nodes would answer in its place."""
+
+import http.client
+import ssl
+from functools import cache
+
+from .definitions import Service, node, read
+from .docker import Json
+
+# Connections from this address pass a port that is being drained.
+PROBE_SOURCE = "127.0.0.2"
+TIMEOUT = 5
+
+
+@cache
+def _sites() -> list[Json]:
+    return list(read("sites.json")["sites"])
+
+
+def sites_of(service: Service) -> list[Json]:
+    ports = {port["published"] for port in service.compose["ports"] if port["protocol"] == "tcp"}
+    return [site for site in _sites() if site["port"] in ports and site["scheme"] != "h2c"]
+
+
+def problem(service: Service, node_name: str = "", while_drained: bool = False) -> str | None:
+    """Why the instance on that node, by default this one, is not healthy."""
+    for site in sites_of(service):
+        address = dict(site["servers"]).get(node_name) if node_name not in ("", node()["name"]) else "127.0.0.1"
+        if not address:
+            continue
+        try:
+            status = _get(site, address, (PROBE_SOURCE, 0) if while_drained else None)
+        except (OSError, http.client.HTTPException) as error:
+            return f"does not answer {site['path']} on port {site['port']} ({error})"
+        ranges = [str(entry).split("-") for entry in site["status"]]
+        if not any(int(bounds[0]) <= status <= int(bounds[-1]) for bounds in ranges):
+            return f"answers {site['path']} with {status}"
+    return None
+
+
+def _get(site: Json, address: str, source: tuple[str, int] | None) -> int:
+    connection = http.client.HTTPConnection(address, site["port"], TIMEOUT, source)
+    headers = {"Host": site["host"], "User-Agent": "windlass-check"}
+    if site["forwarded_https"]:
+        headers["X-Forwarded-Proto"] = "https"
+    try:
+        connection.connect()
+        if site["scheme"] == "https":
+            # The edge does not verify an application's certificate either.
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            connection.sock = context.wrap_socket(connection.sock, server_hostname=site["host"])
+        connection.request("GET", site["path"], headers=headers)
+        response = connection.getresponse()
+        # Hanging up early makes many servers log a traceback, which would bury the real one.
+        response.read(1 << 20)
+        return response.status
+    finally:
+        connection.close()

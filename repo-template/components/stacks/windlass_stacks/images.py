@@ -1,0 +1,120 @@
+"""Pins tags to digests, pulls images, and keeps those that a rollback needs."""
+
+import base64
+import json
+import os
+from pathlib import Path
+
+from . import docker, records
+from .definitions import Service, Stack, node, read
+from .docker import DockerError, Json
+from .errors import RetryLater
+
+# Survives the loss of the swarm. `pins`: tag to digest. `history`: for each stack the image lists of its last releases.
+STATE = Path("/var/lib/windlass-stacks/images.json")
+HUB = {"docker.io", "index.docker.io", "registry-1.docker.io"}
+# The longest silence of a pull.
+PULL_TIMEOUT = 300
+
+
+def _state() -> Json:
+    try:
+        state: Json = json.loads(STATE.read_text())
+    except (FileNotFoundError, ValueError):
+        return {"pins": {}, "history": {}}
+    return state
+
+
+def _save(state: Json) -> None:
+    STATE.parent.mkdir(parents=True, exist_ok=True)
+    temporary = STATE.with_suffix(".new")
+    with temporary.open("w") as file:
+        json.dump(state, file)
+        file.flush()
+        os.fsync(file.fileno())
+    temporary.replace(STATE)
+
+
+def login_for(image: str) -> str:
+    first, slash, _ = image.partition("/")
+    host = first if slash and ("." in first or ":" in first or first == "localhost") else "docker.io"
+    for address, user, password in read("logins.json")["logins"]:
+        if address == host or {address, host} <= HUB:
+            login = {"serveraddress": host, "username": user, "password": password.removesuffix("\n")}
+            return base64.urlsafe_b64encode(json.dumps(login).encode()).decode()
+    return ""
+
+
+def _without_tag(reference: str) -> str:
+    name, _, digest = reference.partition("@")
+    if ":" in name.rsplit("/", 1)[-1]:
+        name = name.rpartition(":")[0]
+    return f"{name}@{digest}"
+
+
+def registry_digest(image: str) -> str:
+    """What the tag means at this moment."""
+    return str(docker.call("GET", f"/distribution/{image}/json", login=login_for(image))["Descriptor"]["digest"])
+
+
+def _pull(reference: str) -> str:
+    print(f"pulling {reference}", flush=True)
+    digest = ""
+    query = {"fromImage": _without_tag(reference) if "@" in reference else reference}
+    for line in docker.request("POST", "/images/create", query, login=login_for(reference), timeout=PULL_TIMEOUT):
+        event = json.loads(line)
+        if "error" in event:
+            raise DockerError(event["error"])
+        if event.get("status", "").startswith("Digest: "):
+            digest = event["status"].removeprefix("Digest: ")
+    return digest
+
+
+def resolve(service: Service) -> str:
+    """The image with the digest that its tag had at its first use; pulled, if the service may run here."""
+    image: str = service.compose["image"]
+    state = _state()
+    recorded = image.partition("@")[2] or records.get("image", image)
+    digest = recorded or state["pins"].get(image)
+    try:
+        if not digest:
+            digest = (_pull(image) if service.may_run_here else "") or registry_digest(image)
+        reference = f"{image.partition('@')[0]}@{digest}"
+        if service.may_run_here and not docker.inspect(f"/images/{_without_tag(reference)}/json"):
+            _pull(reference)
+    except (DockerError, OSError) as error:
+        raise RetryLater(f"{service.stack}: the image {image} cannot be pulled: {error}") from error
+    if not recorded:
+        records.put("image", image, digest, service.stack)
+    if state["pins"].get(image) != digest:
+        state["pins"][image] = digest
+        _save(state)
+    return reference
+
+
+def retain(stacks: list[Stack], is_rollback: bool) -> None:
+    """Notes what runs now, and removes our images that no recent release uses."""
+    state = _state()
+    current = {stack.name: sorted({service.compose["image"] for service in stack.services}) for stack in stacks}
+    for name in {*current, *state["history"]}:
+        history: list[list[str]] = state["history"].get(name, [])
+        images = current.get(name, [])
+        # A release that failed must not push a good one out. A removed stack ages with every release.
+        if history[:1] != [images] or not images:
+            history = [images, *(history[1:] if is_rollback else history)]
+        state["history"][name] = history[: node()["vars"]["keep"] + 1]
+    state["history"] = {name: history for name, history in state["history"].items() if any(history)}
+    wanted = {image for history in state["history"].values() for images in history for image in images}
+    for image, digest in [] if is_rollback else list(state["pins"].items()):
+        if image not in wanted and _remove(image, digest, {state["pins"].get(other) for other in wanted}):
+            del state["pins"][image]
+    _save(state)
+
+
+def _remove(image: str, digest: str, wanted_digests: set[str | None]) -> bool:
+    # Removing a repository's last tag removes its digests too, and with them an image that another tag was pinned to.
+    if digest in wanted_digests:
+        return False
+    names = [image.partition("@")[0], _without_tag(f"{image.partition('@')[0]}@{digest}")]
+    results = [docker.remove_unused(f"/images/{name}") for name in names[1 if "@" in image else 0 :]]
+    return all(results)

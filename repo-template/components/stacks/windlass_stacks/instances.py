@@ -1,0 +1,59 @@
+"""Replaces this node's instance of a published service while the other nodes serve."""
+
+import time
+
+from . import docker, drain, health, services
+from .definitions import Service, node
+from .docker import Json
+from .spec import SERVICE, STACK
+
+# Seconds. The change may be the repair of the other instances, so it does not wait for them without end.
+PEER_PATIENCE = 45
+
+
+def containers(service: Service) -> list[Json]:
+    """Those that run on this node. Docker lists them without quorum too."""
+    found = docker.find("containers/json", label=f"{STACK}={service.stack}")
+    return [container for container in found if container["Labels"].get(SERVICE) == service.name]
+
+
+def _peers(service: Service) -> dict[str, Json]:
+    ready = services.ready_nodes().values()
+    found = {
+        name: services.deployed(service.swarm_name(name)) for name in service.nodes if name != node()["name"] and name in ready
+    }
+    return {name: existing for name, existing in found.items() if existing}
+
+
+def _healthy_peers(service: Service, peers: dict[str, Json]) -> int:
+    return sum(bool(services.running(existing)) and not health.problem(service, name) for name, existing in peers.items())
+
+
+def await_peer(service: Service) -> int:
+    """Waits while this is the only healthy instance of several. Returns how many others are healthy."""
+    peers = _peers(service)
+    healthy = _healthy_peers(service, peers)
+    if healthy or not peers or not containers(service) or health.problem(service):
+        return healthy
+    deadline = time.monotonic() + PEER_PATIENCE
+    while not (healthy := _healthy_peers(service, peers)):
+        if time.monotonic() > deadline:
+            print(f"{service} has no other healthy instance, and is down while this one restarts", flush=True)
+            return 0
+        time.sleep(1)
+    time.sleep(node()["vars"]["notice"])
+    return healthy
+
+
+def replace(service: Service, spec: Json, existing: Json | None) -> None:
+    """After a failure the port stays closed, so that no visitor reaches the broken instance before the rollback."""
+    others = await_peer(service)
+    ports = [port["published"] for port in service.compose["ports"] if port["protocol"] == "tcp"]
+    drain.drain(containers(service), ports)
+    services.apply(spec, existing)
+    probe = (lambda: health.problem(service, while_drained=True)) if health.sites_of(service) else None
+    services.await_healthy(service, spec["Name"], existing is None, probe)
+    drain.refuse_connections([])
+    if others == 1 and existing:
+        # The only other instance may be next: the edges must see this one first.
+        time.sleep(node()["vars"]["notice"])

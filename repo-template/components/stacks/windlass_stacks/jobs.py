@@ -1,0 +1,123 @@
+"""Services that run to their end: migrations once for each version, and scheduled jobs."""
+
+import json
+import time
+from datetime import UTC, datetime
+
+from . import docker, records, services
+from .definitions import Service, node
+from .docker import DockerError, Json
+from .errors import RetryLater, StepError
+from .spec import DIGEST, on_node
+
+# Labels of a scheduled job's service: the minute of its last start, and how that run ended.
+SLOT, RESULT = "windlass.slot", "windlass.result"
+
+
+def is_running(existing: Json) -> bool:
+    replicas = existing["Spec"]["Mode"].get("Replicated", {}).get("Replicas")
+    is_job = existing["Spec"]["TaskTemplate"]["RestartPolicy"]["Condition"] == "none"
+    return bool(is_job and replicas) and not any(task["Status"]["State"] in services.ENDED for task in services.tasks(existing))
+
+
+def await_end(name: str) -> Json:
+    """The task, once it has ended, or has not even started by the deadline. A running job is never interrupted."""
+    existing = docker.call("GET", f"/services/{name}")
+    deadline = time.monotonic() + node()["vars"]["deadline"]
+    while True:
+        task = (services.tasks(existing) or [{"Status": {"State": "pending"}}])[0]
+        state = task["Status"]["State"]
+        if state in services.ENDED or (state == "pending" and time.monotonic() > deadline):
+            return task
+        if task.get("DesiredState") == "shutdown" and task.get("NodeID") not in services.ready_nodes():
+            return task | {"Status": {"State": "orphaned", "Err": "its node went down"}}
+        time.sleep(services.POLL)
+
+
+def run_once(service: Service, spec: Json) -> None:
+    digest = spec["Labels"][DIGEST]
+    if records.get("job", digest):
+        return
+    existing = services.deployed(spec["Name"])
+    # An interrupted roll leaves its job running.
+    if existing and is_running(existing):
+        await_end(spec["Name"])
+    is_done = existing and services.is_current(existing, spec) and await_end(spec["Name"])["Status"]["State"] == "complete"
+    if not is_done:
+        print(f"running {service}", flush=True)
+        if service.may_run_here:
+            spec["TaskTemplate"]["Placement"]["Constraints"] = on_node(node()["name"])
+        services.apply(spec, existing)
+    task = await_end(spec["Name"])
+    error = None if task["Status"]["State"] == "complete" else services.failure(service, task, services.describe(task))
+    if not error:
+        records.put("job", digest, "done", service.stack)
+    # Swarm could run it again when a node is replaced.
+    docker.remove_unused(f"/services/{spec['Name']}")
+    if error:
+        raise error
+
+
+def schedule(service: Service, spec: Json, is_rollback: bool) -> None:
+    """The service waits with no replica, so every node's timer starts the current version."""
+    existing = services.deployed(spec["Name"])
+    if services.is_current(existing, spec):
+        return
+    if existing and is_running(existing) and not is_rollback:
+        raise RetryLater(f"{service} is running, and is updated when it has finished")
+    services.apply(spec, existing)
+
+
+def _update(existing: Json, replicas: int, labels: dict[str, str]) -> None:
+    spec = existing["Spec"]
+    spec["Mode"]["Replicated"]["Replicas"] = replicas
+    spec["Labels"] |= labels
+    spec["TaskTemplate"]["ForceUpdate"] = spec["TaskTemplate"].get("ForceUpdate", 0) + replicas
+    docker.call("POST", f"/services/{existing['ID']}/update", {"version": existing["Version"]["Index"]}, spec)
+
+
+def trigger(service: Service, by_timer: bool) -> None:
+    """All nodes' timers call this. Swarm accepts one update of a version, so exactly one of them starts the job."""
+    name = service.swarm_name("")
+    slot = str(round(time.time() / 60)) if by_timer else f"manual-{time.time_ns()}"
+    while True:
+        existing = services.deployed(name)
+        if service.kind != "scheduled" or not existing:
+            raise StepError(f"{service} is not deployed as a scheduled job")
+        if existing["Spec"]["Labels"].get(SLOT) == slot:
+            return
+        if is_running(existing):
+            raise StepError(f"{service} is still running, so this run is skipped")
+        try:
+            _update(existing, 1, {SLOT: slot})
+            break
+        except DockerError:
+            if docker.call("GET", f"/services/{name}")["Version"] == existing["Version"]:
+                raise
+    task = await_end(name)
+    outcome = services.failure(service, task, services.describe(task))
+    has_failed = task["Status"]["State"] != "complete"
+    result = {
+        "time": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S}",
+        "error": str(outcome) if has_failed else "",
+        "lines": outcome.output,
+    }
+    _record(name, result)
+    if has_failed:
+        raise outcome
+    print(*outcome.output, sep="\n")
+
+
+def _record(name: str, result: Json) -> None:
+    for attempts_left in reversed(range(5)):
+        try:
+            return _update(docker.call("GET", f"/services/{name}"), 0, {RESULT: json.dumps(result)})
+        except DockerError:
+            if not attempts_left:
+                raise
+            time.sleep(1)
+
+
+def last_result(existing: Json) -> Json:
+    result: Json = json.loads(existing["Spec"]["Labels"].get(RESULT, '{"time": "", "error": "", "lines": []}'))
+    return result

@@ -1,0 +1,143 @@
+"""Updates one Swarm service and follows its tasks: Docker reports success whatever becomes of them."""
+
+import time
+from collections.abc import Callable
+from contextlib import suppress
+
+from . import docker, images
+from .definitions import Service, node
+from .docker import DockerError, Json
+from .errors import StepError
+from .spec import DIGEST, NODE
+
+ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
+POLL = 0.2
+# Seconds for which a container that nothing can probe must stay up.
+SETTLE = 3
+# After so many crashes an update has failed. A new service may crash until the deadline, while what it needs starts.
+CRASHES = 2
+LOG_LINES = 12
+
+
+def deployed(name: str) -> Json | None:
+    found = docker.inspect(f"/services/{name}")
+    # Docker also matches the beginning of an id.
+    return found if found and found["Spec"]["Name"] == name else None
+
+
+def is_current(existing: Json | None, spec: Json) -> bool:
+    if not existing or existing["Spec"]["Labels"].get(DIGEST) != spec["Labels"][DIGEST]:
+        return False
+    # What people most often change by hand.
+    have, want = (side["TaskTemplate"]["ContainerSpec"] for side in (existing["Spec"], spec))
+    return bool(have["Image"].endswith(want["Image"].partition("@")[2]) and have.get("Env") == want["Env"])
+
+
+def apply(spec: Json, existing: Json | None) -> None:
+    """Replaces all its tasks. The counter `ForceUpdate` tells the new ones from the old."""
+    login = images.login_for(spec["TaskTemplate"]["ContainerSpec"]["Image"])
+    if existing and existing["Spec"]["Mode"].keys() != spec["Mode"].keys():
+        remove(existing)
+        existing = None
+    if not existing:
+        docker.call("POST", "/services/create", body=spec, login=login)
+        return
+    for attempts_left in reversed(range(5)):
+        fresh = docker.call("GET", f"/services/{existing['ID']}")
+        task = spec["TaskTemplate"] | {"ForceUpdate": fresh["Spec"]["TaskTemplate"].get("ForceUpdate", 0) + 1}
+        try:
+            docker.call(
+                "POST",
+                f"/services/{fresh['ID']}/update",
+                {"version": fresh["Version"]["Index"]},
+                spec | {"TaskTemplate": task},
+                login,
+            )
+        except DockerError:
+            # Swarm writes the progress of an earlier update into the service, which changes its version.
+            if not attempts_left or docker.call("GET", f"/services/{fresh['ID']}")["Version"] == fresh["Version"]:
+                raise
+        else:
+            return
+
+
+def remove(existing: Json) -> None:
+    """Waits for its containers on this node, which hold ports and volumes."""
+    print(f"removing {existing['Spec']['Name']}", flush=True)
+    docker.remove_unused(f"/services/{existing['ID']}")
+    deadline = time.monotonic() + node()["vars"]["deadline"]
+    while docker.find("containers/json", label=f"com.docker.swarm.service.id={existing['ID']}") and time.monotonic() < deadline:
+        time.sleep(POLL)
+
+
+def tasks(existing: Json) -> list[Json]:
+    """Those of the current specification, the oldest first."""
+    counter = existing["Spec"]["TaskTemplate"].get("ForceUpdate", 0)
+    found = [task for task in docker.find("tasks", service=existing["ID"]) if task["Spec"].get("ForceUpdate", 0) == counter]
+    return sorted(found, key=lambda task: task["CreatedAt"])
+
+
+def running(existing: Json) -> list[Json]:
+    """Swarm counts a task with a health check as running once the check passes."""
+    return [task for task in tasks(existing) if task["Status"]["State"] == task["DesiredState"] == "running"]
+
+
+def ready_nodes() -> dict[str, str]:
+    """Names by id."""
+    members = [member for member in docker.find("nodes") if member["Status"]["State"] == "ready"]
+    return {member["ID"]: member["Description"]["Engine"].get("Labels", {}).get(NODE, "") for member in members}
+
+
+def wanted(service: Service, existing: Json) -> int:
+    mode = existing["Spec"]["Mode"]
+    return int(mode["Replicated"]["Replicas"]) if "Replicated" in mode else len({*service.nodes} & {*ready_nodes().values()})
+
+
+def describe(task: Json) -> str:
+    status = task["Status"]
+    code = status.get("ContainerStatus", {}).get("ExitCode", 0)
+    if status["State"] == "complete" or (
+        status["State"] == "failed" and "non-zero exit" in status.get("Err", "") and "unhealthy" not in status["Err"]
+    ):
+        return f"exited with status {code}"
+    return f"is {status['State']}" + (f": {status['Err']}" if status.get("Err") else "")
+
+
+def last_lines(service: Service, task: Json) -> list[str]:
+    lines: list[tuple[str, str]] = []
+    if task["Status"].get("ContainerStatus", {}).get("ContainerID"):
+        with suppress(DockerError, OSError):
+            lines.extend(docker.log_lines(task, LOG_LINES))
+    return [service.mask(text)[:300] for _, text in sorted(lines, key=lambda line: line[0]) if text.strip()]
+
+
+def failure(service: Service, task: Json | None, reason: str) -> StepError:
+    lines = last_lines(service, task) if task else []
+    return StepError(service.mask(f"{service} {reason}") + (f": {lines[-1].strip()}" if lines else ""), lines)
+
+
+def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[], str | None] | None = None) -> None:
+    """`probe` returns what is wrong with the instance."""
+    existing = docker.call("GET", f"/services/{name}")
+    count = wanted(service, existing)
+    check = service.compose.get("healthcheck", {})
+    patience = (node()["vars"]["deadline"] + check.get("start_period", 0) / 1000) * max(count, 1)
+    deadline = time.monotonic() + patience
+    stable: tuple[list[str], float] = ([], 0)
+    ended: dict[str, Json] = {}
+    while True:
+        current = tasks(existing)
+        ended |= {task["ID"]: task for task in current if task["Status"]["State"] in ENDED}
+        up = [task for task in current if task["Status"]["State"] == task["DesiredState"] == "running"]
+        ids = [task["ID"] for task in up]
+        stable = stable if stable[0] == ids else (ids, time.monotonic())
+        problem = probe() if probe and len(up) >= count else None
+        if len(up) >= count and not problem and (probe or not up or time.monotonic() - stable[1] >= SETTLE):
+            return
+        is_late = time.monotonic() > deadline
+        if is_late and problem:
+            raise failure(service, up[-1], problem)
+        if is_late or (len(ended) >= CRASHES and not is_new):
+            task = next(reversed([*current, *ended.values()]), None)
+            raise failure(service, task, describe(task) if task else f"has not started after {patience:.0f} s")
+        time.sleep(POLL)

@@ -1,0 +1,223 @@
+"""Translates a service into Swarm's specification, and creates the networks and files that it refers to."""
+
+import base64
+import json
+import re
+import subprocess
+from functools import cache
+
+from . import docker, records
+from .definitions import Service, node
+from .docker import Json
+from .errors import StepError
+
+STACK, SERVICE, NODE, DIGEST = "windlass.stack", "windlass.service", "windlass.node", "windlass.digest"
+# Makes `docker stack ls` and Portainer group the services.
+NAMESPACE = "com.docker.stack.namespace"
+MILLISECOND = 1_000_000
+SECOND = 1000 * MILLISECOND
+# Swarm expands Go templates in the environment. Only its documented placeholders are left to it.
+STRAY_BRACES = re.compile(r"\{\{(?!\s*\.(?:Node|Service|Task)\.[\w.]+\s*\}\})")
+SAME_VALUE = {
+    "user": "User",
+    "working_dir": "Dir",
+    "hostname": "Hostname",
+    "stop_signal": "StopSignal",
+    "init": "Init",
+    "read_only": "ReadOnly",
+    "tty": "TTY",
+    "stdin_open": "OpenStdin",
+    "group_add": "Groups",
+    "sysctls": "Sysctls",
+}
+
+
+def build(service: Service, image: str, node_name: str) -> Json:
+    """`node_name` is the node of a bound service; others ignore it."""
+    compose = service.compose
+    labels = {STACK: service.stack, SERVICE: service.name, NAMESPACE: service.stack}
+    task: Json = {
+        "ContainerSpec": _container(service, image, labels, node_name),
+        "Networks": [_network(service, network) for network in compose["networks"]],
+        "Resources": {"Limits": _resources(compose["limits"]), "Reservations": _resources(compose["reservations"])},
+        "RestartPolicy": {"Condition": "none" if service.kind in ("job", "scheduled") else "any", "Delay": 2 * SECOND},
+        "Placement": {"Constraints": _constraints(service, node_name)},
+    }
+    if "logging" in compose:
+        task["LogDriver"] = {"Name": compose["logging"].get("driver", "local"), "Options": compose["logging"]["options"]}
+    ports = [
+        {"Protocol": port["protocol"], "TargetPort": port["target"], "PublishedPort": port["published"], "PublishMode": "host"}
+        for port in ([] if uses_host_network(service) else compose["ports"])
+    ]
+    spec: Json = {
+        "Name": service.swarm_name(node_name),
+        "Labels": labels | ({NODE: node_name} if service.is_bound else {}),
+        "TaskTemplate": task,
+        "Mode": _mode(service),
+        # Virtual IPs need IPVS, which the kernels of some VPSs lack.
+        "EndpointSpec": {"Mode": "dnsrr", "Ports": ports},
+        "UpdateConfig": {"Parallelism": 1, "Order": "stop-first", "FailureAction": "pause", "Monitor": 5 * SECOND},
+    }
+    if spec["Mode"].get("Replicated", {}).get("Replicas", 2) > 1:
+        spec["UpdateConfig"]["Delay"] = 3 * SECOND
+    spec["Labels"][DIGEST] = records.digest(spec)
+    return spec
+
+
+def uses_host_network(service: Service) -> bool:
+    return any(network["name"] == "host" for network in service.compose["networks"])
+
+
+def on_node(node_name: str) -> list[str]:
+    return [f"engine.labels.{NODE}=={node_name}"]
+
+
+def _constraints(service: Service, node_name: str) -> list[str]:
+    if service.is_bound:
+        return on_node(node_name)
+    if service.compose["pinned"]:
+        return on_node(service.nodes[0])
+    return [f"engine.labels.{NODE}!={other}" for other in node()["members"] if other not in service.nodes]
+
+
+def _mode(service: Service) -> Json:
+    if service.kind != "internal":
+        return {"Replicated": {"Replicas": 0 if service.kind == "scheduled" else 1}}
+    return {"Global": {}} if service.compose["global"] else {"Replicated": {"Replicas": service.compose["replicas"]}}
+
+
+def _resources(values: Json) -> Json:
+    scales = {"memory": ("MemoryBytes", 1), "cpus": ("NanoCPUs", MILLISECOND), "pids": ("Pids", 1)}
+    return {key: values[name] * scale for name, (key, scale) in scales.items() if name in values}
+
+
+def _container(service: Service, image: str, labels: dict[str, str], node_name: str) -> Json:
+    compose = service.compose
+    environment = {key: STRAY_BRACES.sub('{{"{{"}}', service.expand(value)) for key, value in compose["environment"].items()}
+    environment.setdefault("WINDLASS_NODE", node_name if service.is_bound else _node_name_template())
+    container: Json = {key: compose[name] for name, key in SAME_VALUE.items() if name in compose}
+    container |= {
+        "Image": image,
+        "Labels": {key: service.expand(value) for key, value in compose["labels"].items()} | labels,
+        "Env": [f"{key}={value}" for key, value in sorted(environment.items())],
+        "Hosts": _hosts(service),
+        "DNSConfig": {"Nameservers": compose["dns"], "Search": compose["dns_search"], "Options": compose["dns_opt"]},
+        "CapabilityAdd": [_capability(name) for name in compose["cap_add"]],
+        "CapabilityDrop": [_capability(name) for name in compose["cap_drop"]],
+        "Ulimits": [{"Name": limit["name"], "Soft": limit["soft"], "Hard": limit["hard"]} for limit in compose["ulimits"]],
+        "Mounts": [_mount(mount) for mount in compose["mounts"]],
+        "StopGracePeriod": compose.get("stop_grace_period", 10_000) * MILLISECOND,
+    }
+    for name, key in (("entrypoint", "Command"), ("command", "Args")):
+        if name in compose:
+            container[key] = [service.expand(word) for word in compose[name]]
+    if compose.get("entrypoint") == []:
+        # Swarm takes an empty entrypoint for none; the command then replaces the image's.
+        container["Command"] = container.pop("Args", [])
+    if compose["no_new_privileges"]:
+        container["Privileges"] = {"NoNewPrivileges": True}
+    if service.kind in ("job", "scheduled"):
+        container["Healthcheck"] = {"Test": ["NONE"]}
+    elif "healthcheck" in compose:
+        container["Healthcheck"] = _healthcheck(service, compose["healthcheck"])
+    _add_files(service, container)
+    return container
+
+
+def _capability(name: str) -> str:
+    name = name.upper()
+    return name if name == "ALL" or name.startswith("CAP_") else f"CAP_{name}"
+
+
+def _hosts(service: Service) -> list[str]:
+    hosts = [f"{entry['address']} {entry['host']}" for entry in service.compose["extra_hosts"]]
+    if service.writer:
+        hosts.append(f"{node()['db_hosts'][service.writer]} db")
+    return hosts
+
+
+def _healthcheck(service: Service, check: Json) -> Json:
+    times = {"interval": "Interval", "timeout": "Timeout", "start_period": "StartPeriod"}
+    result: Json = {key: check[name] * MILLISECOND for name, key in times.items() if name in check}
+    return result | {"Test": [service.expand(word) for word in check.get("test", [])], "Retries": check.get("retries", 0)}
+
+
+def _node_name_template() -> str:
+    """A template that Swarm expands to the name of the task's node, which need not be its host name."""
+    cases = ""
+    for member in sorted(docker.find("nodes"), key=lambda member: member["ID"]):
+        description = member.get("Description", {})
+        name = description.get("Engine", {}).get("Labels", {}).get(NODE)
+        if name and name != description["Hostname"]:
+            cases += f'{{{{{"else if" if cases else "if"} eq .Node.ID "{member["ID"]}"}}}}{name}'
+    return f"{cases}{{{{else}}}}{{{{.Node.Hostname}}}}{{{{end}}}}" if cases else "{{.Node.Hostname}}"
+
+
+def shared_path(mount: Json) -> str:
+    return f"{node()['shared_folder']}/{mount['source']}"
+
+
+def _mount(mount: Json) -> Json:
+    result: Json = {"Target": mount["target"], "ReadOnly": mount.get("read_only", False)}
+    if mount["type"] == "tmpfs":
+        return result | {"Type": "tmpfs", "TmpfsOptions": {"SizeBytes": mount.get("size", 0), "Mode": mount.get("mode", 0)}}
+    if mount["type"] == "bind":
+        return result | {"Type": "bind", "Source": mount["source"]}
+    options: Json = {"NoCopy": mount["nocopy"]}
+    source = mount["source"]
+    if mount["type"] == "shared":
+        # Unlike a bind mount, a volume gets its first content and its owner from the image.
+        options["DriverConfig"] = {"Name": "local", "Options": {"type": "none", "o": "bind", "device": shared_path(mount)}}
+        source = "shared." + source.replace("/", ".")
+    elif mount["options"] or "driver" in mount:
+        options["DriverConfig"] = {"Name": mount.get("driver", "local"), "Options": mount["options"]}
+    return result | {"Type": "volume", "Source": source, "VolumeOptions": options}
+
+
+def _add_files(service: Service, container: Json) -> None:
+    for file in service.compose["files"]:
+        data = base64.b64decode(file["base64"]) if "base64" in file else service.expand(file["text"]).encode()
+        if not data:
+            # Swarm stores no empty file.
+            container["Mounts"].append({"Type": "bind", "Source": "/dev/null", "Target": file["target"], "ReadOnly": True})
+            continue
+        kind = "Secret" if file["secret"] or "${" in file.get("text", "").replace("$$", "") else "Config"
+        encoded = base64.b64encode(data).decode()
+        name = f"{service.stack[:40]}_{records.digest([service.stack, encoded])}"
+        found = docker.inspect(f"/{kind.lower()}s/{name}")
+        body = {"Name": name, "Labels": {STACK: service.stack}, "Data": encoded}
+        stored = found or docker.call("POST", f"/{kind.lower()}s/create", body=body)
+        target = {"Name": file["target"], "UID": file["uid"], "GID": file["gid"], "Mode": file["mode"]}
+        container.setdefault(f"{kind}s", []).append({f"{kind}ID": stored["ID"], f"{kind}Name": name, "File": target})
+
+
+def _network(service: Service, network: Json) -> Json:
+    name = network["name"]
+    if name == "host":
+        return {"Target": name}
+    found = [candidate for candidate in docker.find("networks", name=name) if candidate["Name"] == name]
+    if not found:
+        body = {
+            "Name": name,
+            "CheckDuplicate": True,
+            "Driver": "overlay",
+            "Attachable": True,
+            "Internal": network["internal"],
+            "Labels": {STACK: service.stack},
+            "Options": {"com.docker.network.driver.mtu": str(_mesh_mtu())},
+        }
+        docker.call("POST", "/networks/create", body=body)
+    elif found[0]["Scope"] != "swarm":
+        raise StepError(f"{service.stack}: this node has a local network called {name}; remove it, or use another name")
+    elif found[0]["Internal"] != network["internal"] and (found[0]["Labels"] or {}).get(STACK) == service.stack:
+        raise StepError(f"{service.stack}: Docker cannot change `internal` of the network {name}; give the network a new name")
+    return {"Target": name, "Aliases": network["aliases"]}
+
+
+@cache
+def _mesh_mtu() -> int:
+    """Of the interface that carries the overlay. Docker subtracts VXLAN's header itself."""
+    query = ["ip", "-json", "address", "show", "to", records.swarm()["NodeAddr"]]
+    links = json.loads(subprocess.run(query, capture_output=True, check=True).stdout)
+    # On loopback the swarm has one node, and may later grow over a mesh.
+    return min([1500, *(link["mtu"] if link["ifname"] != "lo" else 1400 for link in links if link)])
