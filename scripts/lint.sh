@@ -15,6 +15,8 @@ echo "lint: shell scripts"
     # Installed scripts have no suffix. Templates are not shell until they are rendered.
     git grep -nE '^#!.*[/ ](ba|da)?sh( |$)' -- ':!*.tera' | sed -n 's/:1:#!.*//p'
 } | sort -u | xargs -d '\n' shellcheck
+echo "lint: Python"
+scripts/lint-python.sh
 if command -v docker-compose >/dev/null; then
     echo "lint: compose file"
     (cd docker && docker-compose config --quiet)

@@ -34,7 +34,7 @@ test)
     ;;
 demo) groups="build libraries check lab outside authority" ;;
 lab) groups="build lab" ;;
-bench) groups="build check lab outside broker python" ;;
+bench) groups="build check secrets lab outside authority broker python" ;;
 image) groups="$everything image" ;;
 package) groups="build lab package" ;;
 packers) cargo_tool deb 3.8.0; cargo_tool cyclonedx 0.5.10; exit ;;
@@ -71,7 +71,7 @@ group clock "to let clocks jump" faketime
 group mail "to test against a mail server" python3-aiosmtpd
 group page "to look at the page of a preview" chromium-headless-shell
 group monitoring "to check metrics, alert rules and dashboards" prometheus
-group scripts "to check the scripts" shellcheck
+group scripts "to check the scripts" shellcheck python3-venv
 group python "to run pyinfra and Ansible" python3-venv
 group package "to build the package and a repository for its trial" dpkg-dev
 group image "to build the image and to read the compose file" podman runc docker-compose

@@ -495,6 +495,44 @@ suites:
       - worker/core/src/members/
       - worker/src/members/
 
+  - name: applications
+    image: stack
+    debian_13: true
+    needs: [authority]
+    tests:
+      - "windlass-tests::applications applications::releases::"
+    inputs:
+      - repo-template/components/databases/
+      - repo-template/components/db-proxy/
+      - repo-template/components/stacks/
+      - tests/src/applications/
+      - tests/tests/applications
+
+  - name: applications-recovery
+    image: stack
+    debian_13: true
+    needs: [authority]
+    tests:
+      - "windlass-tests::applications applications::recovery::"
+    inputs:
+      - repo-template/components/gluster/
+      - repo-template/components/stacks/
+      - repo-template/components/swarm/
+      - tests/lab/images/
+      - tests/src/applications/
+      - tests/tests/applications
+
+  - name: applications-one-node
+    image: stack
+    debian_13: true
+    needs: [authority]
+    tests:
+      - "windlass-tests::applications applications::one_node::"
+    inputs:
+      - repo-template/components/stacks/
+      - tests/src/applications/
+      - tests/tests/applications
+
   - name: consul
     image: members
     debian_13: true

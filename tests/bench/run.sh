@@ -9,7 +9,7 @@ cache=${WINDLASS_LAB_CACHE:-/var/cache/windlass-lab}
 recipe=tests/bench/requirements.txt
 
 # If all of them are 0, no machine is booted.
-if [ "${BENCH_ROUNDS:-1}${BENCH_PUSH_ROUNDS:-1}${BENCH_PREVIEW_ROUNDS:-1}${BENCH_VIEW_ROUNDS:-1}" != 0000 ]; then
+if [ "${BENCH_ROUNDS:-1}${BENCH_PUSH_ROUNDS:-1}${BENCH_PREVIEW_ROUNDS:-1}${BENCH_VIEW_ROUNDS:-1}${BENCH_TAG_ROUNDS:-1}" != 00000 ]; then
     tests/lab/preflight.sh "make bench"
 fi
 scripts/setup.sh bench
@@ -25,6 +25,7 @@ fi
 
 if [ "$(id -u)" = 0 ]; then
     tests/lab/base/build.sh core >/dev/null
+    if [ "${BENCH_TAG_ROUNDS:-1}" != 0 ]; then tests/lab/base/build.sh stack >/dev/null; fi
 fi
 scripts/cargo.sh build --release --package windlass --package windlass-tests --bin windlass --bin bench
 exec "$target/release/bench" run --venv "$venv" --windlass "$target/release/windlass" \

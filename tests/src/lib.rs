@@ -17,6 +17,7 @@
 //!
 //! Its suite in `tests/suites.yaml` runs it as root, and reports it as skipped otherwise.
 
+pub mod applications;
 #[cfg(feature = "bench")]
 pub mod bench;
 pub mod broker;

@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::hooks::Hooks;
 use super::idle::Idle;
 use super::machine::Machine;
+use super::new_tag::NewTag;
 use super::numbers::{Spread, shown};
 use super::previews::Previews;
 use super::pushes::Pushes;
@@ -23,6 +24,7 @@ pub struct Report {
     pub idle: Option<Idle>,
     pub hooks: Option<Hooks>,
     pub pushes: Option<Pushes>,
+    pub new_tag: Option<NewTag>,
     pub previews: Option<Previews>,
     pub views: Option<Views>,
     /// Parts that could not be measured, and why.
@@ -53,6 +55,15 @@ pub fn markdown(report: &Report) -> String {
             "From `git push` to the first node that is changed: {} through the embedded queue, {} through RabbitMQ.\n",
             around(embedded),
             around(amqp)
+        );
+    }
+    if let Some(measured) = &report.new_tag {
+        _ = writeln!(
+            text,
+            "A new tag on three nodes: {}. `docker service update`: {}; × {:.1}.\n",
+            around(&measured.windlass),
+            around(&measured.docker),
+            measured.ratio
         );
     }
     if let Some(measured) = &report.previews {

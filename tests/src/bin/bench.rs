@@ -7,8 +7,8 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::{Args, Parser, Subcommand};
 use windlass_tests::bench::{
-    Machine, Report, Tool, Workspace, compare, hooks, idle, markdown, measure_here, previews,
-    pushes, scales, views,
+    Machine, Report, Tool, Workspace, compare, hooks, idle, markdown, measure_here, new_tag,
+    previews, pushes, scales, views,
 };
 use windlass_tests::lab::{Lab, LabSpec};
 
@@ -44,6 +44,9 @@ struct Run {
     /// How often a push is followed to the first node, through each queue; 0: leave it out.
     #[arg(long, default_value_t = 3, env = "BENCH_PUSH_ROUNDS")]
     push_rounds: usize,
+    /// How often a new image tag is rolled out, beside `docker service update`; 0: leave it out.
+    #[arg(long, default_value_t = 3, env = "BENCH_TAG_ROUNDS")]
+    tag_rounds: usize,
     /// How many requests are opened until their comment says what merging would do; 0: leave it out.
     #[arg(long, default_value_t = 5, env = "BENCH_PREVIEW_ROUNDS")]
     preview_rounds: usize,
@@ -95,6 +98,7 @@ fn measure(run: &Run) -> Result<()> {
         idle: None,
         hooks: None,
         pushes: None,
+        new_tag: None,
         previews: None,
         views: None,
         missing: Vec::new(),
@@ -117,10 +121,29 @@ fn measure(run: &Run) -> Result<()> {
             .missing
             .push(format!("the tools on the lab's nodes: {error:#}"));
     }
+    through_a_worker(run, &mut report);
+    report.machine.finished();
+    write(&run.json, &serde_json::to_string_pretty(&report)?)?;
+    println!("{}", markdown(&report));
+    eprintln!(
+        "bench: {} has all figures, {} what the tools said",
+        run.json.display(),
+        run.logs.display()
+    );
+    Ok(())
+}
+
+fn through_a_worker(run: &Run, report: &mut Report) {
     if run.push_rounds > 0 {
         match Lab::boot(&LabSpec::default()).and_then(|lab| pushes(&lab, run.push_rounds)) {
             Ok(pushes) => report.pushes = Some(pushes),
             Err(error) => report.missing.push(format!("pushes: {error:#}")),
+        }
+    }
+    if run.tag_rounds > 0 {
+        match new_tag(run.tag_rounds) {
+            Ok(times) => report.new_tag = Some(times),
+            Err(error) => report.missing.push(format!("a new tag: {error:#}")),
         }
     }
     if run.preview_rounds > 0 {
@@ -135,15 +158,6 @@ fn measure(run: &Run) -> Result<()> {
             Err(error) => report.missing.push(format!("the page: {error:#}")),
         }
     }
-    report.machine.finished();
-    write(&run.json, &serde_json::to_string_pretty(&report)?)?;
-    println!("{}", markdown(&report));
-    eprintln!(
-        "bench: {} has all figures, {} what the tools said",
-        run.json.display(),
-        run.logs.display()
-    );
-    Ok(())
 }
 
 fn on_nodes(run: &Run, report: &mut Report) -> Result<()> {

@@ -1,0 +1,83 @@
+//! How long a new image tag takes on three nodes: from `git push` to the worker's report, beside a
+//! bare `docker service update` of the same image with a health check. Neither soaks.
+
+use std::time::Instant;
+
+use anyhow::{Context, Result, ensure};
+use serde::Serialize;
+
+use super::numbers::{Spread, millis, shown};
+use crate::applications::Platform;
+
+const STACK: &str = "services:\n  web:\n    image: REGISTRY/shop:1\n    ports: [\"9001:8000\"]\n";
+const CREATE: &str = "docker service create --quiet --name bare --with-registry-auth --mode global \
+    --network bare --endpoint-mode dnsrr --publish mode=host,published=9100,target=8000 \
+    --health-cmd 'wget -q -O- http://127.0.0.1:8000/health' --health-interval 1s \
+    --update-monitor 1ms --env WINDLASS_NODE=bare";
+
+#[derive(Debug, Serialize)]
+pub struct NewTag {
+    pub windlass: Spread,
+    pub docker: Spread,
+    pub ratio: f64,
+}
+
+pub fn new_tag(rounds: usize) -> Result<NewTag> {
+    let platform = Platform::new(&["vps1", "vps2", "vps3", "homelab"], &[], &[])?;
+    let no_soak = "min_healthy_time: 0s";
+    platform
+        .cluster
+        .replace("cluster.yaml", "min_healthy_time: 1s", no_soak)?;
+    platform.write_stack("shop", STACK, "{ path: /health }")?;
+    platform.rolled_out("Start the shop")?;
+    platform.push_shop(&["1"])?;
+    platform.serves("1")?;
+    let (manager, registry) = (platform.lab.node("vps1"), platform.registry());
+    let password = platform
+        .home()
+        .sh("sed -n 's/^ci://p' /etc/windlass/registry/server/accounts")?;
+    std::fs::write(manager.root().join("root/password"), password)?;
+    manager.sh(&format!(
+        "set -e; docker login --username ci --password-stdin {registry} </root/password
+         docker network create --driver overlay bare; {CREATE} {registry}/shop:1"
+    ))?;
+    let (mut ours, mut bare) = (Vec::new(), Vec::new());
+    for round in 1..=rounds {
+        // A tag for each, so that both must pull.
+        let (our_tag, bare_tag) = (format!("w{round}"), format!("d{round}"));
+        platform.push_shop(&[&our_tag, &bare_tag])?;
+        let commit = platform.retag(&our_tag)?;
+        let began = Instant::now();
+        let report = platform.outcome(&commit)?;
+        let our_time = millis(began.elapsed());
+        ensure!(report.outcome == "rolled-out", "{}", report.text);
+        platform.serves(&our_tag)?;
+
+        let began = Instant::now();
+        manager.sh(&format!(
+            "docker service update --quiet --with-registry-auth --image {registry}/shop:{bare_tag} bare"
+        ))?;
+        let bare_time = millis(began.elapsed());
+        // It exits with 0 after a failed update too.
+        let served = platform
+            .lab
+            .node("vps3")
+            .sh("curl -s http://127.0.0.1:9100/")?;
+        ensure!(served.starts_with(&bare_tag), "{served}");
+        eprintln!(
+            "bench: new tag {round}: {} beside {}",
+            shown(our_time),
+            shown(bare_time)
+        );
+        ours.push(our_time);
+        bare.push(bare_time);
+    }
+    let (windlass, docker) = Spread::of(&ours)
+        .zip(Spread::of(&bare))
+        .context("no rounds")?;
+    Ok(NewTag {
+        ratio: windlass.median / docker.median,
+        windlass,
+        docker,
+    })
+}
