@@ -100,6 +100,7 @@ pub(super) fn derive_zone(model: &mut Model) {
     }
     let zone = Defined {
         file: Arc::clone(&parent.file),
+        secrets: Vec::new(),
         value: Arc::new(zone),
     };
     model.zones.insert(name, zone);

@@ -125,7 +125,7 @@ fn definitions(
                     findings.extend(schema.fit(&mut value, path, bytes));
                 }
                 let file = Arc::from(*path);
-                definitions.insert(name, Defined { file, value });
+                definitions.insert(name, Defined::new(file, value));
             }
             Err(errors) => findings.extend(errors),
         }

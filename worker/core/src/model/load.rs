@@ -117,10 +117,7 @@ fn cluster(
         return None;
     };
     match cache.clusters.parse(CLUSTER, bytes) {
-        Ok(value) => Some(Defined {
-            file: Arc::from(CLUSTER),
-            value,
-        }),
+        Ok(value) => Some(Defined::new(Arc::from(CLUSTER), value)),
         Err(errors) => {
             findings.extend(errors);
             None
@@ -175,13 +172,7 @@ where
                 }
             });
             match (name, value) {
-                (Ok(name), Ok(value)) => Ok((
-                    name,
-                    Defined {
-                        file: Arc::from(path),
-                        value,
-                    },
-                )),
+                (Ok(name), Ok(value)) => Ok((name, Defined::new(Arc::from(path), value))),
                 (name, value) => Err(name
                     .err()
                     .into_iter()

@@ -15,6 +15,7 @@ pub mod cluster;
 mod conflicts;
 mod crosscheck;
 mod custom_kinds;
+pub(crate) mod definition_secrets;
 pub mod definitions;
 pub mod derive;
 #[cfg(test)]
@@ -49,6 +50,8 @@ pub use cluster::{
 };
 #[doc(hidden)]
 pub use crosscheck::caa_exclusions;
+#[doc(hidden)]
+pub use definition_secrets::SecretRecipe;
 pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placement, Site, Target};
 pub(crate) use files::brought_kinds;
 pub use files::{brought_folders, is_read};
@@ -69,6 +72,8 @@ use names::{DomainName, HostName, Label};
 pub struct Defined<T> {
     pub file: Arc<str>,
     value: Arc<T>,
+    /// Only those of the repository's own kinds have any.
+    secrets: Vec<definition_secrets::NamedSecret>,
 }
 
 impl<T> Deref for Defined<T> {
@@ -79,6 +84,15 @@ impl<T> Deref for Defined<T> {
 }
 
 impl<T> Defined<T> {
+    pub(crate) fn new(file: Arc<str>, value: Arc<T>) -> Self {
+        let secrets = Vec::new();
+        Self {
+            file,
+            value,
+            secrets,
+        }
+    }
+
     /// The place of a value in the definition's file.
     pub fn place<V>(&self, value: &At<V>) -> Location {
         value.location(&self.file)

@@ -60,6 +60,7 @@ pub(super) fn derive_certificates(model: &mut Model) -> Vec<NameClash> {
             .collect();
         let certificate = derived.entry(own.clone()).or_insert_with(|| Defined {
             file: Arc::clone(&site.file),
+            secrets: Vec::new(),
             value: Arc::new(Certificate {
                 names: Vec::new(),
                 acme: Some(Ordered::default()),
