@@ -24,6 +24,8 @@ mod tree;
 mod typed;
 mod within;
 mod words;
+#[cfg(feature = "json-schema")]
+mod written;
 
 pub use at::At;
 pub use nearest::{did_you_mean, nearest};
@@ -33,6 +35,8 @@ pub(crate) use tree::{locate_key, single_values};
 pub(crate) use typed::ascii_name;
 pub(crate) use typed::may_have_password;
 pub(crate) use within::within;
+#[cfg(feature = "json-schema")]
+pub(crate) use written::WrittenValues;
 
 use crate::finding::Findings;
 use crate::snapshot::as_text;

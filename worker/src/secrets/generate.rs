@@ -15,6 +15,17 @@ use windlass_core::secrets::SecretText;
 /// What PKCS #8 has before the 32 bytes of an X25519 key (RFC 8410).
 const X25519: &[u8] = b"\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x6e\x04\x22\x04\x20";
 
+/// 32 letters and digits, each equally likely.
+pub(crate) fn password() -> anyhow::Result<SecretText> {
+    const LENGTH: usize = 32;
+    let mut text = String::new();
+    while text.len() < LENGTH {
+        let drawn = random()?.map(|byte| char::from(byte & 0x7f));
+        text.extend(drawn.into_iter().filter(char::is_ascii_alphanumeric));
+    }
+    Ok(SecretText::new(&text[..LENGTH]))
+}
+
 /// A new secret. `name` is the subject of a certificate.
 pub fn secret(kind: KeyKind, name: &str) -> anyhow::Result<SecretText> {
     let text = match kind {

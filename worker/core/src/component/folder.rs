@@ -1,6 +1,6 @@
 //! One component with the files of its folder.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::format::Component;
@@ -8,6 +8,7 @@ use super::secret_entry::SecretEntry;
 use super::variables::VarTypes;
 use crate::finding::Location;
 use crate::ids::{ComponentName, Digest, NodeName};
+use crate::model::clauses::{Clause, single_path};
 use crate::model::{Defined, Model, Node};
 use crate::yaml::At;
 
@@ -22,6 +23,8 @@ pub struct Folder {
     pub(crate) digest: Digest,
     /// The defaults in `definition` have the normal form of these.
     pub(crate) var_types: VarTypes,
+    /// The secrets with `make: password`, for which `KeyKind` has only `Random`.
+    pub(crate) passwords: BTreeSet<String>,
 }
 
 impl Folder {
@@ -31,6 +34,33 @@ impl Folder {
 
     pub fn place<T>(&self, value: &At<T>) -> Location {
         value.location(&self.file)
+    }
+
+    /// The list of one clause of an `each`, with its place where it is written without escapes.
+    pub(crate) fn clause(&self, each: &At<String>, clause: Clause<'_>) -> At<String> {
+        let mut list = each.with(clause.list.to_owned());
+        if single_path(each).is_some() {
+            return list;
+        }
+        let bytes = self.files.get("component.yaml");
+        let text = String::from_utf8_lossy(bytes.map_or(&[][..], |bytes| bytes));
+        let written = format!("{} in {}", clause.item, clause.list);
+        let lines = (1..).zip(text.lines());
+        let lines = lines.skip((each.line as usize).saturating_sub(1));
+        let found = lines.take(each.lines().count()).find_map(|(number, line)| {
+            let start = line.find(&written)? + written.len() - clause.list.len();
+            Some((number, u32::try_from(line[..start].chars().count()).ok()?))
+        });
+        if let Some((line, before)) = found {
+            (list.line, list.column) = (line, before + 1);
+        }
+        list
+    }
+
+    /// Whether the entry says `make: password`.
+    #[doc(hidden)]
+    pub fn makes_password(&self, entry: &SecretEntry) -> bool {
+        self.passwords.contains(entry.as_str())
     }
 
     /// The path in the repository of a file of this folder.

@@ -12,6 +12,7 @@ use super::offers::Offers;
 use super::secret_entry::SecretEntry;
 use crate::gates::GateEntry;
 use crate::ids::ComponentName;
+use crate::model::clauses::{self, WrittenClauses};
 use crate::yaml::At;
 
 pub use super::selector::Selector;
@@ -47,7 +48,8 @@ pub struct Component {
     #[serde(default)]
     pub packages: Vec<At<String>>,
     /// Secrets that its templates may see as `secrets.<name>`; the worker is given them as files, never by Git.
-    /// `sites.auth` and `zones.key` stand for all that definitions name there.
+    /// `sites.auth`, `zones.key` and `<kind>.<key>` stand for all that definitions name there, `offers.<list>.<key>` for
+    /// those in an offered list.
     #[serde(default)]
     pub secrets: Vec<SecretEntry>,
     /// systemd units: their last log lines explain a failure, and going back restores their state.
@@ -152,7 +154,10 @@ pub struct FileEntry {
     #[serde(default = "owner")]
     pub owner: At<String>,
     /// `zone in zones`: one file an item, which the path and the template see under that name.
+    /// A list of such clauses nests them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "clauses::read")]
+    #[schemars(with = "Option<WrittenClauses>")]
     pub each: Option<At<String>>,
     /// A template condition; where it is false there is no such file.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -7,7 +7,7 @@ use rayon::prelude::*;
 
 use super::file::ComponentFile;
 use super::folder::Folder;
-use super::{order, validate, variables};
+use super::{order, secret_entry, validate, variables};
 use crate::codes::components as codes;
 use crate::codes::definitions::NOT_TEXT;
 use crate::finding::{Finding, Findings, Location};
@@ -158,6 +158,7 @@ fn read(name: &str, files: Files) -> Result<Folder, Findings> {
             .hint(format!("write `name: {name}`, or rename the folder"))]));
     }
     let var_types = variables::declare(&file, bytes, &mut definition, &var_types)?;
+    let passwords = secret_entry::passwords(&definition.secrets, &file, bytes);
     let parts = files
         .iter()
         .flat_map(|(name, bytes)| [name.as_bytes(), bytes.as_ref()]);
@@ -168,5 +169,6 @@ fn read(name: &str, files: Files) -> Result<Folder, Findings> {
         files,
         digest,
         var_types,
+        passwords,
     })
 }

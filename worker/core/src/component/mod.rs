@@ -13,6 +13,7 @@ pub mod offers;
 mod order;
 pub mod placed_value;
 pub mod secret_entry;
+pub(crate) mod secret_sources;
 mod selector;
 pub mod test_case;
 #[cfg(test)]

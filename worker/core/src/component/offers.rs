@@ -14,6 +14,7 @@ use super::selector::Selector;
 use crate::codes::definitions as codes;
 use crate::finding::Finding;
 use crate::ids::NodeName;
+use crate::model::clauses::{self, WrittenClauses};
 use crate::model::names::Label;
 use crate::release::PortRange;
 use crate::yaml::At;
@@ -42,7 +43,10 @@ pub struct PortEntry {
     #[serde(default, rename = "for", skip_serializing_if = "Option::is_none")]
     pub to: Option<AudienceEntry>,
     /// `forward in forwards`: ports for each item, which the texts see under that name.
+    /// A list of such clauses nests them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "clauses::read")]
+    #[schemars(with = "Option<WrittenClauses>")]
     pub each: Option<At<String>>,
     /// A template condition; where it is false nothing is offered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -158,12 +162,19 @@ impl TryFrom<String> for OfferKey {
 impl TryFrom<BTreeMap<OfferKey, PlacedValue>> for OfferEntry {
     type Error = String;
     fn try_from(mut values: BTreeMap<OfferKey, PlacedValue>) -> Result<Self, String> {
-        let mut text = |key: &str| match values.remove(key) {
-            None => Ok(None),
-            Some(PlacedValue::Text(at)) => Ok(Some(at)),
-            Some(_) => Err(format!("expected a text for `{key}`")),
+        let text = |key: &str, value| match value {
+            PlacedValue::Text(at) => Ok(at),
+            _ => Err(format!("expected a text for `{key}`")),
         };
-        let (each, when) = (text("each")?, text("when")?);
+        let each = match values.remove("each") {
+            None => Vec::new(),
+            Some(PlacedValue::List(nested)) if !nested.is_empty() => nested,
+            Some(one) => vec![one],
+        };
+        let each = each.into_iter().map(|clause| text("each", clause));
+        let each = clauses::joined(&each.collect::<Result<Vec<_>, _>>()?);
+        let when = values.remove("when");
+        let when = when.map(|when| text("when", when)).transpose()?;
         Ok(Self { each, when, values })
     }
 }

@@ -1,6 +1,7 @@
 //! The secrets that a component declares, and the names under which the repository has them.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Deref;
 
@@ -8,9 +9,10 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{self, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
 
 use crate::ids::NodeName;
-use crate::yaml::At;
+use crate::yaml::{self, At};
 
 /// An entry of `secrets`: a name, or a map with `name`, `make` and `each`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,15 +57,68 @@ pub enum SecretHolder {
 /// A secret that Windlass makes, or that each node has one of.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct SecretMap {
+#[schemars(rename = "SecretMap")]
+struct SecretMap<K> {
     /// As templates name it: `secrets.<name>`, and `keys.<name>` for public halves.
     name: At<String>,
     /// What `windlass secret make` makes where it is missing.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    make: Option<KeyKind>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    make: Option<K>,
     /// Absent: one for all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     each: Option<SecretHolder>,
+}
+
+/// What `windlass secret make` makes.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "KeyKind")]
+enum WrittenKind {
+    /// 32 random bytes in base64.
+    Random,
+    /// A key for hmac-sha256, in base64.
+    Tsig,
+    /// A Curve25519 key in base64, with a public half.
+    Wireguard,
+    /// An Ed25519 key as OpenSSH stores it, with a public half.
+    Ssh,
+    /// An RSA key of 3072 bits as PEM, with a public half.
+    Rsa,
+    /// A self-signed certificate and its key as PEM; the public half is the certificate.
+    X509,
+    /// 32 letters and digits.
+    Password,
+}
+
+impl WrittenKind {
+    const fn kind(self) -> KeyKind {
+        match self {
+            Self::Random | Self::Password => KeyKind::Random,
+            Self::Tsig => KeyKind::Tsig,
+            Self::Wireguard => KeyKind::Wireguard,
+            Self::Ssh => KeyKind::Ssh,
+            Self::Rsa => KeyKind::Rsa,
+            Self::X509 => KeyKind::X509,
+        }
+    }
+}
+
+/// The names of the entries with `make: password`. `KeyKind` cannot get a variant without breaking
+/// its users, so the file is read again for them.
+pub(super) fn passwords(entries: &[SecretEntry], file: &str, bytes: &[u8]) -> BTreeSet<String> {
+    let is_random = |entry: &SecretEntry| entry.make == Some(KeyKind::Random);
+    if !entries.iter().any(is_random) {
+        return BTreeSet::new();
+    }
+    let document: Value = yaml::parse(file, bytes).unwrap_or_default();
+    let written = match &document["secrets"] {
+        Value::Array(written) => written.as_slice(),
+        one => std::slice::from_ref(one),
+    };
+    let passwords = written.iter().filter(|entry| entry["make"] == "password");
+    passwords
+        .filter_map(|entry| Some(entry["name"].as_str()?.to_owned()))
+        .collect()
 }
 
 impl SecretEntry {
@@ -101,7 +156,7 @@ impl Deref for SecretEntry {
 
 enum Written {
     Name(String),
-    Map(SecretMap),
+    Map(SecretMap<WrittenKind>),
 }
 
 impl<'de> Deserialize<'de> for Written {
@@ -129,7 +184,7 @@ impl<'de> Deserialize<'de> for SecretEntry {
         let place = written.with(());
         let (name, make, each) = match written.value {
             Written::Name(name) => (place.with(name), None, None),
-            Written::Map(map) => (map.name, map.make, map.each),
+            Written::Map(map) => (map.name, map.make.map(WrittenKind::kind), map.each),
         };
         Ok(Self { name, make, each })
     }
@@ -153,6 +208,6 @@ impl JsonSchema for SecretEntry {
         "SecretEntry".into()
     }
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        json_schema!({ "anyOf": [{ "type": "string" }, generator.subschema_for::<SecretMap>()] })
+        json_schema!({ "anyOf": [{ "type": "string" }, generator.subschema_for::<SecretMap<WrittenKind>>()] })
     }
 }

@@ -2,7 +2,7 @@
 //! it names exists, and every choice is made exactly once. Such mistakes would otherwise fail on a
 //! node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 
 use globset::GlobBuilder;
@@ -14,10 +14,11 @@ use super::format::FileEntry;
 use super::offers::{OfferEntry, Offers, PORTS, port_range};
 use super::placed_value::PlacedValue;
 use super::secret_entry::SecretEntry;
+use super::secret_sources::is_source;
 use crate::codes::components as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::gates::GateEntry;
-use crate::model::SECRET_KEYS;
+use crate::model::clauses::Clause;
 use crate::model::scalars::OneOrMany;
 use crate::yaml::{At, nearest};
 
@@ -35,8 +36,6 @@ static SECRET: LazyLock<Option<Regex>> =
 static MODE: LazyLock<Option<Regex>> = LazyLock::new(|| pattern(r"\A0[0-7]{3}\z"));
 static OWNER: LazyLock<Option<Regex>> =
     LazyLock::new(|| pattern(r"\A[A-Za-z_][A-Za-z0-9_.-]{0,31}:[A-Za-z_][A-Za-z0-9_.-]{0,31}\z"));
-static EACH: LazyLock<Option<Regex>> =
-    LazyLock::new(|| pattern(r"\A[a-z_][a-z0-9_]* in [a-z_][A-Za-z0-9_]*(\.[A-Za-z0-9_-]+)*\z"));
 
 pub(super) fn folder(folder: &Folder) -> Findings {
     let mut view = View {
@@ -60,7 +59,7 @@ pub(super) fn folder(folder: &Folder) -> Findings {
         }
     }
     let named = own.secrets.iter();
-    for secret in named.filter(|own| !own.is_plain() || !SECRET_KEYS.contains(&own.as_str())) {
+    for secret in named.filter(|own| !own.is_plain() || !is_source(own)) {
         view.matches(
             secret,
             &SECRET,
@@ -100,7 +99,8 @@ pub(super) fn secrets_agree(folders: &[Arc<Folder>]) -> Findings {
             let known = first.entry(entry.as_str()).or_insert((folder, entry));
             let (other_folder, other) = *known;
             let makes = entry.make.zip(other.make);
-            if entry.each != other.each || makes.is_some_and(|(one, two)| one != two) {
+            let is_alike = folder.makes_password(entry) == other_folder.makes_password(other);
+            if entry.each != other.each || makes.is_some_and(|(one, two)| one != two || !is_alike) {
                 let message = format!("the secret `{}` is declared in two ways", entry.name);
                 let finding = Finding::error(codes::BAD_COMPONENT_VALUE, message)
                     .at(folder.place(entry))
@@ -192,12 +192,18 @@ impl View<'_> {
     }
 
     fn each(&mut self, each: Option<&At<String>>) {
-        if let Some(each) = each {
-            self.matches(
-                each,
-                &EACH,
-                "of the form `zone in zones` or `user in vars.users`",
-            );
+        let Some(each) = each else { return };
+        let mut names = BTreeSet::new();
+        for line in each.split('\n') {
+            let shown: String = line.chars().take(80).collect();
+            let message = match Clause::parse(line) {
+                Some(clause) if names.insert(clause.item) => continue,
+                Some(clause) => format!("two clauses name their item `{}`", clause.item),
+                None => {
+                    format!("{shown:?} is not of the form `zone in zones` or `user in vars.users`")
+                }
+            };
+            self.bad(each, message, "correct the value");
         }
     }
 

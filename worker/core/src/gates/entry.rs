@@ -12,6 +12,7 @@ use super::tcp::TcpGate;
 use super::tls::TlsGate;
 use crate::finding::{Finding, Location};
 use crate::gate::GateScope;
+use crate::model::clauses::{self, WrittenClauses};
 use crate::model::scalars::Seconds;
 use crate::yaml::At;
 
@@ -53,7 +54,10 @@ pub struct GateEntry {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<At<String>>,
     /// `other in members`: one gate an item. One about another node counts once that node had its turn.
+    /// A list of such clauses nests them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "clauses::read")]
+    #[schemars(with = "Option<WrittenClauses>")]
     pub each: Option<At<String>>,
     /// Its name in reports; may hold template expressions. Absent: what it asks.
     #[serde(default, skip_serializing_if = "Option::is_none")]

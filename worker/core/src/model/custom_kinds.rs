@@ -120,12 +120,12 @@ fn definitions(
             }
         };
         match cache.own.parse(path, bytes) {
-            Ok(mut value) => {
+            Ok(value) => {
+                let mut definition = Defined::new(Arc::from(*path), value);
                 if let Some(schema) = schema {
-                    findings.extend(schema.fit(&mut value, path, bytes));
+                    findings.extend(schema.fit(&mut definition, bytes));
                 }
-                let file = Arc::from(*path);
-                definitions.insert(name, Defined::new(file, value));
+                definitions.insert(name, definition);
             }
             Err(errors) => findings.extend(errors),
         }

@@ -12,7 +12,7 @@ use crate::snapshot::Snapshot;
 
 /// What `windlass secret make` makes for a definition.
 #[doc(hidden)]
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SecretRecipe {
     /// 32 letters and digits, which fit into a URL.
     Password,
@@ -27,6 +27,18 @@ pub(crate) struct NamedSecret {
     pub(crate) name: String,
     pub(crate) at: Location,
     pub(crate) make: Option<SecretRecipe>,
+}
+
+impl NamedSecret {
+    /// Whether its field begins with these keys. `*` stands for any one.
+    pub(super) fn is_below(&self, pattern: &str) -> bool {
+        let mut keys = self.field.split('.');
+        let mut wanted = pattern.split('.');
+        wanted.all(|wanted| {
+            keys.next()
+                .is_some_and(|key| wanted == "*" || wanted == key)
+        })
+    }
 }
 
 impl Defined<Value> {

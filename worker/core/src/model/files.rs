@@ -165,7 +165,7 @@ pub fn brought_folders(snapshot: &Snapshot) -> BTreeSet<&str> {
 }
 
 /// Whether no component may bring a kind of this name.
-pub(super) fn is_taken(kind: &str) -> bool {
+pub(crate) fn is_taken(kind: &str) -> bool {
     is_known(kind) || IGNORED_FOLDERS.contains(&kind) || ["", "roles", "networks"].contains(&kind)
 }
 

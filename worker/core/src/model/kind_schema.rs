@@ -5,21 +5,24 @@ use std::sync::Arc;
 use jsonschema::{PatternOptions, Validator};
 use serde_json::Value;
 
+use super::Defined;
+use super::definition_secrets::{NamedSecret, SecretRecipe};
+use super::kind_values::{drop_empty_keys, keep_untyped, read_kindly};
+use super::kind_violations::{REFERS_TO, violations};
 use super::references::References;
 use crate::codes::definitions as codes;
+use crate::encrypted_secrets::is_name;
 use crate::finding::{Finding, Location};
 use crate::snapshot::Snapshot;
-use crate::yaml;
+use crate::yaml::{self, WrittenValues};
 
-/// A schema that refuses everything must not fill the report.
-const MOST_VIOLATIONS: usize = 20;
-
-/// The keyword that says of which kind a text names a definition.
-const REFERS_TO: &str = "refers_to";
+const SECRETS: &str = "secrets";
+const MAKE: &str = "make";
 
 pub(super) struct KindSchema {
     validator: Validator,
     schema: Value,
+    names_secrets: bool,
 }
 
 impl KindSchema {
@@ -46,28 +49,99 @@ impl KindSchema {
             let message = format!("the schema is not JSON: {error}");
             broken(message, error.line(), error.column())
         })?;
-        spell_out(&mut schema, references)
+        let names_secrets = spell_out(&mut schema, references)
             .map_err(|finding| Box::new(finding.at(Location::file(path))))?;
         let validator = jsonschema::options()
             .with_pattern_options(PatternOptions::regex())
             .build(&schema)
             .map_err(|error| broken(format!("the schema cannot be used: {error}"), 0, 0))?;
-        Ok(Self { validator, schema })
+        Ok(Self {
+            validator,
+            schema,
+            names_secrets,
+        })
     }
 
-    /// Makes the value of a file fit where it can, and reports where it does not.
-    pub(super) fn fit(&self, value: &mut Arc<Value>, path: &str, bytes: &[u8]) -> Vec<Finding> {
-        let Self { validator, schema } = self;
-        if validator.is_valid(value) {
-            return Vec::new();
+    /// Makes the value of a file fit where it can, reports where it does not, and notes the secrets
+    /// that it names.
+    pub(super) fn fit(&self, definition: &mut Defined<Value>, bytes: &[u8]) -> Vec<Finding> {
+        let (validator, schema) = (&self.validator, &self.schema);
+        let file = Arc::clone(&definition.file);
+        let written = WrittenValues::new(&file, bytes);
+        let mut value = Value::clone(definition);
+        let untyped = keep_untyped(validator, &mut value, &written);
+        if !validator.is_valid(&value) {
+            read_kindly(validator, schema, &mut value, &written);
         }
-        *value = Arc::new(read_kindly(validator, schema, Value::clone(value)));
-        violations(self, path, bytes, value)
+        let mut findings = violations(validator, schema, &value, &written);
+        if self.names_secrets {
+            for secret in secrets(validator, &value, &written) {
+                match secret {
+                    Ok(secret) => definition.name_secret(secret),
+                    Err(finding) => findings.push(finding),
+                }
+            }
+        }
+        drop_empty_keys(&mut value, &untyped);
+        definition.value = Arc::new(value);
+        findings
+    }
+}
+
+/// The texts for which a part of the schema with `"refers_to": "secrets"` holds.
+fn secrets(
+    validator: &Validator,
+    value: &Value,
+    written: &WrittenValues<'_>,
+) -> Vec<Result<NamedSecret, Finding>> {
+    let evaluation = validator.evaluate(value);
+    let named = evaluation.iter_annotations().filter_map(|entry| {
+        let (rules, pointer) = (entry.annotations.value(), entry.instance_location.as_str());
+        let named = value.pointer(pointer).filter(|_| rules[REFERS_TO] == SECRETS)?;
+        if named.is_null() {
+            return None;
+        }
+        let at = written.place(pointer);
+        // Not quoted: it may be the password itself.
+        let Some(name) = named.as_str().filter(|name| is_name(name)) else {
+            let finding = Finding::error(codes::SCHEMA_VIOLATION, "this is not the name of a secret");
+            let hint = "write a name of letters, digits and `_`; `windlass secret set NAME` stores its value";
+            return Some(Err(finding.at(at).hint(hint)));
+        };
+        Some(Ok(NamedSecret {
+            field: field(value, pointer),
+            name: name.to_owned(),
+            at,
+            make: recipe(&rules[MAKE]),
+        }))
+    });
+    named.collect()
+}
+
+/// The keys of a pointer, without its indexes into lists.
+fn field(mut value: &Value, pointer: &str) -> String {
+    let mut keys = Vec::new();
+    for step in pointer.split('/').skip(1) {
+        if value.is_object() {
+            keys.push(step);
+        }
+        value = value.pointer(&format!("/{step}")).unwrap_or(value);
+    }
+    keys.join(".")
+}
+
+fn recipe(make: &Value) -> Option<SecretRecipe> {
+    match make.as_str()? {
+        "password" => Some(SecretRecipe::Password),
+        "random" => Some(SecretRecipe::Random),
+        _ => None,
     }
 }
 
 /// Gives each `refers_to` the `enum` of the names that exist, so that the validator finds the places.
-fn spell_out(schema: &mut Value, references: &References) -> Result<(), Box<Finding>> {
+/// Returns whether one refers to secrets.
+fn spell_out(schema: &mut Value, references: &References) -> Result<bool, Box<Finding>> {
+    let mut names_secrets = false;
     let mut open = vec![schema];
     while let Some(value) = open.pop() {
         let rules = match value {
@@ -78,9 +152,18 @@ fn spell_out(schema: &mut Value, references: &References) -> Result<(), Box<Find
             }
             _ => continue,
         };
-        if let Some(kind) = rules.get(REFERS_TO).and_then(Value::as_str) {
+        let kind = rules.get(REFERS_TO).and_then(Value::as_str);
+        // A repository may have a kind of its own with this name.
+        if kind == Some(SECRETS) && !references.names.contains_key(SECRETS) {
+            names_secrets = true;
+            if rules.get(MAKE).is_some_and(|make| recipe(make).is_none()) {
+                let message = format!("`{MAKE}` in a schema is `password` or `random`");
+                return Err(Box::new(Finding::error(codes::BROKEN_SCHEMA, message)));
+            }
+        } else if let Some(kind) = kind {
             let Some(names) = references.names.get(kind) else {
-                let kinds: Vec<&str> = references.names.keys().map(String::as_str).collect();
+                let kinds = references.names.keys().map(String::as_str);
+                let kinds: Vec<&str> = kinds.chain([SECRETS]).collect();
                 let message = format!("`{REFERS_TO}` names `{kind}`, and there is no such kind");
                 let finding = Finding::error(codes::BROKEN_SCHEMA, message);
                 return Err(Box::new(finding.hint(yaml::did_you_mean(kind, &kinds))));
@@ -96,75 +179,7 @@ fn spell_out(schema: &mut Value, references: &References) -> Result<(), Box<Find
         }
         open.extend(rules.values_mut());
     }
-    Ok(())
-}
-
-/// The finding for a name that does not exist, if this is the rule of a `refers_to`.
-fn unknown(schema: &Value, rule: &str, named: &Value) -> Option<Finding> {
-    let rules = schema.pointer(rule.strip_suffix("/enum")?)?;
-    let (kind, name) = (rules.get(REFERS_TO)?.as_str()?, named.as_str()?);
-    let known = rules.get("enum")?.as_array()?.iter();
-    let known: Vec<&str> = known.filter_map(Value::as_str).collect();
-    let name: String = name.chars().take(80).collect();
-    let message = format!("there is no `{name}` among the {kind}");
-    let finding = Finding::error(codes::SCHEMA_VIOLATION, message);
-    Some(finding.hint(yaml::did_you_mean(&name, &known)))
-}
-
-/// As for the built-in kinds: one value is a list of one, a whole number may stand for a text, and
-/// a list or map with nothing below its key is left out.
-fn read_kindly(validator: &Validator, schema: &Value, mut value: Value) -> Value {
-    // The item of a new list may need a change itself.
-    for _ in 0..3 {
-        let wrong_types = validator.iter_errors(&value).filter_map(|error| {
-            let rule = error.schema_path().as_str();
-            let types = schema.pointer(rule).filter(|_| rule.ends_with("/type"))?;
-            Some((error.instance_path().as_str().to_owned(), types))
-        });
-        let wrong_types: Vec<(String, &Value)> = wrong_types.collect();
-        for (pointer, types) in wrong_types {
-            adapt(&mut value, &pointer, types);
-        }
-    }
-    value
-}
-
-fn adapt(root: &mut Value, pointer: &str, types: &Value) -> Option<()> {
-    let takes = |kind: &str| {
-        let mut listed = types.as_array().into_iter().flatten();
-        types == kind || listed.any(|own| own == kind)
-    };
-    let value = root.pointer_mut(pointer)?;
-    match value {
-        Value::Null if takes("array") || takes("object") => {
-            let (above, key) = pointer.rsplit_once('/')?;
-            let key = key.replace("~1", "/").replace("~0", "~");
-            root.pointer_mut(above)?.as_object_mut()?.shift_remove(&key);
-        }
-        // `1.10` is not the text `1.1`.
-        Value::Number(number) if takes("string") && !number.is_f64() => {
-            *value = Value::from(number.to_string());
-        }
-        Value::Null | Value::Array(_) => {}
-        _ if takes("array") => *value = Value::Array(vec![value.take()]),
-        _ => {}
-    }
-    Some(())
-}
-
-fn violations(kind: &KindSchema, path: &str, bytes: &[u8], value: &Value) -> Vec<Finding> {
-    kind.validator
-        .iter_errors(value)
-        .take(MOST_VIOLATIONS)
-        .map(|error| {
-            let named = unknown(&kind.schema, error.schema_path().as_str(), error.instance());
-            let finding = named.unwrap_or_else(|| {
-                let message: String = error.to_string().chars().take(300).collect();
-                Finding::error(codes::SCHEMA_VIOLATION, message)
-            });
-            finding.at(yaml::locate(path, bytes, error.instance_path().as_str()))
-        })
-        .collect()
+    Ok(names_secrets)
 }
 
 fn number(count: usize) -> u32 {

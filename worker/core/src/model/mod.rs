@@ -11,6 +11,7 @@ pub mod acme;
 mod addresses;
 mod cache;
 pub mod challenge;
+pub(crate) mod clauses;
 pub mod cluster;
 mod conflicts;
 mod crosscheck;
@@ -26,6 +27,10 @@ mod holders;
 pub mod http_routing;
 #[cfg_attr(not(feature = "json-schema"), path = "no_kind_schema.rs")]
 mod kind_schema;
+#[cfg(feature = "json-schema")]
+mod kind_values;
+#[cfg(feature = "json-schema")]
+mod kind_violations;
 mod load;
 mod named_secrets;
 pub mod names;
@@ -53,8 +58,8 @@ pub use crosscheck::caa_exclusions;
 #[doc(hidden)]
 pub use definition_secrets::SecretRecipe;
 pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placement, Site, Target};
-pub(crate) use files::brought_kinds;
 pub use files::{brought_folders, is_read};
+pub(crate) use files::{brought_kinds, is_taken as is_taken_kind};
 pub use holders::SitesByHost;
 pub use load::{Loaded, cluster_name, load, load_cached};
 pub use named_secrets::SECRET_KEYS;

@@ -1,6 +1,9 @@
 //! The secrets that definitions name. A component sees them if its `secrets` lists their key.
 
+use std::collections::BTreeMap;
+
 use super::Model;
+use super::definition_secrets::SecretRecipe;
 use crate::finding::Location;
 use crate::yaml::At;
 
@@ -29,7 +32,32 @@ impl Model {
                 keys.map(|(zone, at)| (at.as_str(), zone.place(at)))
                     .collect()
             }
-            name => vec![(name, entry.location(file))],
+            name => match name.split_once('.') {
+                Some((kind, pattern)) => {
+                    let definitions = self.definitions.get(kind).into_iter().flatten();
+                    definitions
+                        .flat_map(|(_, definition)| &definition.secrets)
+                        .filter(|secret| secret.is_below(pattern))
+                        .map(|secret| (secret.name.as_str(), secret.at.clone()))
+                        .collect()
+                }
+                None => vec![(name, entry.location(file))],
+            },
         }
+    }
+
+    /// The secrets that definitions name where their schema has `make`.
+    #[doc(hidden)]
+    pub fn secrets_to_make(&self) -> BTreeMap<&str, SecretRecipe> {
+        let definitions = self.definitions.values().flat_map(BTreeMap::values);
+        let mut recipes = BTreeMap::new();
+        for secret in definitions.flat_map(|definition| &definition.secrets) {
+            if let Some(recipe) = secret.make {
+                // A password does wherever a random text does, but not the reverse.
+                let known = recipes.entry(secret.name.as_str()).or_insert(recipe);
+                *known = recipe.min(*known);
+            }
+        }
+        recipes
     }
 }

@@ -1,9 +1,8 @@
 //! In the place of `kind_schema`, in a build without the feature `json-schema`.
 
-use std::sync::Arc;
-
 use serde_json::Value;
 
+use super::Defined;
 use super::references::References;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Location};
@@ -23,7 +22,7 @@ impl KindSchema {
         Err(Box::new(finding.hint("build it with its default features")))
     }
 
-    pub(super) fn fit(&self, _: &mut Arc<Value>, _: &str, _: &[u8]) -> Vec<Finding> {
+    pub(super) fn fit(&self, _: &mut Defined<Value>, _: &[u8]) -> Vec<Finding> {
         match *self {}
     }
 }

@@ -91,7 +91,7 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     }
     let findings = once(findings);
     let mut bundle = Bundle::new(inputs.snapshot.commit.clone(), releases);
-    bundle.incomplete = missing(&inputs, &bundle);
+    bundle.incomplete = missing(&inputs, &bundle, &offered);
     bundle.pending = pending_hosts(&inputs);
     bundle.ports = offered.ports;
     // Freeing the values of many sites takes as long as this does.

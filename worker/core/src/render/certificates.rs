@@ -1,11 +1,13 @@
 //! Finds the certificates and secrets that a bundle needs and the worker does not have, so that no
 //! release with a stand-in is rolled.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::inputs::Inputs;
 use super::keys::missing_half;
+use super::offered::Offered;
 use crate::codes::components as codes;
+use crate::component::Folder;
 use crate::component::secret_entry::SecretEntry;
 use crate::encrypted_secrets;
 use crate::finding::Finding;
@@ -13,6 +15,8 @@ use crate::model::names::HostName;
 use crate::model::{Defined, Site};
 use crate::release::Bundle;
 use crate::secrets::RenderSecrets;
+
+const MAKE: &str = "run `windlass secret make`, and commit what it writes";
 
 /// Certificates that are being ordered. The bundle is rolled without them, because that roll sets
 /// up the route for the authority's HTTP-01 requests.
@@ -75,7 +79,7 @@ pub(super) fn pending_hosts(inputs: &Inputs<'_>) -> BTreeSet<String> {
 }
 
 /// Certificates and secrets that the bundle's components use and the worker does not have.
-pub(super) fn missing(inputs: &Inputs<'_>, bundle: &Bundle) -> Vec<Finding> {
+pub(super) fn missing(inputs: &Inputs<'_>, bundle: &Bundle, offered: &Offered) -> Vec<Finding> {
     let releases = bundle.releases.values();
     let files = || {
         releases
@@ -112,20 +116,35 @@ pub(super) fn missing(inputs: &Inputs<'_>, bundle: &Bundle) -> Vec<Finding> {
         .flat_map(|release| &release.meta.components)
         .map(|component| component.name.as_str())
         .collect();
-    for folder in inputs
-        .components
-        .iter()
-        .filter(|f| present.contains(f.name().as_str()))
-    {
-        for (secret, place) in folder.secrets(inputs.model) {
-            if !inputs.model.is_idle(secret) && !materials.secrets.contains_key(secret) {
-                let (message, hint) = unknown(secret, materials);
-                let finding = Finding::warning(codes::MATERIAL_MISSING, message);
-                let finding = finding.at(place).in_component(folder.name());
-                missing.push(finding.hint(hint));
+    let folders = inputs.components.iter();
+    let folders = folders.filter(|folder| present.contains(folder.name().as_str()));
+    missing.extend(missing_secrets(inputs, &Vec::from_iter(folders), offered));
+    missing
+}
+
+fn missing_secrets(inputs: &Inputs<'_>, folders: &[&Folder], offered: &Offered) -> Vec<Finding> {
+    let (model, materials) = (inputs.model, inputs.materials);
+    let made = model.secrets_to_make();
+    let of_components = folders.iter().flat_map(|it| it.declared_secrets(model));
+    let of_components: BTreeMap<String, &SecretEntry> = of_components.collect();
+    let (mut missing, mut seen) = (Vec::new(), BTreeSet::new());
+    for folder in folders {
+        // The component that declares an offered secret reports it.
+        let of_offers = offered.secrets(folder).map(|(name, at)| (name, at.clone()));
+        let of_offers = of_offers.filter(|(name, _)| !of_components.contains_key(*name));
+        for (secret, place) in folder.secrets(model).chain(of_offers) {
+            let is_there = model.is_idle(secret) || materials.secrets.contains_key(secret);
+            if is_there || !seen.insert((secret, place.clone())) {
+                continue;
             }
+            let (message, mut hint) = unknown(secret, materials);
+            if made.contains_key(secret) && !materials.sealed.contains(secret) {
+                MAKE.clone_into(&mut hint);
+            }
+            let finding = Finding::warning(codes::MATERIAL_MISSING, message);
+            missing.push(finding.at(place).in_component(folder.name()).hint(hint));
         }
-        for (stored, entry) in folder.declared_secrets(inputs.model) {
+        for (stored, entry) in folder.declared_secrets(model) {
             let found = declared(inputs, &stored, entry).into_iter();
             missing.extend(found.map(|it| it.at(folder.place(entry)).in_component(folder.name())));
         }
@@ -141,7 +160,7 @@ fn declared(inputs: &Inputs<'_>, stored: &str, entry: &SecretEntry) -> Option<Fi
     }
     let (message, mut hint) = unknown(stored, materials);
     if entry.make.is_some() && !materials.sealed.contains(stored) {
-        hint = "run `windlass secret make`, and commit what it writes".to_owned();
+        MAKE.clone_into(&mut hint);
     }
     Some(Finding::warning(codes::MATERIAL_MISSING, message).hint(hint))
 }

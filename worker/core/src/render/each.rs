@@ -2,70 +2,193 @@
 
 use std::sync::Arc;
 
-use tera::Value;
 use tera::value::Key;
+use tera::{Context, Value};
 
-use super::context::Scope;
-use super::inline_templates::split_each;
-use super::values::{self, object};
+use super::context::{Scope, context_of};
+use super::engine::Engine;
+use super::inline_templates::clause_name;
+use super::values::{self, Named, as_written, object};
 use crate::codes::components as codes;
 use crate::component::Folder;
-use crate::finding::Finding;
+use crate::finding::{Finding, Location};
 use crate::ids::Digest;
+use crate::model::clauses::{Clause, clauses};
+use crate::snapshot::Snapshot;
 use crate::yaml::At;
 
+/// Nested clauses multiply.
+const MOST_NESTED_ITEMS: usize = 100_000;
+
+#[derive(Clone)]
 pub(super) struct Item<'a> {
-    /// The name under which templates see it.
-    pub(super) name: &'a str,
-    pub(super) value: Value,
+    /// One for each clause, with the name under which templates see it.
+    pub(super) values: Vec<(&'a str, Value)>,
     pub(super) digest: Digest,
-    pub(super) files: &'a [Arc<str>],
+    pub(super) files: Vec<Arc<str>>,
+    /// The definition of one of the repository's own kinds that it is, or is a part of.
+    pub(super) definition: Option<Arc<str>>,
 }
 
-/// The items of a text such as `site in sites`.
-pub(super) fn items<'a>(
-    scope: &'a Scope,
-    folder: &Folder,
-    each: &'a At<String>,
-) -> Result<Vec<Item<'a>>, Finding> {
-    let (name, path) = split_each(each).unwrap_or_default();
-    found(scope, name, path).ok_or_else(|| {
-        let message = format!("`{path}` is not a list");
-        Finding::error(codes::TEMPLATE_FAILED, message)
-            .at(folder.place(each))
-            .in_component(folder.name())
-            .hint("give `each` a list, or a map, whose items then have `key` and `value`")
-    })
-}
-
-fn found<'a>(scope: &'a Scope, name: &'a str, path: &str) -> Option<Vec<Item<'a>>> {
-    let mut parts = path.split('.');
-    let root = scope.get(parts.next()?)?;
-    let mut value = &root.value;
-    for part in parts {
-        value = value.as_map()?.get(&Key::Str(part))?;
-    }
-    if let Some(values) = value.as_array() {
-        let is_root = !path.contains('.');
-        let own = |index: usize| root.items.get(index).filter(|_| is_root);
-        let known = |index: usize| root.item_digests().get(index).filter(|_| is_root);
-        let items = values.iter().enumerate().map(|(index, value)| Item {
-            name,
-            value: value.clone(),
-            digest: known(index).map_or_else(|| values::digest(value), |digest| *digest),
-            files: own(index).unwrap_or(&root.files),
-        });
-        return Some(items.collect());
-    }
-    let pairs = value.as_map()?.iter().map(|(key, value)| {
-        let pair = object([("key", key.as_value()), ("value", value.clone())]);
-        let value = Value::from(pair);
-        Item {
-            name,
-            digest: values::digest(&value),
-            value,
-            files: &root.files,
+impl Item<'_> {
+    pub(super) fn add_to(&self, context: &mut Context) {
+        for (name, value) in &self.values {
+            context.insert_value((*name).to_owned(), value.clone());
         }
-    });
-    Some(pairs.collect())
+    }
+
+    /// A template's `throw` refuses the definition. Any other failure is the template's.
+    pub(super) fn blame(&self, snapshot: &Snapshot, finding: Finding) -> Finding {
+        let (Some(definition), Some(at)) = (&self.definition, finding.at.clone()) else {
+            return finding;
+        };
+        let definition = Location::file(&**definition);
+        if is_throw(snapshot, &at) {
+            finding.at(definition).related(at, "refused here")
+        } else if at.file == definition.file {
+            finding
+        } else {
+            finding.related(definition, "for this definition")
+        }
+    }
+
+    fn value(&self, name: &str) -> Option<&Value> {
+        let mut values = self.values.iter();
+        values.find_map(|(item, value)| (*item == name).then_some(value))
+    }
+}
+
+fn is_throw(snapshot: &Snapshot, at: &Location) -> bool {
+    let text = String::from_utf8_lossy(snapshot.file(&at.file).unwrap_or_default());
+    let line = text.lines().nth((at.line as usize).saturating_sub(1));
+    let rest = line.unwrap_or_default().chars();
+    let rest: String = rest.skip((at.column as usize).saturating_sub(1)).collect();
+    rest.starts_with("throw(")
+}
+
+pub(super) struct EachLoop<'a> {
+    pub(super) scope: &'a Scope,
+    pub(super) folder: &'a Folder,
+    pub(super) engine: &'a Engine,
+    pub(super) snapshot: &'a Snapshot,
+}
+
+impl EachLoop<'_> {
+    /// `entry`: how the names of the entry's templates begin.
+    pub(super) fn items<'e>(
+        &self,
+        entry: &str,
+        each: &'e At<String>,
+    ) -> Result<Vec<Item<'e>>, Finding> {
+        let mut items = vec![Item {
+            values: Vec::new(),
+            digest: Digest::of(&[]),
+            files: Vec::new(),
+            definition: None,
+        }];
+        for (depth, clause) in clauses(each).enumerate() {
+            let template = clause_name(entry, depth);
+            let mut inner = Vec::new();
+            for outer in &items {
+                let list = self.list(&template, clause, outer);
+                let found = list.and_then(|list| {
+                    let found = self.within(outer, clause, &template, &list);
+                    found.ok_or_else(|| self.no_list(each, clause))
+                });
+                inner.extend(found.map_err(|finding| {
+                    let finding = finding.in_component(self.folder.name());
+                    outer.blame(self.snapshot, finding)
+                })?);
+                if depth > 0 && inner.len() > MOST_NESTED_ITEMS {
+                    let message = format!("`each` has more than {MOST_NESTED_ITEMS} items");
+                    let finding = Finding::error(codes::TOO_LARGE, message);
+                    return Err(finding.at(self.folder.place(each)));
+                }
+            }
+            items = inner;
+        }
+        Ok(items)
+    }
+
+    /// None where a path leads nowhere.
+    fn list(&self, template: &str, clause: Clause<'_>, outer: &Item<'_>) -> Result<Value, Finding> {
+        if clause.is_path() {
+            let shared = || self.scope.get(clause.root()).map(|named| &named.value);
+            let root = outer.value(clause.root()).or_else(shared);
+            let mut keys = clause.list.split('.').skip(1);
+            let found = root
+                .and_then(|root| keys.try_fold(root, |at, key| at.as_map()?.get(&Key::Str(key))));
+            return Ok(found.cloned().unwrap_or_else(Value::none));
+        }
+        let mut context = context_of(self.scope);
+        outer.add_to(&mut context);
+        let json = self.engine.render(template, &context)?;
+        Ok(as_written(&serde_json::from_str(&json).unwrap_or_default()))
+    }
+
+    fn within<'e>(
+        &self,
+        outer: &Item<'e>,
+        clause: Clause<'e>,
+        template: &str,
+        list: &Value,
+    ) -> Option<Vec<Item<'e>>> {
+        let named = |name: &str| self.scope.get(name).filter(|_| outer.value(name).is_none());
+        let root = named(clause.root());
+        let others = self.engine.uses(template);
+        let others = others
+            .filter(|name| *name != clause.root())
+            .filter_map(named);
+        let mut around = outer.clone();
+        for other in others {
+            around.files.extend(other.files.iter().cloned());
+        }
+        let item = |value: Value, digest: Option<Digest>, files: &[Arc<str>]| {
+            let digest = digest.unwrap_or_else(|| values::digest(&value));
+            let parts = [&around.digest, &digest].map(|part| part.as_bytes().as_slice());
+            let mut item = around.clone();
+            item.digest = Digest::of_parts(parts);
+            item.values.push((clause.item, value));
+            item.files.extend_from_slice(files);
+            item
+        };
+        let whole = root.map_or(&[][..], |root| &root.files);
+        if let Some(values) = list.as_array() {
+            let known = root.filter(|_| clause.list == clause.root());
+            let items = values.iter().enumerate().map(|(index, value)| {
+                let digest = known.and_then(|root| root.item_digests().get(index).copied());
+                let files = known.and_then(|root| root.items.get(index));
+                item(value.clone(), digest, files.map_or(whole, |files| files))
+            });
+            return Some(items.collect());
+        }
+        let pairs = list.as_map()?.iter().map(|(key, value)| {
+            let pair = object([("key", key.as_value()), ("value", value.clone())]);
+            let Some(file) = root.and_then(|root| definition(root, clause, key)) else {
+                return item(pair.into(), None, whole);
+            };
+            let mut item = item(pair.into(), None, std::slice::from_ref(file));
+            item.definition.get_or_insert_with(|| Arc::clone(file));
+            item
+        });
+        Some(pairs.collect())
+    }
+
+    fn no_list(&self, each: &At<String>, clause: Clause<'_>) -> Finding {
+        let list = clause.list;
+        let hint = if clause.is_path() && (clause.root() == "definitions" || each.contains('\n')) {
+            format!("if it may be missing, write `{list} | default(value=[])`")
+        } else {
+            "give `each` a list, or a map, whose items then have `key` and `value`".to_owned()
+        };
+        Finding::error(codes::TEMPLATE_FAILED, format!("`{list}` is not a list"))
+            .at(self.folder.place(&self.folder.clause(each, clause)))
+            .hint(hint)
+    }
+}
+
+/// The file of the definition with this name, where the clause walks `definitions.<kind>`.
+fn definition<'a>(root: &'a Named, clause: Clause<'_>, name: &Key<'_>) -> Option<&'a Arc<str>> {
+    let (_, kind) = clause.start().split_once('.')?;
+    root.kinds.get(kind)?.get(name.as_str()?)
 }

@@ -8,10 +8,12 @@ use std::sync::Arc;
 
 use tera::{Context, ErrorKind, Tera};
 
+use super::values::Named;
 use super::{filters, gate_texts, inline_templates, offered_lists};
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::finding::{Finding, Findings, Location};
+use crate::model::clauses::Clause;
 use crate::yaml::{At, nearest, within};
 
 /// The largest file that a template may write.
@@ -67,6 +69,8 @@ struct Text {
     /// The text itself where it contains no template expression.
     plain: Option<String>,
     uses: BTreeSet<String>,
+    /// The kinds of `definitions` that it names; `None`: perhaps all.
+    kinds: Option<BTreeSet<String>>,
 }
 
 #[derive(Debug)]
@@ -77,7 +81,23 @@ struct Origin {
     written: Arc<[u8]>,
 }
 
-const CONDITION: (&str, &str) = ("{% if ", " %}true{% endif %}");
+/// What makes a template of an expression.
+#[derive(Clone, Copy)]
+struct Frame {
+    before: &'static str,
+    after: &'static str,
+}
+
+const CONDITION: Frame = Frame {
+    before: "{% if ",
+    after: " %}true{% endif %}",
+};
+
+/// Tera gives no value but a text.
+const LIST: Frame = Frame {
+    before: "{% set each_list = ",
+    after: " %}{{ each_list | json }}",
+};
 
 impl Engine {
     pub(super) fn new(folder: &Folder) -> (Self, Findings) {
@@ -95,21 +115,27 @@ impl Engine {
         let mut sources = BTreeMap::new();
         engine.gather_files(folder, &mut sources, &mut findings);
         for (name, at, condition) in inline_templates::texts(&folder.definition) {
-            engine.gather_text(folder, name, at, condition, &mut sources);
+            let frame = condition.then_some(CONDITION);
+            engine.gather_text(folder, name, at, frame, &mut sources);
+        }
+        for (name, each, clause) in inline_templates::expressions(&folder.definition) {
+            let list = folder.clause(each, clause);
+            engine.gather_text(folder, name, &list, Some(LIST), &mut sources);
         }
         let items = inline_templates::items(&folder.definition);
         let (expected, literal) = gate_texts::expectations(folder, |name, word| {
             NAMES.contains(&word) || items.get(name).is_some_and(|items| items.contains(word))
         });
         for (name, at) in expected {
-            engine.gather_text(folder, name, &at, false, &mut sources);
+            engine.gather_text(folder, name, &at, None, &mut sources);
         }
         let texts = sources.clone();
         engine.compile(sources, &mut findings);
         engine.look_up_names(folder, &mut findings);
+        engine.look_up_kinds(&texts);
         findings.extend(literal);
         let used = engine.texts.values().flat_map(|text| &text.uses);
-        let listed = inline_templates::lists(&folder.definition);
+        let listed = inline_templates::paths(&folder.definition).map(Clause::root);
         engine.reads = used
             .map(String::as_str)
             .chain(listed)
@@ -159,13 +185,13 @@ impl Engine {
         folder: &Folder,
         name: String,
         at: &At<String>,
-        condition: bool,
+        frame: Option<Frame>,
         sources: &mut BTreeMap<String, String>,
     ) {
         let mut text = Text {
             origin: Some(Origin {
                 place: folder.place(at),
-                before: if condition { CONDITION.0.len() } else { 0 },
+                before: frame.map_or(0, |frame| frame.before.len()),
                 value: at.value.clone(),
                 written: folder
                     .files
@@ -175,8 +201,8 @@ impl Engine {
             }),
             ..Text::default()
         };
-        if condition {
-            let source = format!("{}{}{}", CONDITION.0, at.value, CONDITION.1);
+        if let Some(frame) = frame {
+            let source = format!("{}{}{}", frame.before, at.value, frame.after);
             sources.insert(name.clone(), source);
         } else if (at.contains("{{") || at.contains("{%")) && macro_line(at).is_none() {
             sources.insert(name.clone(), at.value.clone());
@@ -225,6 +251,36 @@ impl Engine {
                 text.uses = used;
             }
         }
+    }
+
+    fn look_up_kinds(&mut self, sources: &BTreeMap<String, String>) {
+        let is_reading = |name: &str| self.uses(name).any(|used| used == "definitions");
+        let reading = sources.iter().filter(|(name, _)| is_reading(name));
+        let reading: Vec<(&String, &String)> = reading.collect();
+        let kinds = |source| offered_lists::keys_below("definitions", source);
+        let of_all = reading.iter().flat_map(|(_, source)| kinds(source));
+        let of_all: Option<BTreeSet<String>> = of_all.collect();
+        for (name, source) in reading {
+            let has_parts = source.contains("include") || source.contains("extends");
+            if let Some(text) = self.texts.get_mut(name) {
+                text.kinds = if has_parts {
+                    of_all.clone()
+                } else {
+                    kinds(source).collect()
+                };
+            }
+        }
+    }
+
+    /// The files behind a value that a template uses. Of `definitions`, only the kinds that it
+    /// names count.
+    pub(super) fn sources<'s>(&self, template: &str, value: &'s Named) -> Vec<&'s Arc<str>> {
+        let named = self.texts.get(template).and_then(|it| it.kinds.as_ref());
+        let Some(named) = named.filter(|_| !value.kinds.is_empty()) else {
+            return value.files.iter().collect();
+        };
+        let kinds = named.iter().filter_map(|kind| value.kinds.get(kind));
+        kinds.flat_map(BTreeMap::values).collect()
     }
 
     fn unknown_name(&self, name: &str, unknown: &str, item: Option<&BTreeSet<String>>) -> Finding {

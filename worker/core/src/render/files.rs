@@ -1,7 +1,7 @@
 //! Renders the files of one entry of `files`. A file comes from the cache where nothing that it is
 //! made from has changed.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use memchr::memmem;
@@ -10,7 +10,7 @@ use tera::Context;
 
 use super::cache::{Made, RenderCache};
 use super::context::{Scope, context_of};
-use super::each::{Item, items};
+use super::each::{EachLoop, Item};
 use super::engine::Engine;
 use super::inputs::Inputs;
 use super::vars::at_override;
@@ -67,7 +67,13 @@ impl<'a> Maker<'a> {
         let Some(each) = &file.each else {
             return vec![entry.output(None)];
         };
-        match items(self.scope, self.folder, each) {
+        let each_loop = EachLoop {
+            scope: self.scope,
+            folder: self.folder,
+            engine: self.engine,
+            snapshot: self.inputs.snapshot,
+        };
+        match each_loop.items(&format!("files[{index}]"), each) {
             Ok(items) => items
                 .into_par_iter()
                 .map(|item| entry.output(Some(&item)))
@@ -99,24 +105,20 @@ impl<'a> Entry<'a> {
         let names = [Some(path.as_str()), Some(when.as_str()), body.as_deref()];
         let fetch = file.fetch().map(|(key, _)| format!("files[{index}].{key}"));
         let fetch: Vec<String> = fetch.collect();
-        let uses: BTreeSet<&str> = names
-            .into_iter()
-            .flatten()
-            .chain(fetch.iter().map(String::as_str))
-            .flat_map(|name| maker.engine.uses(name))
-            .collect();
-        let used = uses
-            .iter()
-            .filter_map(|name| Some((*name, maker.scope.get(*name)?)));
+        let templates = names.into_iter().flatten();
+        let mut sources = Vec::new();
+        let mut digests = BTreeMap::new();
+        for template in templates.chain(fetch.iter().map(String::as_str)) {
+            for name in maker.engine.uses(template) {
+                if let Some(value) = maker.scope.get(name) {
+                    digests.insert(name, value.digest());
+                    sources.extend(maker.engine.sources(template, value));
+                }
+            }
+        }
         let index_bytes = index.to_be_bytes();
         let mut parts: Vec<&[u8]> = vec![maker.folder.digest.as_bytes(), &index_bytes];
         parts.push(maker.folder.name().as_str().as_bytes());
-        let mut sources = Vec::new();
-        let mut digests = Vec::new();
-        for (name, value) in used {
-            digests.push((name, value.digest()));
-            sources.extend(value.files.iter());
-        }
         for (name, digest) in &digests {
             parts.extend([name.as_bytes(), digest.as_bytes().as_slice()]);
         }
@@ -157,8 +159,10 @@ impl<'a> Entry<'a> {
             None => self.made(&self.maker.context),
             Some(item) => {
                 let mut context = self.maker.context.clone();
-                context.insert_value(item.name.to_owned(), item.value.clone());
+                item.add_to(&mut context);
+                let snapshot = self.maker.inputs.snapshot;
                 self.made(&context)
+                    .map_err(|finding| item.blame(snapshot, finding))
             }
         };
         made.map_err(|finding| {
@@ -175,7 +179,7 @@ impl<'a> Entry<'a> {
         let folder = self.maker.folder;
         let named = self.file.template.as_ref().or(self.file.source.as_ref());
         let first = named.map_or_else(|| folder.file.clone(), |name| folder.path_of(name));
-        let item = item.into_iter().flat_map(|item| item.files);
+        let item = item.into_iter().flat_map(|item| &item.files);
         let sources = self.sources.iter().copied();
         let mut rest: Vec<&str> = item.chain(sources).map(AsRef::as_ref).collect();
         rest.push(&folder.file);

@@ -7,9 +7,8 @@ use tera::value::Key;
 use tera::{Context, Value};
 
 use super::context::Scope;
-use super::each::items;
+use super::each::EachLoop;
 use super::engine::Engine;
-use super::inline_templates::split_each;
 use super::inputs::Inputs;
 use super::scripts;
 use crate::component::Folder;
@@ -18,6 +17,7 @@ use crate::gate::{Gate, Probe};
 use crate::gates::{GateEntry, GateNode, Rendering, ResolvedProbe};
 use crate::ids::NodeName;
 use crate::model::Site;
+use crate::model::clauses::clauses;
 use crate::model::names::HostName;
 use crate::secrets::CertificateFacts;
 
@@ -106,14 +106,25 @@ impl<'a> Gates<'a> {
         let Some(each) = &entry.each else {
             return self.resolve(node, prefix, entry, self.context);
         };
-        let of_nodes = matches!(split_each(each), Some((_, "members" | "nodes")));
+        let each_loop = EachLoop {
+            scope: self.scope,
+            folder: self.folder,
+            engine: self.engine,
+            snapshot: self.inputs.snapshot,
+        };
         let mut all = Vec::new();
-        for item in items(self.scope, self.folder, each)? {
-            let other = node_name(&item.value).filter(|other| of_nodes && other != node);
+        for item in each_loop.items(prefix, each)? {
+            let others: Vec<NodeName> = clauses(each)
+                .zip(&item.values)
+                .filter(|(clause, _)| matches!(clause.start(), "members" | "nodes"))
+                .filter_map(|(_, (_, value))| node_name(value))
+                .filter(|other| other != node)
+                .collect();
             let mut context = self.context.clone();
-            context.insert_value(item.name.to_owned(), item.value);
-            for mut found in self.resolve(node, prefix, entry, &context)? {
-                found.needs.extend(other.clone());
+            item.add_to(&mut context);
+            let probes = self.resolve(node, prefix, entry, &context);
+            for mut found in probes.map_err(|wrong| item.blame(self.inputs.snapshot, wrong))? {
+                found.needs.extend(others.iter().cloned());
                 all.push(found);
             }
         }

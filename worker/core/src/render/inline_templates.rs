@@ -7,6 +7,7 @@ use crate::component::actions::Action;
 use crate::component::format::{Component, FileEntry};
 use crate::component::offers::{Offers, PORTS};
 use crate::gates::GateEntry;
+use crate::model::clauses::{Clause, clauses};
 use crate::yaml::At;
 
 /// Name, text, and whether it is a condition rather than a text.
@@ -83,6 +84,8 @@ pub(super) fn expectations(component: &Component) -> Vec<(String, String, At<Str
 pub(super) struct OfferTexts<'a> {
     /// The name of its list.
     pub(super) list: &'a str,
+    /// How the names of its texts begin.
+    pub(super) name: String,
     pub(super) each: Option<&'a At<String>>,
     pub(super) texts: Vec<Entry<'a>>,
 }
@@ -121,6 +124,7 @@ pub(super) fn offers(offers: &Offers) -> Vec<OfferTexts<'_>> {
         );
         all.push(OfferTexts {
             list: PORTS,
+            name,
             each: entry.each.as_ref(),
             texts,
         });
@@ -141,6 +145,7 @@ pub(super) fn offers(offers: &Offers) -> Vec<OfferTexts<'_>> {
                 list: list.as_str(),
                 each: entry.each.as_ref(),
                 texts: texts.chain(when).collect(),
+                name,
             });
         }
     }
@@ -150,35 +155,38 @@ pub(super) fn offers(offers: &Offers) -> Vec<OfferTexts<'_>> {
 /// By the template's name: the names of the items with which `each` renders it.
 pub(super) fn items(component: &Component) -> BTreeMap<String, BTreeSet<String>> {
     let mut items: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut add = |template: String, each: Option<&At<String>>, depth: usize| {
+        for clause in each.into_iter().flat_map(|each| clauses(each)).take(depth) {
+            let names = items.entry(template.clone()).or_default();
+            names.insert(clause.item.to_owned());
+        }
+    };
     for (index, file) in component.files.iter().enumerate() {
-        let Some((item, _)) = file.each.as_ref().and_then(|each| split_each(each)) else {
-            continue;
-        };
-        let own = ["path", "content", "url", "sha256", "inside", "when"];
-        let own = own.map(|key| format!("files[{index}].{key}"));
+        let keys = ["path", "content", "url", "sha256", "inside", "when"];
+        let inline = keys.map(|key| format!("files[{index}].{key}"));
         let template = file.template.iter().map(|at| at.value.clone());
-        for name in own.into_iter().chain(template) {
-            items.entry(name).or_default().insert(item.to_owned());
+        for name in inline.into_iter().chain(template) {
+            add(name, file.each.as_ref(), usize::MAX);
         }
     }
     for (list, entries) in component.gate_lists() {
         for (index, gate) in entries.iter().enumerate() {
-            let Some((item, _)) = gate.each.as_ref().and_then(|each| split_each(each)) else {
-                continue;
-            };
             let keys = gate.templates().map(|(key, _)| key).chain(["when"]);
             let expected = gate.expectations().map(|(key, _)| key);
             for key in keys.map(str::to_owned).chain(expected) {
-                let own = items.entry(format!("{list}[{index}].{key}")).or_default();
-                own.insert(item.to_owned());
+                let name = format!("{list}[{index}].{key}");
+                add(name, gate.each.as_ref(), usize::MAX);
             }
         }
     }
     for entry in offers(&component.offers) {
-        if let Some((item, _)) = entry.each.and_then(|each| split_each(each)) {
-            for (name, ..) in entry.texts {
-                items.entry(name).or_default().insert(item.to_owned());
-            }
+        for (name, ..) in entry.texts {
+            add(name, entry.each, usize::MAX);
+        }
+    }
+    for (entry, each) in loops(component) {
+        for (depth, _) in clauses(each).enumerate() {
+            add(clause_name(&entry, depth), Some(each), depth);
         }
     }
     items
@@ -195,20 +203,47 @@ pub(super) fn body(index: usize, file: &FileEntry) -> Option<String> {
     }
 }
 
-/// `zone in zones` as its item's name and the path of the list.
-pub(super) fn split_each(each: &str) -> Option<(&str, &str)> {
-    let (item, path) = each.split_once(" in ")?;
-    Some((item.trim(), path.trim()))
+/// Every `each`, with how the names of its entry's templates begin.
+fn loops(component: &Component) -> Vec<(String, &At<String>)> {
+    let mut entries = Vec::new();
+    for (index, file) in component.files.iter().enumerate() {
+        entries.push((format!("files[{index}]"), file.each.as_ref()));
+    }
+    for (list, gates) in component.gate_lists() {
+        for (index, gate) in gates.iter().enumerate() {
+            entries.push((format!("{list}[{index}]"), gate.each.as_ref()));
+        }
+    }
+    let offered = offers(&component.offers).into_iter();
+    entries.extend(offered.map(|entry| (entry.name, entry.each)));
+    entries
+        .into_iter()
+        .filter_map(|(entry, each)| Some((entry, each?)))
+        .collect()
 }
 
-/// The top-level names that the lists of all `each` begin with.
-pub(super) fn lists(component: &Component) -> impl Iterator<Item = &str> {
-    let offers = &component.offers;
-    let files = component.files.iter().map(|entry| &entry.each);
-    let ports = offers.ports.iter().map(|entry| &entry.each);
-    let others = offers.lists.values().flatten().map(|entry| &entry.each);
-    let gates = component.gate_lists().into_iter().flat_map(|(_, own)| own);
-    let gates = gates.map(|entry| &entry.each);
-    let all = files.chain(ports).chain(others).chain(gates).flatten();
-    all.filter_map(|each| split_each(each)?.1.split('.').next())
+/// The name of the template that works out the list of a clause.
+pub(super) fn clause_name(entry: &str, depth: usize) -> String {
+    format!("{entry}.each[{depth}]")
+}
+
+/// The clauses that are more than a path: the template's name, the `each`, the clause.
+pub(super) fn expressions(component: &Component) -> Vec<(String, &At<String>, Clause<'_>)> {
+    let mut found = Vec::new();
+    for (entry, each) in loops(component) {
+        for (depth, clause) in clauses(each).enumerate() {
+            if !clause.is_path() {
+                found.push((clause_name(&entry, depth), each, clause));
+            }
+        }
+    }
+    found
+}
+
+/// The clauses of all `each` that only name a value.
+pub(super) fn paths(component: &Component) -> impl Iterator<Item = Clause<'_>> {
+    let written = loops(component).into_iter();
+    written
+        .flat_map(|(_, each)| clauses(each))
+        .filter(|clause| clause.is_path())
 }

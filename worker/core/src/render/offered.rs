@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use rayon::prelude::*;
 use tera::Value;
+use tera::value::Key;
 
 use super::audience::audience;
 use super::cache::Engines;
 use super::context::NodeScope;
-use super::inline_templates::{self, OfferTexts, split_each};
+use super::inline_templates::{self, OfferTexts, clause_name};
 use super::inputs::Inputs;
 use super::lame_delegations::{LIVE_ZONES, without_zone};
 use super::mesh_devices;
@@ -23,8 +24,11 @@ use super::values::{Named, named};
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::component::offers::PORTS;
+use crate::component::secret_sources;
+use crate::encrypted_secrets::is_name;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::ComponentName;
+use crate::model::clauses::clauses;
 use crate::release::OfferedPort;
 use crate::yaml::nearest;
 
@@ -33,7 +37,10 @@ pub(super) struct Offered {
     pub(super) ports: Vec<OfferedPort>,
     /// What each component's templates see.
     values: BTreeMap<ComponentName, Arc<Named>>,
+    secrets: OfferedSecrets,
 }
+
+type OfferedSecrets = BTreeMap<ComponentName, BTreeMap<String, Location>>;
 
 /// One list of all components, with the definition files that it follows from.
 #[derive(Default)]
@@ -89,8 +96,20 @@ impl Offered {
             inputs.model,
             live.filter_map(|it| field(it, "name")),
         ));
+        let secrets = offered_secrets(inputs, &lists);
         let values = values(inputs, engines, lists, &mut findings);
-        (Self { ports, values }, findings)
+        let offered = Self {
+            ports,
+            values,
+            secrets,
+        };
+        (offered, findings)
+    }
+
+    /// The secrets that a component sees because an offer names them, with the entry that asks.
+    pub(super) fn secrets(&self, folder: &Folder) -> impl Iterator<Item = (&str, &Location)> {
+        let named = self.secrets.get(folder.name()).into_iter().flatten();
+        named.map(|(name, at)| (name.as_str(), at))
     }
 
     /// `offers` for the templates of a component.
@@ -171,24 +190,53 @@ fn files(
     nodes: &[NodeScope<'_>],
 ) -> Vec<Arc<str>> {
     let model = inputs.model;
-    let texts = entry.texts.iter();
-    let mut names: BTreeSet<&str> = texts.flat_map(|(name, ..)| own.engine.uses(name)).collect();
-    let each = entry.each.and_then(|each| split_each(each));
-    names.extend(each.and_then(|(_, path)| path.split('.').next()));
+    // Values are made from the same files on every node.
+    let shared = |name: &str| nodes.first()?.scope.get(name).filter(|_| name != "node");
     let mut files: Vec<Arc<str>> = vec![Arc::from(own.folder.file.as_str())];
     files.extend(model.nodes.values().map(|node| Arc::clone(&node.file)));
-    let is_set = model.cluster.components.contains_key(own.folder.name());
-    if names.contains("vars") && is_set {
+    let mut templates: Vec<String> = entry.texts.iter().map(|(name, ..)| name.clone()).collect();
+    let mut reads_vars = false;
+    for (depth, clause) in entry.each.iter().flat_map(|it| clauses(it)).enumerate() {
+        templates.push(clause_name(&entry.name, depth));
+        reads_vars |= clause.root() == "vars";
+        if let Some(value) = shared(clause.root()).filter(|_| clause.is_path()) {
+            let kind = clause.list.split('.').nth(1);
+            match kind.and_then(|kind| value.kinds.get(kind)) {
+                Some(definitions) => files.extend(definitions.values().cloned()),
+                None => files.extend(value.files.iter().cloned()),
+            }
+        }
+    }
+    for template in &templates {
+        for name in own.engine.uses(template) {
+            reads_vars |= name == "vars";
+            let sources = shared(name).map(|value| own.engine.sources(template, value));
+            files.extend(sources.into_iter().flatten().cloned());
+        }
+    }
+    if reads_vars && model.cluster.components.contains_key(own.folder.name()) {
         files.push(Arc::clone(&model.cluster.file));
     }
-    // These are made from the same files on every node.
-    let shared = nodes.first().map(|node| &node.scope);
-    let shared = names
-        .into_iter()
-        .filter(|name| *name != "node")
-        .filter_map(|name| shared?.get(name));
-    files.extend(shared.flat_map(|value| value.files.iter().cloned()));
     files
+}
+
+/// By component: the secrets that its entries such as `offers.registries.secret` stand for.
+fn offered_secrets(inputs: &Inputs<'_>, lists: &Lists<'_>) -> OfferedSecrets {
+    let mut secrets = OfferedSecrets::new();
+    for folder in inputs.components.iter() {
+        for entry in &folder.definition.secrets {
+            let Some((list, key)) = secret_sources::offered(entry) else {
+                continue;
+            };
+            let offers = lists.get(list).into_iter().flat_map(|list| &list.values);
+            let names = offers.filter_map(|offer| offer.as_map()?.get(&Key::Str(key))?.as_str());
+            for name in names.filter(|name| is_name(name)) {
+                let seen = secrets.entry(folder.name().clone()).or_default();
+                seen.insert(name.to_owned(), folder.place(entry));
+            }
+        }
+    }
+    secrets
 }
 
 /// Each component sees the lists that its templates name, so that its files change with no other.

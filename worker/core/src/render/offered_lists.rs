@@ -3,24 +3,29 @@
 
 use std::collections::BTreeSet;
 
-use super::inline_templates::split_each;
+use super::inline_templates::paths;
 use crate::component::Folder;
 
-/// The lists that the templates name, and the `each` of its files. `None`: perhaps all.
+/// The lists that the templates name, and its `each`. `None`: perhaps all.
 pub(super) fn named<'t>(
     folder: &'t Folder,
     templates: impl Iterator<Item = &'t str>,
 ) -> Option<BTreeSet<String>> {
-    let files = folder.definition.files.iter();
-    let each = files.filter_map(|file| split_each(file.each.as_ref()?));
-    let texts = templates.chain(each.map(|(_, path)| path));
-    texts.flat_map(lists).collect()
+    let each = paths(&folder.definition).map(|clause| clause.list);
+    templates.chain(each).flat_map(lists).collect()
 }
 
-/// A word `offers` that no list follows may mean all of them.
 fn lists(text: &str) -> impl Iterator<Item = Option<String>> {
+    keys_below("offers", text)
+}
+
+/// The keys that follow a top-level name. Where none does, all of them may be meant.
+pub(super) fn keys_below<'t>(
+    top: &'static str,
+    text: &'t str,
+) -> impl Iterator<Item = Option<String>> + use<'t> {
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    text.match_indices("offers").filter_map(move |(at, word)| {
+    text.match_indices(top).filter_map(move |(at, word)| {
         let before = text[..at].chars().next_back();
         let after = &text[at + word.len()..];
         if before.is_some_and(|c| is_word(c) || c == '.') || after.starts_with(is_word) {

@@ -4,18 +4,19 @@
 use tera::{Context, Value};
 
 use super::context::{NodeScope, Scope, context_of};
-use super::each::{Item, items};
+use super::each::{EachLoop, Item};
 use super::engine::Engine;
 use super::inline_templates::offer;
 use super::inputs::Inputs;
 use super::owner_lines::{OwnerLines, ReadOnce};
-use super::port_collisions::PortClaim;
+use super::port_collisions::{ItemClaim, PortClaim};
 use super::values::{from_json, named, object, text};
 use crate::codes::definitions as codes;
 use crate::component::Folder;
 use crate::component::offers::{OfferEntry, PORTS, PortEntry, port_range};
 use crate::component::placed_value::PlacedValue;
 use crate::finding::{Finding, Location};
+use crate::model::clauses::single_path;
 use crate::release::{Audience, LOCAL, OfferedPort, PortRange};
 use crate::yaml::{At, did_you_mean};
 
@@ -79,8 +80,10 @@ impl<'a> OfferMaker<'a> {
             let name = offer(PORTS, index);
             match self.views(&name, entry.each.as_ref()) {
                 Ok(views) => {
-                    let ports = |view| self.ports(&name, entry, audience, view);
-                    all.extend(views.iter().flat_map(ports));
+                    for view in &views {
+                        let ports = self.ports(&name, entry, audience, view).into_iter();
+                        all.extend(ports.map(|port| port.map_err(|it| self.blame(view, it))));
+                    }
                 }
                 Err(finding) => all.push(Err(finding)),
             }
@@ -91,9 +94,10 @@ impl<'a> OfferMaker<'a> {
                 match self.views(&name, entry.each.as_ref()) {
                     Ok(views) => {
                         let value = |view: &View<'_>| {
+                            let value = self.entry(&name, entry, &view.context);
                             Ok(Offer {
                                 list: list.as_str(),
-                                value: self.entry(&name, entry, &view.context)?,
+                                value: value.map_err(|finding| self.blame(view, finding))?,
                                 port: None,
                             })
                         };
@@ -104,6 +108,13 @@ impl<'a> OfferMaker<'a> {
             }
         }
         all
+    }
+
+    fn blame(&self, view: &View<'_>, finding: Finding) -> Finding {
+        match &view.item {
+            Some((_, item)) => item.blame(self.inputs.snapshot, finding),
+            None => finding,
+        }
     }
 
     /// One for each item, or a single one, where the entry's `when` holds.
@@ -122,12 +133,17 @@ impl<'a> OfferMaker<'a> {
             })));
         };
         let mut held = Vec::new();
-        for (number, item) in items(&self.scope, self.offering.folder, each)?
-            .into_iter()
-            .enumerate()
-        {
-            context.insert_value(item.name.to_owned(), item.value.clone());
-            if engine.holds(&when, &context)? {
+        let snapshot = self.inputs.snapshot;
+        let each_loop = EachLoop {
+            scope: &self.scope,
+            folder: self.offering.folder,
+            engine,
+            snapshot,
+        };
+        for (number, item) in each_loop.items(name, each)?.into_iter().enumerate() {
+            item.add_to(&mut context);
+            let holds = engine.holds(&when, &context);
+            if holds.map_err(|finding| item.blame(snapshot, finding))? {
                 let (context, item) = (context.clone(), Some((number, item)));
                 held.push(View { context, item });
             }
@@ -160,11 +176,21 @@ impl<'a> OfferMaker<'a> {
             let owners = self
                 .lines
                 .of(written, entry.each.as_ref(), view.item.as_ref());
-            let at = owners.unwrap_or_else(|| self.offering.folder.place(written));
-            match port_range(&read) {
-                Ok(range) => Ok(self.port(range, on.clone(), audience, entry, at)),
-                Err(finding) => Err(finding.at(at)),
+            let item = view.item.as_ref().map(|(_, item)| item);
+            let item = item.filter(|_| written.contains('{'));
+            let definition = item.and_then(|item| item.definition.as_deref());
+            let at = owners.or_else(|| definition.map(Location::file));
+            let at = at.unwrap_or_else(|| self.offering.folder.place(written));
+            let range = port_range(&read).map_err(|finding| finding.at(at.clone()))?;
+            let mut offer = self.port(range, on.clone(), audience, entry, at);
+            if let Some(claim) = &mut offer.port {
+                claim.item = item.map(|item| ItemClaim {
+                    digest: item.digest,
+                    is_definition: definition.is_some(),
+                    is_single_path: entry.each.iter().any(|it| single_path(it).is_some()),
+                });
             }
+            Ok(offer)
         };
         entry.port.iter().enumerate().map(port).collect()
     }
@@ -227,7 +253,11 @@ impl<'a> OfferMaker<'a> {
         Offer {
             list: PORTS,
             value: Value::from(value),
-            port: Some(PortClaim { port, written }),
+            port: Some(PortClaim {
+                port,
+                written,
+                item: None,
+            }),
         }
     }
 

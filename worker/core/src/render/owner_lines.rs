@@ -9,12 +9,12 @@ use tera::Value;
 use tera::value::Key;
 
 use super::each::Item;
-use super::inline_templates::split_each;
 use super::inputs::Inputs;
 use crate::component::Folder;
 use crate::component::placed_value::PlacedValue;
 use crate::component::variables::spellings;
 use crate::finding::Location;
+use crate::model::clauses::single_path;
 use crate::model::{Defined, Node};
 use crate::yaml::{self, At};
 
@@ -57,12 +57,12 @@ impl<'a> OwnerLines<'a> {
         let number = item.map_or_else(String::new, |(number, _)| number.to_string());
         let mut steps: Vec<&str> = named(text)?.split('.').collect();
         let mut found = None;
-        if let Some((name, list)) = each.and_then(|each| split_each(each))
-            && steps.first() == Some(&name)
+        if let Some(clause) = each.and_then(|each| single_path(each))
+            && steps.first() == Some(&clause.item)
         {
-            let list = list.split('.').chain([number.as_str()]);
+            let list = clause.list.split('.').chain([number.as_str()]);
             steps = list.chain(steps.into_iter().skip(1)).collect();
-            found = item.and_then(|(_, item)| name_of(&item.value));
+            found = item.and_then(|(_, item)| name_of(&item.values.first()?.1));
         }
         let model = self.inputs.model;
         match steps.as_slice() {

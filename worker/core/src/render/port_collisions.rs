@@ -1,15 +1,50 @@
-//! Finds ports of a node on which two components listen: the one that starts last fails.
+//! Finds ports of a node on which two components, or two items of one, listen: the one that starts last fails.
 
 use std::collections::BTreeMap;
 
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Location};
+use crate::ids::Digest;
 use crate::release::OfferedPort;
 
 pub(super) struct PortClaim {
     pub(super) port: OfferedPort,
     /// Its entry in component.yaml, whereas the port's place may be the owner's line.
     pub(super) written: Location,
+    pub(super) item: Option<ItemClaim>,
+}
+
+/// The item of `each` that a port is worked out for.
+pub(super) struct ItemClaim {
+    pub(super) digest: Digest,
+    pub(super) is_definition: bool,
+    /// Components with this oldest form of `each` may count on offering a port twice.
+    pub(super) is_single_path: bool,
+}
+
+fn compete(one: &PortClaim, other: &PortClaim) -> bool {
+    if one.port.component != other.port.component {
+        return true;
+    }
+    let counts = |item: &ItemClaim| item.is_definition || !item.is_single_path;
+    let items = one.item.as_ref().zip(other.item.as_ref());
+    items.is_some_and(|(one, other)| one.digest != other.digest && counts(one) && counts(other))
+}
+
+fn within_component(first: &PortClaim, second: &PortClaim) -> Finding {
+    let port = second.port.port();
+    let message = if first.port.at.file == second.port.at.file {
+        format!("the port {port} is used twice")
+    } else {
+        format!("the port {port} is taken by {}", first.port.at.file)
+    };
+    let mut items = first.item.iter().chain(&second.item);
+    let finding = if items.all(|item| item.is_single_path) {
+        Finding::warning(codes::PORT_COLLISION, message)
+    } else {
+        Finding::error(codes::PORT_COLLISION, message)
+    };
+    finding.hint("choose another port")
 }
 
 /// `claims`: all on which components listen on one node, in their order. The later component has the
@@ -23,7 +58,7 @@ pub(super) fn collisions(claims: &[&PortClaim]) -> Vec<Finding> {
     for (index, port) in by_port {
         reaching.retain(|(_, other)| other.protocol == port.protocol && other.last >= port.first);
         for (before, other) in &reaching {
-            if port.component != other.component && meet(port, other) {
+            if compete(claims[index], claims[*before]) && meet(port, other) {
                 taken
                     .entry(index.max(*before))
                     .or_insert_with(|| index.min(*before));
@@ -48,7 +83,9 @@ fn finding(first: &PortClaim, second: &PortClaim) -> Finding {
         &first.port.component,
         &second.port.component,
     );
-    let finding = if first.port.at == second.port.at {
+    let finding = if holder == other {
+        within_component(first, second)
+    } else if first.port.at == second.port.at {
         let message = format!(
             "the components `{holder}` and `{other}` both listen on the port {port} for this"
         );

@@ -162,7 +162,8 @@ impl<'a> NodeRelease<'a> {
         let inputs = &self.shared.inputs;
         let mut scope = self.node.with(inputs.model, folder);
         scope.insert("offers", self.offered.to(folder));
-        let secrets = shared_context::secrets(inputs, folder, self.node.name);
+        let offered = self.offered.secrets(folder).map(|(name, _)| name);
+        let secrets = shared_context::secrets(inputs, folder, self.node.name, offered);
         scope.insert("secrets", secrets);
         if engine.reads("members") {
             scope.insert("members", members(inputs.model, folder));

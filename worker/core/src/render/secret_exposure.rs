@@ -36,6 +36,14 @@ pub(super) fn exposed(folder: &Folder, engine: &Engine) -> Findings {
             findings.push(finding.in_component(folder.name()).hint(hint));
         }
     }
+    for (name, each, _) in inline_templates::expressions(&folder.definition) {
+        if uses_secrets(&name) && !inline_templates::is_offer(&name) {
+            let message = "an expression in `each` cannot use secrets: paths and labels show items";
+            let finding = Finding::error(codes::SECRET_SHOWN, message).at(folder.place(each));
+            let hint = "read the secret in the template of a file with `secret: true`";
+            findings.push(finding.in_component(folder.name()).hint(hint));
+        }
+    }
     for (name, key, at) in inline_templates::expectations(&folder.definition) {
         if uses_secrets(&name) {
             let message = format!("`{key}` cannot use secrets: plans and reports show it");

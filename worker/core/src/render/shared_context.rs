@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tera::Value;
 
 use super::inputs::Inputs;
-use super::values::{Files, Named, from_json, named, object, text, texts};
+use super::values::{Files, Named, as_written, named, object, text, texts};
 use crate::component::Folder;
 use crate::ids::NodeName;
 use crate::model::names::Label;
@@ -18,17 +18,15 @@ pub(super) fn definitions(model: &Model) -> Arc<Named> {
         let values = values.iter();
         (
             kind,
-            named(values.map(|(name, value)| (name, from_json(value)))),
+            named(values.map(|(name, value)| (name, as_written(value)))),
         )
     });
-    let all = model
-        .definitions
-        .values()
-        .flat_map(|values| values.values());
-    Named::new(
-        named(kinds),
-        all.map(|value| Arc::clone(&value.file)).collect(),
-    )
+    let files = model.definitions.iter().map(|(kind, values)| {
+        let values = values.iter();
+        let files = values.map(|(name, value)| (name.to_string(), Arc::clone(&value.file)));
+        (kind.to_string(), files.collect())
+    });
+    Named::of_kinds(named(kinds), files.collect())
 }
 
 /// All defined certificates that are not pending, and those without a definition that serve a host
@@ -79,13 +77,19 @@ pub(super) fn certificates(inputs: &Inputs<'_>, with_pem: bool) -> Arc<Named> {
 }
 
 /// The secrets that a component declares; of those that each node has, only this node's.
-pub(super) fn secrets(inputs: &Inputs<'_>, folder: &Folder, node: &NodeName) -> Arc<Named> {
+pub(super) fn secrets<'a>(
+    inputs: &Inputs<'a>,
+    folder: &'a Folder,
+    node: &NodeName,
+    offered: impl Iterator<Item = &'a str>,
+) -> Arc<Named> {
     let value = |stored: &str| {
         let given = inputs.materials.secrets.get(stored);
         text(given.map_or(STAND_IN_SECRET, |secret| secret.reveal()))
     };
     let plain = folder.secrets(inputs.model);
-    let plain = plain.map(|(name, _)| (name, value(name)));
+    let plain = plain.map(|(name, _)| name).chain(offered);
+    let plain = plain.map(|name| (name, value(name)));
     let others = folder.definition.secrets.iter();
     let others = others.filter(|entry| !entry.is_plain());
     let others = others.map(|entry| (entry.as_str(), value(&entry.stored_name(node))));

@@ -1,6 +1,7 @@
 //! Converts definitions to template values. Nulls are left out: Tera prints a null as nothing, but
 //! a template fails that needs a missing value.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use serde::Serialize;
@@ -13,6 +14,8 @@ use crate::model::definitions::OwnVars;
 /// Repository files that a value was made from.
 pub(super) type Files = Arc<[Arc<str>]>;
 
+pub(super) type KindFiles = BTreeMap<String, BTreeMap<String, Arc<str>>>;
+
 /// A top-level value of the context, with the repository files that it was made from.
 #[derive(Debug)]
 pub(super) struct Named {
@@ -20,6 +23,8 @@ pub(super) struct Named {
     pub(super) files: Files,
     /// Where the value is a list: the files of each item.
     pub(super) items: Vec<Files>,
+    /// Only of `definitions`: kind → name → file.
+    pub(super) kinds: KindFiles,
     digests: OnceLock<(Digest, Vec<Digest>)>,
 }
 
@@ -29,6 +34,17 @@ impl Named {
             value,
             files: Arc::from(files),
             items: Vec::new(),
+            kinds: KindFiles::new(),
+            digests: OnceLock::new(),
+        })
+    }
+
+    pub(super) fn of_kinds(value: Value, kinds: KindFiles) -> Arc<Self> {
+        Arc::new(Self {
+            value,
+            files: kinds.values().flat_map(BTreeMap::values).cloned().collect(),
+            items: Vec::new(),
+            kinds,
             digests: OnceLock::new(),
         })
     }
@@ -41,6 +57,7 @@ impl Named {
             value: Value::from(values),
             files: Arc::from(files),
             items,
+            kinds: KindFiles::new(),
             digests: OnceLock::new(),
         })
     }
@@ -141,6 +158,15 @@ pub(super) fn from_json(value: &Json) -> Value {
                 .filter(|(_, value)| !value.is_null())
                 .map(|(key, value)| (key, from_json(value))),
         ),
+    }
+}
+
+/// Keeps the keys that have no value.
+pub(super) fn as_written(value: &Json) -> Value {
+    match value {
+        Json::Array(values) => Value::from(values.iter().map(as_written).collect::<Vec<Value>>()),
+        Json::Object(values) => named(values.iter().map(|(key, value)| (key, as_written(value)))),
+        single => from_json(single),
     }
 }
 

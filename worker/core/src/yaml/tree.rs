@@ -31,6 +31,8 @@ pub(super) enum Tree {
 pub(super) struct Placed {
     tree: Tree,
     at: serde_yaml::Location,
+    /// Differs from `at` where an alias or `<<` brings it.
+    pub(super) defined: serde_yaml::Location,
 }
 
 impl Placed {
@@ -90,6 +92,7 @@ impl<'de> Deserialize<'de> for Placed {
         Ok(Self {
             tree: spanned.value,
             at: spanned.referenced,
+            defined: spanned.defined,
         })
     }
 }

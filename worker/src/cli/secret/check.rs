@@ -7,7 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use jiff::Timestamp;
 use windlass_core::codes::{checks, components, definitions};
-use windlass_core::component::{self, Folder, secret_entry::KeyKind};
+use windlass_core::component::{self, Components, Folder, secret_entry::KeyKind};
 use windlass_core::encrypted_secrets::{self, EncryptedSecret};
 use windlass_core::finding::{Finding, Findings, Location};
 use windlass_core::model::{self, Model};
@@ -48,27 +48,7 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
         }
         findings.extend(certificates(model, &existing, decrypted));
     }
-    let is_idle = |secret: &str| model.as_ref().is_some_and(|model| model.is_idle(secret));
-    for folder in components.iter() {
-        let named: Vec<_> = match &model {
-            Some(model) => folder.secrets(model).collect(),
-            None => {
-                let own = folder.definition.secrets.iter();
-                let own = own.filter(|own| own.is_plain());
-                let own = own.filter(|own| !model::SECRET_KEYS.contains(&own.as_str()));
-                own.map(|own| (own.as_str(), folder.place(own))).collect()
-            }
-        };
-        for (secret, place) in named {
-            if !existing.contains(secret) && !is_idle(secret) {
-                let message = format!("there is no secret `{secret}`");
-                let missing = Finding::error(components::MATERIAL_MISSING, message)
-                    .at(place)
-                    .in_component(folder.name());
-                findings.push(missing.hint(format!("`windlass secret set {secret} <FILE`")));
-            }
-        }
-    }
+    findings.extend(only_named(&components, model.as_deref(), &existing));
     let findings = findings.sorted();
     let message = summary(&checkout, count, &findings);
     session.output.result(&findings, || {
@@ -80,6 +60,40 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     } else {
         Exit::Done
     })
+}
+
+/// The missing ones of the secrets that components list by name, or that definitions name for them.
+fn only_named(
+    components: &Components,
+    model: Option<&Model>,
+    existing: &BTreeSet<&str>,
+) -> Findings {
+    let made = model.map(Model::secrets_to_make).unwrap_or_default();
+    let (mut findings, mut seen) = (Findings::default(), BTreeSet::new());
+    for folder in components.iter() {
+        let named: Vec<_> = match model {
+            Some(model) => folder.secrets(model).collect(),
+            None => (folder.definition.secrets.iter())
+                .filter(|entry| entry.is_plain() && encrypted_secrets::is_name(entry))
+                .map(|entry| (entry.as_str(), folder.place(entry)))
+                .collect(),
+        };
+        for (secret, place) in named {
+            let is_idle = model.is_some_and(|model| model.is_idle(secret));
+            if existing.contains(secret) || is_idle || !seen.insert((secret, place.clone())) {
+                continue;
+            }
+            let how = if made.contains_key(secret) {
+                "`windlass secret make`".to_owned()
+            } else {
+                format!("`windlass secret set {secret} <FILE`")
+            };
+            let message = format!("there is no secret `{secret}`");
+            let missing = Finding::error(components::MATERIAL_MISSING, message).at(place);
+            findings.push(missing.in_component(folder.name()).hint(how));
+        }
+    }
+    findings
 }
 
 fn summary(checkout: &CheckoutSecrets<'_>, count: usize, findings: &Findings) -> Message {

@@ -1,24 +1,41 @@
-//! `windlass secret make` and `renew`: make the keys that components declare. Only `renew` replaces one.
+//! `windlass secret make` and `renew`: make the keys that components and definitions declare. Only `renew` replaces one.
 
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, bail};
 use windlass_core::component::{self, secret_entry::KeyKind};
 use windlass_core::encrypted_secrets::{path_of, public_path_of};
-use windlass_core::model;
+use windlass_core::model::{self, SecretRecipe};
 use windlass_core::report::message::{Level, Message, Text};
+use windlass_core::secrets::SecretText;
 
 use super::shelf::{CheckoutSecrets, counted};
 use crate::cli::Exit;
 use crate::cli::session::Checkout;
 use crate::secrets::{self, generate};
 
+struct WantedSecret {
+    kind: KeyKind,
+    is_password: bool,
+}
+
+impl WantedSecret {
+    fn generate(&self, name: &str) -> anyhow::Result<SecretText> {
+        if self.is_password {
+            generate::password()
+        } else {
+            generate::secret(self.kind, name)
+        }
+    }
+}
+
 pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     let checkout = CheckoutSecrets::all(session)?;
     let (given, _) = secrets::load(&session.directories())?;
     let (mut made, mut halves) = (Vec::new(), Vec::new());
     let wanted = wanted(&checkout)?;
-    for (name, kind) in &wanted {
+    for (name, recipe) in &wanted {
+        let kind = recipe.kind;
         let public = public_path_of(name);
         let has_half = kind.has_public_half() && checkout.snapshot.file(&public).is_some();
         let lacks_half = kind.has_public_half() && !has_half;
@@ -29,7 +46,7 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
                 path_of(name)
             ),
             (None, None) => {
-                let secret = generate::secret(*kind, name)?;
+                let secret = recipe.generate(name)?;
                 made.push((name.as_str(), secret.clone()));
                 secret
             }
@@ -37,7 +54,7 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
             (None, Some(encrypted)) if lacks_half => checkout.read(&encrypted)?,
             _ => continue,
         };
-        let half = generate::public_half(*kind, &secret)
+        let half = generate::public_half(kind, &secret)
             .with_context(|| format!("cannot derive {public} from the secret {name}"))?;
         halves.extend(half.map(|half| (name.as_str(), half)));
     }
@@ -53,7 +70,7 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
 pub(super) fn renew(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> {
     let checkout = CheckoutSecrets::all(session)?;
     let wanted = wanted(&checkout)?;
-    let Some(kind) = wanted.get(name) else {
+    let Some(recipe) = wanted.get(name) else {
         let names: Vec<&str> = wanted.keys().map(String::as_str).collect();
         bail!(
             "Windlass makes no key {name:?}; it makes: {}",
@@ -64,8 +81,8 @@ pub(super) fn renew(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> 
     if given.secrets.contains_key(name) {
         bail!("{name} is given as a file, which would still be used: remove that first");
     }
-    let secret = generate::secret(*kind, name)?;
-    let half = generate::public_half(*kind, &secret)?.map(|half| (name, half));
+    let secret = recipe.generate(name)?;
+    let half = generate::public_half(recipe.kind, &secret)?.map(|half| (name, half));
     checkout.write(&[(name, secret)])?;
     checkout.write_halves(half.as_slice())?;
     let message = message(&[name], half.iter().len(), checkout.recipients.len());
@@ -74,19 +91,27 @@ pub(super) fn renew(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> 
     Ok(Exit::Done)
 }
 
-/// The secrets with `make` of the components that some node has, by their stored names.
-fn wanted(checkout: &CheckoutSecrets<'_>) -> anyhow::Result<BTreeMap<String, KeyKind>> {
+/// The secrets with `make` of definitions and of the components that some node has, by their stored names.
+fn wanted(checkout: &CheckoutSecrets<'_>) -> anyhow::Result<BTreeMap<String, WantedSecret>> {
     let (components, broken) = component::load(&checkout.snapshot);
     let model = model::load(&checkout.snapshot).model;
     let model = model.filter(|_| !broken.has_errors()).context(
         "the definitions have errors, so it is not known which keys they need: `windlass check` shows them",
     )?;
-    let declared = components
-        .iter()
-        .flat_map(|folder| folder.declared_secrets(&model));
-    Ok(declared
-        .filter_map(|(name, entry)| Some((name, entry.make?)))
-        .collect())
+    let mut wanted = BTreeMap::new();
+    for (name, recipe) in model.secrets_to_make() {
+        let (kind, is_password) = (KeyKind::Random, recipe == SecretRecipe::Password);
+        wanted.insert(name.to_owned(), WantedSecret { kind, is_password });
+    }
+    for folder in components.iter() {
+        for (name, entry) in folder.declared_secrets(&model) {
+            if let Some(kind) = entry.make {
+                let is_password = folder.makes_password(entry);
+                wanted.insert(name, WantedSecret { kind, is_password });
+            }
+        }
+    }
+    Ok(wanted)
 }
 
 fn message(made: &[&str], halves: usize, recipients: usize) -> Message {
