@@ -8,11 +8,15 @@ mod listening;
 mod permissions;
 mod ports;
 mod records;
+mod shown;
 mod surface;
 
 pub use change::{Extent, PublicChange, PublicThing, SitePort};
 pub use listening::new_ports;
 pub(crate) use records::upwards;
+#[doc(hidden)]
+pub use shown::shown_between;
+pub(crate) use shown::{ShownChange, ShownChangeKind, StoredEffects};
 pub use surface::{Surface, between};
 
 #[cfg(test)]

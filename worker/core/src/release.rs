@@ -4,6 +4,7 @@
 
 mod members;
 mod offers;
+mod remarks;
 mod review;
 mod steps;
 mod takeover;
@@ -21,6 +22,9 @@ use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 
 pub use members::{Members, STATE_SECONDS};
 pub use offers::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
+#[doc(hidden)]
+pub use remarks::Remarks;
+pub(crate) use remarks::ShownThing;
 pub use review::{Reviewable, Reviewed};
 pub use steps::{Part, ReleaseStep};
 pub use takeover::Questions;

@@ -119,6 +119,8 @@ fn compared(
     );
     let surface = |commit: &RenderedCommit| Surface::new(&commit.model, &commit.bundle.ports);
     preview.effects = effects::between(Some(&surface(old)), &surface(new));
+    let shown = effects::shown_between(&old.remarks(), &new.remarks());
+    preview.effects.extend(shown);
     let before = Inventory::before(&old.model, &new.model);
     let after = Inventory::from_model(&new.model);
     let inventories = (Some(&before), &after);

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use windlass_core::effects::{PublicChange, Surface, between};
+use windlass_core::effects::{PublicChange, Surface, between, shown_between};
 use windlass_core::model;
 use windlass_core::observed::Observed;
 use windlass_core::plan::{Plan, base_commit};
@@ -78,7 +78,9 @@ fn effects(
         return observed.states().next().map(|_| between(None, &new));
     };
     let held = session.render(Some(held)).ok()?.rendered?;
-    Some(between(Some(&surface(&held)), &new))
+    let mut changes = between(Some(&surface(&held)), &new);
+    changes.extend(shown_between(&held.remarks(), &rendered.remarks()));
+    Some(changes)
 }
 
 /// Files that Windlass would read, and that are not as in this commit.

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use windlass_core::effects::shown_between;
 use windlass_core::finding::Findings;
 use windlass_core::ids::{Digest, is_full_commit};
 use windlass_core::model::OnDivergence;
@@ -257,10 +258,10 @@ impl<N: NodeReader> PlanContext<'_, N> {
         let held = old_contents(self.nodes, plan, None).await;
         let key = uuid::Uuid::new_v4().into_bytes();
         let diffs = diff::of_plan(plan, &held, &rendered.bundle, &Fingerprints(&key));
-        let (mut base, mut bundle) = (None, None);
+        let (mut base, mut before) = (None, None);
         if let Some(commit) = plan::base_commit(self.observed) {
             base = self.pipeline.defined(commit).await;
-            bundle = self.pipeline.bundle_of(commit).await;
+            before = self.pipeline.rendered_commit(commit).await;
         }
         let inventory = base.as_deref().map(Inventory::from_model);
         let target = Inventory::from_model(&rendered.model);
@@ -273,7 +274,11 @@ impl<N: NodeReader> PlanContext<'_, N> {
         preview.alike = alike::groups(&preview.diffs, &alike::addresses(&rendered.model));
         if let Some(base) = &base {
             let result = (&*rendered.model, &*rendered.bundle);
-            preview.effects = outside::changes((base, bundle.as_deref()), result);
+            let bundle = before.as_ref().map(|before| &*before.bundle);
+            let between =
+                |before: &RenderedCommit| shown_between(&before.remarks(), &rendered.remarks());
+            let shows = before.as_ref().map(between).unwrap_or_default();
+            preview.effects = outside::changes((base, bundle), result, shows);
         }
         preview
     }

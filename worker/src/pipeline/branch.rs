@@ -13,7 +13,7 @@ use windlass_core::release::Bundle;
 use windlass_core::snapshot::Snapshot;
 
 use super::error::EventError;
-use super::prepare::{self, PipelineCache, PreparedCommit};
+use super::prepare::{self, PipelineCache, PreparedCommit, RenderedCommit};
 use super::render_guard::{self, RenderGuard};
 use crate::check::Checker;
 use crate::git::source::GitSource;
@@ -67,6 +67,12 @@ impl Pipeline {
     pub(crate) async fn bundle_of(&self, commit: &str) -> Option<Arc<Bundle>> {
         let snapshot = self.source.snapshot(commit).await.ok()?;
         self.rendered(snapshot).await
+    }
+
+    /// The same with model and components.
+    pub(crate) async fn rendered_commit(&self, commit: &str) -> Option<RenderedCommit> {
+        let snapshot = self.source.snapshot(commit).await.ok()?;
+        self.render(snapshot, Arc::default()).await.ok()?.rendered
     }
 
     pub(crate) async fn rendered(&self, snapshot: Snapshot) -> Option<Arc<Bundle>> {

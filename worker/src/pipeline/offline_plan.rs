@@ -35,14 +35,16 @@ pub fn plan(base: &RenderedCommit, head: &RenderedCommit, subject: &str) -> Plan
     let before = Inventory::before(&base.model, &head.model);
     let (bundle, before) = (&head.bundle, Some(&before));
     let context = plan::PlanningContext::new(&head.model, Some(&head.components));
-    plan::make_with(
+    let mut plan = plan::make_with(
         &plan::Input {
             // Without the keys of secrets a plan is still useful; it is never rolled.
             incomplete: false,
             ..plan::Input::new(&outline, bundle, subject, &observed, before, now)
         },
         &context,
-    )
+    );
+    plan.add_cautions(&head.remarks());
+    plan
 }
 
 fn assumed_state(release: &Release, now: Timestamp) -> NodeState {

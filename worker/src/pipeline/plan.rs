@@ -43,7 +43,7 @@ pub(crate) fn make_with(
     base: impl FnOnce(&str) -> Option<Inventory>,
 ) -> Plan {
     let base = plan::base_commit(observed).and_then(base);
-    plan::make_with(
+    let mut plan = plan::make_with(
         &plan::Input {
             retry: options.retry,
             adopt: &options.adopt,
@@ -57,7 +57,11 @@ pub(crate) fn make_with(
             )
         },
         context,
-    )
+    );
+    if !plan.turns.is_empty() {
+        plan.add_cautions(&rendered.remarks());
+    }
+    plan
 }
 
 /// The plan of merging a request, without history and options.

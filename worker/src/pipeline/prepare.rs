@@ -11,7 +11,7 @@ use windlass_core::component::{self, Components};
 use windlass_core::finding::Findings;
 use windlass_core::members;
 use windlass_core::model::{self, Model};
-use windlass_core::release::Bundle;
+use windlass_core::release::{Bundle, Remarks};
 use windlass_core::render::{self, component_test_runner};
 use windlass_core::snapshot::Snapshot;
 
@@ -45,6 +45,13 @@ pub struct RenderedCommit {
     pub model: Arc<Model>,
     pub components: Arc<Components>,
     pub bundle: Arc<Bundle>,
+}
+
+impl RenderedCommit {
+    /// Renders `offers.shows` and `offers.cautions`.
+    pub(crate) fn remarks(&self) -> Remarks {
+        windlass_core::render::remarks(&self.model, &self.components)
+    }
 }
 
 impl PreparedCommit {

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tokio::task::JoinSet;
+use windlass_core::effects::{PublicChange, shown_between};
 use windlass_core::finding::{Findings, Severity};
 use windlass_core::ids::NodeName;
 use windlass_core::model::Model;
 use windlass_core::observed::{NodeObservation, Observed};
 use windlass_core::preview::counted;
-use windlass_core::release::Bundle;
+use windlass_core::release::{Bundle, Remarks};
 
 use super::stand_ins::StandIns;
 
@@ -20,6 +21,8 @@ pub(super) struct Baseline {
     pub(super) model: Option<Arc<Model>>,
     /// Absent if neither of them renders.
     pub(super) bundle: Option<Bundle>,
+    /// Of the same commit as `bundle`.
+    pub(super) remarks: Remarks,
     /// Why the branch does not render. The commit rolled out last then takes its place, so that a
     /// request which repairs the branch gets a preview too.
     pub(super) broken: Option<String>,
@@ -28,6 +31,14 @@ pub(super) struct Baseline {
 }
 
 impl Baseline {
+    /// What a base that does not render shows is unknown, so nothing is called new then.
+    pub(super) fn shown_in(&self, result: &Remarks) -> Vec<PublicChange> {
+        match self.bundle {
+            Some(_) => shown_between(&self.remarks, result),
+            None => Vec::new(),
+        }
+    }
+
     pub(super) fn is_of(&self, commit: &str, stand_ins: &StandIns) -> bool {
         self.commit == commit && self.stand_ins == *stand_ins
     }

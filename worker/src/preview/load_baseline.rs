@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use windlass_core::finding::Findings;
 use windlass_core::ids::is_full_commit;
 use windlass_core::model::Model;
-use windlass_core::release::Bundle;
+use windlass_core::release::{Bundle, Remarks};
 
 use super::baseline::{Baseline, PendingObservations, first};
 use super::read_only_fleet::ReadOnlyFleet;
@@ -21,6 +21,7 @@ use crate::roll::observe;
 struct Read {
     model: Option<Arc<Model>>,
     bundle: Option<Bundle>,
+    remarks: Remarks,
     broken: Option<String>,
     findings: Findings,
     /// The sandbox failed, not the commit. So the result must not be cached.
@@ -83,7 +84,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
                 // The branch's own model has the nodes' latest addresses, so it is used if it
                 // loads.
                 read.model = read.model.or(last.model);
-                read.bundle = last.bundle;
+                (read.bundle, read.remarks) = (last.bundle, last.remarks);
             }
         }
         let base = Arc::new(Baseline {
@@ -91,6 +92,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             stand_ins: stand_ins.clone(),
             model: read.model,
             bundle: read.bundle,
+            remarks: read.remarks,
             broken: read.broken,
             findings: read.findings,
         });
@@ -116,6 +118,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         Ok(Read {
             model: load(&snapshot).await?,
             bundle: answer.bundle,
+            remarks: answer.remarks,
             broken,
             findings: answer.findings,
             passes,

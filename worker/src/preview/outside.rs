@@ -27,11 +27,13 @@ const LONGEST_ANSWER: Duration = Duration::from_secs(1);
 pub(crate) fn changes(
     base: (&Model, Option<&Bundle>),
     result: (&Model, &Bundle),
+    shown: Vec<PublicChange>,
 ) -> Vec<PublicChange> {
     let ports = &result.1.ports;
     let old_ports = base.1.map_or(ports, |bundle| &bundle.ports);
     let before = Surface::new(base.0, old_ports);
     let mut changes = effects::between(Some(&before), &Surface::new(result.0, ports));
+    changes.extend(shown);
     let mut room = MOST_BYTES;
     changes.retain(|change| {
         let size = serde_json::to_vec(change).map_or(usize::MAX, |json| json.len());

@@ -13,7 +13,7 @@ use windlass_core::model::Model;
 use windlass_core::observed::Observed;
 use windlass_core::plan::{Inventory, Plan};
 use windlass_core::preview::{Against, Preview, Request, Verdict};
-use windlass_core::release::Bundle;
+use windlass_core::release::{Bundle, Remarks};
 use windlass_core::report::diff::{self, Fingerprints};
 use windlass_core::report::{alike, commands};
 use windlass_core::snapshot::Snapshot;
@@ -72,6 +72,14 @@ async fn load_answered<N: NodeReader + 'static>(
         PendingPorts::none()
     };
     Ok((model, observed, ports))
+}
+
+/// What the sandbox made of the merged request.
+#[derive(Clone, Copy)]
+struct RenderedHead<'a> {
+    bundle: &'a Bundle,
+    remarks: &'a Remarks,
+    snapshot: &'a Snapshot,
 }
 
 impl<R: ReadOnlyFleet> PreviewRunner<R> {
@@ -159,7 +167,11 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         );
         let answers = asked?;
         preview.broken.clone_from(&answers.baseline.broken);
-        let RenderResponse { findings, bundle } = rendered.map_err(error_text)?;
+        let RenderResponse {
+            findings,
+            bundle,
+            remarks,
+        } = rendered.map_err(error_text)?;
         let findings = without_warnings_of(findings, &answers.baseline.findings);
         assemble::findings(preview, &findings, &snapshot);
         let Some(head) = bundle.filter(|_| !preview.has_errors()) else {
@@ -168,7 +180,12 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         };
         preview.shows(head.reviewable());
         let how = (is_trusted, cancel);
-        self.plan(preview, answers, &head, &snapshot, how).await
+        let head = RenderedHead {
+            bundle: &head,
+            remarks: &remarks,
+            snapshot: &snapshot,
+        };
+        self.plan(preview, answers, head, how).await
     }
 
     async fn fetch(&self, asked: &PreviewRequest) -> Result<(String, String), Failed> {
@@ -184,10 +201,10 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         &self,
         preview: &mut Preview,
         mut answers: PendingObservations<R::Nodes>,
-        head: &Bundle,
-        snapshot: &Snapshot,
+        rendered: RenderedHead<'_>,
         (is_trusted, cancel): (bool, &CancellationToken),
     ) -> Result<(), Failed> {
+        let (head, snapshot) = (rendered.bundle, rendered.snapshot);
         let (refused, answered) = tokio::join!(
             self.check(head, cancel),
             load_answered(&mut answers, head, snapshot, is_trusted)
@@ -214,6 +231,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         );
         let mut plan = of_request(&model, &kept, snapshot, &observed, &inventories.0);
         assemble::own_reasons(&mut plan, base.bundle.as_ref(), head);
+        plan.add_cautions(rendered.remarks);
         findings.extend(plan.findings.clone());
         let before = Before {
             base,
@@ -236,7 +254,8 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         let inventories = (Some(&inventories.0), &inventories.1);
         assemble::planned(preview, &plan, inventories, against, &diffs);
         preview.alike = alike::groups(&preview.diffs, &alike::addresses(&model));
-        preview.effects = outside::changes((old, base.bundle.as_ref()), (&model, head));
+        let shown = base.shown_in(rendered.remarks);
+        preview.effects = outside::changes((old, base.bundle.as_ref()), (&model, head), shown);
         preview.silent = ports.silent().await;
         Ok(())
     }

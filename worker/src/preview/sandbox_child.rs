@@ -33,6 +33,7 @@ pub fn run(input: impl Read, output: impl Write) -> anyhow::Result<()> {
         response.findings.extend(rendered.findings);
         response.bundle = rendered.bundle;
         if response.bundle.is_some() {
+            response.remarks = render::remarks(&model, &components);
             response
                 .findings
                 .extend(component_test_runner::run_loaded(&snapshot, &components));

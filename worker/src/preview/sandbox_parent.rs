@@ -82,6 +82,6 @@ fn endless(limit: &str) -> RenderResponse {
     );
     RenderResponse {
         findings: [finding].into_iter().collect(),
-        bundle: None,
+        ..RenderResponse::default()
     }
 }

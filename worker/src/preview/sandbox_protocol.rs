@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use windlass_core::finding::Findings;
 use windlass_core::ids::{Digest, NodeName};
 use windlass_core::model::names::Label;
-use windlass_core::release::{Audience, Bundle, OfferedPort, Release, ReleaseMeta};
+use windlass_core::release::{Audience, Bundle, OfferedPort, Release, ReleaseMeta, Remarks};
 use windlass_core::snapshot::{Snapshot, SnapshotEntry};
 
 use super::stand_ins::StandIns;
@@ -37,12 +37,15 @@ enum Kind {
 pub(super) struct RenderResponse {
     pub(super) findings: Findings,
     pub(super) bundle: Option<Bundle>,
+    pub(super) remarks: Remarks,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Head {
     findings: Findings,
     bundle: Option<Meta>,
+    #[serde(default)]
+    remarks: Remarks,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -132,6 +135,7 @@ pub(super) fn encode_response(answer: &RenderResponse, output: impl Write) -> Re
     let head = Head {
         findings: answer.findings.clone(),
         bundle: bundle.map(meta),
+        remarks: answer.remarks.clone(),
     };
     ipc::write(output, &head, contents.into_values())
 }
@@ -151,6 +155,7 @@ pub(super) fn decode_response(bytes: &[u8]) -> Result<RenderResponse> {
     Ok(RenderResponse {
         findings: head.findings,
         bundle,
+        remarks: head.remarks,
     })
 }
 

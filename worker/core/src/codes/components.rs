@@ -73,4 +73,6 @@ super::codes! {
         "A device that is no node needs an address in the mesh's network that no node and no other device has. Otherwise it would get nothing, or the traffic of another machine.";
     NOBODY_IN_MESH = "WL262", "a target in the mesh belongs to no machine",
         "The site or forward leads to an address in the mesh that no node and no device has, so every connection fails. List the machine in the variable `devices` of `wireguard`, or correct the address.";
+    CAUTION = "WL280", "a component warns of what this change does",
+        "The roll changes a file for which a component has an entry in `offers.cautions`, for example because a service is down while it is replaced. The text is the component's. This warning never stops a roll.";
 }

@@ -22,6 +22,10 @@ use crate::yaml::At;
 /// The list that Windlass itself reads.
 pub(crate) const PORTS: &str = "ports";
 
+/// The lists that plans and previews read.
+pub(crate) const SHOWS: &str = "shows";
+pub(crate) const CAUTIONS: &str = "cautions";
+
 /// `ports`, and lists of the owner's own. Templates of all components read them as `offers.<list>`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Offers {

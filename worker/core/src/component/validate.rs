@@ -11,7 +11,7 @@ use regex::Regex;
 use super::actions::{Action, CheckEntry};
 use super::folder::Folder;
 use super::format::FileEntry;
-use super::offers::{OfferEntry, Offers, PORTS, port_range};
+use super::offers::{CAUTIONS, OfferEntry, Offers, PORTS, SHOWS, port_range};
 use super::placed_value::PlacedValue;
 use super::secret_entry::SecretEntry;
 use super::secret_sources::is_source;
@@ -222,7 +222,32 @@ impl View<'_> {
             for entry in entries {
                 self.each(entry.each.as_ref());
                 self.misspelt_ports(name.as_str(), entry);
+                self.incomplete_remark(name.as_str(), entry);
             }
+        }
+    }
+
+    /// Only a warning: a repository may have had a list of its own with this name.
+    fn incomplete_remark(&mut self, list: &str, entry: &OfferEntry) {
+        let required: &[&str] = match list {
+            SHOWS => &["what"],
+            CAUTIONS => &["path", "text"],
+            _ => return,
+        };
+        if let Some(key) = required
+            .iter()
+            .find(|key| !entry.values.contains_key(**key))
+        {
+            let places = entry.values.values().filter_map(PlacedValue::place);
+            let (line, column) = places.min().unwrap_or_default();
+            let message = format!("plans ignore this entry of `{list}`: it has no `{key}`");
+            let finding = Finding::warning(codes::BAD_COMPONENT_VALUE, message);
+            let at = At {
+                value: (),
+                line,
+                column,
+            };
+            self.push(&at, finding.hint(format!("add `{key}`")));
         }
     }
 

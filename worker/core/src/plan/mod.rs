@@ -5,6 +5,7 @@
 mod actions;
 #[cfg(test)]
 mod again_tests;
+mod cautions;
 mod changes;
 mod cluster_wide;
 mod context;

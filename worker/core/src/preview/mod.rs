@@ -34,7 +34,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::codes::plan::{QUARANTINED, UNFINISHED};
-use crate::effects::{PublicChange, SitePort};
+use crate::effects::{PublicChange, SitePort, StoredEffects};
 use crate::finding::{Finding, Findings};
 use crate::ids::{ClusterName, Digest, NodeName, NodePath};
 use crate::plan::{RETRIED, Skipped};
@@ -91,8 +91,10 @@ pub struct Preview {
     /// What the nodes would run, and be asked, otherwise than the base has it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<CommandDiff>,
-    /// What changes for the outside.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    // What changes for the outside, and in what components show.
+    #[serde(flatten, serialize_with = "StoredEffects::serialize_all")]
+    #[serde(deserialize_with = "StoredEffects::deserialize_all")]
+    #[schemars(with = "StoredEffects")]
     pub effects: Vec<PublicChange>,
     /// Sites that merging adds or moves, and whose port nothing answers on yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

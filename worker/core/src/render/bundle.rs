@@ -165,16 +165,17 @@ fn engines<'a>(components: &'a Components, cache: &RenderCache) -> Engines<'a> {
     let folders: Vec<&Folder> = components.iter().collect();
     folders
         .into_par_iter()
-        .map(|folder| {
-            let compiled = cache.engines.get(&folder.digest).cloned();
-            let compiled = compiled.unwrap_or_else(|| {
-                let (engine, mut findings) = Engine::new(folder);
-                findings.extend(exposed(folder, &engine));
-                Arc::new(Compiled { engine, findings })
-            });
-            (folder.name().as_str(), compiled)
-        })
+        .map(|folder| (folder.name().as_str(), engine_of(folder, cache)))
         .collect()
+}
+
+pub(super) fn engine_of(folder: &Folder, cache: &RenderCache) -> Arc<Compiled> {
+    let compiled = cache.engines.get(&folder.digest).cloned();
+    compiled.unwrap_or_else(|| {
+        let (engine, mut findings) = Engine::new(folder);
+        findings.extend(exposed(folder, &engine));
+        Arc::new(Compiled { engine, findings })
+    })
 }
 
 fn by_digest(components: &Components, engines: Engines<'_>) -> BTreeMap<Digest, Arc<Compiled>> {

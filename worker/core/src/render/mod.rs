@@ -51,6 +51,7 @@ mod own_lines;
 mod owner_lines;
 mod port_collisions;
 mod release;
+mod remarks;
 mod roles;
 mod route_values;
 mod scripts;
@@ -70,3 +71,5 @@ pub use bundle::{RenderResult, render};
 pub use cache::RenderCache;
 pub(crate) use filters::shell_quote;
 pub use inputs::Inputs;
+#[doc(hidden)]
+pub use remarks::remarks;

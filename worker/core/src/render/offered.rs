@@ -119,6 +119,21 @@ impl Offered {
     }
 }
 
+/// What the components with these engines offer on all nodes, each entry with the name of its list.
+pub(super) fn entries(
+    inputs: &Inputs<'_>,
+    engines: &Engines<'_>,
+    nodes: &[NodeScope<'_>],
+) -> Vec<(String, Value)> {
+    let offering = offering(inputs, engines, nodes, &mut Findings::default());
+    let offers = nodes
+        .iter()
+        .flat_map(|node| on_node(inputs, &offering, node).0);
+    offers
+        .map(|offer| (offer.list.to_owned(), offer.value))
+        .collect()
+}
+
 /// The components that offer something on some node.
 fn offering<'a>(
     inputs: &Inputs<'a>,

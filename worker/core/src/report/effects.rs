@@ -11,6 +11,7 @@ mod place;
 mod ports;
 mod records;
 mod sets;
+mod shown;
 mod sites;
 mod zones;
 
@@ -24,6 +25,7 @@ use self::guards::guards;
 use self::ports::ports;
 use self::records::records;
 use self::sets::changed_sets;
+use self::shown::shown;
 use self::sites::SiteChanges;
 use self::zones::zones;
 use super::message::Text;
@@ -68,6 +70,7 @@ fn facts(changes: &[PublicChange]) -> Vec<PublicFact> {
     facts.extend(zones(&mut sets, false));
     facts.extend(sites.facts(&mut sets, changes));
     facts.extend(zones(&mut sets, true));
+    facts.extend(shown(changes));
     facts.extend(ports(changes, &sites));
     facts.extend(guards(changes));
     facts.extend(records(sets));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::lasting::lasting;
 use super::place::{is_everywhere, place};
-use crate::effects::{PublicChange, PublicThing};
+use crate::effects::{PublicChange, PublicThing, ShownChange, ShownChangeKind};
 use crate::report::escape::clean;
 use crate::report::message::Text;
 
@@ -25,8 +25,31 @@ struct Row {
 
 /// For a `diff` block: "- site  http://blog.example.org/", "+ A     blog.example.org  192.0.2.11",
 /// "+ port  5432/tcp  from everywhere". Removed ones first, at most `most`, then a line that counts
-/// the rest.
+/// the rest. What components show stands above, with a limit of its own.
 pub fn lines(changes: &[PublicChange], most: usize) -> Vec<String> {
+    let shown: Vec<ShownChange> = changes.iter().filter_map(ShownChange::of).collect();
+    let others = changes.iter().filter(|it| ShownChange::of(it).is_none());
+    let mut lines = shown_lines(&shown, most);
+    lines.extend(table(&Vec::from_iter(others.cloned()), most));
+    lines
+}
+
+/// "~ stack shop 1.4.1 → 1.4.2"
+fn shown_lines(changes: &[ShownChange], most: usize) -> Vec<String> {
+    let lines = changes.iter().take(most).map(|shown| {
+        let sign = match shown.change {
+            ShownChangeKind::Removed => '-',
+            ShownChangeKind::Changed => '~',
+            ShownChangeKind::Added => '+',
+        };
+        format!("{sign} {}", clean(&cut(&shown.text())))
+    });
+    let more = changes.len().saturating_sub(most);
+    let rest = (more > 0).then(|| format!("  and {more} more"));
+    lines.chain(rest).collect()
+}
+
+fn table(changes: &[PublicChange], most: usize) -> Vec<String> {
     let mut rows = rows(changes);
     rows.sort_by_key(|row| row.added);
     let (shown, rest) = rows.split_at(most.min(rows.len()));

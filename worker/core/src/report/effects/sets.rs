@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::effects::{PublicChange, PublicThing};
+use crate::effects::{PublicChange, PublicThing, ShownChange};
 
 /// What records are for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,7 +69,7 @@ impl<'a> SetChange<'a> {
 
 pub(super) fn changed_sets(changes: &[PublicChange]) -> ChangedSets<'_> {
     let mut sets = ChangedSets::new();
-    for change in changes {
+    for change in changes.iter().filter(|it| ShownChange::of(it).is_none()) {
         let PublicThing::Record {
             rtype,
             name,
