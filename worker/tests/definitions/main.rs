@@ -24,6 +24,8 @@ mod generated;
 #[cfg(test)]
 mod host_names;
 #[cfg(test)]
+mod kinds;
+#[cfg(test)]
 mod mistakes;
 #[cfg(test)]
 mod recipes;

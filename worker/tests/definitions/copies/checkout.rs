@@ -9,10 +9,10 @@ use tempfile::TempDir;
 
 use crate::fixture::root;
 
-pub(super) const FIRST_RELEASE: &str = "4309652";
+pub(crate) const FIRST_RELEASE: &str = "4309652";
 
 /// The folders of `tests/compat`.
-pub(super) fn releases() -> Vec<String> {
+pub(crate) fn releases() -> Vec<String> {
     let entries = fs::read_dir(root().join("tests/compat")).unwrap();
     let releases: Vec<String> = entries
         .map(Result::unwrap)
@@ -23,7 +23,7 @@ pub(super) fn releases() -> Vec<String> {
     releases
 }
 
-pub(super) struct Checkout {
+pub(crate) struct Checkout {
     home: TempDir,
 }
 
@@ -37,32 +37,32 @@ impl Checkout {
         checkout
     }
 
-    pub(super) fn today() -> Self {
+    pub(crate) fn today() -> Self {
         let checkout = Self::empty();
         checkout.run("init .", 0);
         checkout
     }
 
-    pub(super) fn of(release: &str) -> Self {
+    pub(crate) fn of(release: &str) -> Self {
         let checkout = Self::empty();
         let archive = root().join(format!("tests/compat/{release}/starter.tar.gz"));
         checkout.sh(&format!("tar xzf '{}'", archive.display()));
         checkout
     }
 
-    pub(super) fn path(&self, path: &str) -> PathBuf {
+    pub(crate) fn path(&self, path: &str) -> PathBuf {
         self.home.path().join("git/cluster").join(path)
     }
 
-    pub(super) fn read(&self, path: &str) -> String {
+    pub(crate) fn read(&self, path: &str) -> String {
         fs::read_to_string(self.path(path)).unwrap()
     }
 
-    pub(super) fn write(&self, path: &str, text: &str) {
+    pub(crate) fn write(&self, path: &str, text: &str) {
         fs::write(self.path(path), text).unwrap();
     }
 
-    pub(super) fn edit(&self, path: &str, from: &str, to: &str) {
+    pub(crate) fn edit(&self, path: &str, from: &str, to: &str) {
         let text = self.read(path);
         assert!(text.contains(from), "{path} lacks {from:?}");
         self.write(path, &text.replacen(from, to, 1));
@@ -78,26 +78,26 @@ impl Checkout {
     }
 
     #[track_caller]
-    pub(super) fn sh(&self, script: &str) -> String {
+    pub(crate) fn sh(&self, script: &str) -> String {
         let output = self.output(Command::new("sh").args(["-ec", script]));
         let text = printed(&output);
         assert!(output.status.success(), "{script}\n{text}");
         text
     }
 
-    pub(super) fn commit(&self) {
+    pub(crate) fn commit(&self) {
         self.sh(
             "git add -A; git -c user.name=Test -c user.email=test@example.org commit -qm Change",
         );
     }
 
-    pub(super) fn windlass(&self, line: &str) -> Output {
+    pub(crate) fn windlass(&self, line: &str) -> Output {
         self.output(Command::new(env!("CARGO_BIN_EXE_windlass")).args(line.split(' ')))
     }
 
     /// Standard output and standard error of a command that must end with this code.
     #[track_caller]
-    pub(super) fn run(&self, line: &str, code: i32) -> String {
+    pub(crate) fn run(&self, line: &str, code: i32) -> String {
         let output = self.windlass(line);
         let text = printed(&output);
         assert_eq!(output.status.code(), Some(code), "{line}\n{text}");
@@ -106,7 +106,7 @@ impl Checkout {
 
     /// A command that must refuse with these words, and write nothing.
     #[track_caller]
-    pub(super) fn refuses(&self, line: &str, words: &str) -> String {
+    pub(crate) fn refuses(&self, line: &str, words: &str) -> String {
         let files = || self.sh("find . -type f -exec cksum {} + | sort");
         let before = files();
         let text = self.run(line, 1);
@@ -115,19 +115,19 @@ impl Checkout {
         text
     }
 
-    pub(super) fn json(&self, line: &str) -> Value {
+    pub(crate) fn json(&self, line: &str) -> Value {
         let output = self.windlass(&format!("{line} --format json"));
         serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", printed(&output)))
     }
 
-    pub(super) fn listed(&self, name: &str) -> Value {
+    pub(crate) fn listed(&self, name: &str) -> Value {
         let list = self.json("component list");
         let mut components = list.as_array().unwrap().iter();
         let found = components.find(|entry| entry["name"] == name);
         found.unwrap().clone()
     }
 
-    pub(super) fn components(&self) -> Vec<String> {
+    pub(crate) fn components(&self) -> Vec<String> {
         let names = self.sh("ls components");
         names.lines().map(str::to_owned).collect()
     }

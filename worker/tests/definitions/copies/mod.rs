@@ -1,6 +1,6 @@
 //! `windlass component`, and what other commands say about the owner's copies.
 
 mod advice;
-mod checkout;
+pub(crate) mod checkout;
 mod merging;
 mod releases;
