@@ -115,7 +115,7 @@ fn a_wrong_clause_is_reported_at_its_line() {
             "b in later | sort",
             "component.yaml:9 there is no value `later`",
         ),
-        ("b in a.value |", "component.yaml:9 "),
+        ("b in a.value | | sort", "component.yaml:9 "),
         ("b in a.key", "component.yaml:9 `a.key` is not a list"),
         ("a in nodes", "two clauses name their item `a`"),
         ("nodes", "is not of the form"),

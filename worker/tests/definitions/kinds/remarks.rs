@@ -46,7 +46,10 @@ fn diff_says_what_comes_changes_and_goes() {
         said.contains("Merging removes app blog (its data stays), and 2 more"),
         "{said}"
     );
-    assert!(said.contains("Warning: Meanwhile shop is down"), "{said}");
+    assert!(
+        said.matches("Meanwhile shop is down").count() == 1,
+        "{said}"
+    );
     assert!(
         !said.contains("wiki is down") && !said.contains("same is down"),
         "{said}"
