@@ -263,6 +263,18 @@ suites:
       - worker/core/src/plan/
       - worker/src/roll/
 
+  - name: once-first
+    image: core
+    tests:
+      - "windlass-tests::machines machines::first::"
+    inputs:
+      - tests/tests/machines/first.rs
+      - worker/core/src/members/
+      - worker/core/src/plan/
+      - worker/node/
+      - worker/src/daemon/waiting_roll.rs
+      - worker/src/members/
+
   - name: real-kernel
     image: vm
     on_demand: true

@@ -3,6 +3,7 @@
 
 mod machines {
     mod addresses;
+    mod first;
     mod fixture;
     mod jump;
     mod once;

@@ -58,7 +58,8 @@
 #   fence                   highest number seen, and its holder: smaller numbers are refused
 #   serials/PATH            the SOA serial of a zone file, digest of its text without and with it
 #   fetched/DIGEST          downloads that a release here has
-#   components/NAME/        note; due-apply, due-once: what a turn left for later; log: of the last job
+#   components/NAME/        note; due-apply, due-once: what a turn left for later; awaited-gates: which sites judge
+#                           that; log: of the last job
 #   adopted/PATH            files that were not ours and were replaced on request
 #   dirs                    directories that this agent made, to be removed when they are empty
 #   held                    links by which installed packages enable their units: not before a release is activated
@@ -93,7 +94,8 @@ policy=/usr/sbin/policy-rc.d
 beside='s,\([^/]*\)$,.windlass-new/\1,S'
 whole='--numeric-owner --acls --xattrs --xattrs-include=*'
 fence='' holder='' cluster='' was='' token='' at='' phase=none base=- target=- combination='' failed='' spared=''
-log_mark=0 quoted='' will_retry='' invitation=''
+log_mark=0 quoted='' will_retry='' invitation='' script='' code=0 failed_script='' failed_code='' waits=''
+unset WINDLASS_ROLLBACK
 
 # ---- Answers and small state -------------------------------------------------------------------------
 
@@ -765,12 +767,13 @@ units_to() { # units_to VERB SYSTEMCTL-ARGUMENTS…: for the units with this ver
 
 mark_log() { # what is logged from here on belongs to what is done next
 	log_mark=$(stat -c %s "$at/log" 2>/dev/null) || log_mark=0
+	script=''
 }
 
 fail() { # fail WORDS: sets $failed, and $quoted to the bytes of the log since the mark. The first failure stands
 	say "failed: $1"
 	[ -z "$failed" ] || return 0
-	failed=$1 quoted=$log_mark
+	failed=$1 quoted=$log_mark failed_script=$script failed_code=$code
 	mark_log
 	quoted=$quoted-$log_mark
 }
@@ -782,10 +785,16 @@ steps() { # steps KIND: runs the turn's commands of this kind in order; says in 
 		case " $spared" in *" $number "*) continue ;; esac
 		say "$kind $number: $label"
 		mark_log
+		script=$at/script/$kind-$number
 		# `timeout` holds the lock as long as the step runs, even if this shell is killed; the step does not.
-		WINDLASS_CHANGED=$at/changed timeout -k 5 "$limit" sh -c 'exec 9>&-; exec sh -eu "$1"' step "$at/script/$kind-$number" \
+		WINDLASS_CHANGED=$at/changed timeout -k 5 "$limit" sh -c 'exec 9>&-; exec sh -eu "$1"' step "$script" \
 			</dev/null >>"$at/log" 2>&1
 		code=$?
+		if [ "$code $kind" = '75 forward' ] && [ "$(head -n 1 "$script")" = '# windlass: once first' ]; then
+			waits=yes
+			fail "$label: not yet"
+			return 1
+		fi
 		case $code in
 		0) continue ;;
 		124) fail "$label: not done within $limit seconds" ;;
@@ -854,6 +863,7 @@ undo() { # files, steps and units; says in $failed what failed first
 
 go_back() { # go_back REASON: as it was before this attempt. Every part of it may be repeated
 	failed='' quoted=''
+	export WINDLASS_ROLLBACK=1
 	begin_going_back "$1" || {
 		failed="cannot write to $root"
 		return 1
@@ -916,10 +926,17 @@ put_back() {
 }
 
 failed_back() { # failed_back WHAT: the end of an activation that did not work
-	what=$1 first_quoted=$quoted
+	what=$1 first_quoted=$quoted first_script=$failed_script first_code=$failed_code
 	# A step may have any label.
 	! is_blameless "$what" || what="failed: $what"
-	if go_back "$what"; then quoted=$first_quoted; else what="$what; going back failed: $failed"; fi
+	why=$what
+	[ -z "$waits" ] ||
+		why="cancelled: waits: $1: $(quoted_log | without_requests | scrub_end 16384 | grep -a . | tail -n 1 | cut -c -300)"
+	if go_back "$why"; then
+		quoted=$first_quoted failed_script=$first_script failed_code=$first_code
+	else
+		what="$what; going back failed: $failed" waits=''
+	fi
 	tell_log
 	printf 'phase\t%s\n' "$phase"
 	end failed "$what"
@@ -959,8 +976,40 @@ release_links() {
 	done <"$at/held"
 }
 
+is_installed() {
+	dpkg-query -W -f '${db:Status-Abbrev}\n' "$1" 2>/dev/null | grep -q '^.i '
+}
+
+with_candidate() { # with_candidate PACKAGE…: sets $got to the first that apt can install
+	for got; do
+		apt-cache policy "$got" 2>/dev/null | grep -xF -A 2 "$got:" | grep -q 'Candidate: [^(]' && return 0
+	done
+	return 1
+}
+
+choose_package() { # choose_package PACKAGE…: sets $got. That a later one is installed does not show that it is the right one
+	got=$1
+	! is_installed "$1" || return 0
+	# Asking apt takes a second or more, so its answer holds until the next boot or upgrade.
+	choice=/run/windlass-package-$(echo "$*" | cat - /etc/os-release | sha256sum | cut -c -16)
+	get "$choice"
+	[ -z "$got" ] || ! is_installed "$got" || return 0
+	if [ -z "$(find /var/lib/apt/lists -maxdepth 1 -name '*_Packages*')" ] || ! with_candidate "$@"; then
+		timeout -k 10 120 apt-get -q -o Acquire::Retries=0 update >"$scratch/apt" 2>&1 9>&-
+		with_candidate "$@" || end failed "apt has none of these packages: $*"
+	fi
+	printf '%s\n' "$got" >"$choice"
+}
+
 install_packages() { # install_packages TURN
-	sed -n "s/^package$tab//p" "$1" | sort -u >"$scratch/packages"
+	sed -n "s/^package$tab//p" "$1" >"$scratch/packages"
+	sed -n "s/^either$tab//p" "$1" >"$scratch/either"
+	while read -r names; do
+		# shellcheck disable=SC2086 # a list of names
+		choose_package $names </dev/null
+		printf '%s\n' "$got" >>"$scratch/packages"
+	done <"$scratch/either"
+	sort -u -o "$scratch/packages" "$scratch/packages"
 	xargs -r dpkg-query -W -f '${db:Status-Abbrev}\t${Package}\n' <"$scratch/packages" 2>/dev/null |
 		sed -n "s/^.i $tab//p" | sort -u | comm -23 "$scratch/packages" - >"$scratch/missing"
 	[ ! -e "$root/installing" ] || finish_installation
@@ -1178,13 +1227,17 @@ job_steps() {
 	while IFS=$tab read -r _ number limit label; do
 		say "$name: $label"
 		mark_log
+		script=$in/script/$number
 		WINDLASS_CHANGED=$scratch/changed timeout -k 5 "$limit" \
 			sh -c 'exec 8>&- 9>&-; while IFS= read -r own; do export "$own"; done <"$1/variables"; exec sh -eu "$1/script/$2"' \
 			step "$in" "$number" <"$in/input" >>"$printed" 2>>"$at/log"
 		code=$?
 		case $code in
 		0) continue ;;
-		75) fail "$label: not yet" ;;
+		75)
+			case $(of_job kind) in apply | once) waits=yes ;; esac
+			fail "$label: not yet"
+			;;
 		124) fail "$label: not done within $limit seconds" ;;
 		*) fail "$label: exit status $code" ;;
 		esac
@@ -1668,6 +1721,7 @@ make_room() { # a full disk must not keep an attempt that has changed nothing fr
 leave_no_trace() { # of an attempt that has changed nothing
 	lists
 	drop_brought
+	export WINDLASS_ROLLBACK=1
 	[ ! -e "$at/drained" ] || { steps undrain && rm -f "$at/drained"; }
 }
 
@@ -1786,7 +1840,12 @@ quoted_log() { # what the step printed that failed
 }
 
 tell_log() {
-	[ -z "$quoted" ] || printf 'log\t%s\n' "$(quoted_log 2>/dev/null | without_requests | scrub_end 16384 | base64 -w 0)"
+	[ -n "$quoted" ] || return 0
+	printf 'log\t%s\n' "$(quoted_log 2>/dev/null | without_requests | scrub_end 16384 | base64 -w 0)"
+	[ -z "$waits" ] || printf 'waits\tyes\n'
+	[ -n "$failed_script" ] || return 0
+	# The worker applies the step's `finding` to the log.
+	printf 'status\t%s\ndirectives\t%s\n' "$failed_code" "$(sed -n '/^# windlass: /!q; p' "$failed_script" | base64 -w 0)"
 }
 
 # What programs write to their standard output is filed as `info`, and may be a stack trace. Those that know syslog say

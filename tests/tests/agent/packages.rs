@@ -131,3 +131,22 @@ async fn an_installation_that_somebody_else_left_half_done_is_left_to_them() {
         assert!(error.contains("dpkg was interrupted"), "{error}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "lab: needs root"]
+async fn of_alternatives_the_first_with_a_candidate_is_installed() {
+    let bench = Bench::boot();
+    bench.sh(REPOSITORY);
+    let one = release(&[(OLD, "old\n")]);
+    let mut first = turn(None, &one);
+    // That the last one is installed already must not count.
+    first.packages = vec!["no-such-thing | demo-daemon | coreutils".into()];
+    let stage = async |token| bench.nodes.stage(&fence(1), token, &one, &first).await;
+    stage("1-a").await.unwrap();
+    let status = bench.sh("dpkg-query -W -f '${Status}' demo-daemon");
+    assert_eq!(status, "install ok installed");
+
+    bench.sh("for name in apt-cache apt-get; do printf '#!/bin/sh\\ntouch /root/asked\\n' | install /dev/stdin /usr/local/bin/$name; done");
+    stage("1-b").await.unwrap();
+    assert!(!bench.exists("/root/asked"));
+}

@@ -9,7 +9,7 @@ use crate::finding::{Findings, Location};
 use crate::ids::NodeName;
 use crate::plan::Skipped;
 pub use crate::reason::KEPT_FOR_MEMBERS;
-use crate::reason::{RollbackReason, StuckReason};
+use crate::reason::{NotYet, RollbackReason, StuckReason};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "outcome", rename_all = "kebab-case")]
@@ -127,6 +127,8 @@ const ROLLED_BACK_ITSELF: &str = "went back by itself";
 pub(crate) enum FailureKind {
     /// It says nothing against the release.
     Cancelled,
+    /// Nor does this: an action with `once: first` cannot be done yet.
+    Waits,
     /// The node refused a step before it changed anything.
     Declined,
     /// The node's rollback timer or its recovery after a boot did it.
@@ -168,6 +170,11 @@ impl RollFailure {
         Self::new(node, CANCEL, "cancelled", message)
     }
 
+    /// Stored as a cancellation, so that earlier versions do not quarantine it either.
+    pub(crate) fn waiting(node: &NodeName, message: &str) -> Self {
+        Self::new(node, CANCEL, NotYet::STEP, message)
+    }
+
     pub(crate) fn declined(node: &NodeName, step: &str, message: &str) -> Self {
         Self::new(node, step, DECLINED, message)
     }
@@ -178,6 +185,7 @@ impl RollFailure {
 
     pub(crate) fn kind(&self) -> FailureKind {
         match (self.step.as_str(), self.what.as_str()) {
+            (_, NotYet::STEP) => FailureKind::Waits,
             (CANCEL, _) => FailureKind::Cancelled,
             (_, DECLINED) => FailureKind::Declined,
             (_, ROLLED_BACK_ITSELF) => FailureKind::RolledBackItself,
@@ -189,9 +197,16 @@ impl RollFailure {
         self.kind() == FailureKind::Cancelled
     }
 
+    pub(crate) fn waits(&self) -> bool {
+        self.kind() == FailureKind::Waits
+    }
+
     /// What the nodes store when they roll back because of it.
     pub(crate) fn rollback_reason(&self) -> String {
         let (node, message) = (&self.node, self.message.as_str());
+        if self.waits() {
+            return RollbackReason::Cancelled(&NotYet(message).to_string()).to_string();
+        }
         if self.is_cancelled() {
             return RollbackReason::Cancelled(&format!("{node}: {message}")).to_string();
         }
@@ -246,7 +261,13 @@ impl Outcome {
     /// Whether the bundle goes into quarantine: it failed, and was not merely cancelled.
     pub fn quarantines(&self) -> bool {
         let failure = self.failure();
-        failure.is_some_and(|failure| !failure.is_cancelled())
+        failure.is_some_and(|failure| !failure.is_cancelled() && !failure.waits())
+    }
+
+    /// Whether it went back because an action cannot be done yet. The same is tried again later.
+    #[doc(hidden)]
+    pub fn waits_for_action(&self) -> bool {
+        matches!(self, Self::RolledBack { failure, .. } if failure.waits())
     }
 
     /// Whether the roll ended for another reason than a fault of the release.

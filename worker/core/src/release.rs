@@ -2,6 +2,7 @@
 //! its components do when they change, and how to probe that they work, because a node may have to
 //! go back to it long after the repository moved on.
 
+mod directives;
 mod members;
 mod offers;
 mod remarks;
@@ -20,6 +21,8 @@ use crate::finding::Finding;
 use crate::gate::{Gate, Sources};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 
+#[doc(hidden)]
+pub use directives::Directives;
 pub use members::{Members, STATE_SECONDS};
 pub use offers::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
 #[doc(hidden)]
@@ -148,7 +151,23 @@ pub struct ReleaseComponent {
     pub watch: Vec<Gate>,
 }
 
+impl Apply {
+    /// `once: first`.
+    pub(crate) fn is_first(&self) -> bool {
+        self.once && Directives::of(&self.command.run).first
+    }
+}
+
 impl ReleaseComponent {
+    /// Its packages for a line that people type: of alternatives, the first.
+    #[doc(hidden)]
+    pub fn preferred_packages(&self) -> impl Iterator<Item = &str> {
+        self.packages
+            .iter()
+            .filter_map(|entry| entry.split('|').next())
+            .map(str::trim)
+    }
+
     /// Whether something of it may be asked or run between rolls.
     pub fn needs_looks(&self) -> bool {
         let has_once = self.apply.iter().any(|apply| apply.once);

@@ -54,6 +54,7 @@ pub fn all() -> Vec<(&'static str, Value)> {
 fn component() -> Value {
     let reference = "#/definitions/VarType";
     let mut schema = schema_of::<Component>();
+    crate::component::roll_keys::describe(&mut schema);
     schema["definitions"]["VarType"] = declaration_schema(reference);
     schema["properties"]["var_types"] = json!({
         "description": "What each variable of `vars` and `definition_vars` takes.",

@@ -147,8 +147,8 @@ impl CheckInput {
         for (name, text) in accounts() {
             archive.file(name, 0o644, text.as_bytes())?;
         }
-        for package in &self.packages {
-            archive.package(package, self)?;
+        for package in self.packages.iter().flat_map(|entry| entry.split('|')) {
+            archive.package(package.trim(), self)?;
         }
         archive.file(COMMAND, 0o644, self.run.as_bytes())?;
         archive.directory(SCRIPTS)?;

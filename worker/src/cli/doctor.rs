@@ -212,7 +212,7 @@ fn checking_programs(bundle: &Bundle, findings: &Findings) -> BTreeMap<String, S
     let components = releases.flat_map(|release| &release.meta.components);
     let mut programs = BTreeMap::new();
     for component in components {
-        let packages = || component.packages.join(" ");
+        let packages = || Vec::from_iter(component.preferred_packages()).join(" ");
         let own = findings
             .iter()
             .filter(|finding| finding.component.as_ref() == Some(&component.name));

@@ -62,7 +62,8 @@ impl Observer for LiveProgress {
         if let Some((node, text)) = progress::finished(plan, state, &entry.event) {
             self.output.step(&self.column(node), &text);
         }
-        if let Some(awaited) = progress::awaited(state, &entry.event) {
+        let running = progress::running(plan, &entry.event);
+        if let Some(awaited) = running.or_else(|| progress::awaited(state, &entry.event)) {
             self.wait_for(awaited);
         }
     }

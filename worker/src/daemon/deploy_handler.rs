@@ -10,6 +10,7 @@ use windlass_core::outcome::Outcome;
 
 use super::operator_requests;
 use super::systemd::notify;
+use super::waiting_roll::WaitingRoll;
 use crate::certificates::issued_event;
 use crate::deploy::drift::DriftStatus;
 use crate::deploy::fleet::Fleet;
@@ -22,6 +23,7 @@ pub(super) struct DeployHandler<F> {
     pub(super) reconciler: Reconciler<F>,
     /// Notified when a roll skipped a node, so that the watcher soon has it checked again.
     pub(super) behind: Arc<Notify>,
+    pub(super) waiting: Arc<WaitingRoll>,
     /// Notified after every report, for the renewal scheduler.
     pub(super) rolled: Arc<Notify>,
     /// The same for the certificate monitor: a notification wakes only one task.
@@ -47,6 +49,7 @@ impl<F: Fleet> DeployHandler<F> {
         Self {
             reconciler,
             behind,
+            waiting: Arc::default(),
             rolled,
             changed,
             moved,
@@ -81,6 +84,7 @@ impl<F: Fleet> Handler for DeployHandler<F> {
         match self.reconciler.run(&event).await {
             Ok(EventResult { report, then }) => {
                 if let Some(report) = report {
+                    self.waiting.record(&report);
                     self.rolled.notify_one();
                     self.changed.notify_one();
                     if let Outcome::RolledOut { .. } | Outcome::Unchanged { .. } = report.outcome {

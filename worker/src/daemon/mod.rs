@@ -19,6 +19,7 @@ mod run;
 mod shutdown;
 mod surveyor;
 mod systemd;
+mod waiting_roll;
 mod watcher;
 mod webhooks;
 

@@ -326,6 +326,7 @@ fn watcher(
         },
         newer_commit: Arc::clone(&deployer.reconciler.roller.newer_commit),
         behind: Arc::clone(&deployer.behind),
+        waiting: Arc::clone(&deployer.waiting),
         surveys: deployer.reconciler.roller.live.surveys().clone(),
     }
 }

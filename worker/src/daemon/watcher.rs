@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 use windlass_core::ids::ClusterName;
 
+use super::waiting_roll::WaitingRoll;
 use crate::deploy::newer_commit::NewerCommitWatch;
 use crate::git::GitError;
 use crate::git::source::GitSource;
@@ -36,6 +37,7 @@ pub(super) struct Watcher {
     pub(super) newer_commit: Arc<NewerCommitWatch>,
     /// Notified when a roll or a comparison skipped a node.
     pub(super) behind: Arc<Notify>,
+    pub(super) waiting: Arc<WaitingRoll>,
     pub(super) surveys: SurveyCache,
 }
 
@@ -55,6 +57,7 @@ impl Watcher {
                 () = self.behind.notified() => {
                     next_probe = next_probe.min(after(BEHIND));
                 }
+                delay = self.waiting.next_delay() => next_probe = next_probe.min(after(delay)),
                 () = tokio::time::sleep_until(next_probe.0) => {
                     self.remind(next_probe.1, &mut reminded).await;
                     next_probe = after(self.pace.sweep);

@@ -104,7 +104,9 @@ impl Reports<'_> {
             ended: Timestamp::now(),
             outcome: ended.outcome,
         };
-        if !is_asked && self.is_reported(&report.commit, &report.outcome).await? {
+        // Other workers learn from its report that a shared roll is over.
+        let is_needed = is_asked || (report.roll.is_some() && report.outcome.waits_for_action());
+        if !is_needed && self.is_reported(&report.commit, &report.outcome).await? {
             tracing::debug!(cluster = %self.cluster, outcome = report.outcome.word(), "not reporting an unchanged outcome");
             self.store.mark_reported(self.cluster).await?;
             return Ok(report);
@@ -139,10 +141,16 @@ fn is_repeated(latest: &Report, commit: &str, outcome: &Outcome) -> bool {
             Outcome::Unchanged { skipped },
         ) => same_nodes(before, skipped),
         (before @ Outcome::Refused { .. }, after) => before == after,
+        (before, after) if before.waits_for_action() => waits_for_the_same(before, after),
         // The rollback's report implies that the commit waits in quarantine from then on.
         (Outcome::RolledBack { .. } | Outcome::TakenBack { .. }, after) => repeats(after),
         _ => false,
     }
+}
+
+fn waits_for_the_same(before: &Outcome, after: &Outcome) -> bool {
+    let [earlier, later] = [before, after].map(|it| it.failure().map(|failure| &failure.message));
+    after.waits_for_action() && earlier == later
 }
 
 /// Compares the names alone: the reason why a node is unreachable varies between attempts.
@@ -180,6 +188,10 @@ fn log(report: &Report, number: Option<u64>) {
                 .map(|found| (found.code.as_str(), short(&found.message)))
                 .unzip();
             tracing::warn!(%cluster, commit, subject, trigger, outcome, code, why, "{outcome}");
+        }
+        Outcome::RolledBack { failure, .. } if report.outcome.waits_for_action() => {
+            let (roll, why) = (number, short(&failure.message));
+            tracing::warn!(%cluster, roll, commit, subject, trigger, outcome, why, "waiting");
         }
         Outcome::RolledBack { failure, .. } if !report.outcome.quarantines() => {
             let (roll, why) = (number, short(&failure.message));

@@ -5,6 +5,7 @@ use windlass_core::ids::NodeName;
 use windlass_core::members::policy::StepError;
 use windlass_core::members::{AnswerWord, ComponentLook, Job, JobKind};
 use windlass_core::observed::Observed;
+use windlass_core::reason::NotYet;
 
 use crate::ports::{NodeError, NodeWriter};
 
@@ -21,6 +22,9 @@ impl From<NodeError> for NotDone {
     fn from(error: NodeError) -> Self {
         match error {
             NodeError::Refused { .. } => Self::Stale(error.to_string()),
+            NodeError::Failed { step, why, .. } if step == NotYet::STEP => {
+                Self::Failed(StepError::NotYet(why))
+            }
             NodeError::Failed { why, log, .. } => {
                 let lines = log.iter().map(|line| line.trim());
                 let lines: Vec<&str> = lines.filter(|line| !line.is_empty()).collect();

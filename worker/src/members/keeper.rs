@@ -13,7 +13,7 @@ use windlass_core::members::{
     ComponentLook, ComponentMemory, ComponentView, DueStep, Machines, Standing, Wait, Watched,
 };
 use windlass_core::model::Model;
-use windlass_core::observed::{DueMark, Observed};
+use windlass_core::observed::Observed;
 use windlass_core::report;
 
 use super::jobs::{self, NotDone};
@@ -24,6 +24,8 @@ use crate::roll::{Probes, observe};
 
 const SHORT_PAUSE: Duration = SHORTEST_INTERVAL.unsigned_abs();
 const LONGEST_PAUSE: Duration = LONGEST_INTERVAL.unsigned_abs();
+/// For reading or writing a mark.
+const MARK_SECONDS: u32 = 10;
 
 /// Who has which component in a commit. Only these, and whom their notes name, are believed as members.
 #[derive(Debug, Clone)]
@@ -132,7 +134,16 @@ pub async fn standings_with<N: NodeWriter, P: Prober>(
     }
     let (all, mut standings) = (looks((machines, observed), wanted), Vec::new());
     for look in &all {
-        let mut standing = look.standing(true, look.view(&all).settled_steps());
+        let view = look.view(&all);
+        let mut standing = look.standing(true, view.settled_steps());
+        for (node, kind) in view.settled_steps() {
+            if let Some(script) = look.read_failure(kind)
+                && let Ok((_, printed)) = probes.nodes.run(node, &script, MARK_SECONDS).await
+            {
+                let failure = ComponentLook::noted_failure(node, kind, &printed);
+                standing.failed.extend(failure);
+            }
+        }
         standing.watched.extend(watched(probes, look).await);
         standings.push(standing);
     }
@@ -144,7 +155,7 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         let observed = observe::glance(self.probes.nodes, &self.machines.order).await;
         let mut looks = looks((self.machines, &observed), self.wanted);
         let mut components = observed.states().flat_map(|it| it.components.values());
-        if components.any(|component| component.due.contains(&DueMark::Once)) {
+        if components.any(|component| !component.due.is_empty()) {
             let fences = observe::release_fences(self.probes.nodes, &observed).await;
             for look in &mut looks {
                 look.set_release_fences(fences.clone());
@@ -237,7 +248,12 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
             }
             Err(NotDone::Stale(why)) => tracing::debug!(%component, why, "a step is decided anew"),
             Err(NotDone::Failed(error)) => {
-                self.listener.failed(component, &words, &error.to_string());
+                let why = error.to_string();
+                self.listener.failed(component, &words, &why);
+                if let Some(script) = look.note_failure(kind, &why) {
+                    // Only `windlass status` misses it.
+                    drop(self.probes.nodes.run(node, &script, MARK_SECONDS).await);
+                }
                 memory.failed(step, error, Timestamp::now());
             }
         }

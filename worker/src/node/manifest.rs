@@ -83,8 +83,11 @@ pub(super) fn turn(release: &Release, turn: &Turn) -> Result<String, UnsafeValue
     for (path, serial) in &turn.serials {
         let _ = writeln!(text, "serial\t{path}\t{serial}");
     }
-    for package in &turn.packages {
-        let _ = writeln!(text, "package\t{}", word("package", package)?);
+    for entry in &turn.packages {
+        let names = entry.split('|').map(|name| word("package", name.trim()));
+        let names = names.collect::<Result<Vec<_>, _>>()?;
+        let key = if names.len() > 1 { "either" } else { "package" };
+        let _ = writeln!(text, "{key}\t{}", names.join(" "));
     }
     text.push_str(&units::lines(release, turn));
     for (kind, commands) in steps(turn) {

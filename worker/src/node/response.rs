@@ -4,6 +4,8 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use windlass_core::ids::{NodeName, NodePath};
+use windlass_core::reason::{CommandEnd, NotYet};
+use windlass_core::release::Directives;
 
 use crate::ports::NodeError;
 
@@ -73,14 +75,30 @@ impl AgentResponse {
         text.lines().map(str::to_owned).collect()
     }
 
-    /// Why it failed, with the last line that the failed step printed: mostly that says what to mend.
-    fn with_last_line(self) -> String {
+    fn last_line(&self) -> Option<String> {
         let log = self.log();
-        let line = log.iter().rev().find(|line| !line.trim().is_empty());
-        let line: Option<String> = line.map(|line| line.chars().take(LONGEST_LINE).collect());
+        let line = log.iter().rev().find(|line| !line.trim().is_empty())?;
+        Some(line.chars().take(LONGEST_LINE).collect())
+    }
+
+    /// What the failed step's `finding` finds in its output, which the agent has scrubbed.
+    fn finding(&self) -> Option<String> {
+        let directives = Directives::of(&text_of(self.one("directives")?)?);
+        let message = directives.finding_in(&self.log().join("\n"))?;
+        Some(message.chars().take(LONGEST_LINE).collect())
+    }
+
+    /// Why it failed, with the step's finding in the place of its exit status.
+    fn with_finding(&self) -> Option<String> {
+        let status = CommandEnd::Exit(exit_of(self.one("status")?)?).to_string();
+        Some(self.words.strip_suffix(&status)?.to_owned() + &self.finding()?)
+    }
+
+    /// Why it failed, with a line of the failed step: mostly that says what to mend.
+    fn with_line(&self, line: Option<String>) -> String {
         match line {
             Some(line) => format!("{}: {line}", self.words),
-            None => self.words,
+            None => self.words.clone(),
         }
     }
 
@@ -91,13 +109,21 @@ impl AgentResponse {
             End::Ok => Ok(self),
             End::Failed if self.one("phase") == Some("stuck") => Err(NodeError::Stuck {
                 node,
-                why: self.with_last_line(),
+                why: self
+                    .with_finding()
+                    .unwrap_or_else(|| self.with_line(self.last_line())),
+            }),
+            End::Failed if self.one("waits").is_some() => Err(NodeError::Failed {
+                log: self.log(),
+                node,
+                step: NotYet::STEP.to_owned(),
+                why: self.with_line(self.finding().or_else(|| self.last_line())),
             }),
             End::Failed => Err(NodeError::Failed {
                 log: self.log(),
                 node,
                 step: step.to_owned(),
-                why: self.words,
+                why: self.with_finding().unwrap_or(self.words),
             }),
             End::Fenced => Err(NodeError::Fenced {
                 node,

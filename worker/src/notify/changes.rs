@@ -191,7 +191,9 @@ impl AnnouncedState {
     fn of_report(&mut self, report: &Report, poll: &ClusterPoll<'_>) -> Option<Announcement> {
         let is_history = report.ended < self.since || later(report.ended, DAY) < poll.now;
         let is_no_failure = report.outcome.was_called_off() || report.is_refused_rollback();
-        if is_history || is_no_failure || is_effect(report, poll) {
+        let concern = key(ConcernKind::RolledBack, &report.commit);
+        let waits_again = report.outcome.waits_for_action() && self.open.contains_key(&concern);
+        if is_history || is_no_failure || waits_again || is_effect(report, poll) {
             return None;
         }
         let kind = match report.outcome {

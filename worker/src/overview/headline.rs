@@ -46,7 +46,7 @@ impl StateMark {
         match outcome {
             Outcome::RolledOut { .. } => Self::Ok,
             Outcome::Unchanged { .. } | Outcome::Overtaken { .. } => Self::Wait,
-            _ if outcome.was_called_off() => Self::Wait,
+            _ if outcome.was_called_off() || outcome.waits_for_action() => Self::Wait,
             Outcome::RolledBack { .. } | Outcome::TakenBack { .. } => Self::Back,
             Outcome::Refused { .. } => Self::Warn,
             Outcome::Stuck { .. } => Self::Stop,

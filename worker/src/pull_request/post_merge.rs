@@ -256,6 +256,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         match &seen.first {
             // A roll that waited or was overtaken was finished by that of a later commit.
             Some(_) if waits(&report.outcome) || overtaken(&report.outcome) => return false,
+            Some(_) if report.outcome.waits_for_action() => return false,
             Some(newer) if newer.commit == report.commit => return true,
             _ => {}
         }

@@ -10,8 +10,9 @@ use windlass_core::codes::nodes::{HOST_KEY, NODE_REFUSED, STEP_FAILED, STUCK, UN
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::ids::NodeName;
 use windlass_core::plan::Plan;
-use windlass_core::reason::StuckReason;
+use windlass_core::reason::{NotYet, StuckReason};
 use windlass_core::release::{Bundle, Check, Release};
+use windlass_core::report::roll::action_log;
 use windlass_core::roll::{AttemptStatus, Hold, RollEvent, RollStep, TurnAction, attempt_status};
 
 use super::clock::Clock;
@@ -111,15 +112,21 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             }
             NodeError::Refused { .. } => RollEvent::Declined { node, act, message },
             NodeError::Failed {
-                why, log: printed, ..
+                step,
+                why,
+                log: printed,
+                ..
             } => {
-                // Reports show the last lines, and the step's own explain most.
-                let mut log = self.logs_of_turn(&node).await;
-                log.extend(printed);
+                let (what, log) = if step == NotYet::STEP {
+                    (step, printed)
+                } else {
+                    let journal = self.logs_of_step(&node, &why).await;
+                    (act.word().to_owned(), action_log(printed, journal))
+                };
                 RollEvent::Failed {
                     node,
                     act,
-                    what: act.word().to_owned(),
+                    what,
                     message: why,
                     log,
                     culprit: None,

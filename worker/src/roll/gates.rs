@@ -129,12 +129,17 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         }
     }
 
-    /// The last log lines of the services whose actions belong to the turn.
-    pub(super) async fn logs_of_turn(&self, node: &NodeName) -> Vec<String> {
+    /// The last log lines of the services of the action that `why` names, or else of all whose actions
+    /// belong to the turn.
+    pub(super) async fn logs_of_step(&self, node: &NodeName, why: &str) -> Vec<String> {
         let Some(turn) = self.plan.turns.get(node) else {
             return Vec::new();
         };
-        let acted = |name: &ComponentName| turn.forward.iter().any(|c| c.component == *name);
+        let mut steps: Vec<_> = turn.forward.iter().collect();
+        if steps.iter().any(|step| why.starts_with(&step.label)) {
+            steps.retain(|step| why.starts_with(&step.label));
+        }
+        let acted = |name: &ComponentName| steps.iter().any(|step| step.component == *name);
         self.logs(node, acted).await
     }
 

@@ -28,6 +28,8 @@ mod kinds;
 #[cfg(test)]
 mod mistakes;
 #[cfg(test)]
+mod once_first;
+#[cfg(test)]
 mod recipes;
 #[cfg(test)]
 mod together;

@@ -212,7 +212,7 @@ impl Machines<'_> {
     }
 }
 
-fn holding(release: &Release, now: Timestamp) -> NodeObservation {
+pub(crate) fn holding(release: &Release, now: Timestamp) -> NodeObservation {
     NodeObservation::State(Box::new(NodeState {
         boot_id: String::new(),
         clock: now.as_second(),

@@ -225,8 +225,7 @@ impl Judgement<'_> {
         let components = self.release.meta.components.iter();
         let packages = components
             .filter(|candidate| candidate.name == *component)
-            .flat_map(|component| &component.packages)
-            .map(String::as_str)
+            .flat_map(|component| component.preferred_packages())
             .collect::<Vec<_>>()
             .join(" ");
         let hint = if packages.is_empty() {

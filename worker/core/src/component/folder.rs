@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::format::Component;
+use super::roll_keys::RollKeys;
 use super::secret_entry::SecretEntry;
 use super::variables::VarTypes;
 use crate::finding::Location;
@@ -19,6 +20,7 @@ pub struct Folder {
     pub file: String,
     /// Path below the folder → content; without the tests.
     pub(crate) files: BTreeMap<String, Arc<[u8]>>,
+    pub(crate) roll_keys: RollKeys,
     /// Of everything that rendering takes from the folder.
     pub(crate) digest: Digest,
     /// The defaults in `definition` have the normal form of these.

@@ -7,6 +7,7 @@ use rayon::prelude::*;
 
 use super::file::ComponentFile;
 use super::folder::Folder;
+use super::roll_keys::WrittenComponent;
 use super::{order, secret_entry, validate, variables};
 use crate::codes::components as codes;
 use crate::codes::definitions::NOT_TEXT;
@@ -49,8 +50,10 @@ impl Components {
 pub fn load(snapshot: &Snapshot) -> (Components, Findings) {
     let mut findings = Findings::default();
     let mut folders = Vec::new();
-    let judged = Vec::from_iter(by_folder(snapshot)).into_par_iter();
-    let judged = judged.map(|(name, files)| match read(name, files) {
+    let written = by_folder(snapshot);
+    let known: BTreeSet<&str> = written.keys().copied().collect();
+    let judged = Vec::from_iter(written).into_par_iter();
+    let judged = judged.map(|(name, files)| match read(name, files, &known) {
         Ok(folder) => {
             let mut found = validate::folder(&folder);
             found.extend(unreadable(&folder));
@@ -125,7 +128,7 @@ fn by_folder(snapshot: &Snapshot) -> BTreeMap<&str, Files> {
     folders
 }
 
-fn read(name: &str, files: Files) -> Result<Folder, Findings> {
+fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Findings> {
     let file = format!("components/{name}/component.yaml");
     let Some(bytes) = files.get("component.yaml") else {
         let finding = Finding::error(
@@ -141,10 +144,11 @@ fn read(name: &str, files: Files) -> Result<Folder, Findings> {
             .at(Location::file(file))
             .hint(hint)]));
     };
+    let (written, roll_keys) = yaml::parse::<WrittenComponent>(&file, bytes)?.split(known);
     let ComponentFile {
         mut definition,
         var_types,
-    } = yaml::parse(&file, bytes)?;
+    } = written;
     if definition.name.as_str() != name {
         let finding = Finding::error(
             codes::BAD_COMPONENT_VALUE,
@@ -167,6 +171,7 @@ fn read(name: &str, files: Files) -> Result<Folder, Findings> {
         definition,
         file,
         files,
+        roll_keys,
         digest,
         var_types,
         passwords,

@@ -4,6 +4,7 @@
 
 pub mod actions;
 pub mod definition_vars;
+mod extended;
 mod file;
 mod folder;
 pub mod format;
@@ -12,6 +13,7 @@ pub mod members;
 pub mod offers;
 mod order;
 pub mod placed_value;
+pub(crate) mod roll_keys;
 pub mod secret_entry;
 pub(crate) mod secret_sources;
 mod selector;

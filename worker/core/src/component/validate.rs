@@ -30,7 +30,7 @@ fn pattern(text: &str) -> Option<Regex> {
 static UNIT: LazyLock<Option<Regex>> =
     LazyLock::new(|| pattern(r"\A[A-Za-z0-9_][A-Za-z0-9_.@:\\-]{0,200}\z"));
 static PACKAGE: LazyLock<Option<Regex>> =
-    LazyLock::new(|| pattern(r"\A[a-z0-9][a-z0-9+.-]{1,100}\z"));
+    LazyLock::new(|| pattern(r"\A[a-z0-9][a-z0-9+.-]{1,100}( *\| *[a-z0-9][a-z0-9+.-]{1,100})*\z"));
 static SECRET: LazyLock<Option<Regex>> =
     LazyLock::new(|| pattern(r"\A[A-Za-z_][A-Za-z0-9_]{0,60}\z"));
 static MODE: LazyLock<Option<Regex>> = LazyLock::new(|| pattern(r"\A0[0-7]{3}\z"));
@@ -71,6 +71,9 @@ pub(super) fn folder(folder: &Folder) -> Findings {
     let patterns = own.takeover.iter().filter_map(|it| it.when.as_ref());
     patterns.for_each(|when| view.globs(when));
     own.apply.iter().for_each(|action| view.action(action));
+    for finding in folder.roll_keys.findings() {
+        view.patterns(None, Some(finding));
+    }
     let others = [&own.drain, &own.undrain, &own.remove]
         .into_iter()
         .flatten();
@@ -271,7 +274,11 @@ impl View<'_> {
     }
 
     fn check(&mut self, check: &CheckEntry) {
-        for expression in [&check.fail_on, &check.finding].into_iter().flatten() {
+        self.patterns(check.fail_on.as_ref(), check.finding.as_ref());
+    }
+
+    fn patterns(&mut self, fail_on: Option<&At<String>>, finding: Option<&At<String>>) {
+        for expression in fail_on.into_iter().chain(finding) {
             match Regex::new(expression) {
                 Err(error) => self.bad(
                     expression,
@@ -282,7 +289,7 @@ impl View<'_> {
                     "write it in the syntax of Rust's regex crate: no look-around, no back-references",
                 ),
                 Ok(regex) => {
-                    let is_finding = check.finding.as_ref() == Some(expression);
+                    let is_finding = finding == Some(expression);
                     if is_finding && !regex.capture_names().flatten().any(|n| n == "message") {
                         self.bad(
                             expression,

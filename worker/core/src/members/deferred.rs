@@ -7,13 +7,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::job::{Job, JobKind};
 use super::look::ComponentLook;
 use super::shell;
+use super::standing::FailedStep;
 use crate::gate::{Gate, Probe};
 use crate::ids::{Digest, NodeName};
 use crate::observed::{DueMark, NodeState};
 use crate::release::{Command, STATE_SECONDS};
+use crate::render::shell_quote;
 
 /// The first line of a mark that lists excused gates. A turn writes an empty one.
 const HAS_RUN: &str = "ran";
+/// The first line of a mark that says why the step's last attempt failed.
+const HAS_FAILED: &str = "failed";
+/// Begins the lines of `read_mark` that name a gate which is never excused.
+const AWAITED: &str = "awaited ";
 
 #[derive(Debug)]
 pub struct DeferredStep<'a> {
@@ -23,6 +29,8 @@ pub struct DeferredStep<'a> {
     gates: Vec<(&'a NodeName, &'a Gate)>,
     /// Digests of labels.
     excused: BTreeSet<Digest>,
+    /// The same of the site gates that a turn left to this step.
+    awaited: BTreeSet<Digest>,
 }
 
 fn key(label: &str) -> Digest {
@@ -59,6 +67,42 @@ impl<'a> ComponentLook<'a> {
             mark,
             gates,
             excused: BTreeSet::new(),
+            awaited: BTreeSet::new(),
+        })
+    }
+
+    fn mark_file(&self, kind: &JobKind) -> Option<String> {
+        let mark = match kind {
+            JobKind::Once => DueMark::Once,
+            JobKind::Apply => DueMark::Apply,
+            _ => return None,
+        };
+        Some(shell::mark_file(self.component, mark))
+    }
+
+    /// Shell text that notes in the mark why a deferred step failed, for `windlass status`.
+    #[doc(hidden)]
+    pub fn note_failure(&self, kind: &JobKind, why: &str) -> Option<String> {
+        let (file, why) = (self.mark_file(kind)?, shell_quote(&why.replace('\n', " ")));
+        Some(format!(
+            "[ ! -e {file} ] || grep -qx {HAS_RUN} {file} || printf '%s\\n' {HAS_FAILED} {why} >{file}\n"
+        ))
+    }
+
+    /// Shell text that prints what `note_failure` noted.
+    #[doc(hidden)]
+    pub fn read_failure(&self, kind: &JobKind) -> Option<String> {
+        Some(format!("head -n 2 {}", self.mark_file(kind)?))
+    }
+
+    /// `printed`: by the text of `read_failure`.
+    #[doc(hidden)]
+    pub fn noted_failure(node: &NodeName, kind: &JobKind, printed: &str) -> Option<FailedStep> {
+        let why = printed.strip_prefix(HAS_FAILED)?.trim();
+        Some(FailedStep {
+            step: kind.words(node),
+            why: why.to_owned(),
+            again: None,
         })
     }
 
@@ -70,7 +114,7 @@ impl<'a> ComponentLook<'a> {
     /// Whether a node that confirmed a later roll has other files for the component's `once`.
     /// Running it here would then downgrade the cluster; it waits until this node has caught up.
     pub(super) fn is_behind(&self, node: &NodeName, state: &NodeState) -> bool {
-        let files = |state: &NodeState| {
+        self.differs_from_newer(node, state, |state| {
             let release = state.current.iter();
             let files = release.flat_map(|release| release.once_files(self.component));
             // A file that is made from the node's definition differs between nodes anyway.
@@ -80,7 +124,30 @@ impl<'a> ComponentLook<'a> {
                 .filter(|(_, file)| !file.inputs.iter().any(|it| Some(it) == definition.as_ref()))
                 .map(|(path, file)| (path.clone(), file.digest))
                 .collect::<Vec<_>>()
-        };
+        })
+    }
+
+    /// Whether `once: first` is left out of the node's deferred actions. That is safe, because a
+    /// node that is ahead runs it, so files that differ between nodes count too, by their sources.
+    pub(super) fn skips_first(&self, node: &NodeName, state: &NodeState) -> bool {
+        self.is_behind(node, state)
+            || self.differs_from_newer(node, state, |state| {
+                let release = state.current.as_ref()?;
+                let files = release.once_files(self.component).into_values();
+                let sources = files
+                    .flat_map(|file| &file.inputs)
+                    .filter(|input| !input.starts_with("nodes/"))
+                    .filter_map(|input| release.sources.get(input).copied());
+                Some(sources.collect::<BTreeSet<Digest>>())
+            })
+    }
+
+    fn differs_from_newer<T: PartialEq>(
+        &self,
+        node: &NodeName,
+        state: &NodeState,
+        files: impl Fn(&NodeState) -> T,
+    ) -> bool {
         // An older agent recorded no fence with the release.
         let fence_of = |node: &NodeName, state: &NodeState| {
             let recorded = self.release_fences.get(node).copied();
@@ -105,9 +172,11 @@ impl<'a> DeferredStep<'a> {
         }
     }
 
-    /// Shell text that prints the mark.
+    /// Shell text that prints the mark, and the gates that a turn left to this step.
     pub fn read_mark(&self) -> String {
-        format!("cat {}", shell::mark_file(&self.job.component, self.mark))
+        let mark = shell::mark_file(&self.job.component, self.mark);
+        let awaited = shell::awaited_gates_file(&self.job.component);
+        format!("cat {mark}\n[ ! -f {awaited} ] || sed 's/^/{AWAITED}/' {awaited}\n")
     }
 
     /// Returns whether the mark says which gates are excused, as it does once the step has run.
@@ -115,14 +184,20 @@ impl<'a> DeferredStep<'a> {
         let mut lines = mark.lines();
         let has_run = lines.next() == Some(HAS_RUN);
         self.excused = lines.filter_map(|line| line.parse().ok()).collect();
+        self.awaited = mark
+            .lines()
+            .filter_map(|line| line.strip_prefix(AWAITED)?.parse().ok())
+            .collect();
         has_run
     }
 
     /// Excuses a gate that fails before the first run. A component's own gates cannot pass before
-    /// it was applied, so they always count for that step.
+    /// it was applied, nor can those of its new sites, so they always count for that step.
     pub fn excuse(&mut self, label: &str) {
         let is_own = |gate: &Gate| gate.label == label && gate.component == self.job.component;
-        if self.mark == DueMark::Once || !self.gates.iter().any(|(_, gate)| is_own(gate)) {
+        let counts =
+            self.awaited.contains(&key(label)) || self.gates.iter().any(|(_, gate)| is_own(gate));
+        if self.mark == DueMark::Once || !counts {
             self.excused.insert(key(label));
         }
     }
@@ -145,9 +220,18 @@ impl<'a> DeferredStep<'a> {
             run: format!("printf '%s\\n' {HAS_RUN} {} >{file}\n", excused.join(" ")),
             timeout: STATE_SECONDS,
         };
+        let command = if passed {
+            (self.mark == DueMark::Apply && !self.awaited.is_empty()).then(|| Command {
+                label: "note that the sites answer".to_owned(),
+                run: format!("rm -f {}\n", shell::awaited_gates_file(&note.component)),
+                ..note.clone()
+            })
+        } else {
+            Some(note)
+        };
         Job {
             expects: None,
-            commands: Vec::from_iter((!passed).then_some(note)),
+            commands: Vec::from_iter(command),
             clears: Vec::from_iter(passed.then_some(self.mark)),
             ..self.job.clone()
         }

@@ -6,7 +6,7 @@ use super::note::MembersNote;
 use super::shell;
 use crate::ids::{Digest, NodeName};
 use crate::observed::DueMark;
-use crate::release::{Command, ReleaseComponent};
+use crate::release::{Apply, Command, Directives, ReleaseComponent};
 
 impl ComponentLook<'_> {
     /// Notes what must be known before the step, and returns who must have stored that.
@@ -46,6 +46,7 @@ impl ComponentLook<'_> {
         let heard = self.heard.get(node)?;
         let (held, members) = (heard.held?, heard.members());
         let mut job = self.bare(node, kind.clone())?;
+        let marks = self.marks_for_dependants(heard, &kind);
         let said = heard.reply().and_then(|own| own.said.clone().ok());
         job.expects = members.map(|own| own.state.clone()).zip(said);
         match kind {
@@ -68,13 +69,15 @@ impl ComponentLook<'_> {
                 job.commands.extend(undrain.cloned());
             }
             JobKind::Apply => {
-                job.commands = [held.drain.clone(), usual(held)].concat();
+                let mut first = commands(held, Apply::is_first);
+                first.retain(|_| !self.skips_first(node, heard.state));
+                job.commands = [first, held.drain.clone(), usual(held)].concat();
                 self.coming_in(&mut job, heard);
                 job.commands.extend(held.undrain.iter().cloned());
             }
             JobKind::Once => {
-                let once = held.apply.iter().filter(|apply| apply.once);
-                job.commands = once.map(|apply| apply.command.clone()).collect();
+                let last = commands(held, |apply| apply.once && !apply.is_first());
+                job.commands = [commands(held, Apply::is_first), last].concat();
                 job.clears = vec![DueMark::Once];
             }
             JobKind::Invite(other) => {
@@ -93,7 +96,31 @@ impl ComponentLook<'_> {
                 job.after = Some(self.after(node, self.table.note.clone().left(node), false));
             }
         }
+        job.commands.splice(..0, marks);
         Some(job)
+    }
+
+    /// For `members.reapply`. The marks are written before the step, so that no crash loses them.
+    /// They take effect only once the node is in.
+    fn marks_for_dependants(&self, heard: &Heard<'_>, kind: &JobKind) -> Vec<Command> {
+        let members = heard.members();
+        let reapplies = members.is_some_and(|members| Directives::of(&members.state).reapply);
+        if !reapplies || !matches!(kind, JobKind::Bootstrap | JobKind::Join) {
+            return Vec::new();
+        }
+        let release = heard.state.current.iter();
+        let mut marks = Vec::new();
+        for dependant in release.flat_map(|release| &release.components) {
+            if dependant.needs.contains(self.component) {
+                let name = &dependant.name;
+                let mark = |due| shell::later(name, due, format!("have {name} applied again"));
+                let mut actions = dependant.apply.iter();
+                let has_last = actions.any(|apply| apply.once && !apply.is_first());
+                marks.push(mark(DueMark::Apply));
+                marks.extend(has_last.then(|| mark(DueMark::Once)));
+            }
+        }
+        marks
     }
 
     /// For a newcomer whose component has `invite` or `join`: the member's job, and its own that
@@ -152,8 +179,12 @@ impl ComponentLook<'_> {
 
 /// All of `apply`, as on its first day.
 fn usual(held: &ReleaseComponent) -> Vec<Command> {
-    let usual = held.apply.iter().filter(|own| !own.alone && !own.once);
-    usual.map(|apply| apply.command.clone()).collect()
+    commands(held, |apply| !apply.alone && !apply.once)
+}
+
+fn commands(held: &ReleaseComponent, which: fn(&Apply) -> bool) -> Vec<Command> {
+    let chosen = held.apply.iter().filter(|apply| which(apply));
+    chosen.map(|apply| apply.command.clone()).collect()
 }
 
 fn about(node: &NodeName, address: &str) -> [(&'static str, String); 2] {

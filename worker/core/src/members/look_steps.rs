@@ -8,7 +8,8 @@ use super::look::{ComponentLook, Heard};
 use super::table::{Decision, MemberStep, Table, Verb, Wait};
 use crate::gate::Gate;
 use crate::ids::{ComponentName, NodeName};
-use crate::observed::{DueMark, StateReply};
+use crate::observed::{DueMark, NodeState, StateReply};
+use crate::release::{Apply, ReleaseComponent};
 
 /// An old copy of the note must not have a person's word carried out a second time.
 const WORD_LASTS: SignedDuration = SignedDuration::from_hours(1);
@@ -131,6 +132,8 @@ impl<'a> ComponentLook<'a> {
         });
         let mut all: Vec<_> = steps.collect();
         let is_whole = decision.wait.is_none() && self.is_whole();
+        let (mut behind, mut once) = (Vec::new(), Vec::new());
+        let mut first_is_due = false;
         for node in &self.machines.order {
             let heard = self.heard.get(node);
             let Some((heard, held)) = heard.and_then(|own| Some((own, own.held?))) else {
@@ -138,14 +141,23 @@ impl<'a> ComponentLook<'a> {
             };
             let is_ready = held.needs.iter().all(|other| is_in(other, node))
                 && (held.members.is_none() || self.is_in(node))
-                && !heard.state.is_changing();
+                && !heard.state.is_changing()
+                && !waits_for_earlier(heard.state, held, |other| is_in(other, node));
             if is_ready && heard.is_due(DueMark::Apply) {
-                all.extend(is_whole.then(|| (node.clone(), JobKind::Apply)));
+                let step = is_whole.then(|| (node.clone(), JobKind::Apply));
+                if held.apply.iter().any(Apply::is_first) && self.skips_first(node, heard.state) {
+                    behind.extend(step);
+                } else {
+                    first_is_due = true;
+                    all.extend(step);
+                }
             } else if is_ready && heard.is_due(DueMark::Once) && !self.is_behind(node, heard.state)
             {
-                all.push((node.clone(), JobKind::Once));
+                once.push((node.clone(), JobKind::Once));
             }
         }
+        all.extend(behind.into_iter().filter(|_| !first_is_due));
+        all.extend(once);
         all
     }
 
@@ -186,4 +198,23 @@ impl<'a> ComponentLook<'a> {
             .filter(|(node, gate)| self.machines.may_probe(node, gate))
             .collect()
     }
+}
+
+/// Deferred actions keep the order that a turn would have given them. An earlier component that
+/// still waits for a member holds up nothing: that may be one which this component does not need.
+fn waits_for_earlier(
+    state: &NodeState,
+    held: &ReleaseComponent,
+    is_in: impl Fn(&ComponentName) -> bool,
+) -> bool {
+    let components = state.current.iter().flat_map(|it| &it.components);
+    let mut earlier = components.take_while(|other| other.name != held.name);
+    held.members.is_none()
+        && earlier.any(|other| {
+            let marks = state.components.get(&other.name);
+            other.members.is_none()
+                && other.needs_looks()
+                && other.needs.iter().all(&is_in)
+                && marks.is_some_and(|marks| marks.due.contains(&DueMark::Apply))
+        })
 }

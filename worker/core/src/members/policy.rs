@@ -79,6 +79,8 @@ pub struct MembershipPause {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StepError {
     Failed(String),
+    /// A deferred action exited with 75.
+    NotYet(String),
     /// It succeeded, and these gates fail since.
     BrokeGates(String),
     /// It succeeds every time, and is due again.
@@ -220,7 +222,12 @@ impl<A: Clone + PartialEq, S: PolicyStep> MembershipMemory<A, S> {
     pub fn failed(&mut self, step: S, error: StepError, now: Timestamp) {
         let times = self.failures.get(&step).map_or(0, |failure| failure.times);
         let first = self.settle.unwrap_or(FIRST_BACKOFF);
-        let backoff = if step.is_polled() && !matches!(error, StepError::BrokeGates(_)) {
+        let is_polled = match error {
+            StepError::NotYet(_) => true,
+            StepError::BrokeGates(_) => false,
+            StepError::Failed(_) | StepError::Ineffective => step.is_polled(),
+        };
+        let backoff = if is_polled {
             first / 2
         } else {
             first
@@ -248,7 +255,7 @@ impl<A: Clone + PartialEq, S: PolicyStep> MembershipMemory<A, S> {
 impl std::fmt::Display for StepError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Failed(error) => f.write_str(error),
+            Self::Failed(error) | Self::NotYet(error) => f.write_str(error),
             Self::BrokeGates(gates) => write!(
                 f,
                 "it ran after the roll, so nothing was rolled back, and since then these gates fail: {gates}"

@@ -2,9 +2,9 @@
 //! the next look.
 
 use crate::gate::{Gate, GateScope, Probe};
-use crate::ids::{ComponentName, NodeName};
+use crate::ids::{ComponentName, Digest, NodeName};
 use crate::observed::DueMark;
-use crate::release::{Command, Members, STATE_SECONDS};
+use crate::release::{Command, Directives, Members, STATE_SECONDS};
 use crate::render::shell_quote;
 
 /// With this exit status a `once` says "not yet" (`EX_TEMPFAIL`).
@@ -67,6 +67,27 @@ pub(super) fn mark_file(component: &ComponentName, due: DueMark) -> String {
     format!("{}/due-{}", mark_folder(component), due.word())
 }
 
+/// Lists, as digests of labels, the site gates that judge the component's deferred actions.
+pub(super) fn awaited_gates_file(component: &ComponentName) -> String {
+    format!("{}/awaited-gates", mark_folder(component))
+}
+
+/// Stands in a turn for site gates that cannot pass before the component's deferred actions.
+pub(crate) fn await_gates(component: &ComponentName, labels: &[&str]) -> Command {
+    let (folder, file) = (mark_folder(component), awaited_gates_file(component));
+    let digests = labels.iter().map(|label| Digest::of(label.as_bytes()));
+    let digests: Vec<String> = digests.map(|digest| digest.to_string()).collect();
+    Command {
+        component: component.clone(),
+        label: format!("after the last turn: the sites of {component} are probed"),
+        run: format!(
+            "mkdir -p {folder}\nprintf '%s\\n' {} >>{file}\nsort -u -o {file} {file}\nsync {file}\n",
+            digests.join(" ")
+        ),
+        timeout: STATE_SECONDS,
+    }
+}
+
 fn mark(component: &ComponentName, due: DueMark) -> String {
     let (folder, file) = (mark_folder(component), mark_file(component, due));
     format!("mkdir -p {folder}\n: >{file}\nsync {file}\n")
@@ -94,10 +115,14 @@ pub fn once(command: &Command) -> Command {
         shell_quote(&command.run),
         mark(&command.component, DueMark::Once),
     );
+    let directives = Directives {
+        first: false,
+        ..Directives::of(&command.run)
+    };
     Command {
-        run: format!(
+        run: directives.before(&format!(
             "code=0\nsh -eu -c {run} || code=$?\n[ \"$code\" = {NOT_YET} ] || exit \"$code\"\n{mark}"
-        ),
+        )),
         ..command.clone()
     }
 }

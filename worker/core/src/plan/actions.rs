@@ -114,14 +114,32 @@ fn due<'a>(
     Ok(due)
 }
 
-/// Its actions with `once` that the changes call for.
+/// Its actions with `once: true` that the changes call for.
 pub(super) fn once<'a>(
     component: &'a ReleaseComponent,
     is_new: bool,
     changes: &[FileChange],
 ) -> Vec<&'a Command> {
+    due_once(component, is_new, changes, |apply| !apply.is_first())
+}
+
+/// The same for `once: first`.
+pub(super) fn first<'a>(
+    component: &'a ReleaseComponent,
+    is_new: bool,
+    changes: &[FileChange],
+) -> Vec<&'a Command> {
+    due_once(component, is_new, changes, Apply::is_first)
+}
+
+fn due_once<'a>(
+    component: &'a ReleaseComponent,
+    is_new: bool,
+    changes: &[FileChange],
+    which: fn(&Apply) -> bool,
+) -> Vec<&'a Command> {
     let is_touched = |apply| touched(component, apply, changes).is_ok_and(|own| !own.is_empty());
-    let once = component.apply.iter().filter(|apply| apply.once);
+    let once = component.apply.iter().filter(|it| it.once && which(it));
     let due = once.filter(|apply| is_new || is_touched(apply));
     due.map(|apply| &apply.command).collect()
 }

@@ -101,7 +101,23 @@ fn sources<'a>(
     let gone = base.into_iter().flat_map(|base| base.sources.keys());
     let gone = gone.filter(|input| !target.sources.contains_key(*input));
     now.chain(gone.map(|input| (input.as_str(), "removed")))
+        .filter(|(input, _)| is_comparable(input, base, target))
         .collect()
+}
+
+/// A release lists only the sources that fed its files. If just one of two releases lists a file of
+/// a component that both have, that file may well have been there all along.
+fn is_comparable(input: &str, base: Option<&ReleaseMeta>, target: &ReleaseMeta) -> bool {
+    let folder = input.strip_prefix("components/");
+    let folder = folder.and_then(|path| path.split('/').next());
+    let has_component = |release: &ReleaseMeta| {
+        let mut components = release.components.iter();
+        components.any(|component| Some(component.name.as_str()) == folder)
+    };
+    base.is_none_or(|base| {
+        base.sources.contains_key(input) == target.sources.contains_key(input)
+            || !(has_component(base) && has_component(target))
+    })
 }
 
 /// Those of `sources` that the file is made from, or was before.

@@ -7,7 +7,7 @@ use super::context::PlanningContext;
 use super::input::Input;
 use super::members::{System, defer};
 use super::once::Holders;
-use super::{Turn, actions};
+use super::{Turn, actions, once_first};
 use crate::ids::{ComponentName, NodeName};
 use crate::members::shell;
 use crate::observed::DueMark;
@@ -21,8 +21,9 @@ pub(super) fn fit(
     context: &PlanningContext,
     systems: &[System<'_>],
     turns: &mut Turns,
-    waves: Vec<Vec<NodeName>>,
+    mut waves: Vec<Vec<NodeName>>,
 ) -> Vec<Vec<NodeName>> {
+    let first = once_first::place(input, context, systems, turns, &mut waves);
     let fitting = Fitting { input, systems };
     let order: Vec<NodeName> = waves.concat();
     let once: Vec<Once<'_>> = fitting
@@ -36,6 +37,7 @@ pub(super) fn fit(
         .iter()
         .flat_map(|once| [Some(&once.last), once.newest.as_ref()]);
     single.extend(ends.flatten().cloned());
+    single.extend(first.iter().filter_map(|first| first.runner().cloned()));
     for (index, node) in order.iter().enumerate() {
         let Some(turn) = turns.get_mut(node) else {
             continue;
@@ -44,6 +46,9 @@ pub(super) fn fit(
             system.fit(turn, &order[..index]);
         }
         fitting.defer_what_needs_members(turn);
+        for first in &first {
+            first.fit(turn);
+        }
         for once in &once {
             fitting.add_once(turn, once);
         }
@@ -104,11 +109,8 @@ impl<'a> Fitting<'a> {
         own.is_some_and(|own| own.due.contains(&DueMark::Apply))
     }
 
-    /// Whether it and what it needs are in on the node, as far as they have members.
     fn is_ready(&self, node: &NodeName, component: &ReleaseComponent) -> bool {
-        let mut names = component.needs.iter().chain([&component.name]);
-        let is_out = |name| self.systems.iter().any(|s| s.is(name) && !s.is_in(node));
-        !names.any(is_out)
+        System::are_in(self.systems, node, component)
     }
 
     /// It would fail without them, forward and backward, and take back the roll that brings them in.
@@ -157,6 +159,11 @@ impl<'a> Fitting<'a> {
         let target = self.targets(&node).find(|it| is_last && it.name == *name);
         let forward = target.map(|target| commands(target, shell::once));
         let backward = match held {
+            // Its old files are applied after the rollback, and only then can this follow.
+            Some(held) if shell::defers(&turn.backward, name) && self.is_ready(&node, held) => {
+                let label = format!("after the rollback: what {name} does once");
+                Vec::from_iter(is_last.then(|| shell::later(name, DueMark::Once, label)))
+            }
             Some(held) if once.newest.as_ref() == Some(&node) => commands(held, shell::once),
             // The other nodes still have the new files then, which may make it fail.
             Some(held) if is_last && once.last_undoes => commands(held, shell::once_or_later),

@@ -106,6 +106,12 @@ impl<'a> System<'a> {
         self.inside.contains(node)
     }
 
+    /// Whether the component and what it needs are in on the node, as far as they have members.
+    pub(super) fn are_in(systems: &[Self], node: &NodeName, component: &ReleaseComponent) -> bool {
+        let mut names = component.needs.iter().chain([&component.name]);
+        !names.any(|name| systems.iter().any(|it| it.is(name) && !it.is_in(node)))
+    }
+
     fn members(&self) -> BTreeSet<&NodeName> {
         // Where the system does not tell whom it counts, nothing ever takes a dead one off the note.
         let lists = self.inside.iter().any(|node| {

@@ -22,6 +22,7 @@ mod members;
 #[cfg(test)]
 mod members_tests;
 mod once;
+mod once_first;
 #[cfg(test)]
 mod once_tests;
 mod outline;

@@ -16,6 +16,7 @@ use crate::gates::url;
 use crate::ids::{ComponentName, NodeName};
 use crate::members::shell;
 use crate::model::OnNewerCommit;
+use crate::observed::DueMark;
 use crate::release::Protocol;
 
 /// A site whose application runs on nodes.
@@ -40,6 +41,8 @@ struct SiteGates<'a> {
     listeners: BTreeMap<(&'a NodeName, u16), &'a ComponentName>,
     /// The components whose actions a node's turn leaves for later.
     deferred: BTreeSet<(&'a NodeName, &'a ComponentName)>,
+    /// Those whose actions an earlier turn left for later, and this roll does not run.
+    pending: BTreeSet<(&'a NodeName, &'a ComponentName)>,
 }
 
 pub(super) fn fit(input: &Input<'_>, context: &PlanningContext, plan: &mut Plan) {
@@ -47,6 +50,7 @@ pub(super) fn fit(input: &Input<'_>, context: &PlanningContext, plan: &mut Plan)
     gates.fit_edges(plan);
     gates.add_local_probes(plan);
     gates.add_probes_from_edges(plan);
+    gates.defer_new_gates(plan);
     // The next roll would excuse a site that this one had broken and not judged.
     if confirms_unjudged(plan) {
         plan.on_newer_commit = OnNewerCommit::Wait;
@@ -86,6 +90,21 @@ fn deferred<'a>(input: &Input<'a>, plan: &Plan) -> BTreeSet<(&'a NodeName, &'a C
         deferred.extend(names.map(|name| (node, name)));
     }
     deferred
+}
+
+fn pending<'a>(input: &Input<'a>, plan: &Plan) -> BTreeSet<(&'a NodeName, &'a ComponentName)> {
+    let mut pending = BTreeSet::new();
+    for node in input.bundle.releases.keys() {
+        let commands = plan.turns.get(node).map_or(&[][..], |turn| &turn.forward);
+        let states = input.observed.state(node).into_iter();
+        for (name, state) in states.flat_map(|state| &state.components) {
+            let runs = commands.iter().any(|command| command.component == *name);
+            if state.due.contains(&DueMark::Apply) && (!runs || shell::defers(commands, name)) {
+                pending.insert((node, name));
+            }
+        }
+    }
+    pending
 }
 
 impl<'a> SiteGates<'a> {
@@ -133,6 +152,7 @@ impl<'a> SiteGates<'a> {
             sites,
             listeners,
             deferred: deferred(input, plan),
+            pending: pending(input, plan),
         }
     }
 
@@ -147,7 +167,47 @@ impl<'a> SiteGates<'a> {
             .flat_map(|release| &release.meta.components)
             .filter(|it| listener == Some(&&it.name) || is_new && it.members.is_none())
             .any(|it| self.deferred.contains(&(node, &it.name)));
-        takes_part(plan, node) && !is_deferred
+        takes_part(plan, node) && !is_deferred && !self.is_pending(site, node)
+    }
+
+    fn is_pending(&self, site: &ServedSite<'_>, node: &NodeName) -> bool {
+        let listener = self.listeners.get(&(node, site.port));
+        listener.is_some_and(|name| self.pending.contains(&(node, *name)))
+    }
+
+    fn had_gate(&self, edge: &NodeName, gate: &Gate) -> bool {
+        let state = self.input.observed.state(edge);
+        let release = state.and_then(|state| state.current.as_ref());
+        release.is_some_and(|release| release.gates.contains(gate))
+    }
+
+    /// A new gate of a site whose instance starts after the roll is probed then. Each instance
+    /// answers for its own edge and for edges that have none, so it need not wait for the others.
+    fn defer_new_gates(&self, plan: &mut Plan) {
+        let mut awaited: BTreeMap<(&NodeName, &ComponentName), Vec<&str>> = BTreeMap::new();
+        for (edge, release) in &self.input.bundle.releases {
+            for gate in &release.meta.gates {
+                let line = site_of(self.input, edge, gate).map(|(line, _)| line);
+                let Some(site) = line.and_then(|line| self.sites.get(line)) else {
+                    continue;
+                };
+                let has_instance = site.nodes.contains(&edge);
+                for node in site.nodes.iter().copied() {
+                    if (node == edge || !has_instance)
+                        && let Some(name) = self.listeners.get(&(node, site.port)).copied()
+                        && (self.deferred.contains(&(node, name)) || self.is_pending(site, node))
+                        && !self.had_gate(edge, gate)
+                    {
+                        awaited.entry((node, name)).or_default().push(&gate.label);
+                    }
+                }
+            }
+        }
+        for ((node, name), labels) in awaited {
+            if let Some(turn) = plan.turns.get_mut(node) {
+                turn.forward.push(shell::await_gates(name, &labels));
+            }
+        }
     }
 
     /// The serving node that an edge's gate waits for: the edge itself, else the first to be ready.
@@ -195,7 +255,9 @@ impl<'a> SiteGates<'a> {
             return true;
         };
         let Some(first) = self.first_instance(plan, site, edge) else {
-            return site.was_probed;
+            // A site that has never run must not fail the roll that brings its certificate.
+            let never_ran = site.nodes.iter().all(|node| self.is_pending(site, node));
+            return site.was_probed && (!never_ran || self.had_gate(edge, gate));
         };
         if first != edge || !plan.turns.contains_key(edge) {
             gate.needs.push(first.clone());

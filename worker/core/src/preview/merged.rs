@@ -117,6 +117,11 @@ fn rolled_back(
             )
         }
     };
+    if failure.waits() {
+        return Message::new(Level::Attention, crate::report::failure::waiting(failure))
+            .about(holds)
+            .about("The worker tries again until it works or a newer commit comes.");
+    }
     if !after.outcome.quarantines() {
         let headline = Text::fill(
             "Rolled back, because it was called off: {}.",

@@ -95,7 +95,7 @@ pub(super) fn needs_a_person(after: &PostMerge<'_>) -> bool {
     let by_itself = [HELD, FROZEN, LOCKED, CANCELLED, UNFINISHED, nodes::FENCED];
     match after.outcome {
         Outcome::Stuck { .. } => true,
-        Outcome::RolledBack { .. } => !after.outcome.was_called_off(),
+        Outcome::RolledBack { .. } => after.outcome.quarantines(),
         Outcome::Refused { .. } => match WaitsFor::of(after) {
             Some(waits) => waits == WaitsFor::Review,
             None => !is_refused_for(after.outcome, &by_itself),

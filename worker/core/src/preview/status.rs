@@ -177,7 +177,7 @@ fn held_by(who: &str) -> String {
 pub fn status_after(after: &PostMerge<'_>) -> CommitStatus {
     let outcome = after.outcome;
     let state = match outcome {
-        _ if waits(outcome) => CommitState::Pending,
+        _ if waits(outcome) || outcome.waits_for_action() => CommitState::Pending,
         // The newer commit's roll contains it, and reports the outcome.
         Outcome::Overtaken { .. } => CommitState::Pending,
         Outcome::Unchanged { .. } | Outcome::RolledOut { .. } => CommitState::Success,

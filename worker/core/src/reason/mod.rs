@@ -6,6 +6,7 @@
 
 mod advice;
 mod command_end;
+mod not_yet;
 mod probe;
 mod review;
 mod rollback;
@@ -16,6 +17,8 @@ mod tests;
 
 pub use advice::Advice;
 pub use command_end::CommandEnd;
+#[doc(hidden)]
+pub use not_yet::NotYet;
 pub use probe::{NO_ANSWER, NO_ROUTE, ProbeFailure, REFUSED, UNREACHABLE};
 pub(crate) use review::ReviewBlock;
 pub use rollback::{BY_A_PERSON, RollbackReason};

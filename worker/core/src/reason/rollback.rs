@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::not_yet::NotYet;
 use crate::ids::NodeName;
 
 /// The reason that nodes store where a person takes their turns back.
@@ -51,6 +52,10 @@ impl<'a> RollbackReason<'a> {
                 node,
                 message,
             })
+    }
+
+    pub(crate) fn not_yet(text: &str) -> Option<NotYet<'_>> {
+        NotYet::parse(text.strip_prefix(CANCELLED)?)
     }
 
     pub fn is_cancelled(text: &str) -> bool {

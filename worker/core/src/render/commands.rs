@@ -14,7 +14,7 @@ use crate::component::actions::{Action, CheckEntry, QuestionEntry};
 use crate::component::members::MembersEntry;
 use crate::finding::{Finding, Findings};
 use crate::ids::ComponentName;
-use crate::release::{Apply, Check, Command, Members, Question, ReleaseComponent};
+use crate::release::{Apply, Check, Command, Directives, Members, Question, ReleaseComponent};
 use crate::yaml::At;
 
 pub(super) struct Commands<'a> {
@@ -98,8 +98,12 @@ impl<'a> Commands<'a> {
         let run = |key| Some(scripts::brought(self.folder, texts.get(key)?.clone()));
         let command = |key| Some(self.command(String::from(key), run(key)?, entry.deadline.get()));
         let after = self.folder.definition.after.iter();
+        let directives = Directives {
+            reapply: self.folder.roll_keys.reapply,
+            ..Directives::default()
+        };
         Ok(Members {
-            state: run("state").unwrap_or_default(),
+            state: directives.before(&run("state").unwrap_or_default()),
             address: texts.get("address").map_or("", |own| own.trim()).to_owned(),
             bootstrap,
             invite: command("invite"),
@@ -190,7 +194,13 @@ impl<'a> Commands<'a> {
                 shell_quote(&run)
             );
         }
-        Ok(self.command(label, run, action.timeout.get()))
+        let keys = self.folder.roll_keys.of_action(list, index);
+        let directives = Directives {
+            first: keys.is_some_and(|keys| keys.is_first()),
+            finding: keys.and_then(|keys| Some(keys.finding.as_ref()?.value.clone())),
+            ..Directives::default()
+        };
+        Ok(self.command(label, directives.before(&run), action.timeout.get()))
     }
 
     fn render(&self, name: &str) -> Result<String, Finding> {

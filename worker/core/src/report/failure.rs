@@ -11,6 +11,12 @@ pub fn rolled_back(failure: &RollFailure) -> Text {
     Text::from("Rolled back: ").join(failed(failure)).ended()
 }
 
+/// "Waiting on vps1: prepare the stacks: not yet: shop:2 is not in the registry."
+pub(crate) fn waiting(failure: &RollFailure) -> Text {
+    let text = Text::from(format!("Waiting on {}: ", failure.node));
+    text.join(Text::told(&failure.message)).ended()
+}
+
 /// What failed, and on which node.
 pub fn failed(failure: &RollFailure) -> Text {
     let (node, message) = (&failure.node, failure.message.as_str());
@@ -20,6 +26,7 @@ pub fn failed(failure: &RollFailure) -> Text {
         FailureKind::RolledBackItself => {
             Text::from(format!("{node} went back by itself: ")).join(Text::told(message))
         }
+        FailureKind::Waits => Text::from(format!("{node} waits: ")).join(Text::told(message)),
         FailureKind::Cancelled | FailureKind::GateOrStep => told(failure, &format!(" on {node}")),
     }
 }
@@ -32,6 +39,9 @@ pub fn reason(failure: &RollFailure) -> Text {
 /// `on`: the words that name the node.
 fn told(failure: &RollFailure, on: &str) -> Text {
     let (what, message) = (failure.what.as_str(), failure.message.as_str());
+    if failure.waits() {
+        return Text::told(message).words(on);
+    }
     let mut probing = [TurnAction::Before, TurnAction::Gates, TurnAction::Soak].into_iter();
     if probing.any(|act| act.word() == failure.step) {
         return of_gate(gate_name(what, &failure.node), message, on);

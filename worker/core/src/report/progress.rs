@@ -84,6 +84,23 @@ pub fn awaited<'a>(state: &RollState, event: &'a RollEvent) -> Option<OfNode<'a,
     Some((event.node(), words))
 }
 
+/// The actions that a node runs after the event, if it begins to change or to roll back.
+#[doc(hidden)]
+pub fn running<'a>(plan: &Plan, event: &'a RollEvent) -> Option<OfNode<'a, String>> {
+    const MOST_ACTIONS: usize = 4;
+    let RollEvent::Begun { node, act } = event else {
+        return None;
+    };
+    let commands = match act {
+        TurnAction::Activate => &plan.turns.get(node)?.forward,
+        TurnAction::Rollback => &plan.turns.get(node)?.backward,
+        _ => return None,
+    };
+    let labels = commands.iter().map(|command| command.label.as_str());
+    let labels = Text::list(labels, MOST_ACTIONS).plain();
+    (!commands.is_empty()).then(|| (Some(node), format!("{}: {labels}", doing(*act))))
+}
+
 /// A gate that a node's turn waits for: its own, or that of another node.
 pub fn waits_for(node: &NodeName, gate_of: &NodeName, label: &str, seen: &str) -> String {
     let gate = gate_name(label, gate_of);

@@ -1,6 +1,6 @@
 //! Says how a roll ended: what the nodes hold, whether a site is down, and what a person must do.
 
-use super::failure::{failed, rolled_back};
+use super::failure::{failed, rolled_back, waiting};
 use super::message::{Level, Message, Step, Text};
 use super::node_list::{MOST_NAMES, part_with_verb, with_verb};
 use super::refusal::{hinted, refusal};
@@ -45,6 +45,7 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
             let held = Text::from("Stopped: ").join(held_before(kept, of.release()));
             of.with_next_roll(Message::new(Level::Attention, held), "Roll it out again:")
         }
+        Outcome::RolledBack { failure, kept, .. } if failure.waits() => of.waiting(failure, kept),
         Outcome::RolledBack { failure, kept, .. } => {
             let message = Message::new(Level::Trouble, rolled_back(failure));
             let mut message = message.about(match kept.is_empty() {
@@ -134,6 +135,15 @@ impl RollSubject<'_> {
         self.with_next_roll(message, "Bring the rest up to date later:")
     }
 
+    fn waiting(&self, failure: &RollFailure, kept: &[NodeName]) -> Message {
+        let held = Text::from("Meanwhile ").join(held_before(kept, self.release()));
+        let message = Message::new(Level::Attention, waiting(failure)).about(held);
+        if self.roll.is_none() {
+            return message.about("The worker tries again until it works or a newer commit comes.");
+        }
+        self.with_next_roll(message, "Nothing is quarantined. Try again later:")
+    }
+
     /// By hand a person rolls next; a worker does so by itself.
     fn with_next_roll(&self, message: Message, words: &str) -> Message {
         match self.roll {
@@ -191,6 +201,18 @@ fn explained(failure: &RollFailure) -> Option<Step> {
         None => Text::from("See what went wrong."),
     };
     Some(Step::new(text.ended()).evidence(evidence))
+}
+
+/// What a failed action printed, then as much of its units' journal as a report shows beside it.
+#[doc(hidden)]
+pub fn action_log(mut printed: Vec<String>, journal: Vec<String>) -> Vec<String> {
+    if printed.is_empty() {
+        return journal;
+    }
+    let room = MOST_LINES.saturating_sub(printed.len());
+    let earlier = journal.len().saturating_sub(room);
+    printed.extend(journal.into_iter().skip(earlier));
+    printed
 }
 
 /// The last lines, as people read them.

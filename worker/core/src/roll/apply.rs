@@ -12,7 +12,7 @@ use super::state::{Doubt, IllegalEvent, NodeRoll, RollState, TurnPhase};
 use crate::ids::NodeName;
 use crate::outcome::RollFailure;
 use crate::plan::Plan;
-use crate::reason::{RollbackReason, StuckReason};
+use crate::reason::{NotYet, RollbackReason, StuckReason};
 
 impl RollState {
     pub fn apply(&mut self, plan: &Plan, entry: &JournalEntry) -> Result<(), IllegalEvent> {
@@ -88,7 +88,7 @@ impl RollState {
                 ..
             } => self.ended(&name, *act).map(|()| {
                 let node = culprit.as_ref().unwrap_or(&name);
-                let mut failure = RollFailure::new(node, act.word(), what, message);
+                let mut failure = failure_of(node, *act, what, message);
                 failure.log.clone_from(log);
                 if act.only_looks() {
                     failure.causes = blame::of_gate(plan, &name, *act, &failure);
@@ -286,8 +286,10 @@ impl RollState {
                 if cancelled && self.gives_way(plan) {
                     return;
                 }
-                // The node lost its worker, and nothing speaks against the release.
-                let failure = if cancelled {
+                // Where the node lost its worker, nothing speaks against the release.
+                let failure = if let Some(NotYet(message)) = RollbackReason::not_yet(reason) {
+                    RollFailure::waiting(name, message)
+                } else if cancelled {
                     RollFailure::cancelled(name, reason)
                 } else {
                     self.locked_out(plan, name, reason)
@@ -406,6 +408,13 @@ impl RollState {
         if let Some(node) = self.nodes.get_mut(name) {
             change(node);
         }
+    }
+}
+
+fn failure_of(node: &NodeName, act: TurnAction, what: &str, message: &str) -> RollFailure {
+    match what {
+        NotYet::STEP => RollFailure::waiting(node, message),
+        _ => RollFailure::new(node, act.word(), what, message),
     }
 }
 

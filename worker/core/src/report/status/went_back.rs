@@ -5,7 +5,7 @@ use crate::fence::generation;
 use crate::gate::subject;
 use crate::observed::{Attempt, AttemptPhase, NodeState, Observed};
 use crate::outcome::RollFailure;
-use crate::reason::RollbackReason;
+use crate::reason::{NotYet, RollbackReason};
 use crate::report::failure::rolled_back;
 use crate::report::message::Text;
 use crate::roll::TurnAction;
@@ -27,7 +27,12 @@ pub(super) fn went_back(observed: &Observed) -> Option<Text> {
 
 fn sentence(reason: RollbackReason<'_>) -> Option<Text> {
     match reason {
-        RollbackReason::Cancelled(_) | RollbackReason::Manual => None,
+        RollbackReason::Cancelled(detail) => {
+            let NotYet(why) = NotYet::parse(detail)?;
+            let text = Text::from("The last roll had to wait: ");
+            Some(text.join(Text::told(why)).ended())
+        }
+        RollbackReason::Manual => None,
         RollbackReason::Failed {
             what,
             node,
