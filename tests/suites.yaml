@@ -275,6 +275,21 @@ suites:
       - worker/src/daemon/waiting_roll.rs
       - worker/src/members/
 
+  - name: tasks
+    image: core
+    tests:
+      - "windlass-tests::machines machines::tasks::"
+    inputs:
+      - tests/tests/machines/tasks.rs
+      - worker/core/src/release/
+      - worker/core/src/render/tasks.rs
+      - worker/core/src/render/timers
+      - worker/node/
+      - worker/src/cli/task/
+      - worker/src/node/
+      - worker/src/roll/applications.rs
+      - worker/src/web/page/applications.rs
+
   - name: real-kernel
     image: vm
     on_demand: true

@@ -12,5 +12,6 @@ mod machines {
     mod renamed;
     mod replaced;
     mod retired;
+    mod tasks;
     mod translated;
 }

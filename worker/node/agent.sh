@@ -28,6 +28,9 @@
 #   state NAME UNIT…        runs the shell text on stdin, and says what this machine is in the system NAME
 #   note NAME DIGEST        stores what the machines remember of that system, if the stored note has this digest
 #   job                     takes a tar.gz from stdin: one step of a member between rolls, such as joining
+#   task-put ID             takes a tar.gz from stdin: a task of the confirmed release, with its arguments
+#   task ID                 runs it. Input and output are the task's, so this answer alone has no last line
+#   task-end ID             stops it if it still runs; else says its exit status
 #   logs UNIT LINES         the last lines of a unit's journal since the turn began, without those about requests
 #   listening               the TCP ports on which something listens, without who listens; changes nothing
 #   read                    the stored files whose paths come on stdin, without secret ones
@@ -60,6 +63,7 @@
 #   fetched/DIGEST          downloads that a release here has
 #   components/NAME/        note; due-apply, due-once: what a turn left for later; awaited-gates: which sites judge
 #                           that; log: of the last job
+#   tasks/COMPONENT.TASK/   of a task with a timer: last (time, exit status, last line), success, installed
 #   adopted/PATH            files that were not ours and were replaced on request
 #   dirs                    directories that this agent made, to be removed when they are empty
 #   held                    links by which installed packages enable their units: not before a release is activated
@@ -1251,6 +1255,113 @@ surely_stop() { # a service that waits for others may not heed SIGTERM
 	of_job unit | xargs -r timeout 60 systemctl stop --
 }
 
+# ---- Tasks: what `windlass run` starts ---------------------------------------------------------------------
+
+task_dir() { # task_dir ID: sets in
+	case $1 in '' | *[!a-z0-9]*) end refused "not the id of a task: $1" ;; esac
+	in=/run/windlass-task-$1
+}
+
+verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; where they apply: disruptive, terminal, record
+	task_dir "$1"
+	mkdir "$scratch/in"
+	try "cannot unpack the task" tar -C "$scratch/in" -xzf - --no-same-owner --no-same-permissions
+	pointed current
+	[ "$got" = "$(cat "$scratch/in/release")" ] || end refused "it has another release by now; try again"
+	if [ -e "$scratch/in/disruptive" ]; then
+		get "$root/attempt"
+		get "$root/attempts/$got/phase"
+		case $got in activating | activated | rolling-back) true ;; *) roll_is_near ;; esac &&
+			end refused "it is in a roll; try again when that has ended"
+	fi
+	rm -rf "$in"
+	try "cannot keep the task" mv "$scratch/in" "$in"
+	end ok
+}
+
+# Values are read from files, so no shell parses them. The dot keeps newlines at their ends.
+task_starter='
+_in=$1
+echo $$ >"$_in/pid" || exit
+_limit=$(cat "$_in/limit")
+set --
+for _file in "$_in"/argument/* "$_in"/word/*; do
+	[ -f "$_file" ] || continue
+	_value=$(cat "$_file" && echo .)
+	case $_file in */word/*) set -- "$@" "${_value%.}" ;; *) export "${_file##*/}=${_value%.}" ;; esac
+done
+set -- sh -eu "$_in/script" "$@"
+# Also without a limit: `timeout` makes the process group that task-end stops.
+[ -e "$_in/terminal" ] || exec timeout -k 5 "$_limit" "$@"
+[ "$_limit" = 0 ] || exec timeout --foreground "$_limit" "$@"
+exec "$@"'
+
+start_task() {
+	sh -c "$task_starter" task "$in" 3>&- 8>&-
+	echo $? 2>/dev/null >"$in/exit"
+}
+
+# Unlike `scrub`, it passes each line on at once, and all other bytes as they are.
+scrub_stream() { stdbuf -oL sed -f "$scratch/scrub.sed"; }
+
+verb_task() { # verb_task ID
+	task_dir "$1"
+	# The task gets these signals as any command does. This shell outlives Ctrl-C to note the exit status.
+	trap - HUP PIPE
+	trap : INT QUIT
+	if [ -e "$in/terminal" ]; then
+		start_task
+		return
+	fi
+	[ ! -e "$in/record" ] || lock_record || return
+	known_secrets | awk 'length($0) >= 4 { print length($0), $0 }' | sort -k 1,1nr -k 2 | uniq | cut -d ' ' -f 2- |
+		sed 's,[]\\/.*^$[],\\&,g; s,.*,s/&/<secret>/g,' >"$scratch/scrub.sed"
+	{ start_task 2>&1 >&3 | scrub_stream >&2 3>&-; } 3>&1 | scrub_stream
+	[ ! -e "$in/record" ] || record_task
+}
+
+lock_record() { # a task never runs beside its timer's run
+	at=$root/tasks/$(cat "$in/record")
+	mkdir -p "$at" && exec 8>>"$at/lock" || return 1
+	flock -n 8 && return 0
+	echo "windlass: the task is already running on this node" >&2
+	echo 1 >"$in/exit"
+	return 1
+}
+
+record_task() { # as its timer does; not if it was interrupted
+	get "$in/exit"
+	[ -n "$got" ] && [ ! -e "$in/stopped" ] || return 0
+	put "$at/last" "$(date +%s) $got started by \`windlass run\`"
+	case $got in 0 | 75) touch "$at/success" ;; esac
+}
+
+verb_task_end() { # verb_task_end ID
+	task_dir "$1"
+	get "$in/exit"
+	if [ -n "$got" ]; then
+		printf 'exit\t%s\n' "$got"
+	elif [ -f "$in/pid" ]; then
+		true >"$in/stopped"
+		get "$in/pid"
+		stop_task "$got" 2>/dev/null
+	fi
+	rm -rf "$in"
+	end ok
+}
+
+stop_task() { # stop_task PID: with its process group, if it has one
+	kill -s TERM -- "-$1" || kill -s TERM "$1" || return 0
+	give_up=$(($(uptime_seconds) + 6))
+	while kill -s 0 -- "-$1" || kill -s 0 "$1"; do
+		[ "$(uptime_seconds)" -lt "$give_up" ] || {
+			kill -s KILL -- "-$1" "$1"
+			return 0
+		}
+		sleep 0.1
+	done
+}
+
 # ---- Verbs ------------------------------------------------------------------------------------------------
 
 tell_addresses() { # those of the interfaces, and those that lead out; `route get` sends nothing
@@ -1934,6 +2045,9 @@ main() {
 	boot-files) verb_boot_files ;;
 	boot-steps) verb_boot_steps ;;
 	state) verb_state "$@" ;;
+	task) verb_task "${1-}" ;;
+	task-put) verb_task_put "${1-}" ;;
+	task-end) verb_task_end "${1-}" ;;
 	read) verb_read '!p' ;;
 	read-secret) verb_read p ;;
 	stage | check | confirm | inside | asked | run) "verb_$verb" "${1-}" ;;

@@ -5,6 +5,7 @@ use serde::Serialize;
 use windlass_core::ids::{Digest, NodeName};
 use windlass_core::members::Standing;
 use windlass_core::observed::Observed;
+use windlass_core::report::applications::ApplicationTable;
 
 use crate::certificates::CertificateView;
 use crate::store::reports::Report;
@@ -19,6 +20,9 @@ pub(crate) struct ClusterStatus {
     /// Those with `members`, `watch` or `once`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) components: Vec<Standing>,
+    /// From entries of `watch` with `application`.
+    #[serde(default, skip_serializing_if = "ApplicationTable::is_empty")]
+    pub(crate) applications: ApplicationTable,
     /// Of this state directory; absent where it knows of none.
     pub(crate) latest: Option<Report>,
     /// Begun, and not over: under way, or left by one who died.

@@ -11,7 +11,7 @@ use crate::queue::{
     BulkResult, CertificateDue, CertificatesIssued, Event, OperatorRequest, QueueEntry,
     ReplicationEvent, RequestChanged,
 };
-use crate::web::summary::ClusterSummary;
+use crate::web::summary::SummaryResponse;
 
 /// All schemas, each with the name of its file.
 pub fn all() -> Vec<(&'static str, Value)> {
@@ -35,7 +35,7 @@ pub fn own() -> Vec<(&'static str, Value)> {
         ("certificates-seen.json", schema_of::<CertificateStatus>()),
         ("components.json", schema_of::<Vec<ListedComponent>>()),
         ("status.json", schema_of::<ClusterStatus>()),
-        ("summary.json", schema_of::<ClusterSummary>()),
+        ("summary.json", schema_of::<SummaryResponse<'_>>()),
         ("rendered.json", schema_of::<RenderSummary>()),
         ("event.json", schema_of::<Event>()),
         ("events.json", schema_of::<Vec<QueueEntry>>()),

@@ -2,6 +2,7 @@
 //! its components do when they change, and how to probe that they work, because a node may have to
 //! go back to it long after the repository moved on.
 
+mod application;
 mod directives;
 mod members;
 mod offers;
@@ -9,6 +10,7 @@ mod remarks;
 mod review;
 mod steps;
 mod takeover;
+mod task;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,6 +24,8 @@ use crate::gate::{Gate, Sources};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 
 #[doc(hidden)]
+pub use application::ApplicationProbe;
+#[doc(hidden)]
 pub use directives::Directives;
 pub use members::{Members, STATE_SECONDS};
 pub use offers::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
@@ -31,6 +35,9 @@ pub(crate) use remarks::ShownThing;
 pub use review::{Reviewable, Reviewed};
 pub use steps::{Part, ReleaseStep};
 pub use takeover::Questions;
+#[doc(hidden)]
+pub use task::ReleaseTask;
+pub(crate) use task::{TASK_RECORDS, TASKS_COMPONENT, TIMERS_COMPONENT};
 
 /// The placeholder for the SOA serial in a rendered zone file. The node replaces it at activation:
 /// with the same serial while the file's other bytes are the same, else with a higher one (RFC
@@ -262,7 +269,7 @@ impl Release {
                 component.name,
                 component.packages.join(" ")
             ));
-            if component.needs_looks() {
+            if component.needs_looks() || component.stores_tasks() {
                 let own = component;
                 let commands = (
                     &own.apply,

@@ -9,7 +9,9 @@ use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
 use crate::codes::CodeEntry;
+use crate::component::extended::Extended;
 use crate::component::format::Component;
+use crate::component::tasks::TaskKeys;
 use crate::component::test_case::TestCase;
 use crate::component::variables::{declaration_schema, spellings, table, variable_schema};
 use crate::component::{Components, Folder};
@@ -53,7 +55,9 @@ pub fn all() -> Vec<(&'static str, Value)> {
 
 fn component() -> Value {
     let reference = "#/definitions/VarType";
-    let mut schema = schema_of::<Component>();
+    let mut schema = schema_of::<Extended<Component, TaskKeys>>();
+    schema["definitions"]["TaskEntry"]["properties"]["args"]["additionalProperties"] =
+        json!({ "$ref": reference });
     crate::component::roll_keys::describe(&mut schema);
     schema["definitions"]["VarType"] = declaration_schema(reference);
     schema["properties"]["var_types"] = json!({

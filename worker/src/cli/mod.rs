@@ -44,6 +44,7 @@ mod session;
 mod status;
 mod stop;
 mod taken_commit;
+mod task;
 mod typed;
 mod worker;
 
@@ -93,7 +94,7 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     };
     let output = Output::new(&cli.global);
     match run(&cli, &output, files) {
-        Ok(exit) => exit.into(),
+        Ok(code) => code,
         Err(error) => {
             // It may quote a node, a forge or a file.
             output.error(&clean_lines(&format!("error: {error:#}")));
@@ -102,13 +103,21 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     }
 }
 
-fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Result<Exit> {
-    let command = match &cli.command {
-        AnyCommand::Public(command) => command,
-        AnyCommand::Component(command) => {
-            return component::run(output, files, &cli.global.repo, command);
-        }
+fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Result<ExitCode> {
+    let exit = match &cli.command {
+        AnyCommand::Public(command) => run_public(cli, command, output, files),
+        AnyCommand::Component(command) => component::run(output, files, &cli.global.repo, command),
+        AnyCommand::Run(args) => return task::run(&Checkout::new(&cli.global, output), args),
     };
+    exit.map(ExitCode::from)
+}
+
+fn run_public(
+    cli: &CommandLine,
+    command: &CliCommand,
+    output: &Output,
+    files: &BuiltInFiles,
+) -> anyhow::Result<Exit> {
     match command {
         CliCommand::Init { dir } => init::run(output, files, dir),
         CliCommand::Schema { out, name } => {

@@ -6,6 +6,7 @@ use clap::{CommandFactory as _, Parser, Subcommand};
 use super::args::{AFTER_HELP, CliCommand};
 use super::component::ComponentCommand;
 use super::options::Global;
+use super::task::RunArgs;
 
 /// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
 /// checked before, proven after, or nothing has changed.
@@ -25,6 +26,11 @@ pub(super) enum AnyCommand {
     /// Lists, adds and updates the repository's copies of Windlass' components; see `windlass help updating`.
     #[command(subcommand, display_order = 4)]
     Component(ComponentCommand),
+    /// Runs a task of a component on its nodes, or lists the tasks.
+    ///
+    /// The task's text is that of the release which the node has confirmed. The exit code is the task's.
+    #[command(display_order = 9)]
+    Run(RunArgs),
 }
 
 /// Every command and option, for help, man pages and completions.

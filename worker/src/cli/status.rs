@@ -8,6 +8,7 @@ use windlass_core::members::{ComponentLook, Machines, Standing};
 use windlass_core::model::{Drift, Model};
 use windlass_core::observed::{AttemptPhase, NodeState};
 use windlass_core::report;
+use windlass_core::report::applications::ApplicationTable;
 use windlass_core::report::message::Step;
 use windlass_core::report::refusal::finding_step;
 use windlass_core::report::status::{self, ClusterFacts, first_to_end};
@@ -24,7 +25,7 @@ use crate::node::SshTarget;
 use crate::overview::latest;
 use crate::ports::SiteProber;
 use crate::probe::own_site_health;
-use crate::roll::Probes;
+use crate::roll::{Probes, applications};
 
 pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow::Result<Exit> {
     let Some((model, best)) = session.known_nodes()? else {
@@ -47,11 +48,14 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
     };
     let components =
         members::standings_with(&probes, (&machines, wanted.as_ref()), &mut observed).await;
+    let none = ApplicationTable::default();
+    let applications = applications::query(&*nodes, &machines, &observed, &none).await;
     let history = history::read(session, &model.cluster.name).await;
     let status = ClusterStatus {
         observed,
         certificates,
         components,
+        applications,
         latest: history.latest,
         unfinished: history.unfinished,
     };
@@ -69,9 +73,13 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
     };
     session.output.result(&status, || text)?;
     mention_outdated(session, files)?;
+    Ok(exit(&status, best))
+}
+
+fn exit(status: &ClusterStatus, best: Exit) -> Exit {
     let observed = &status.observed;
     if observed.states().any(is_stuck) {
-        return Ok(Exit::Stuck);
+        return Exit::Stuck;
     }
     let is_served = status
         .certificates
@@ -80,11 +88,11 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
     let is_fine = status.components.iter().all(Standing::is_well)
         && observed.states().count() == observed.nodes.len()
         && observed.states().all(|state| state.drift.is_empty());
-    Ok(if is_fine && is_served {
+    if is_fine && is_served {
         best
     } else {
         Exit::Findings
-    })
+    }
 }
 
 /// Changes neither the JSON nor the exit code.
@@ -151,6 +159,9 @@ fn text(session: &Checkout<'_>, facts: &ClusterFacts, of: &ClusterStatus) -> Str
     let layout = session.output.layout();
     let (head, rows) = status::table(facts);
     let mut details = layout.table(head, &rows);
+    if !of.applications.is_empty() {
+        details = details + "\n" + &of.applications.text(&facts.order, &layout);
+    }
     let ends = of
         .certificates
         .iter()

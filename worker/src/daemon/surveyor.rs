@@ -25,7 +25,7 @@ use crate::overview::{hand_changes, node_system};
 use crate::ports::NodeWriter as _;
 use crate::probe::own_site_health;
 use crate::roll::cluster_survey::{CommitCredit, Lasting, NodeSurvey, SurveyCache, SurveyFault};
-use crate::roll::{Probes, observe};
+use crate::roll::{Probes, applications, observe};
 
 /// Between two surveys, unless `sweep` is shorter.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
@@ -145,7 +145,23 @@ impl Surveyor {
         if observed.states().count() < observed.nodes.len() {
             self.render().await;
         }
+        self.query_applications(&observed).await;
         self.conclude(observed, at).await
+    }
+
+    async fn query_applications(&self, observed: &Observed) {
+        let Some(defined) = &self.defined else {
+            return;
+        };
+        let cluster = &self.deployer.reconciler.cluster;
+        let earlier = self.surveys.with_details(cluster).1.applications;
+        let machines = Machines::from_model(&defined.model);
+        let table = applications::query(&*defined.nodes, &machines, observed, &earlier).await;
+        if table != *earlier {
+            self.surveys.change_with_details(cluster, |_, details| {
+                details.applications = Arc::new(table);
+            });
+        }
     }
 
     async fn conclude(&self, observed: Observed, at: Timestamp) -> bool {

@@ -38,7 +38,7 @@ pub struct Wanted {
 impl Wanted {
     /// `None` if no node has a component that needs looks.
     pub fn new(model: &Model, components: &Components, rolled_out: Timestamp) -> Option<Self> {
-        let all = components.iter().filter(|own| own.definition.needs_looks());
+        let all = components.iter().filter(|own| own.needs_looks());
         let all = all.map(|folder| (folder, folder.nodes(model)));
         let all: Vec<_> = all.filter(|(_, nodes)| !nodes.is_empty()).collect();
         let systems = all

@@ -33,7 +33,7 @@ const STAGE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
 /// All nodes of a cluster.
 pub struct Nodes {
-    pool: Pool,
+    pub(super) pool: Pool,
     /// The cluster's former name: nodes that still have it accept the new one.
     renamed_from: Option<ClusterName>,
     jumped: BTreeMap<IpAddr, JumpedAddress>,
@@ -88,7 +88,7 @@ impl Nodes {
             .await
     }
 
-    async fn read(
+    pub(super) async fn read(
         &self,
         node: &NodeName,
         verb: &str,
@@ -138,6 +138,22 @@ impl Nodes {
         answer.into_result(node, "installing the agent").map(drop)
     }
 
+    /// The command that runs a shell text as root.
+    pub(super) fn as_root<'a>(
+        &self,
+        node: &NodeName,
+        script: &'a str,
+        arguments: &[&'a str],
+    ) -> Result<Vec<&'a str>, NodeError> {
+        let mut argv = vec!["sh", "-c"];
+        if self.pool.target(node)?.sudo {
+            argv.extend([SUDO, "windlass"]);
+        }
+        argv.extend([script, "windlass"]);
+        argv.extend(arguments);
+        Ok(argv)
+    }
+
     /// Runs a shell text as root and parses its answer.
     async fn shell(
         &self,
@@ -147,12 +163,7 @@ impl Nodes {
         stdin: &[u8],
         limit: Duration,
     ) -> Result<AgentResponse, NodeError> {
-        let mut argv = vec!["sh", "-c"];
-        if self.pool.target(node)?.sudo {
-            argv.extend([SUDO, "windlass"]);
-        }
-        argv.extend([script, "windlass"]);
-        argv.extend(arguments);
+        let argv = self.as_root(node, script, arguments)?;
         let output = self.run_through(node, &argv, stdin, limit).await?;
         AgentResponse::parse(&output.stdout)
             .ok_or_else(|| no_answer(node, &String::from_utf8_lossy(&output.stderr)))

@@ -123,6 +123,15 @@ pub(super) fn pack_job(job: &Job, input: &[u8]) -> io::Result<Vec<u8>> {
     tar.into_inner()?.finish()
 }
 
+/// Packs files by their names, as `agent task-put` reads them.
+pub(super) fn pack_texts(files: &[(String, String)]) -> io::Result<Vec<u8>> {
+    let mut tar = Tar::new(GzEncoder::new(Vec::new(), Compression::fast()));
+    for (name, text) in files {
+        add(&mut tar, name, text.as_bytes(), 0o600)?;
+    }
+    tar.into_inner()?.finish()
+}
+
 fn header(size: usize, mode: u32, kind: tar::EntryType) -> tar::Header {
     let mut header = tar::Header::new_gnu();
     header.set_size(size as u64);

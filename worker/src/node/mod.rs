@@ -18,6 +18,7 @@ mod script;
 mod session;
 mod ssh_config;
 mod state;
+mod task;
 mod units;
 
 use std::time::Duration;
@@ -25,6 +26,7 @@ use std::time::Duration;
 pub use agent::Nodes;
 pub use finding::finding;
 pub use ssh_config::{JumpNode, SshLogin, SshTarget};
+pub(crate) use task::TaskCall;
 
 /// How long the worker waits for a connection. Commands, for which a person waits, use the shorter
 /// time of `SshLogin::default`.

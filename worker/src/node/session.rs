@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use tokio::io::{
     AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, DuplexStream,
 };
+use tokio::process::Command;
 use tokio::sync::Semaphore;
 use windlass_core::ids::NodeName;
 
@@ -117,6 +118,22 @@ impl Connection {
             .map_err(|error| CommandError::Broken(with_sources(&error)))?;
         *self.used.lock() = Instant::now();
         Ok(output)
+    }
+
+    /// An `ssh` that runs a command over this connection with the caller's input and output.
+    /// `openssh` cannot ask for a terminal.
+    pub(super) fn client(&self, argv: &[&str], terminal: bool) -> Command {
+        let quoted = argv
+            .iter()
+            .map(|word| format!("'{}'", word.replace('\'', r"'\''")));
+        let mut ssh = Command::new("ssh");
+        ssh.arg("-S").arg(self.session.control_socket());
+        // If the master is gone, `ssh` must fail and not dial without the pinned keys.
+        ssh.args(["-F", "/dev/null", "-o", "ProxyCommand=false"]);
+        ssh.args(["-o", "BatchMode=yes", "-o", "LogLevel=QUIET", "-e", "none"]);
+        ssh.args([if terminal { "-t" } else { "-T" }, "--", "node"]);
+        ssh.args(quoted);
+        ssh
     }
 
     /// A TCP connection that the node makes. The inner error is the node's reason against it.

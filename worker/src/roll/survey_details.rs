@@ -7,6 +7,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use windlass_core::ids::NodeName;
 use windlass_core::model::names::{HostName, Label};
+use windlass_core::report::applications::ApplicationTable;
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -15,6 +16,7 @@ pub(crate) struct SurveyDetails {
     pub(crate) first_asked: Option<Timestamp>,
     pub(crate) repository: RepositoryState,
     pub(crate) systems: Arc<BTreeMap<NodeName, NodeSystem>>,
+    pub(crate) applications: Arc<ApplicationTable>,
     pub(crate) rollback: Option<RollbackTurn>,
     /// By site; without those that were not looked up, or got no answer.
     pub(crate) dns: Arc<BTreeMap<Label, SiteLookup>>,

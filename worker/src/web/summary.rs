@@ -1,5 +1,6 @@
-//! `GET /api/v1/summary`: five flat fields, for dashboards that show a tile for each service.
+//! `GET /api/v1/summary`: a few flat fields, for dashboards that show a tile for each service.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Json;
@@ -7,6 +8,8 @@ use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Response};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use windlass_core::ids::ClusterName;
+use windlass_core::report::applications::ApplicationTable;
 use windlass_core::report::message::Text;
 
 use super::api::{Api, failed, missing};
@@ -41,6 +44,41 @@ pub enum SummaryState {
     Ok,
 }
 
+/// All clusters together, or the one that was asked for.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "ClusterSummary")]
+pub(crate) struct SummaryResponse<'a> {
+    #[serde(flatten)]
+    summary: ClusterSummary,
+    /// Applications that are healthy on all their nodes. Absent without applications, as the next two are.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    applications_ok: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    applications: Option<usize>,
+    /// By cluster.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    application_states: BTreeMap<&'a ClusterName, &'a ApplicationTable>,
+}
+
+impl<'a> SummaryResponse<'a> {
+    fn of(clusters: &'a [Overview]) -> Option<Self> {
+        let tables: BTreeMap<_, _> = clusters
+            .iter()
+            .map(|it| (&it.known.cluster, &*it.known.details.applications))
+            .filter(|(_, table)| !table.is_empty())
+            .collect();
+        let sum = |count: fn(&ApplicationTable) -> usize| {
+            (!tables.is_empty()).then(|| tables.values().copied().map(count).sum())
+        };
+        Some(Self {
+            summary: ClusterSummary::of(clusters)?,
+            applications_ok: sum(ApplicationTable::healthy),
+            applications: sum(|table| table.rows().len()),
+            application_states: tables,
+        })
+    }
+}
+
 #[derive(Debug, Deserialize)]
 pub struct SummaryQuery {
     cluster: Option<String>,
@@ -60,7 +98,7 @@ pub async fn summary(State(api): State<Arc<Api>>, Query(query): Query<SummaryQue
             }
         }
     }
-    match ClusterSummary::of(&all) {
+    match SummaryResponse::of(&all) {
         Some(summary) => Json(summary).into_response(),
         None => missing("no cluster of this name is watched"),
     }

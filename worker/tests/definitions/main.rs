@@ -32,6 +32,8 @@ mod once_first;
 #[cfg(test)]
 mod recipes;
 #[cfg(test)]
+mod tasks;
+#[cfg(test)]
 mod together;
 #[cfg(test)]
 mod topologies;

@@ -75,4 +75,8 @@ super::codes! {
         "The site or forward leads to an address in the mesh that no node and no device has, so every connection fails. List the machine in the variable `devices` of `wireguard`, or correct the address.";
     CAUTION = "WL280", "a component warns of what this change does",
         "The roll changes a file for which a component has an entry in `offers.cautions`, for example because a service is down while it is replaced. The text is the component's. This warning never stops a roll.";
+    BAD_TASK = "WL290", "a mistake in `tasks`",
+        "A task's name, arguments or schedule cannot be used as written. Arguments are single values with lower-case names. `at` takes a calendar event of systemd, not a line of a crontab: try it with `systemd-analyze calendar`. `windlass help component-yaml` lists the keys.";
+    BAD_APPLICATION = "WL291", "an entry of `watch` cannot report on its application",
+        "`application` names a row of the table in `windlass status`, so it must not be empty. The entry needs a `command`: its exit status is the health, and its last line the version.";
 }

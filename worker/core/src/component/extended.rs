@@ -1,13 +1,16 @@
 //! Reads further keys beside those of a struct whose public fields are fixed.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::marker::PhantomData;
 
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, StrDeserializer};
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, Visitor};
+use serde_json::Value;
 
-pub(super) trait ExtraKeys: Default {
+pub(crate) trait ExtraKeys: Default {
     /// The struct's name in error messages.
     const NAME: &'static str;
     /// The struct never sees these.
@@ -20,7 +23,8 @@ pub(super) trait ExtraKeys: Default {
     ) -> Result<(), A::Error>;
 }
 
-pub(super) struct Extended<T, X> {
+#[derive(Debug)]
+pub(crate) struct Extended<T, X> {
     pub(super) base: T,
     pub(super) extra: X,
 }
@@ -28,6 +32,22 @@ pub(super) struct Extended<T, X> {
 impl<'de, T: Deserialize<'de>, X: ExtraKeys> Deserialize<'de> for Extended<T, X> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_struct(X::NAME, &[], ExtendedVisitor(PhantomData))
+    }
+}
+
+impl<T: JsonSchema, X: JsonSchema> JsonSchema for Extended<T, X> {
+    fn schema_name() -> Cow<'static, str> {
+        X::schema_name()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let (mut schema, extra) = (T::json_schema(generator), X::json_schema(generator));
+        if let Some(Value::Object(keys)) = schema.get_mut("properties")
+            && let Some(Value::Object(extra)) = extra.get("properties")
+        {
+            keys.extend(extra.clone());
+        }
+        schema
     }
 }
 

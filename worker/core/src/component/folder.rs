@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::format::Component;
 use super::roll_keys::RollKeys;
 use super::secret_entry::SecretEntry;
+use super::tasks::ComponentTasks;
 use super::variables::VarTypes;
 use crate::finding::Location;
 use crate::ids::{ComponentName, Digest, NodeName};
@@ -23,6 +24,7 @@ pub struct Folder {
     pub(crate) roll_keys: RollKeys,
     /// Of everything that rendering takes from the folder.
     pub(crate) digest: Digest,
+    pub(crate) tasks: ComponentTasks,
     /// The defaults in `definition` have the normal form of these.
     pub(crate) var_types: VarTypes,
     /// The secrets with `make: password`, for which `KeyKind` has only `Random`.
@@ -32,6 +34,13 @@ pub struct Folder {
 impl Folder {
     pub fn name(&self) -> &ComponentName {
         &self.definition.name
+    }
+
+    /// As `Component::needs_looks`, with the entries of `watch` that scheduled tasks bring.
+    #[doc(hidden)]
+    pub fn needs_looks(&self) -> bool {
+        let mut tasks = self.tasks.entries.values();
+        self.definition.needs_looks() || tasks.any(|task| task.at.is_some())
     }
 
     pub fn place<T>(&self, value: &At<T>) -> Location {

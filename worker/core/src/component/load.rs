@@ -5,9 +5,11 @@ use std::sync::Arc;
 
 use rayon::prelude::*;
 
+use super::extended::Extended;
 use super::file::ComponentFile;
 use super::folder::Folder;
 use super::roll_keys::WrittenComponent;
+use super::tasks::TaskKeys;
 use super::{order, secret_entry, validate, variables};
 use crate::codes::components as codes;
 use crate::codes::definitions::NOT_TEXT;
@@ -144,7 +146,8 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
             .at(Location::file(file))
             .hint(hint)]));
     };
-    let (written, roll_keys) = yaml::parse::<WrittenComponent>(&file, bytes)?.split(known);
+    let parsed: Extended<WrittenComponent, TaskKeys> = yaml::parse(&file, bytes)?;
+    let (written, roll_keys) = parsed.base.split(known);
     let ComponentFile {
         mut definition,
         var_types,
@@ -163,6 +166,7 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
     }
     let var_types = variables::declare(&file, bytes, &mut definition, &var_types)?;
     let passwords = secret_entry::passwords(&definition.secrets, &file, bytes);
+    let tasks = parsed.extra.declare(&file, bytes, &mut definition)?;
     let parts = files
         .iter()
         .flat_map(|(name, bytes)| [name.as_bytes(), bytes.as_ref()]);
@@ -173,6 +177,7 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
         files,
         roll_keys,
         digest,
+        tasks,
         var_types,
         passwords,
     })

@@ -4,7 +4,7 @@
 
 pub mod actions;
 pub mod definition_vars;
-mod extended;
+pub(crate) mod extended;
 mod file;
 mod folder;
 pub mod format;
@@ -17,6 +17,7 @@ pub(crate) mod roll_keys;
 pub mod secret_entry;
 pub(crate) mod secret_sources;
 mod selector;
+pub(crate) mod tasks;
 pub mod test_case;
 #[cfg(test)]
 mod tests;
@@ -27,3 +28,5 @@ pub use folder::Folder;
 #[doc(hidden)]
 pub use load::ORIGIN_FILE;
 pub use load::{Components, load};
+#[doc(hidden)]
+pub use variables::ArgumentError;

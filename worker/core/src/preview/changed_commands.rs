@@ -6,7 +6,7 @@ use super::words::{MOST, nodes, of_nodes, verb};
 use super::{Preview, Verdict};
 use crate::ids::{ComponentName, NodeName};
 use crate::plan::ChangeKind;
-use crate::release::Part;
+use crate::release::{Part, ReleaseTask};
 use crate::report::commands::CommandDiff;
 use crate::report::message::Text;
 
@@ -40,7 +40,9 @@ pub(super) fn going(preview: &Preview) -> Text {
 /// of them.
 pub(super) fn due(preview: &Preview) -> Option<Text> {
     let changes = strongest(preview);
-    let waits = |it: &&CommandDiff| it.part == Part::Apply && it.kind != ChangeKind::Remove;
+    let waits = |it: &&CommandDiff| {
+        it.part == Part::Apply && it.kind != ChangeKind::Remove && !ReleaseTask::is_label(&it.label)
+    };
     let has_turns = preview.roll.iter().any(|roll| !roll.turns.is_empty());
     if has_turns || !changes.iter().all(waits) {
         return None;

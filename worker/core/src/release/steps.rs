@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Check, Command, Members, ReleaseComponent, ReleaseMeta, STATE_SECONDS};
+use super::{Check, Command, Members, ReleaseComponent, ReleaseMeta, ReleaseTask, STATE_SECONDS};
 use crate::gate::{Gate, Probe, USUAL_DAYS};
 use crate::ids::{ComponentName, Digest};
 
@@ -57,6 +57,11 @@ impl ReleaseStep {
     }
 
     fn of_component(component: &ReleaseComponent) -> Vec<Self> {
+        if component.stores_tasks() {
+            return ReleaseTask::stored_in(component)
+                .map(Self::of_task)
+                .collect();
+        }
         let mut steps: Vec<Self> = component.checks.iter().map(Self::of_check).collect();
         for apply in &component.apply {
             let mut step = Self::of_command(Part::Apply, &apply.command);
@@ -87,6 +92,13 @@ impl ReleaseStep {
             ..Self::of_gate(gate)
         }));
         steps
+    }
+
+    fn of_task(task: ReleaseTask) -> Self {
+        let mut step = Self::of_command(Part::Apply, &task.command(task.run.clone()));
+        step.settings.push(("task", task.name.clone()));
+        step.settings.extend(task.settings());
+        step
     }
 
     fn of_members(component: &ComponentName, members: &Members) -> Vec<Self> {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use tera::{Context, ErrorKind, Tera};
 
 use super::values::Named;
-use super::{filters, gate_texts, inline_templates, offered_lists};
+use super::{filters, gate_texts, inline_templates, offered_lists, tasks};
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::finding::{Finding, Findings, Location};
@@ -121,6 +121,15 @@ impl Engine {
         for (name, each, clause) in inline_templates::expressions(&folder.definition) {
             let list = folder.clause(each, clause);
             engine.gather_text(folder, name, &list, Some(LIST), &mut sources);
+        }
+        for (name, at, condition) in tasks::texts(folder) {
+            engine.gather_text(
+                folder,
+                name,
+                at,
+                condition.then_some(CONDITION),
+                &mut sources,
+            );
         }
         let items = inline_templates::items(&folder.definition);
         let (expected, literal) = gate_texts::expectations(folder, |name, word| {

@@ -11,6 +11,7 @@ use super::each::EachLoop;
 use super::engine::Engine;
 use super::inputs::Inputs;
 use super::scripts;
+use crate::codes::components::BAD_APPLICATION;
 use crate::component::Folder;
 use crate::finding::{Finding, Findings, Location};
 use crate::gate::{Gate, Probe};
@@ -19,6 +20,7 @@ use crate::ids::NodeName;
 use crate::model::Site;
 use crate::model::clauses::clauses;
 use crate::model::names::HostName;
+use crate::release::ApplicationProbe;
 use crate::secrets::CertificateFacts;
 
 const LONGEST_LABEL: usize = 120;
@@ -157,6 +159,11 @@ impl<'a> Gates<'a> {
                 *run = scripts::brought(self.folder, std::mem::take(run));
             }
         }
+        if self.engine.has(&format!("{prefix}.application")) {
+            let name = one_line(&rendering.text("application")?);
+            name_application(&name, &mut found)
+                .map_err(|it| it.at(entry.place(&self.folder.file)))?;
+        }
         if entry.label.is_some() {
             let label = one_line(&rendering.text("label")?);
             match found.as_mut_slice() {
@@ -171,6 +178,20 @@ impl<'a> Gates<'a> {
         }
         Ok(found)
     }
+}
+
+fn name_application(name: &str, probes: &mut [ResolvedProbe]) -> Result<(), Finding> {
+    if name.is_empty() {
+        let finding = Finding::error(BAD_APPLICATION, "`application` is empty");
+        return Err(finding.hint("name the application, or remove the key"));
+    }
+    for found in probes {
+        if let Probe::Command { run, .. } = &mut found.probe {
+            *run = ApplicationProbe::script(name, run);
+            found.label = format!("application {name}");
+        }
+    }
+    Ok(())
 }
 
 fn node_name(node: &Value) -> Option<NodeName> {

@@ -171,7 +171,10 @@ pub(super) fn items(component: &Component) -> BTreeMap<String, BTreeSet<String>>
     }
     for (list, entries) in component.gate_lists() {
         for (index, gate) in entries.iter().enumerate() {
-            let keys = gate.templates().map(|(key, _)| key).chain(["when"]);
+            let keys = gate
+                .templates()
+                .map(|(key, _)| key)
+                .chain(["when", "application"]);
             let expected = gate.expectations().map(|(key, _)| key);
             for key in keys.map(str::to_owned).chain(expected) {
                 let name = format!("{list}[{index}].{key}");

@@ -58,8 +58,10 @@ mod scripts;
 mod secret_exposure;
 mod shared_context;
 mod sources;
+mod tasks;
 #[cfg(test)]
 mod tests;
+mod timers;
 mod typed_vars;
 mod unread;
 mod users;

@@ -18,6 +18,8 @@ use super::node_values::members;
 use super::offered::Offered;
 use super::shared_context;
 use super::sources::Places;
+use super::tasks::{self, RenderedTask};
+use super::timers::{self, TaskTimer};
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::component::format::FileEntry;
@@ -44,6 +46,7 @@ struct ComponentOutput<'a> {
     files: Vec<(&'a FileEntry, Vec<Result<RenderedFile, Finding>>)>,
     commands: Result<ReleaseComponent, Findings>,
     gates: Result<Vec<(Gate, Location)>, Findings>,
+    tasks: Result<Vec<RenderedTask<'a>>, Findings>,
 }
 
 impl<'a> NodeRelease<'a> {
@@ -106,7 +109,7 @@ impl<'a> NodeRelease<'a> {
     }
 
     pub(super) fn make(mut self) -> (Release, Vec<RenderedFile>, Findings, Places) {
-        let mut components = Vec::new();
+        let (mut components, mut tasks) = (Vec::new(), Vec::new());
         let (mut gates, mut places) = (Vec::new(), Places::new());
         let folders = self.folders().into_par_iter();
         let outputs = folders.map(|(folder, engine)| self.render(folder, engine));
@@ -115,20 +118,21 @@ impl<'a> NodeRelease<'a> {
             for (entry, results) in output.files {
                 self.add_files(output.folder, entry, results);
             }
-            components.push(self.keep(output.commands));
+            components.extend(self.keep(output.commands));
+            tasks.extend(self.keep(output.tasks).into_iter().flatten());
             let found = self.keep(output.gates);
             for (gate, place) in found.into_iter().flatten() {
                 places.insert(gate.subject(self.node.name).to_owned(), place);
                 gates.push(gate);
             }
         }
+        self.add_tasks(&tasks, &mut components);
         self.no_file_is_a_folder();
         let findings = self
             .findings
             .into_iter()
             .map(|found| found.on(self.node.name))
             .collect();
-        let components: Vec<ReleaseComponent> = components.into_iter().flatten().collect();
         let inputs = self.shared.inputs;
         let mut files = BTreeMap::new();
         let mut contents = BTreeMap::new();
@@ -197,7 +201,25 @@ impl<'a> NodeRelease<'a> {
                 .collect(),
             commands,
             gates: gates.of_node(self.node.name),
+            tasks: tasks::of_component(folder, engine, &context),
         }
+    }
+
+    fn add_tasks(&mut self, tasks: &[RenderedTask<'_>], components: &mut Vec<ReleaseComponent>) {
+        components.extend(tasks::store(tasks));
+        let Some(installer) = timers::installer(tasks) else {
+            return;
+        };
+        for timer in TaskTimer::all(tasks) {
+            let RenderedTask { folder, entry, .. } = timer.of;
+            for (path, meta, content) in timer.files(&installer.name) {
+                self.add(path, meta, content, folder.place(&entry.run));
+            }
+            if let Some(component) = components.iter_mut().find(|it| it.name == *folder.name()) {
+                timer.supervise(component, self.node.name);
+            }
+        }
+        components.push(installer);
     }
 
     fn add_files(

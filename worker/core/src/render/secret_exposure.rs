@@ -2,7 +2,7 @@
 //! marked as secret.
 
 use super::engine::Engine;
-use super::inline_templates;
+use super::{inline_templates, tasks};
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::finding::{Finding, Findings};
@@ -24,7 +24,8 @@ pub(super) fn exposed(folder: &Folder, engine: &Engine) -> Findings {
             );
         }
     }
-    for (name, at, _) in inline_templates::texts(&folder.definition) {
+    let texts = inline_templates::texts(&folder.definition);
+    for (name, at, _) in texts.into_iter().chain(tasks::texts(folder)) {
         let is_fetch = [".url", ".sha256", ".inside"];
         let is_fetch = is_fetch.iter().any(|key| name.ends_with(key));
         let is_file = name.starts_with("files[") && !is_fetch;

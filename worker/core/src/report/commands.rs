@@ -13,7 +13,7 @@ use super::unified_diff::{paint, painted, unified};
 use crate::ids::{ComponentName, Digest, NodeName};
 use crate::observed::{NodeObservation, Observed};
 use crate::plan::ChangeKind;
-use crate::release::{Bundle, Part, ReleaseMeta, ReleaseStep};
+use crate::release::{Bundle, Part, ReleaseMeta, ReleaseStep, ReleaseTask};
 
 /// For all differences together. Those that exceed it are named without their text.
 const MOST_BYTES: usize = 256 * 1024;
@@ -42,6 +42,7 @@ impl CommandDiff {
         let component = &self.component;
         match self.part {
             Part::Check => format!("a check of {component}"),
+            Part::Apply if ReleaseTask::is_label(&self.label) => format!("a task of {component}"),
             Part::Apply => format!("runs when files of {component} change"),
             Part::Drain => format!("runs before files of {component} change"),
             Part::Undrain => format!("runs after files of {component} have changed"),

@@ -2,6 +2,8 @@
 //! caller decides where the text goes.
 
 pub mod alike;
+#[doc(hidden)]
+pub mod applications;
 pub mod check;
 pub mod commands;
 pub mod conflict;

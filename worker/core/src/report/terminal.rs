@@ -120,15 +120,22 @@ impl Layout {
     /// Columns as wide as their content; the last one is free text.
     pub fn table<const N: usize>(&self, head: [&str; N], rows: &[[String; N]]) -> String {
         let head = head.map(str::to_owned);
-        let all = || std::iter::once(&head).chain(rows);
-        let widths: [usize; N] = std::array::from_fn(|column| {
-            let cells = all().map(|row| width(&clean(&row[column])));
-            cells.max().unwrap_or_default()
-        });
+        let lines = std::iter::once(&head).chain(rows);
+        self.grid(&Vec::from_iter(lines.map(|row| row.to_vec())))
+    }
+
+    /// A table with any number of columns; the first row is its head.
+    pub(super) fn grid(&self, rows: &[Vec<String>]) -> String {
+        let mut widths = vec![0; rows.first().map_or(0, Vec::len)];
+        for row in rows {
+            for (cell, wide) in row.iter().zip(&mut widths) {
+                *wide = width(&clean(cell)).max(*wide);
+            }
+        }
         let mut text = String::new();
-        for row in all() {
+        for row in rows {
             let mut line = String::new();
-            for (cell, wide) in row.iter().zip(widths) {
+            for (cell, wide) in row.iter().zip(&widths) {
                 let cell = clean(cell);
                 let gap = wide + 2 - width(&cell);
                 _ = write!(line, "{cell}{:gap$}", "");

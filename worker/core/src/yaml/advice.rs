@@ -334,7 +334,9 @@ fn of_component(spot: &Spot<'_>) -> Option<String> {
         }
         key @ ("after" | "precedes" | "carries" | "offers" | "units" | "files" | "checks"
         | "takeover" | "apply" | "drain" | "undrain" | "remove" | "before" | "gates"
-        | "watch" | "members" | "secrets" | "definition_vars") => format!("write `{key}`"),
+        | "watch" | "tasks" | "members" | "secrets" | "definition_vars") => {
+            format!("write `{key}`")
+        }
         _ => return None,
     };
     let name: String = spot.parent.escape_debug().take(80).collect();

@@ -1,5 +1,6 @@
 //! The owner's page: rendered by the worker, readable without scripts.
 
+mod applications;
 mod certificates;
 pub mod diff;
 mod diff_lines;

@@ -11,6 +11,7 @@ use jiff::Zoned;
 use serde::Serialize;
 use serde_json::{Value, json};
 use windlass_core::ids::{ComponentName, NodeName};
+use windlass_core::release::ApplicationProbe;
 use windlass_core::report::escape::clean;
 use windlass_core::report::members;
 use windlass_core::report::message::Text;
@@ -20,7 +21,7 @@ use super::html::sentence;
 use super::layout::{self, Frame, Template, Visitor};
 use super::top::{self, Top, link};
 use super::view::{PageView, digits, menu};
-use super::{certificates, node, roll, waiting};
+use super::{applications, certificates, node, roll, waiting};
 use crate::overview::headline::{StateMark, headline};
 use crate::roll::survey_details::RollbackTurn;
 use crate::web::api::Api;
@@ -143,12 +144,15 @@ fn main(view: &PageView, hold: Option<String>) -> anyhow::Result<String> {
         top.buttons_html = view.button("Retry", "retry", None);
     }
     let (nodes, needs) = (nodes(view), top::shape(view.overview.needs()));
-    top.shape = format!("{needs} {} {is_back}", nodes.len());
+    let applications = applications::table(known);
+    let grid = applications::shape(known);
+    top.shape = format!("{needs} {} {is_back}{grid}", nodes.len());
     NOW.render(&json!({
         "top_html": top.render()?,
         "others_html": top::articles(view, &others)?,
         "root": known.path(""),
         "nodes": nodes,
+        "applications": applications,
         "asked": known.nodes().map(|own| view.moment(own.at)),
         "look_html": view.button("Look now", "look", None),
         "watched": watched(view),
@@ -255,6 +259,7 @@ fn watched(view: &PageView) -> Vec<Value> {
     let components = components.filter(|own| is_looked_at(&own.name));
     let labels = components
         .flat_map(|own| &own.watch)
+        .filter(|gate| ApplicationProbe::of(gate).is_none())
         .map(|gate| gate.label.as_str());
     let labels: BTreeSet<&str> = labels.chain(failing.iter().copied()).collect();
     for label in labels {

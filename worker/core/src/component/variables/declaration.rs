@@ -54,10 +54,20 @@ pub(crate) fn declare(
     }
 }
 
+/// Each with the keys that lead to it.
+type Mistakes = Vec<(Vec<String>, Finding)>;
+
+/// The types of a task's arguments, and the mistakes in them.
+pub(super) fn argument_types(args: &Entries) -> (Vec<(String, VarType)>, Mistakes) {
+    let mut parser = Parser::default();
+    let types = parser.below("args", |it| it.named(&args.clone().into(), true));
+    (types.unwrap_or_default(), parser.mistakes)
+}
+
 #[derive(Default)]
 struct Parser {
     path: Vec<String>,
-    mistakes: Vec<(Vec<String>, Finding)>,
+    mistakes: Mistakes,
 }
 
 impl Parser {

@@ -1,6 +1,7 @@
 //! The key `var_types` of component.yaml: what a component's variables take, the one form in which
 //! templates get them, and how an override meets the value above it.
 
+mod arguments;
 mod declaration;
 mod editor;
 mod lost;
@@ -12,6 +13,8 @@ mod table;
 mod var_type;
 mod wording;
 
+pub use arguments::ArgumentError;
+pub(super) use arguments::{argument_mistakes, has_required_argument};
 pub(super) use declaration::declare;
 pub(crate) use editor::{declaration_schema, variable_schema};
 pub(crate) use overlay::{Layer, like_default, spellings};

@@ -1,0 +1,205 @@
+//! The keys `tasks` and `watch[].application` of component.yaml.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde::de::MapAccess;
+use serde_json::{Map, Value};
+
+use super::extended::{Extended, ExtraKeys};
+use super::format::Component;
+use super::variables::{argument_mistakes, has_required_argument};
+use crate::codes::components::{BAD_APPLICATION, BAD_COMPONENT_VALUE, BAD_TASK};
+use crate::finding::{Finding, Findings};
+use crate::gates::GateEntry;
+use crate::ids::ComponentName;
+use crate::model::scalars::Seconds;
+use crate::release::{TASKS_COMPONENT, TIMERS_COMPONENT};
+use crate::yaml::{At, FilePlaces};
+
+const MOST_FINDINGS: usize = 50;
+
+/// A command that `windlass run` or a timer runs on a node, as root.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct TaskEntry {
+    /// One line for the list of tasks.
+    #[serde(default)]
+    pub(crate) description: String,
+    /// Shell text, run with `sh -eu`; may hold template expressions, and name scripts of the component's folder.
+    pub(crate) run: At<String>,
+    /// Names with types as in `var_types`, in the order in which they are given. They arrive as environment variables.
+    #[serde(default)]
+    pub(crate) args: Map<String, Value>,
+    /// A template condition; where it is false the node has no such task.
+    pub(crate) when: Option<At<String>>,
+    /// When it is killed; absent: never.
+    pub(crate) timeout: Option<At<Seconds>>,
+    /// A warning that must be confirmed before it runs; may hold template expressions.
+    pub(crate) confirm: Option<At<String>>,
+    /// It gets a terminal if standard input is one.
+    #[serde(default)]
+    pub(crate) terminal: bool,
+    /// It runs on every node that has it, one after the other.
+    #[serde(default)]
+    pub(crate) on_each: bool,
+    /// A calendar event of systemd, at which each node runs it; may hold template expressions.
+    pub(crate) at: Option<At<String>>,
+    /// With `at`: `windlass status` reports it after so long without a success.
+    pub(crate) late: Option<At<Seconds>>,
+}
+
+#[derive(Debug, Default, JsonSchema)]
+#[schemars(rename = "Component")]
+pub(crate) struct TaskKeys {
+    /// Conditions that are asked between rolls. One that does not hold is reported, and takes nothing back.
+    watch: Vec<Extended<GateEntry, ApplicationKey>>,
+    /// Commands for `windlass run` and for timers, by name.
+    tasks: BTreeMap<String, TaskEntry>,
+}
+
+impl ExtraKeys for TaskKeys {
+    const NAME: &'static str = "Component";
+    const KEYS: &'static [&'static str] = &["tasks", "watch"];
+
+    fn read<'de, A: MapAccess<'de>>(
+        &mut self,
+        key: &'static str,
+        map: &mut A,
+    ) -> Result<(), A::Error> {
+        match key {
+            "tasks" => self.tasks = map.next_value()?,
+            _ => self.watch = map.next_value()?,
+        }
+        Ok(())
+    }
+}
+
+#[derive(Debug, Default, JsonSchema)]
+#[schemars(rename = "WatchEntry")]
+struct ApplicationKey {
+    /// With `command`: the application whose health and version it reports; may hold template expressions.
+    application: Option<At<String>>,
+}
+
+impl ExtraKeys for ApplicationKey {
+    const NAME: &'static str = "GateEntry";
+    const KEYS: &'static [&'static str] = &["application"];
+
+    fn read<'de, A: MapAccess<'de>>(
+        &mut self,
+        _: &'static str,
+        map: &mut A,
+    ) -> Result<(), A::Error> {
+        self.application = Some(map.next_value()?);
+        Ok(())
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct ComponentTasks {
+    pub(crate) entries: BTreeMap<String, TaskEntry>,
+    /// By the index in `watch`.
+    pub(crate) applications: BTreeMap<usize, At<String>>,
+}
+
+/// The keys that lead to a mistake, and its finding.
+type Mistake = (Vec<String>, Finding);
+
+impl TaskKeys {
+    /// Gives the component its `watch`, and checks the rest.
+    pub(super) fn declare(
+        self,
+        file: &str,
+        bytes: &[u8],
+        component: &mut Component,
+    ) -> Result<ComponentTasks, Findings> {
+        let mut mistakes = Vec::from_iter(reserved(&component.name));
+        let mut applications = BTreeMap::new();
+        for (index, Extended { base, extra }) in self.watch.into_iter().enumerate() {
+            if extra.application.is_some() && base.command.is_none() {
+                let finding = Finding::error(BAD_APPLICATION, "`application` needs `command`");
+                let finding = finding.hint("write a command that prints the version");
+                mistakes.push((path(&["watch", &index.to_string(), "application"]), finding));
+            }
+            applications.extend(extra.application.map(|name| (index, name)));
+            component.watch.push(base);
+        }
+        for (name, task) in &self.tasks {
+            let found = task.mistakes(name).into_iter();
+            let above = path(&["tasks", name]);
+            mistakes.extend(found.map(|(below, it)| ([above.clone(), below].concat(), it)));
+        }
+        if mistakes.is_empty() {
+            return Ok(ComponentTasks {
+                entries: self.tasks,
+                applications,
+            });
+        }
+        let places = FilePlaces::new(file, bytes);
+        let mistakes = mistakes.into_iter().take(MOST_FINDINGS);
+        Err(mistakes
+            .map(|(path, finding)| finding.at(places.of(&path)).in_component(&component.name))
+            .collect())
+    }
+}
+
+impl TaskEntry {
+    fn mistakes(&self, name: &str) -> Vec<Mistake> {
+        let is_scheduled = self.at.is_some();
+        let rules: [(bool, &[&str], &str, &str); 5] = [
+            (
+                name.parse::<ComponentName>().is_err(),
+                &[],
+                "a task's name has up to 63 of a-z, 0-9 and, within, `-`",
+                "rename it",
+            ),
+            (
+                self.timeout.is_some_and(|limit| limit.get() == 0),
+                &["timeout"],
+                "`timeout` cannot be 0",
+                "remove it to set no limit",
+            ),
+            (
+                self.late.is_some() && !is_scheduled,
+                &["late"],
+                "`late` needs `at`",
+                "add a schedule such as `at: daily`, or remove `late`",
+            ),
+            (
+                is_scheduled && self.terminal,
+                &["terminal"],
+                "a task with `at` has no terminal",
+                "remove `terminal` or `at`",
+            ),
+            (
+                is_scheduled && has_required_argument(&self.args),
+                &["at"],
+                "a task with `at` cannot have a required argument",
+                "give the argument a `default`, or remove `at`",
+            ),
+        ];
+        let broken = rules.into_iter().filter(|(is_broken, ..)| *is_broken);
+        broken
+            .map(|(_, keys, message, hint)| {
+                (path(keys), Finding::error(BAD_TASK, message).hint(hint))
+            })
+            .chain(argument_mistakes(&self.args))
+            .collect()
+    }
+}
+
+fn reserved(name: &ComponentName) -> Option<Mistake> {
+    [TASKS_COMPONENT, TIMERS_COMPONENT]
+        .contains(&name.as_str())
+        .then(|| {
+            let message = format!("the name `{name}` is reserved for the tasks of all components");
+            let finding = Finding::error(BAD_COMPONENT_VALUE, message);
+            (path(&["name"]), finding.hint("rename the component"))
+        })
+}
+
+fn path(keys: &[&str]) -> Vec<String> {
+    keys.iter().map(|key| (*key).to_owned()).collect()
+}

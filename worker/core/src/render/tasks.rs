@@ -1,0 +1,126 @@
+//! Renders the tasks of a component for one node.
+
+use tera::Context;
+
+use super::engine::Engine;
+use super::scripts;
+use crate::codes::components::BAD_TASK;
+use crate::component::Folder;
+use crate::component::tasks::TaskEntry;
+use crate::finding::{Finding, Findings};
+use crate::ids::ComponentName;
+use crate::release::{ReleaseComponent, ReleaseTask, TASKS_COMPONENT};
+use crate::yaml::At;
+
+pub(super) struct RenderedTask<'a> {
+    pub(super) folder: &'a Folder,
+    pub(super) entry: &'a TaskEntry,
+    pub(super) task: ReleaseTask,
+}
+
+/// The templates of tasks and of applications' names, in the form of `inline_templates::texts`.
+pub(super) fn texts(folder: &Folder) -> Vec<(String, &At<String>, bool)> {
+    let mut texts = Vec::new();
+    for (name, entry) in &folder.tasks.entries {
+        let keys = [
+            ("run", Some(&entry.run)),
+            ("when", entry.when.as_ref()),
+            ("confirm", entry.confirm.as_ref()),
+            ("at", entry.at.as_ref()),
+        ];
+        for (key, text) in keys {
+            texts.extend(text.map(|text| (template(name, key), text, key == "when")));
+        }
+    }
+    for (index, name) in &folder.tasks.applications {
+        texts.push((format!("watch[{index}].application"), name, false));
+    }
+    texts
+}
+
+fn template(task: &str, key: &str) -> String {
+    format!("tasks[{task}].{key}")
+}
+
+pub(super) fn of_component<'a>(
+    folder: &'a Folder,
+    engine: &Engine,
+    context: &Context,
+) -> Result<Vec<RenderedTask<'a>>, Findings> {
+    let render = |name: &String, entry: &'a TaskEntry| -> Result<_, Finding> {
+        if !engine.holds(&template(name, "when"), context)? {
+            return Ok(None);
+        }
+        let text = |key| engine.render(&template(name, key), context);
+        let at = entry.at.as_ref();
+        let at = at.map(|at| calendar(&text("at")?).map_err(|it| it.at(folder.place(at))));
+        let confirm = entry.confirm.as_ref().map(|_| text("confirm"));
+        let task = ReleaseTask {
+            component: folder.name().clone(),
+            name: name.clone(),
+            description: entry.description.trim().to_owned(),
+            run: scripts::brought(folder, text("run")?),
+            args: entry.args.clone(),
+            timeout: entry.timeout.map(|limit| limit.get()),
+            confirm: confirm.transpose()?,
+            terminal: entry.terminal,
+            on_each: entry.on_each,
+            at: at.transpose()?,
+        };
+        Ok(Some(RenderedTask {
+            folder,
+            entry,
+            task,
+        }))
+    };
+    let (mut tasks, mut findings) = (Vec::new(), Findings::default());
+    for (name, entry) in &folder.tasks.entries {
+        match render(name, entry) {
+            Ok(task) => tasks.extend(task),
+            Err(finding) => findings.push(finding.in_component(folder.name())),
+        }
+    }
+    if findings.is_empty() {
+        Ok(tasks)
+    } else {
+        Err(findings)
+    }
+}
+
+/// Refuses what would break out of a unit's line, and cron's five fields. systemd checks the rest.
+fn calendar(text: &str) -> Result<String, Finding> {
+    let text = text.trim();
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || " *,./:~+_-".contains(c);
+    if (1..5).contains(&text.split_whitespace().count()) && text.chars().all(is_allowed) {
+        return Ok(text.to_owned());
+    }
+    let shown: String = text.chars().take(80).collect();
+    let message = format!("{shown:?} is not a calendar event of systemd");
+    Err(Finding::error(BAD_TASK, message).hint("write `daily`, `Sun 04:00` or `*:0/15`"))
+}
+
+/// The component that stores a node's tasks, if it has any.
+pub(super) fn store(tasks: &[RenderedTask<'_>]) -> Option<ReleaseComponent> {
+    let name = TASKS_COMPONENT.parse().ok().filter(|_| !tasks.is_empty())?;
+    Some(ReleaseComponent {
+        apply: tasks.iter().map(|it| it.task.stored()).collect(),
+        ..empty_component(name)
+    })
+}
+
+pub(super) fn empty_component(name: ComponentName) -> ReleaseComponent {
+    ReleaseComponent {
+        name,
+        packages: Vec::new(),
+        checks: Vec::new(),
+        apply: Vec::new(),
+        drain: Vec::new(),
+        undrain: Vec::new(),
+        remove: Vec::new(),
+        units: Vec::new(),
+        takeover: Vec::new(),
+        members: None,
+        needs: Vec::new(),
+        watch: Vec::new(),
+    }
+}

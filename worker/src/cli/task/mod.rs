@@ -1,0 +1,148 @@
+//! `windlass run`: lists the tasks of components, or runs one. The checkout only says where the
+//! nodes are; each task's text comes from the release that its node has confirmed.
+
+mod args;
+mod catalog;
+mod input;
+mod runner;
+
+use std::collections::BTreeSet;
+use std::io::IsTerminal as _;
+use std::process::ExitCode;
+
+use anyhow::{anyhow, bail, ensure};
+use windlass_core::component;
+use windlass_core::ids::ComponentName;
+use windlass_core::members::Machines;
+use windlass_core::model::Model;
+use windlass_core::report::escape::{clean, clean_lines};
+
+use super::Exit;
+use super::session::Checkout;
+use crate::node::TaskCall;
+pub(super) use args::RunArgs;
+use catalog::{NodeTask, TaskCatalog};
+
+#[tokio::main]
+pub(super) async fn run(session: &Checkout<'_>, args: &RunArgs) -> anyhow::Result<ExitCode> {
+    let Some((model, _)) = session.known_nodes()? else {
+        return Ok(Exit::Findings.into());
+    };
+    let mut machines = Machines::from_model(&model);
+    if let Some(node) = &args.node {
+        ensure!(model.nodes.contains_key(node), "no node is named {node}");
+        machines.order = vec![node.clone()];
+    }
+    session.ssh_key().map_err(anyhow::Error::msg)?;
+    let nodes = session.nodes(&model)?;
+    let catalog = TaskCatalog::read(&nodes, &machines).await;
+    for (_, why) in &catalog.unreachable {
+        session.output.error(&clean(why));
+    }
+    if catalog.unreachable.len() == machines.order.len() {
+        return Ok(Exit::Findings.into());
+    }
+    let (Some(component), Some(name)) = (&args.component, &args.task) else {
+        session
+            .output
+            .text(&list(&catalog, args.component.as_ref())?);
+        return Ok(Exit::Done.into());
+    };
+    let found = find(&catalog, component, name)?;
+    let calls = found.iter().map(|found| call(found, args));
+    let calls = calls.collect::<anyhow::Result<Vec<_>>>()?;
+    let on_each = found.iter().all(|it| it.task.on_each);
+    if let Some(busy) = found.iter().find(|it| on_each && it.is_in_turn) {
+        bail!("{} is in a roll: try again when it has ended", busy.node);
+    }
+    runner::cancel_on_signals(session)?;
+    if !args.yes && !is_confirmed(session, &calls, on_each).await {
+        session.output.error("Nothing was run.");
+        return Ok(Exit::Findings.into());
+    }
+    let status = runner::run(session, &nodes, &calls, on_each).await?;
+    if status == 0 && on_each && report_skipped(session, &model, component, &catalog)? {
+        return Ok(Exit::Findings.into());
+    }
+    Ok(status.into())
+}
+
+fn list(catalog: &TaskCatalog, component: Option<&ComponentName>) -> anyhow::Result<String> {
+    let text = catalog.list(component);
+    match component {
+        _ if !text.is_empty() => Ok(text),
+        None => Ok("No task is rolled out.\n".to_owned()),
+        Some(name) => bail!("no task of {name} is rolled out; `windlass run` lists all tasks"),
+    }
+}
+
+fn find<'c>(
+    catalog: &'c TaskCatalog,
+    component: &ComponentName,
+    name: &str,
+) -> anyhow::Result<Vec<&'c NodeTask>> {
+    let is_wanted = |it: &&NodeTask| it.task.component == *component && it.task.name == name;
+    let found: Vec<_> = catalog.tasks.iter().filter(is_wanted).collect();
+    if found.is_empty() {
+        let others = list(catalog, Some(component))?;
+        let others = others.trim_end();
+        bail!("no task `{name}` of {component} is rolled out there. These are:\n{others}");
+    }
+    Ok(found)
+}
+
+fn call<'a>(found: &'a NodeTask, args: &'a RunArgs) -> anyhow::Result<TaskCall<'a>> {
+    let task = &found.task;
+    let arguments = task
+        .bind(&args.arguments)
+        .map_err(|error| anyhow!("{error}\nusage: {} [-- WORD…]", task.usage()))?;
+    Ok(TaskCall {
+        node: &found.node,
+        release: found.release,
+        task,
+        arguments,
+        words: &args.words,
+        has_terminal: task.terminal && std::io::stdin().is_terminal(),
+        is_recorded: task.at.is_some() && args.arguments.is_empty() && args.words.is_empty(),
+    })
+}
+
+/// Asks once for all nodes, before any of them reads standard input.
+async fn is_confirmed(session: &Checkout<'_>, calls: &[TaskCall<'_>], on_each: bool) -> bool {
+    let warnings = calls.iter().filter_map(|call| call.task.confirm.as_deref());
+    let warnings: BTreeSet<&str> = warnings.collect();
+    for warning in &warnings {
+        session.output.error(&clean_lines(warning.trim()));
+    }
+    let nodes = Vec::from_iter(calls.iter().map(|call| call.node.as_str()));
+    let nodes = nodes.join(if on_each {
+        ", then on "
+    } else {
+        ", or else on "
+    });
+    warnings.is_empty() || session.agrees(format!("Run it on {nodes}?")).await
+}
+
+/// Whether a node that should have the component was unreachable.
+fn report_skipped(
+    session: &Checkout<'_>,
+    model: &Model,
+    component: &ComponentName,
+    catalog: &TaskCatalog,
+) -> anyhow::Result<bool> {
+    if catalog.unreachable.is_empty() {
+        return Ok(false);
+    }
+    let (components, _) = component::load(&*session.snapshot(None)?);
+    let expected = components.get(component.as_str()).map(|it| it.nodes(model));
+    let unreachable = catalog.unreachable.iter().map(|(node, _)| node);
+    let skipped: Vec<&str> = unreachable
+        .filter(|node| expected.as_ref().is_none_or(|nodes| nodes.contains(node)))
+        .map(|node| node.as_str())
+        .collect();
+    if !skipped.is_empty() {
+        let text = format!("It did not run on {}: unreachable.", skipped.join(", "));
+        session.output.error(&text);
+    }
+    Ok(!skipped.is_empty())
+}
