@@ -24,8 +24,9 @@ mod tree;
 mod typed;
 mod within;
 mod words;
-#[cfg(feature = "json-schema")]
 mod written;
+#[cfg(feature = "json-schema")]
+mod written_values;
 
 pub use at::At;
 pub use nearest::{did_you_mean, nearest};
@@ -35,8 +36,9 @@ pub(crate) use tree::{locate_key, single_values};
 pub(crate) use typed::ascii_name;
 pub(crate) use typed::may_have_password;
 pub(crate) use within::within;
+pub(crate) use written::{Content, Written, as_tree};
 #[cfg(feature = "json-schema")]
-pub(crate) use written::WrittenValues;
+pub(crate) use written_values::WrittenValues;
 
 use crate::finding::Findings;
 use crate::snapshot::as_text;

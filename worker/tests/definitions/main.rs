@@ -6,6 +6,8 @@ mod caa;
 #[cfg(test)]
 mod component_rules;
 #[cfg(test)]
+mod compose;
+#[cfg(test)]
 mod copies;
 #[cfg(test)]
 mod devices;

@@ -143,4 +143,28 @@ super::codes! {
         "DNS can hold the name, but browsers and gates cannot ask for it: it ends in a number, or its `xn--` label encodes no valid name. A label that ends in `-` works without TLS only.";
     UNCERTIFIABLE = "WL181", "a name that a certificate authority refuses",
         "Public authorities issue only for names below a registered domain whose labels have letters, digits and `-`. One refused name fails the order for all names of its certificate. A wildcard certificate covers a host whose first label has `_`. An authority of your own has its own rules.";
+    STACK_UNSUPPORTED = "WL182", "a Compose key that Windlass cannot honour",
+        "Stacks run as Swarm services, which lack some of Compose's features, such as devices and fixed addresses. Swarm would drop them silently, so Windlass refuses them. `windlass help compose` lists what each key does.";
+    STACK_IGNORED = "WL183", "part of a Compose file that has no effect",
+        "The stack is deployed without it, and may behave differently than under `docker compose`. Remove it if the application does not need it.";
+    STACK_VARIABLE = "WL184", "a variable of a stack that cannot be resolved",
+        "`${NAME}` comes from `.env` beside the Compose file, else from the secret `name`, else from its default. The environment of Windlass is never read. `.env` must be committed: if `.gitignore` or your global Git settings ignore it, run `git add -f`. Secrets can go only into `environment`, `labels`, commands, `configs` and `secrets`.";
+    STACK_REFERENCE = "WL185", "a stack names something that does not exist",
+        "Services, volumes, networks, configs and secrets are declared in the same Compose file, and the database of `x-database` in `databases/`. `depends_on` and `extends` must not form a cycle.";
+    STACK_FILE = "WL186", "a file that a stack cannot use",
+        "Relative paths stay within the stack's folder, and the files must be committed. A relative path that is not in Git, and does not look like a file, is a data folder on the node.";
+    STACK_PLACEMENT = "WL187", "a service that cannot run where or as often as written",
+        "A named volume or a folder exists separately on each node, so a service that moved would start without its data. Pin the service, the volume or the whole stack with `x-node: NODE`, or put the volume on GlusterFS with `x-shared: true`. A database server runs only once.";
+    STACK_JOB = "WL188", "a job that cannot run as written",
+        "A job runs once, to its end, before any published service is replaced. It therefore publishes no ports and cannot depend on a published service. A service with `x-schedule` runs only at its times.";
+    STACK_NAME = "WL189", "a name in a stack that cannot be used",
+        "Names become part of Docker's names, systemd units and paths. Docker allows 63 characters for `STACK_SERVICE_NODE`. With `x-database`, the host name `db` is taken.";
+    STACK_LIMIT = "WL190", "a stack that exceeds a limit",
+        "`windlass help compose` lists the limits. Large files belong in the image.";
+    STACK_EXPOSURE = "WL191", "a stack that exposes a password or its node",
+        "Everyone with the repository can read a literal password, and every user of a node can read a command line. A container with Docker's socket is root on its node and manages the swarm.";
+    STACK_FLOATING_TAG = "WL192", "an image without a version",
+        "A tag keeps the digest that it had when it was first deployed, so that all nodes and every rollback run the same image. `latest` therefore never upgrades. Name a version, and change it to upgrade.";
+    SITE_STACK = "WL193", "a site that cannot reach its stack",
+        "`on: { stack: NAME }` leads to the TCP port that the stack publishes with `ports`, on the nodes of that service. If the stack publishes several, the site's `port` names one: the left number of `9001:80`.";
 }

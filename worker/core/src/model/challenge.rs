@@ -101,6 +101,7 @@ pub(super) fn derive_zone(model: &mut Model) {
     let zone = Defined {
         file: Arc::clone(&parent.file),
         secrets: Vec::new(),
+        beside: Vec::new(),
         value: Arc::new(zone),
     };
     model.zones.insert(name, zone);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::compose::folder::{is_compose, stack_names};
 use super::files::{self, brought_kinds};
 use super::kind_schema::KindSchema;
 use super::names::Label;
@@ -37,6 +38,9 @@ pub(super) fn load(
     let kinds = kinds(snapshot, findings);
     for (name, kind) in &kinds {
         references.add(name, kind.files.iter().map(|(_, name, _)| name));
+        if is_compose(snapshot, &kind.schema) {
+            references.add(name, stack_names(snapshot, name));
+        }
     }
     let mut own = CustomKinds::new();
     for (name, kind) in kinds {
@@ -90,7 +94,9 @@ fn kinds<'a>(snapshot: &'a Snapshot, findings: &mut Findings) -> BTreeMap<&'a st
             continue;
         }
         let folder = format!("{name}/");
-        let files = below(snapshot, &folder).filter_map(|(path, rest, bytes)| {
+        let is_plain = !is_compose(snapshot, schema);
+        let files = below(snapshot, &folder).filter(|_| is_plain);
+        let files = files.filter_map(|(path, rest, bytes)| {
             Some((path, files::definition_name(name, rest)?, bytes))
         });
         let (files, schema) = (files.collect(), schema.to_owned());

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::compose::folder::is_compose;
 use super::names::is_classless;
 use crate::codes::definitions as codes;
 use crate::encrypted_secrets;
@@ -38,6 +39,8 @@ pub(super) fn survey(snapshot: &Snapshot, findings: &mut Findings) {
     let cluster = String::from_utf8_lossy(cluster);
     let others = others(snapshot);
     let brought = brought_folders(snapshot);
+    let stacks = brought_kinds(snapshot).find(|(_, schema)| is_compose(snapshot, schema));
+    let stacks = stacks.map(|(kind, _)| kind);
     for (path, entry) in &snapshot.entries {
         let is_brought = brought.contains(folder(path));
         match entry {
@@ -46,6 +49,7 @@ pub(super) fn survey(snapshot: &Snapshot, findings: &mut Findings) {
             {
                 findings.push(pointer(path));
             }
+            SnapshotEntry::File(_) if is_brought && stacks == Some(folder(path)) => {}
             SnapshotEntry::File(_) if is_brought => {
                 let (folder, rest) = path.split_once('/').unwrap_or_default();
                 findings.extend(misplaced_definition(path, folder, rest));
@@ -243,13 +247,17 @@ fn misplaced<'a>(path: &'a str, reported: &mut Option<&'a str>) -> Option<Findin
         .into_iter()
         .chain(OTHER_FOLDERS)
         .collect();
+    let hint = match folder {
+        "stacks" => "to deploy Compose files, run `windlass component add stacks`".to_owned(),
+        _ => did_you_mean(folder, &words),
+    };
     Some(
         Finding::warning(
             codes::UNKNOWN_FILE,
             format!("nothing reads the folder `{folder}`"),
         )
         .at(Location::file(path))
-        .hint(did_you_mean(folder, &words)),
+        .hint(hint),
     )
 }
 

@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 
 use super::cache::{ModelCache, ParsedFiles};
 use super::references::References;
-use super::{Cluster, Defined, Model, Node, conflicts, crosscheck, custom_kinds, files};
+use super::{Cluster, Defined, Model, Node, compose, conflicts, crosscheck, custom_kinds, files};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::ClusterName;
@@ -49,6 +49,7 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
     findings.extend(conflicts::unresolved(snapshot));
     let mut model = model(snapshot, cache, &mut findings);
     if let Some(model) = &mut model {
+        compose::load(snapshot, model, &mut findings);
         findings.extend(crosscheck::taken(model));
         let complete = !findings.has_errors();
         findings.extend(crosscheck::run(model, snapshot, complete));

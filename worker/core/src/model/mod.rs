@@ -13,6 +13,7 @@ mod cache;
 pub mod challenge;
 pub(crate) mod clauses;
 pub mod cluster;
+mod compose;
 mod conflicts;
 mod crosscheck;
 mod custom_kinds;
@@ -77,6 +78,8 @@ use names::{DomainName, HostName, Label};
 pub struct Defined<T> {
     pub file: Arc<str>,
     value: Arc<T>,
+    /// Further files that it is made from.
+    pub(crate) beside: Vec<Arc<str>>,
     /// Only those of the repository's own kinds have any.
     secrets: Vec<definition_secrets::NamedSecret>,
 }
@@ -95,6 +98,7 @@ impl<T> Defined<T> {
             file,
             value,
             secrets,
+            beside: Vec::new(),
         }
     }
 

@@ -61,6 +61,7 @@ pub(super) fn derive_certificates(model: &mut Model) -> Vec<NameClash> {
         let certificate = derived.entry(own.clone()).or_insert_with(|| Defined {
             file: Arc::clone(&site.file),
             secrets: Vec::new(),
+            beside: Vec::new(),
             value: Arc::new(Certificate {
                 names: Vec::new(),
                 acme: Some(Ordered::default()),

@@ -174,8 +174,11 @@ impl Test<'_> {
         let others =
             paths.filter(|it| it.starts_with("definitions/") && it.ends_with("/schema.json"));
         let brought = model::brought_kinds(own).map(|(_, schema)| schema);
-        for schema in brought.chain(others) {
-            let entry = own.entries.get_key_value(schema);
+        // The nodes of a stack are those of the component that brings its kind.
+        let components = model::brought_kinds(own).filter_map(|(_, it)| it.rsplit_once("/kinds/"));
+        let components = components.map(|(folder, _)| format!("{folder}/component.yaml"));
+        for path in brought.chain(others).map(str::to_owned).chain(components) {
+            let entry = own.entries.get_key_value(&path);
             snapshot
                 .entries
                 .extend(entry.map(|(path, entry)| (path.clone(), entry.clone())));

@@ -164,10 +164,11 @@ impl EachLoop<'_> {
         }
         let pairs = list.as_map()?.iter().map(|(key, value)| {
             let pair = object([("key", key.as_value()), ("value", value.clone())]);
-            let Some(file) = root.and_then(|root| definition(root, clause, key)) else {
+            let Some(files @ [file, ..]) = root.and_then(|root| definition(root, clause, key))
+            else {
                 return item(pair.into(), None, whole);
             };
-            let mut item = item(pair.into(), None, std::slice::from_ref(file));
+            let mut item = item(pair.into(), None, files);
             item.definition.get_or_insert_with(|| Arc::clone(file));
             item
         });
@@ -187,8 +188,8 @@ impl EachLoop<'_> {
     }
 }
 
-/// The file of the definition with this name, where the clause walks `definitions.<kind>`.
-fn definition<'a>(root: &'a Named, clause: Clause<'_>, name: &Key<'_>) -> Option<&'a Arc<str>> {
+/// The files of the definition with this name, where the clause walks `definitions.<kind>`.
+fn definition<'a>(root: &'a Named, clause: Clause<'_>, name: &Key<'_>) -> Option<&'a [Arc<str>]> {
     let (_, kind) = clause.start().split_once('.')?;
-    root.kinds.get(kind)?.get(name.as_str()?)
+    root.kinds.get(kind)?.get(name.as_str()?).map(Vec::as_slice)
 }

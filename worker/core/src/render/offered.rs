@@ -217,7 +217,7 @@ fn files(
         if let Some(value) = shared(clause.root()).filter(|_| clause.is_path()) {
             let kind = clause.list.split('.').nth(1);
             match kind.and_then(|kind| value.kinds.get(kind)) {
-                Some(definitions) => files.extend(definitions.values().cloned()),
+                Some(definitions) => files.extend(definitions.values().flatten().cloned()),
                 None => files.extend(value.files.iter().cloned()),
             }
         }

@@ -22,8 +22,10 @@ pub(super) fn definitions(model: &Model) -> Arc<Named> {
         )
     });
     let files = model.definitions.iter().map(|(kind, values)| {
-        let values = values.iter();
-        let files = values.map(|(name, value)| (name.to_string(), Arc::clone(&value.file)));
+        let files = values.iter().map(|(name, value)| {
+            let files = std::iter::once(&value.file).chain(&value.beside);
+            (name.to_string(), files.cloned().collect())
+        });
         (kind.to_string(), files.collect())
     });
     Named::of_kinds(named(kinds), files.collect())

@@ -14,7 +14,7 @@ use crate::model::definitions::OwnVars;
 /// Repository files that a value was made from.
 pub(super) type Files = Arc<[Arc<str>]>;
 
-pub(super) type KindFiles = BTreeMap<String, BTreeMap<String, Arc<str>>>;
+pub(super) type KindFiles = BTreeMap<String, BTreeMap<String, Vec<Arc<str>>>>;
 
 /// A top-level value of the context, with the repository files that it was made from.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(super) struct Named {
     pub(super) files: Files,
     /// Where the value is a list: the files of each item.
     pub(super) items: Vec<Files>,
-    /// Only of `definitions`: kind → name → file.
+    /// Only of `definitions`: kind → name → its file, then those beside it.
     pub(super) kinds: KindFiles,
     digests: OnceLock<(Digest, Vec<Digest>)>,
 }
@@ -42,7 +42,12 @@ impl Named {
     pub(super) fn of_kinds(value: Value, kinds: KindFiles) -> Arc<Self> {
         Arc::new(Self {
             value,
-            files: kinds.values().flat_map(BTreeMap::values).cloned().collect(),
+            files: kinds
+                .values()
+                .flat_map(BTreeMap::values)
+                .flatten()
+                .cloned()
+                .collect(),
             items: Vec::new(),
             kinds,
             digests: OnceLock::new(),

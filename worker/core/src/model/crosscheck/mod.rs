@@ -41,6 +41,7 @@ mod zones;
 
 pub(super) use acme::taken;
 pub use caa::caa_exclusions;
+pub(super) use ports::well_known;
 use view::View;
 
 type Check = fn(&View<'_>, &mut Findings);

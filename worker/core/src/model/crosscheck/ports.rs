@@ -114,7 +114,7 @@ fn taken(node: &NodeName, port: u16, other: &Listener) -> Finding {
     }
 }
 
-fn well_known(model: &Model) -> Taken<'_> {
+pub(in crate::model) fn well_known(model: &Model) -> Taken<'_> {
     let mut taken = Taken::new();
     for (name, node) in &model.nodes {
         let sshd = || "sshd".to_owned();

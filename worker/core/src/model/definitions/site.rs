@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::access::{Auth, Client, not_empty};
 use super::own_vars::OwnVars;
-use super::placement::{Placement, Upstream};
+use super::placement::{Placement, Upstream, UpstreamForm, upstream};
 use super::redirect::Redirect;
 use crate::model::names::{Host, HostName, HostPattern, Label, PathPrefix, UrlPath};
 use crate::model::scalars::{Port, Seconds, Several};
@@ -36,9 +36,14 @@ pub struct Site {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redirect_from: Option<Several<HostPattern>>,
     /// Where the application runs. Required, unless `redirect` is a URL.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "upstream"
+    )]
+    #[schemars(with = "Option<UpstreamForm>")]
     pub on: Option<Upstream>,
-    /// Where the application listens there. Required, unless `redirect` is a URL.
+    /// Where the application listens there. Required, unless `redirect` is a URL or the stack publishes only one port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<At<Port>>,
     /// What the application speaks.

@@ -1,0 +1,195 @@
+//! `.env`, `env_file`, `environment`, and the other keys that hold names with values.
+
+use std::collections::BTreeMap;
+
+use super::dotenv::assignments;
+use super::keys;
+use super::reader::{Reader, items, short};
+use super::stack::Service;
+use super::text::Interpolated;
+use super::units::{SWITCH, Unit};
+use crate::codes::definitions as codes;
+use crate::finding::{Finding, Location};
+use crate::snapshot::{as_text, not_text};
+use crate::yaml::{At, Content, Written};
+
+type Values = BTreeMap<String, Interpolated>;
+
+/// No service has this name.
+const DOTENV_SCOPE: &str = "_env";
+
+const IS_RAW: Unit<bool> = Unit {
+    parse: |text| (text == "raw").then_some(true),
+    hint: "write `format: raw`, or remove `format`",
+};
+
+pub(super) fn read_dotenv(reader: &mut Reader<'_>) {
+    let Some(bytes) = reader.input(".env") else {
+        return;
+    };
+    for (name, value, at) in lines(reader, ".env", bytes, false) {
+        let value = value.and_then(|value| reader.expand(&value, &at, &Values::new()));
+        if let Some(value) = value {
+            let value = reader.guarded(DOTENV_SCOPE, &name, value, &at);
+            reader.state.variables.insert(name, value);
+        }
+    }
+}
+
+fn lines(
+    reader: &mut Reader<'_>,
+    within: &str,
+    bytes: &[u8],
+    raw: bool,
+) -> Vec<(String, Option<String>, Location)> {
+    let (path, bytes) = (format!("{}/{within}", reader.folder), as_text(bytes));
+    if reader.charge(bytes.len()).is_none() {
+        return Vec::new();
+    }
+    if let Some(cause) = not_text(&path, &bytes) {
+        let finding = Finding::error(codes::NOT_TEXT, cause.message);
+        reader.report(finding.at(cause.at).hint(cause.hint));
+        return Vec::new();
+    }
+    let mut found = Vec::new();
+    for assignment in assignments(&String::from_utf8_lossy(&bytes), raw) {
+        match assignment {
+            Ok(it) => found.push((
+                it.name.to_owned(),
+                it.value,
+                Location::new(&path, it.line, 1),
+            )),
+            Err(line) => reader.report(
+                Finding::error(codes::STACK_VARIABLE, "this line is not an assignment")
+                    .at(Location::new(&path, line, 1))
+                    .hint("write `NAME=value`; close each quote, and put only a comment after it"),
+            ),
+        }
+    }
+    found
+}
+
+/// The values of the files that `env_file` or `label_file` lists. Later ones win.
+fn from_files(reader: &mut Reader<'_>, entries: &[Written], scope: &str) -> Values {
+    let mut values = Values::new();
+    for entry in entries {
+        let path = if entry.is_map() {
+            reader.check_keys(entry, &keys::ENV_FILE);
+            reader.required(entry, "path")
+        } else {
+            reader.text(entry)
+        };
+        let Some(within) = path.and_then(|path| reader.relative(&path)) else {
+            continue;
+        };
+        let raw = reader.value(entry, "format", &IS_RAW).unwrap_or_default();
+        let required = reader.value(entry, "required", &SWITCH).unwrap_or(true);
+        match reader.input(&within) {
+            Some(_) if within == ".env" && !raw => {
+                let (variables, at) = (reader.state.variables.clone(), reader.at(entry));
+                let accepted = variables.into_iter();
+                values.extend(
+                    accepted.filter_map(|(name, value)| Some((name, reader.accept(value, &at)?))),
+                );
+            }
+            Some(bytes) => {
+                for (name, value, at) in lines(reader, &within, bytes, raw) {
+                    let value = match value {
+                        Some(value) => reader.expand(&value, &at, &values),
+                        None => inherited(reader, &name, &at),
+                    };
+                    let value = value.map(|value| reader.guarded(scope, &name, value, &at));
+                    values.extend(value.map(|value| (name, value)));
+                }
+            }
+            None if required => reader.missing_file(&within, entry),
+            None => {}
+        }
+    }
+    values
+}
+
+fn inherited(reader: &mut Reader<'_>, name: &str, at: &Location) -> Option<Interpolated> {
+    reader.accept(reader.variable(name)?, at)
+}
+
+/// A map, or a list of `NAME=value`. The value is `None` for a name alone.
+fn pairs(
+    reader: &mut Reader<'_>,
+    map: &Written,
+    key: &str,
+) -> Vec<(At<String>, Option<Interpolated>)> {
+    let mut found = Vec::new();
+    match map.get(key) {
+        Some(node) if node.is_map() => {
+            for (name, value) in node.entries() {
+                if matches!(value.value, Content::Null) {
+                    found.push((name.clone(), None));
+                } else if let Some(text) = reader.interpolated(value) {
+                    found.push((value.with(name.value.clone()), Some(text)));
+                }
+            }
+        }
+        _ => found.extend(items(map, key).iter().filter_map(|item| {
+            let text = reader.interpolated(item)?.0;
+            let split = text.split_once('=');
+            let name = Interpolated(split.map_or(&*text, |(name, _)| name).to_owned());
+            let value = split.map(|(_, value)| Interpolated(value.to_owned()));
+            Some((item.with(reader.without_secrets(&name, item)?), value))
+        })),
+    }
+    found.retain(|(name, _)| {
+        let is_bad = |c: char| c == '=' || c.is_whitespace() || c.is_control();
+        let is_good = !name.is_empty() && !name.contains(is_bad);
+        if !is_good {
+            let message = format!("`{}` is not a name", short(name));
+            let hint = "write `- NAME=value` without spaces around `=`, or `NAME: value`";
+            reader.error(codes::WRONG_VALUE, name, &message, hint);
+        }
+        is_good
+    });
+    found
+}
+
+/// Names with values that cannot be secrets.
+pub(super) fn options(
+    reader: &mut Reader<'_>,
+    map: &Written,
+    key: &str,
+) -> BTreeMap<String, String> {
+    let pairs = pairs(reader, map, key).into_iter();
+    let literal = pairs.filter_map(|(name, value)| {
+        let value = reader.without_secrets(&value.unwrap_or_default(), &name)?;
+        Some((name.value, value))
+    });
+    literal.collect()
+}
+
+pub(super) fn read(reader: &mut Reader<'_>, node: &Written, service: &mut Service) {
+    let scope = service.name.as_str();
+    service.environment = from_files(reader, items(node, "env_file"), scope);
+    for (name, value) in pairs(reader, node, "environment") {
+        let at = reader.at(&name);
+        match value.or_else(|| inherited(reader, &name, &at)) {
+            Some(value) => {
+                let value = reader.guarded(scope, &name, value, &at);
+                service.environment.insert(name.value, value)
+            }
+            None => service.environment.remove(&name.value),
+        };
+    }
+    service.labels = from_files(reader, items(node, "label_file"), scope);
+    let deployed = node.get("deploy").map(|it| pairs(reader, it, "labels"));
+    let labels = [deployed.unwrap_or_default(), pairs(reader, node, "labels")].concat();
+    if let Some((name, _)) = labels.iter().find(|(name, _)| name.starts_with("traefik.")) {
+        let hint = format!(
+            "publish the port with `ports`, and write sites/{0}.yaml with `hosts: [HOST]` and `on: {{ stack: {0} }}`",
+            reader.stack
+        );
+        let message = "Traefik's labels route nothing at the cluster's edge";
+        reader.warn(codes::STACK_IGNORED, name, message, &hint);
+    }
+    for (name, value) in labels {
+        service.labels.insert(name.value, value.unwrap_or_default());
+    }
+}

@@ -1,0 +1,264 @@
+//! Decides on which nodes each service may run, so that none ever starts beside an empty volume.
+
+use std::collections::BTreeMap;
+
+use super::keys;
+use super::process::name_and_tag;
+use super::reader::{Reader, items, short};
+use super::stack::{Constraint, Service, ServiceKind};
+use crate::codes::definitions as codes;
+use crate::ids::NodeName;
+use crate::model::Model;
+use crate::snapshot::Snapshot;
+use crate::yaml::as_tree;
+
+/// Images of which two instances are two different databases, or corrupt one.
+const DATABASES: &str = "postgres postgresql postgis pgvector pgvecto-rs pgautoupgrade timescaledb mysql mysql-server \
+                         mariadb percona percona-server mongo mongodb couchdb influxdb clickhouse-server";
+/// The same, but often used without lasting data.
+const CACHES: &str = "redis redis-stack-server valkey keydb";
+/// Docker's limit for the name of a service.
+const LONGEST_NAME: usize = 63;
+
+/// The nodes that have the component with this schema. Components are loaded after the model and
+/// report their mistakes themselves.
+pub(super) fn component_nodes(model: &Model, snapshot: &Snapshot, schema: &str) -> Vec<NodeName> {
+    let folder = schema
+        .rsplit_once("/kinds/")
+        .map_or(schema, |(folder, _)| folder);
+    let file = format!("{folder}/component.yaml");
+    let document = snapshot
+        .file(&file)
+        .and_then(|bytes| as_tree(&file, bytes).ok());
+    let Some(on) = document.as_ref().and_then(|document| document.get("on")) else {
+        return Vec::new();
+    };
+    let listed = |key| items(on, key).iter().filter_map(|it| it.text());
+    let covered = model.in_order().filter(|(name, node)| {
+        let is_named = on.text() == Some("all") || listed("nodes").any(|it| it == name.as_str());
+        is_named && !node.is_retired()
+            || listed("role")
+                .chain(listed("roles"))
+                .any(|role| node.has_role(role))
+    });
+    covered.map(|(name, _)| name.clone()).collect()
+}
+
+pub(super) fn place(
+    reader: &mut Reader<'_>,
+    model: &Model,
+    nodes: &[NodeName],
+    services: &mut BTreeMap<String, Service>,
+) {
+    for service in services.values_mut() {
+        narrow(reader, nodes, service);
+    }
+    // What is only read everywhere is the same on all nodes, as far as anyone can tell here.
+    let mut writers = BTreeMap::new();
+    for service in services.values() {
+        for data in service.wishes.local_data.iter().filter(|it| it.writable) {
+            let writer = (service.name.value.clone(), service.nodes.clone());
+            writers.entry(data.source.clone()).or_insert(writer);
+        }
+    }
+    for service in services.values_mut() {
+        keep_with_data(reader, &writers, service);
+        check_database(reader, service);
+        check_shared(reader, model, service);
+    }
+    for service in services.values() {
+        check_name(reader, nodes, services, service);
+    }
+}
+
+fn narrow(reader: &mut Reader<'_>, nodes: &[NodeName], service: &mut Service) {
+    service.nodes = nodes.to_vec();
+    let known: Vec<&str> = nodes.iter().map(NodeName::as_str).collect();
+    for constraint in &service.wishes.constraints {
+        let (Constraint::On(node) | Constraint::NotOn(node)) = &constraint.value;
+        let is_on = matches!(constraint.value, Constraint::On(_));
+        if !known.contains(&node.as_str()) {
+            if !nodes.is_empty() {
+                let message = format!("`{}` is not a node that runs stacks", short(node));
+                reader.error(
+                    codes::STACK_PLACEMENT,
+                    constraint,
+                    &message,
+                    &format!("write one of: {}", known.join(", ")),
+                );
+            }
+            service.nodes.truncate(if is_on { 1 } else { usize::MAX });
+            continue;
+        }
+        let is_allowed = |name: &NodeName| (name.as_str() == node) == is_on;
+        if service.nodes.iter().any(is_allowed) {
+            service.nodes.retain(is_allowed);
+        } else {
+            let message = format!("no node is left for `{}`", service.name);
+            let hint = "name the same node in the service's `x-node`, in its constraints and at its volumes";
+            reader.error(codes::STACK_PLACEMENT, constraint, &message, hint);
+        }
+    }
+    service.pinned = service.nodes.len() == 1 && !service.wishes.constraints.is_empty();
+}
+
+fn pin_hint(service: &Service, node: &NodeName) -> String {
+    format!(
+        "add the line `x-node: {node}` at the top of the file, or to the service `{}`",
+        service.name
+    )
+}
+
+fn keep_with_data(
+    reader: &mut Reader<'_>,
+    writers: &BTreeMap<String, (String, Vec<NodeName>)>,
+    service: &mut Service,
+) {
+    let mut is_first = true;
+    for data in &service.wishes.local_data {
+        let Some((writer, its_nodes)) = writers.get(&data.source) else {
+            continue;
+        };
+        let (name, source) = (&service.name, short(&data.source));
+        match (&service.nodes[..], &its_nodes[..]) {
+            ([first, _, ..], theirs) if is_first => {
+                let message = format!(
+                    "`{name}` keeps data in `{source}`, of which each node has a different one"
+                );
+                let node = if let [node] = theirs { node } else { first };
+                let hint = pin_hint(service, node)
+                    + "; a volume that all nodes need takes `x-shared: true`";
+                reader.error(codes::STACK_PLACEMENT, data, &message, &hint);
+            }
+            ([node], [other])
+                if node != other
+                    && (!source.starts_with('/') || source.contains("/windlass-stacks/")) =>
+            {
+                let message =
+                    format!("`{name}` on {node} and `{writer}` on {other} cannot share `{source}`");
+                reader.error(
+                    codes::STACK_PLACEMENT,
+                    data,
+                    &message,
+                    &format!("give both `x-node: {other}`"),
+                );
+            }
+            _ => {}
+        }
+        if is_first
+            && data.writable
+            && service.replicas.value > 1
+            && service.kind == ServiceKind::Internal
+        {
+            let message = format!("several replicas of `{name}` would write to `{source}`");
+            let hint = "write `replicas: 1`, or give the volume `x-shared: true`";
+            reader.error(codes::STACK_PLACEMENT, &service.replicas, &message, hint);
+        }
+        service.pinned = service.nodes.len() == 1;
+        is_first = false;
+    }
+}
+
+fn check_database(reader: &mut Reader<'_>, service: &Service) {
+    let (image, _) = name_and_tag(&service.image);
+    let is_server = matches!(service.kind, ServiceKind::Internal | ServiceKind::Published);
+    if !is_server || !keys::has(DATABASES, image) && !keys::has(CACHES, image) {
+        return;
+    }
+    let name = &service.name;
+    let message = format!("`{name}` is a database, and must run only once");
+    let has_local_data = service.wishes.local_data.iter().any(|it| it.writable);
+    match &service.nodes[..] {
+        _ if has_local_data => {}
+        [first, _, ..] if service.kind == ServiceKind::Published || service.global.value => {
+            reader.error(
+                codes::STACK_PLACEMENT,
+                name,
+                &message,
+                &pin_hint(service, first),
+            );
+        }
+        _ if service.kind == ServiceKind::Internal && service.replicas.value > 1 => {
+            reader.error(
+                codes::STACK_PLACEMENT,
+                &service.replicas,
+                &message,
+                "write `replicas: 1`",
+            );
+        }
+        _ if keys::has(DATABASES, image)
+            && service.mounts.is_empty()
+            && service.entrypoint.is_none() =>
+        {
+            let message = format!(
+                "the database `{name}` has no volume, so it loses its data whenever it restarts"
+            );
+            reader.warn(
+                codes::STACK_PLACEMENT,
+                name,
+                &message,
+                "mount a named volume at its data folder",
+            );
+        }
+        _ => {}
+    }
+}
+
+fn check_shared(reader: &mut Reader<'_>, model: &Model, service: &Service) {
+    let Some(volume) = &service.wishes.shared_volume else {
+        return;
+    };
+    let has_gluster = |name: &&NodeName| {
+        model
+            .nodes
+            .get(*name)
+            .is_some_and(|it| it.has_role("gluster"))
+    };
+    let without = service.nodes.iter().filter(|name| !has_gluster(name));
+    let without: Vec<&str> = without.map(NodeName::as_str).collect();
+    if !without.is_empty() {
+        let message = format!(
+            "`{}` needs a shared volume, but GlusterFS is not on {}",
+            service.name,
+            without.join(", ")
+        );
+        let hint = "run `windlass component add gluster`, and give these nodes the role `gluster`";
+        reader.error(codes::STACK_PLACEMENT, volume, &message, hint);
+    }
+}
+
+/// In Docker a service is called STACK_SERVICE, and an instance STACK_SERVICE_NODE.
+fn check_name(
+    reader: &mut Reader<'_>,
+    nodes: &[NodeName],
+    services: &BTreeMap<String, Service>,
+    service: &Service,
+) {
+    let name = &service.name;
+    let Some(longest) = nodes.iter().max_by_key(|node| node.as_str().len()) else {
+        return;
+    };
+    let full = format!("{}_{name}_{longest}", reader.stack);
+    if full.len() > LONGEST_NAME {
+        let message = format!("Docker's name `{full}` has more than {LONGEST_NAME} characters");
+        reader.error(
+            codes::STACK_NAME,
+            name,
+            &message,
+            "shorten the name of the service or of the stack",
+        );
+    }
+    let mut instances = nodes.iter().map(|node| format!("{name}_{node}"));
+    if let Some(other) = instances.find_map(|instance| services.get(&instance)) {
+        let message = format!(
+            "`{}` is also the name of an instance of `{name}`",
+            other.name
+        );
+        reader.error(
+            codes::STACK_NAME,
+            &other.name,
+            &message,
+            "rename this service",
+        );
+    }
+}

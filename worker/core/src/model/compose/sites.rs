@@ -1,0 +1,132 @@
+//! Resolves a site's `on: { stack: NAME }` to nodes and a port.
+
+use std::collections::BTreeSet;
+
+use super::stack::{Service, ServiceKind, Stack};
+use crate::codes::definitions as codes;
+use crate::finding::{Finding, Findings};
+use crate::model::definitions::Upstream;
+use crate::model::scalars::Port;
+use crate::model::{Defined, Model, Site};
+use crate::snapshot::Snapshot;
+use crate::yaml::{At, as_tree, nearest};
+
+/// A site that cannot be resolved leaves the model, so that no other check blames it again.
+/// `broken`: the stacks with errors.
+pub(super) fn resolve(
+    snapshot: &Snapshot,
+    model: &mut Model,
+    stacks: &[Stack],
+    broken: &BTreeSet<&str>,
+    findings: &mut Findings,
+) {
+    model.sites.retain(|_, site| {
+        let Some(name) = named_stack(snapshot, site) else {
+            return true;
+        };
+        match instances(site, &name, stacks) {
+            Ok((service, number)) => {
+                let nodes = service.nodes.iter().map(|node| name.with(node.clone()));
+                let site = site.make_mut();
+                site.on = Some(Upstream::Nodes(nodes.collect()));
+                site.port
+                    .get_or_insert_with(|| name.with(Port::new(number)));
+                true
+            }
+            Err(finding) => {
+                findings.extend((!broken.contains(name.as_str())).then_some(*finding));
+                false
+            }
+        }
+    });
+}
+
+/// `Upstream` has no variant for a stack: such a site is parsed with an empty list of nodes.
+fn named_stack(snapshot: &Snapshot, site: &Defined<Site>) -> Option<At<String>> {
+    if !matches!(&site.on, Some(Upstream::Nodes(nodes)) if nodes.is_empty()) {
+        return None;
+    }
+    let document = as_tree(&site.file, snapshot.file(&site.file)?).ok()?;
+    let name = document.get("on")?.get("stack")?;
+    Some(name.with(name.text()?.to_owned()))
+}
+
+fn instances<'s>(
+    site: &Defined<Site>,
+    name: &At<String>,
+    stacks: &'s [Stack],
+) -> Result<(&'s Service, u16), Box<Finding>> {
+    let at = site
+        .port
+        .as_ref()
+        .map_or_else(|| site.place(name), |port| site.place(port));
+    let refuse = |message: String, hint: String| {
+        Box::new(
+            Finding::error(codes::SITE_STACK, message)
+                .at(at.clone())
+                .hint(hint),
+        )
+    };
+    let Some(stack) = stacks.iter().find(|stack| stack.name == name.value) else {
+        let hint = match nearest(name, stacks.iter().map(|stack| stack.name.as_str())) {
+            Some(other) => format!("did you mean `{other}`?"),
+            None => format!(
+                "write stacks/{name}/compose.yaml, or remove this site together with its stack"
+            ),
+        };
+        let finding = Finding::error(codes::SITE_STACK, format!("there is no stack `{name}`"));
+        return Err(Box::new(finding.at(site.place(name)).hint(hint)));
+    };
+    let published = || {
+        stack
+            .services
+            .values()
+            .filter(|it| it.kind == ServiceKind::Published)
+    };
+    let ports =
+        published().flat_map(|service| service.ports.iter().map(move |port| (service, port)));
+    let ports: Vec<(&Service, u16)> = ports
+        .filter(|(_, it)| it.protocol == "tcp")
+        .map(|(service, it)| (service, it.published))
+        .collect();
+    let on_host = published().find(|service| service.has_host_network());
+    let found = match (site.port.map(|port| port.get()), &ports[..]) {
+        (Some(wanted), _) => {
+            let listed = ports.iter().copied().find(|(_, port)| *port == wanted);
+            listed.or_else(|| Some((on_host?, wanted)))
+        }
+        (None, [only]) => Some(*only),
+        (None, _) => None,
+    };
+    let choices = ports
+        .iter()
+        .take(10)
+        .map(|(service, port)| format!("`port: {port}` for {}", service.name));
+    let choices = format!("write {}", choices.collect::<Vec<_>>().join(", or "));
+    Err(match (found, site.port) {
+        (Some((service, _)), _) if service.nodes.is_empty() => refuse(
+            format!("no node runs the stack `{name}`"),
+            "give nodes the role that `on` of the component for stacks names".to_owned(),
+        ),
+        (Some(found), _) => return Ok(found),
+        _ if ports.is_empty() && on_host.is_some() => refuse(
+            format!("the stack `{name}` uses the node's network, so its port is not known"),
+            "add `port:` with the port that it listens on".to_owned(),
+        ),
+        _ if ports.is_empty() => refuse(
+            format!("the stack `{name}` publishes no TCP port"),
+            format!(
+                "add `ports: [\"9001:80\"]`, with the container's port last, to a service in {}",
+                stack.file
+            ),
+        ),
+        (None, Some(port)) => refuse(
+            format!("the stack `{name}` does not publish port {port}"),
+            choices,
+        ),
+        (None, None) => refuse(
+            format!("the stack `{name}` publishes several ports"),
+            choices,
+        ),
+    })
+}

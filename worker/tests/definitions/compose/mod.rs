@@ -1,0 +1,54 @@
+//! Compose files as stacks: what templates get, and what is refused.
+
+use serde_json::Value;
+
+use crate::fixture::{Repository, lines};
+
+mod refusals;
+mod translation;
+
+const FILE: &str = "stacks/shop/compose.yaml";
+const COMPONENT: &str = "name: apps\ndescription: Shows its stacks.\non: { role: web }\nfiles:\n  \
+    - { path: /etc/apps.json, content: '{{ definitions.stacks | json }}' }\n";
+
+/// The starter, whose three VPSs run stacks, with the stack `shop`.
+fn shop(compose: &str) -> Repository {
+    let mut repository = Repository::starter();
+    let entries = &mut repository.snapshot.entries;
+    entries.retain(|path, _| !path.starts_with("components/stacks/"));
+    repository.with(&[
+        ("components/apps/component.yaml", COMPONENT),
+        (
+            "components/apps/kinds/stacks.json",
+            r#"{ "reader": "compose" }"#,
+        ),
+        (FILE, compose),
+    ])
+}
+
+/// A stack whose only service, `web`, has these keys, written on line 4.
+fn web(keys: &str) -> Repository {
+    shop(&format!(
+        "services:\n  web: {{\n    image: 'shop:1',\n    {keys} }}\n"
+    ))
+}
+
+fn rendered(repository: &Repository) -> Value {
+    let stacks: Value = serde_json::from_str(&repository.file("vps1", "/etc/apps.json")).unwrap();
+    stacks["shop"].clone()
+}
+
+fn findings(repository: &Repository) -> String {
+    lines(&windlass_core::model::load(&repository.snapshot).findings)
+}
+
+/// The only finding begins and goes on like this.
+#[track_caller]
+fn assert_only(repository: &Repository, start: &str, words: &str) {
+    let found = findings(repository);
+    let is_it = found.starts_with(start) && found.contains(words);
+    assert!(
+        is_it && found.lines().count() == 1,
+        "expected {start} … {words}, found:\n{found}"
+    );
+}
