@@ -1,0 +1,63 @@
+#!/bin/sh
+# What this machine is in its swarm. A line "damaged: WHY" comes first if Docker cannot load the swarm.
+set -eu
+data=/var/lib/docker/swarm
+silent() { echo "$*" >&2; exit 1; }
+unit() { systemctl show --property="$1" --value docker; }
+
+# The certificate has the swarm's id, also while Docker is stopped or has no leader.
+out() {
+    [ -e "$data/docker-state.json" ] || { echo none; exit; }
+    [ $# = 0 ] || echo "damaged: $*"
+    id=$(openssl x509 -noout -subject -nameopt multiline -in "$data/certificates/swarm-node.crt" 2>/dev/null |
+        sed -n 's/^ *organizationName *= *//p')
+    [ -n "$id" ] || id=$(cat /var/lib/windlass-swarm/id 2>/dev/null) || id=unknown
+    echo "out id=$id"
+    exit
+}
+
+# `out` has Docker restarted, which would only delay a manager that is still looking for the others.
+out_unless_starting() {
+    started=$(date -d "$(unit ActiveEnterTimestamp)" +%s)
+    [ $(($(date +%s) - started)) -ge 60 ] || silent "$*"
+    out
+}
+
+# Some damage ends dockerd at each start, so the unit never leaves `activating`.
+starting() {
+    [ "$(unit NRestarts)" -ge 3 ] || silent "docker is starting"
+    crash=$(journalctl --unit=docker --boot --since=-1min --output=cat --no-pager |
+        grep -E '^panic: |(Error|failed to) (start|creat)[a-z]* cluster component' | tail -n 1)
+    out ${crash:+"$crash"}
+}
+
+# Only managers count: after --force-new-cluster the former ones are still listed, and may be a swarm of their own.
+managers() {
+    ids=$(timeout 8 docker node ls --quiet --filter role=manager) || return
+    # shellcheck disable=SC2086 # a word each
+    timeout 5 docker node inspect --format '{{with .ManagerStatus}}{{.Addr}} {{.Reachability}} {{$.Status.State}} {{$.ID}}{{end}}' $ids
+}
+
+case $(unit ActiveState) in
+active) ;;
+inactive | failed) out ;;
+activating) starting ;;
+*) silent "docker is stopping" ;;
+esac
+
+format='{{with .Swarm}}{{.LocalNodeState}}|{{.ControlAvailable}}|{{.NodeID}}|{{with .Cluster}}{{.ID}}{{end}}|{{.Error}}{{end}}'
+info=$(timeout 15 docker info --format "$format") || silent "docker does not respond"
+IFS='|' read -r state is_manager self swarm error <<END
+$info
+END
+case "$state $is_manager $error" in
+inactive*) echo none ;;
+locked*) silent "the swarm is locked: run docker swarm unlock" ;;
+error* | *"can't initialize raft node"*) out "$error" ;;
+'active true ')
+    list=$(managers) || out_unless_starting "the swarm has no leader yet"
+    echo "$list" | grep -q " reachable ready $self\$" || silent "this manager is not ready yet"
+    echo "in id=$swarm members=$(echo "$list" | sed -n 's/:2377 .*//p' | sort -u | paste -sd,)"
+    ;;
+*) out_unless_starting "the swarm is $state${error:+: $error}" ;;
+esac
