@@ -1,0 +1,157 @@
+#!/bin/sh
+# member.sh bootstrap|join|forget ADDRESS, or drain|restart|reload|remove: the steps that change the pool or this brick.
+set -eu
+brick=/srv/brick/shared
+config=/var/lib/glusterd
+
+volume() { gluster --mode=script volume "$@"; }
+bricks() { sed -n 's/^brick-[0-9]*=\([^:]*\):.*/\1/p' "$config/vols/shared/info" 2>/dev/null || true; }
+has_brick() { bricks | grep -qxF "$1"; }
+count() { bricks | wc -l; }
+brick_runs() { pgrep -f "^[^ ]*glusterfsd .*--brick-name $brick " >/dev/null; }
+
+# retry SECONDS COMMAND...: glusterd refuses a command while any node runs another. Prints the last failure.
+retry() {
+    deadline=$(($(date +%s) + $1))
+    shift
+    until output=$("$@" 2>&1); do
+        if [ "$(date +%s)" -ge "$deadline" ]; then echo "$output" >&2 && return 1; fi
+        sleep 2
+    done
+}
+
+restart_glusterd() {
+    systemctl enable --quiet glusterd
+    systemctl reset-failed glusterd 2>/dev/null || true
+    systemctl restart glusterd
+}
+
+start_client() {
+    systemctl enable --quiet --now windlass-shared
+    systemctl enable --quiet windlass-gluster-repair
+    systemctl restart windlass-gluster-repair
+}
+
+set_options() {
+    while read -r name value; do
+        # A volume of one brick has no options for replication.
+        case $name in cluster.*) [ "$(count)" -gt 1 ] || continue ;; esac
+        grep -qxF "$name=$value" "$config/vols/shared/info" || retry 60 volume set shared "$name" "$value" </dev/null
+    done </etc/windlass/gluster/options
+}
+
+# Stops everything, and makes this machine a stranger to the pool.
+leave_pool() {
+    for unit in windlass-gluster-repair windlass-shared glusterd; do
+        systemctl disable --quiet "$unit" 2>/dev/null || true
+        if [ "$(systemctl is-active "$unit")" != inactive ]; then systemctl stop "$unit"; fi
+    done
+    if [ -n "$(find "$config/vols" "$config/peers" -mindepth 1 2>/dev/null)" ]; then
+        rm -rf "$config.left"
+        cp -a "$config" "$config.left"
+        rm -rf "$config/glusterd.info" "$config"/vols/* "$config"/peers/*
+    fi
+}
+
+is_healed() {
+    windlass-gluster healed && return
+    volume heal shared >/dev/null 2>&1
+    return 1
+}
+
+# A client finds a restarted brick only after some seconds, and until then needs the others for its quorum.
+clients_are_back() {
+    [ "$(volume status shared clients | sed -n 's/^Clients connected *: *//p' | sort -u | wc -l)" = 1 ]
+}
+
+# This brick may have the only good copy of a file. One that does not run has nothing to give.
+drain() {
+    if [ "$(count)" -le 1 ] || ! brick_runs; then return; fi
+    retry 420 is_healed
+    retry 20 clients_are_back || true
+}
+
+restart() {
+    case ${WINDLASS_STEP:-apply} in
+    join)
+        leave_pool
+        # Old files must not flow into the volume.
+        if [ -d "$brick" ] && ! rmdir "$brick" 2>/dev/null; then
+            aside=$brick.$(date -u +%Y%m%dT%H%M%SZ)
+            mv -T "$brick" "$aside"
+            echo "the former brick is kept in $aside"
+        fi
+        restart_glusterd
+        return
+        ;;
+    # Again, because a rollback must wait too.
+    apply) drain ;;
+    esac
+    restart_glusterd
+    start_client
+    set_options
+}
+
+reload() {
+    systemctl daemon-reload
+    set_options
+    systemctl try-restart windlass-gluster-repair
+}
+
+bootstrap() {
+    if ! has_brick "$1" || [ ! -d "$brick/.glusterfs" ]; then leave_pool; fi
+    restart_glusterd
+    mkdir -p "$brick"
+    # `force` allows a brick on the root file system.
+    has_brick "$1" || retry 30 volume create shared "$1:$brick" force
+    set_options
+    retry 30 volume start shared force
+    start_client
+    retry 60 windlass-gluster mounted
+}
+
+# With add-brick, GlusterFS marks the new brick as the one to be healed, so it is never a source.
+add_brick() {
+    has_brick "$1" && return
+    [ "$(count)" -gt 0 ] || { echo "the pool has not sent its volume"; return 1; }
+    volume add-brick shared replica $(($(count) + 1)) "$1:$brick" force
+}
+
+join() {
+    mkdir -p "$brick"
+    retry 120 add_brick "$1"
+    set_options
+    start_client
+    # Healing goes on in the background. Until it ends, reads come from the other bricks.
+    volume heal shared >/dev/null 2>&1 || true
+}
+
+# Whether the brick at $1 is offline, or has nothing that the others lack.
+is_dispensable() {
+    report=$(volume heal shared info summary) || return
+    echo "$report" | awk -v name="$1:$brick" '
+        $1 == "Brick" { is_it = $2 == name }
+        is_it && /^Total Number of entries/ && $NF + 0 > 0 { print name " still has " $NF " entries to heal"; exit 1 }'
+}
+
+remove_brick() { ! has_brick "$1" || volume remove-brick shared replica $(($(count) - 1)) "$1:$brick" force; }
+detach() { ! grep -qsxF "hostname1=$1" "$config"/peers/* || gluster --mode=script peer detach "$1" force; }
+
+forget() {
+    if has_brick "$1"; then retry 420 is_dispensable "$1"; fi
+    retry 60 remove_brick "$1"
+    retry 60 detach "$1"
+}
+
+remove() {
+    leave_pool
+    # systemd may have forgotten the unit's file by now, and with it how to unmount.
+    umount --lazy --quiet --no-canonicalize /srv/shared 2>/dev/null || true
+    if [ -d /srv/shared ]; then chattr -i /srv/shared && rmdir --ignore-fail-on-non-empty /srv/shared; fi
+}
+
+case $1 in
+bootstrap | join | forget) "$1" "${2:?}" ;;
+drain | restart | reload | remove) "$1" ;;
+*) exit 2 ;;
+esac
