@@ -560,6 +560,70 @@ suites:
       - tests/src/applications/
       - tests/tests/applications
 
+  - name: swarm
+    image: stack
+    debian_13: true
+    tests:
+      - windlass-tests::members members::swarm::lifecycle
+    inputs:
+      - repo-template/components/swarm/
+      - tests/tests/members/swarm.rs
+      - tests/tests/members/lifecycle.rs
+      - tests/tests/members/fixture.rs
+      - worker/core/src/members/
+      - worker/src/members/
+
+  - name: swarm-docker
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::members members::swarm::"
+    inputs:
+      - repo-template/components/swarm/
+      - tests/tests/members/swarm.rs
+      - repo-template/components/firewall/
+      - tests/tests/members/fixture.rs
+      - worker/core/src/members/
+      - worker/src/members/
+
+  - name: swarm-recovery
+    image: stack
+    debian_13: true
+    tests:
+      - windlass-tests::members members::swarm::recovery_
+    inputs:
+      - repo-template/components/swarm/
+      - tests/tests/members/swarm.rs
+      - tests/tests/members/fixture.rs
+      - worker/core/src/members/
+      - worker/src/members/
+
+  - name: gluster
+    image: stack
+    debian_13: true
+    tests:
+      - windlass-tests::members members::gluster::lifecycle
+    inputs:
+      - repo-template/components/gluster/
+      - tests/tests/members/gluster.rs
+      - tests/tests/members/lifecycle.rs
+      - tests/tests/members/fixture.rs
+      - worker/core/src/members/
+      - worker/src/members/
+
+  - name: gluster-faults
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::members members::gluster::"
+    inputs:
+      - repo-template/components/gluster/
+      - tests/tests/members/gluster.rs
+      - tests/tests/members/swarm.rs
+      - tests/tests/members/fixture.rs
+      - worker/core/src/members/
+      - worker/src/members/
+
   - name: consul
     image: members
     debian_13: true

@@ -7,5 +7,7 @@ mod members {
     mod fetched;
     mod fixture;
     mod galera;
+    mod gluster;
     mod lifecycle;
+    mod swarm;
 }
