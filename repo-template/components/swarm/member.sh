@@ -82,7 +82,9 @@ join_at() {
     printf '{"AdvertiseAddr":"%s:2377","ListenAddr":"%s:2377","DataPathAddr":"%s","RemoteAddrs":[%s],"JoinToken":"%s"}' \
         "$address" "$listen" "$address" "${remotes%,}" "$token" |
         curl --silent --show-error --fail-with-body --max-time 60 --noproxy '*' --unix-socket /run/docker.sock \
-            --header 'Content-Type: application/json' --data-binary @- http://localhost/swarm/join
+            --header 'Content-Type: application/json' --data-binary @- http://localhost/swarm/join ||
+        echo "waiting, because after 20 seconds Docker goes on joining in the background"
+    retry 60 has_leader
 }
 
 # Lines "ID ADDRESS MANAGER-ADDRESS" of all nodes but this one.
@@ -112,17 +114,21 @@ rejoin() {
     token=$(cat "$spare/token")
     set_aside
     # shellcheck disable=SC2086 # a word each
-    if ! { start_empty && join_at $peers && retry 60 has_leader; }; then
+    if ! { start_empty && join_at $peers; }; then
         put_back "Docker cannot load its swarm, and could not join the other managers again"
     fi
     drop_nodes "$address"
 }
 
-# A swarm of one node follows its address, as from the loopback into a new mesh.
-follow_address() {
-    systemctl is-active --quiet docker || return 0
-    [ "$(swarm '{{.Nodes}}')" = 1 ] && [ "$(swarm '{{.NodeAddr}}')" != "$address" ] || return 0
-    init --force-new-cluster
+# Whether this is a swarm of one node whose address has changed, as from the loopback to a new mesh.
+has_moved() {
+    systemctl is-active --quiet docker && [ "$(swarm '{{.Nodes}}')" = 1 ] && [ "$(swarm '{{.NodeAddr}}')" != "$address" ]
+}
+
+new_swarm() {
+    set_aside
+    start_empty || put_back "Docker does not start, even without a swarm"
+    init || put_back "Docker does not create a swarm"
 }
 
 restart() {
@@ -132,10 +138,8 @@ restart() {
         start_empty
         ;;
     start) loads_swarm || rejoin ;;
-    *)
-        follow_address
-        start_docker
-        ;;
+    # Raft keeps a manager's first address, even with --force-new-cluster, so nobody could join the old swarm.
+    *) if has_moved; then new_swarm; else start_docker; fi ;;
     esac
     # The token may have been rotated.
     if has_leader; then keep_spare || true; fi
@@ -143,9 +147,7 @@ restart() {
 
 bootstrap() {
     if [ ! -e "$data/docker-state.json" ] || ! loads_swarm || [ "$(swarm '{{.ControlAvailable}}')" != true ]; then
-        set_aside
-        start_empty || put_back "Docker does not start, even without a swarm"
-        init
+        new_swarm
     else
         init --force-new-cluster
         retry 60 has_leader

@@ -60,7 +60,7 @@ fn one_node_grows_restarts_without_its_clients_and_shrinks() -> Result<()> {
     eventually(vps3, "grep 1 /srv/brick/shared/first")?;
     vps3.sh("test ! -e /srv/shared/stale && ls /srv/brick/shared.*/stale")?;
     let listeners = vps3.sh("ss -Hltnp | awk '/gluster/ { print $4 }' | cut -d : -f 1")?;
-    assert_eq!(listeners, format!("{}\n", private(vps3)).repeat(2));
+    assert_eq!(listeners, format!("{0}\n{0}", private(vps3)));
 
     let clients = runs(&lab, "windlass-shared")?;
     vps1.sh("systemd-run --unit=writer sh -ec 'while sleep 0.2; do date >>/srv/shared/log; done'")?;

@@ -65,7 +65,7 @@ fn swarm_id(node: &Node) -> Result<String> {
 
 fn expect_three_nodes(node: &Node) -> Result<()> {
     let states = node.sh("docker node ls --format '{{.Status}}'")?;
-    ensure!(states == "Ready\n".repeat(3), "{states}");
+    ensure!(states == ["Ready"; 3].join("\n"), "{states}");
     Ok(())
 }
 
@@ -115,13 +115,14 @@ fn one_node_is_taken_over_and_grows_and_shrinks() -> Result<()> {
     vps1.sh("docker rm --force $(docker ps --quiet)")?;
     let first = cluster.says(&["roll", "--yes"])?.ended(0);
     first.names(&["swarm is in on vps1."]);
-    vps1.sh("docker service create --detach --name kept box /busybox sleep 9999")?;
+    vps1.sh("docker service create --detach --name old box /busybox sleep 9999")?;
+    eventually(vps1, "docker ps | grep old")?;
 
     connect(&mut cluster, &lab)?;
     cluster.says(&["secret", "make"])?.ended(0);
     give(&cluster, "swarm", &["vps2", "vps3"])?;
     roll(&cluster, "Grow")?.ended(0).names(&[ALL_IN]);
-    lab.node("vps3").sh("docker service inspect kept")?;
+    vps1.sh("ls /var/lib/docker/swarm.*/raft && ! docker ps --all | grep old")?;
 
     take(&cluster, "swarm", "vps1")?;
     let shrunk = roll(&cluster, "Shrink")?.ended(0);
