@@ -109,8 +109,6 @@ gates:
   - closed: { tcp: 7946 }
 
 watch:
-  - label: Docker can load its swarm
-    command: "! sh state.sh 2>/dev/null | grep '^damaged: '"
   # Raft stops on a full disk.
   - label: Docker's disk has room
     command: df --output=pcent /var/lib/docker | awk 'NR == 2 { print $1 " is used"; exit $1 + 0 >= 95 }'

@@ -1,5 +1,5 @@
 #!/bin/sh
-# What this machine is in its swarm. A line "damaged: WHY" comes first if Docker cannot load the swarm.
+# What this machine is in its swarm.
 set -eu
 data=/var/lib/docker/swarm
 silent() { echo "$*" >&2; exit 1; }
@@ -8,13 +8,15 @@ unit() { systemctl show --property="$1" --value docker; }
 # The certificate has the swarm's id, also while Docker is stopped or has no leader.
 out() {
     [ -e "$data/docker-state.json" ] || { echo none; exit; }
-    [ $# = 0 ] || echo "damaged: $*"
     id=$(openssl x509 -noout -subject -nameopt multiline -in "$data/certificates/swarm-node.crt" 2>/dev/null |
         sed -n 's/^ *organizationName *= *//p')
     [ -n "$id" ] || id=$(cat /var/lib/windlass-swarm/id 2>/dev/null) || id=unknown
-    echo "out id=$id"
+    echo "out id=$id${1:+ $1}"
     exit
 }
+
+# An answer has no room for a reason, but `windlass status` shows this list, in which Windlass knows no machine.
+damaged() { out members=unreadable:damaged-swarm-data; }
 
 # `out` has Docker restarted, which would only delay a manager that is still looking for the others.
 out_unless_starting() {
@@ -26,9 +28,9 @@ out_unless_starting() {
 # Some damage ends dockerd at each start, so the unit never leaves `activating`.
 starting() {
     [ "$(unit NRestarts)" -ge 3 ] || silent "docker is starting"
-    crash=$(journalctl --unit=docker --boot --since=-1min --output=cat --no-pager |
-        grep -E '^panic: |(Error|failed to) (start|creat)[a-z]* cluster component' | tail -n 1)
-    out ${crash:+"$crash"}
+    journalctl --unit=docker --boot --since=-1min --output=cat --no-pager |
+        grep -qE '^panic: |(Error|failed to) (start|creat)[a-z]* cluster component' || out
+    damaged
 }
 
 # Only managers count: after --force-new-cluster the former ones are still listed, and may be a swarm of their own.
@@ -53,7 +55,8 @@ END
 case "$state $is_manager $error" in
 inactive*) echo none ;;
 locked*) silent "the swarm is locked: run docker swarm unlock" ;;
-error* | *"can't initialize raft node"*) out "$error" ;;
+*'address already in use'* | *'cannot assign requested address'* | *'no space left'*) out ;;
+error* | *"can't initialize raft node"*) damaged ;;
 'active true ')
     list=$(managers) || out_unless_starting "the swarm has no leader yet"
     echo "$list" | grep -q " reachable ready $self\$" || silent "this manager is not ready yet"

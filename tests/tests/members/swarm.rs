@@ -187,17 +187,20 @@ fn recovery_from_damaged_raft_data() -> Result<()> {
     let (vps1, vps2) = (lab.node("vps1"), lab.node("vps2"));
     let id = swarm_id(vps1)?;
     vps2.sh(&format!("{IMAGE} && docker volume create files\n{DAMAGE}"))?;
-    status_says(&cluster, "Docker can load its swarm")?;
+    status_says(&cluster, "damaged-swarm-data")?;
     cluster.says(&["roll", "--yes"])?.ended(0).names(&[ALL_IN]);
     assert_eq!(swarm_id(vps2)?, id);
     vps2.sh("docker config inspect kept")?;
     expect_three_nodes(vps2)?;
 
+    // With this, dockerd ends at each start.
+    vps1.sh("echo garbage >/var/lib/docker/swarm/docker-state.json")?;
     for name in THREE {
         lab.node(name).sh(DAMAGE)?;
     }
-    let waiting = status_says(&cluster, "finds no majority")?;
-    println!("{waiting}");
+    status_says(&cluster, &format!("vps1: out id={id} members=unreadable"))?;
+    let damaged = format!("vps3: out id={id} members=unreadable:damaged-swarm-data");
+    status_says(&cluster, &damaged)?.names(&["finds no majority"]);
     cluster.says(&BOOTSTRAP)?.ended(0).names(&[ALL_IN]);
     assert_ne!(swarm_id(vps2)?, id);
     vps2.sh("docker image inspect box && docker volume inspect files")?;

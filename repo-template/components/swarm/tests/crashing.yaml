@@ -5,4 +5,4 @@ given:
     systemctl: case $2 in *=NRestarts) echo 7 ;; *) echo activating ;; esac
     journalctl: "echo 'panic: tocommit(9) is out of range'"
     openssl: exit 1
-expect: [{ state: out id=a }]
+expect: [{ state: "out id=a members=unreadable:damaged-swarm-data" }]
