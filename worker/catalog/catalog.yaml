@@ -24,6 +24,7 @@ needs:
 together:
   - [firewall, netfilter, tinc, wireguard]
   - [consul, consul-dns]
+  - [registry, registry-trust]
 
 # What older copies lack. `after` is the last of releases/ without the fix: for a new entry, the newest there.
 # `check` warns of the kinds `security` and `types`; `other` only appears in `list` and `update`.
