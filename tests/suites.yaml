@@ -624,6 +624,16 @@ suites:
       - worker/core/src/members/
       - worker/src/members/
 
+  - name: registry
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::members members::registry::"
+    inputs:
+      - repo-template/components/registry
+      - tests/tests/members/registry.rs
+      - tests/tests/members/fixture.rs
+
   - name: consul
     image: members
     debian_13: true

@@ -10,4 +10,5 @@ mod members {
     mod gluster;
     mod lifecycle;
     mod swarm;
+    mod registry;
 }
