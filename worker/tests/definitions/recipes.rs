@@ -15,7 +15,9 @@ pub(crate) fn all(authority: &str) -> Repository {
         let files =
             blocks.map(|block| block.split_once("```").unwrap().0.split_once('\n').unwrap());
         let files: Vec<(&str, &str)> = files.collect();
-        assert!(!files.is_empty(), "no example: {recipe}");
+        // The starter has no swarm to run a stack on.
+        let is_stack = recipe.contains("```yaml\n# stacks/");
+        assert!(is_stack || !files.is_empty(), "no example: {recipe}");
         repository = repository.with(&files);
     }
     let entry = "{ path: /etc/haproxy/ca/office.pem, source: office.pem }";
