@@ -364,10 +364,11 @@ fn ci_pushes_through_the_edge_and_nodes_pull_by_host_name() -> Result<()> {
     let names = format!("names: [\"*.{DOMAIN}\", {DOMAIN}]\n");
     cluster.write("certificates/wildcard.yaml", &names)?;
     let site = format!(
-        "hosts: [{public}]\non: {{ address: {inside} }}\nport: 5000\nscheme: https\n\
+        "hosts: [{public}]\non: {{ nodes: [homelab] }}\nport: 5000\nscheme: https\n\
          tls: {{ certificate: wildcard }}\ndns: {{ manage: false }}\n"
     );
     cluster.write("sites/registry.yaml", &site)?;
+    cluster.append("cluster.yaml", "internal: mesh\n")?;
     roll(&cluster, "Publish the registry")?.ended(0);
     node.sh(&format!(
         "printf '%s\\n' '{edge} {public}' '{inside} images.internal' >>/etc/hosts
