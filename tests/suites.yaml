@@ -632,6 +632,17 @@ suites:
     inputs:
       - repo-template/components/registry
       - tests/tests/members/registry.rs
+
+  - name: databases
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::members members::databases::"
+    inputs:
+      - repo-template/components/databases/
+      - repo-template/components/db-proxy/
+      - repo-template/components/galera/
+      - tests/tests/members/database
       - tests/tests/members/fixture.rs
 
   - name: consul

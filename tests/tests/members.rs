@@ -4,6 +4,7 @@
 mod members {
     mod club;
     mod consul;
+    mod databases;
     mod fetched;
     mod fixture;
     mod galera;
