@@ -27,7 +27,7 @@ IP_FREEBIND = 15
 DONOR, SYNCED = b"2", b"4"
 
 # Of the MySQL protocol.
-CLIENT_PROTOCOL_41, CLIENT_SECURE_CONNECTION = 0x200, 0x8000
+CLIENT_PROTOCOL_41, CLIENT_SECURE_CONNECTION, CLIENT_PLUGIN_AUTH = 0x200, 0x8000, 0x80000
 LATIN1 = 8
 COM_QUERY = b"\x03"
 OK, EOF, ERROR = b"\x00", b"\xfe", b"\xff"
@@ -42,9 +42,9 @@ class Session:
         self.socket.connect(MARIADB)
         self.reader = self.socket.makefile("rb")
         self.receive()  # the greeting
-        # Capabilities, largest packet, character set, padding; the user; a password of length 0.
-        login = struct.pack("<IIB23x", CLIENT_PROTOCOL_41 | CLIENT_SECURE_CONNECTION, 1 << 16, LATIN1)
-        self.send(1, login + USER + b"\0\0")
+        capabilities = CLIENT_PROTOCOL_41 | CLIENT_SECURE_CONNECTION | CLIENT_PLUGIN_AUTH
+        # Then the largest packet, the character set and padding; the user; a password of length 0, and its method.
+        self.send(1, struct.pack("<IIB23x", capabilities, 1 << 16, LATIN1) + USER + b"\0\0mysql_native_password\0")
         if not self.receive().startswith(OK):
             raise OSError("MariaDB asks for a password")
         self.send(0, COM_QUERY + b"SET SESSION wsrep_sync_wait = 0")

@@ -67,7 +67,7 @@ fn rolled(lab: &Lab, cluster: &Cluster, subject: &str) -> Result<Said> {
 }
 
 fn journals(lab: &Lab) -> String {
-    let command = "hostname; journalctl --no-pager -n 40 -o short-unix -u 'windlass-d*'";
+    let command = "hostname; journalctl --no-pager -n 40 -o short-unix -u 'windlass-db*' -u 'windlass-databases*'";
     lab.nodes()
         .iter()
         .filter_map(|node| node.sh(command).ok())
