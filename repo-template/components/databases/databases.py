@@ -5,7 +5,7 @@ grant         adds what is missing; whatever worked before still works
 revoke        takes away what is no longer defined, now or after `revoke_delay`
 revoke-due    the delayed part of `revoke`
 login NAME    logs in as each user of a database
-sql NAME      opens the client as the database's user
+sql NAME      opens the client as the database's user; further words are options for it
 """
 
 import hashlib
@@ -315,9 +315,9 @@ def login(name: str) -> None:
             raise Failure(f"the user {user.name} cannot log in: {complaint(done.stderr)}")
 
 
-def open_client(name: str) -> None:
+def open_client(name: str, options: list[str]) -> None:
     owner = next(user for user in read_database(name).users if user.access == "owner")
-    os.execvpe("mariadb", client_command(owner), client_environment(owner))
+    os.execvpe("mariadb", [*client_command(owner), *options], client_environment(owner))
 
 
 def main() -> None:
@@ -330,8 +330,8 @@ def main() -> None:
             revoke_due()
         case ["login", name]:
             login(name)
-        case ["sql", name]:
-            open_client(name)
+        case ["sql", name, *options]:
+            open_client(name, options)
         case _:
             sys.exit(__doc__)
 
