@@ -10,6 +10,6 @@ mod members {
     mod galera;
     mod gluster;
     mod lifecycle;
-    mod swarm;
     mod registry;
+    mod swarm;
 }
