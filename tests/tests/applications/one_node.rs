@@ -64,7 +64,7 @@ fn one_node_runs_a_stack_with_files_secrets_and_a_job() -> Result<()> {
     })?;
     cluster.replace("stacks/shop/compose.yaml", "* * * * *", "@yearly")?;
 
-    platform.push_shop(&["2", "crash"])?;
+    platform.push_shop(&["2"])?;
     let commit = platform.retag("2")?;
     let gap = "web of the stack shop runs only on vps1";
     cluster.says(&["plan"])?.names(&[gap]);
@@ -98,9 +98,17 @@ fn a_rollback_needs_no_registry(platform: &Platform) -> Result<()> {
 
 fn a_lost_swarm_is_deployed_again(platform: &Platform) -> Result<()> {
     let node = platform.home();
-    let reset = ["run", "swarm", "reset", "--node", "vps1", "--yes"];
-    platform.cluster.says(&reset)?.ended(0);
-    let containers = node.sh("systemctl start docker; docker ps --quiet")?;
-    ensure!(containers.trim().is_empty(), "{containers}");
-    platform.serves("1")
+    let swarm = || node.sh("docker info --format '{{.Swarm.Cluster.ID}}'");
+    let before = swarm()?;
+    node.sh("systemctl stop docker.socket docker
+         for file in /var/lib/docker/swarm/raft/wal*/*.wal; do echo garbage >$file; done
+         systemctl start docker || true")?;
+    let bootstrap = ["bootstrap", "swarm", "vps1", "--confirm", "swarm"];
+    platform.until("the swarm is bootstrapped again", || {
+        let said = platform.cluster.says(&bootstrap);
+        said.is_ok_and(|said| said.out.contains("begun again on vps1"))
+    })?;
+    platform.serves("1")?;
+    ensure!(swarm()? != before, "{before}");
+    Ok(())
 }

@@ -3,6 +3,7 @@
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from itertools import groupby
 
 from . import docker, images
 from .definitions import Service, node
@@ -16,7 +17,7 @@ POLL = 0.2
 SETTLE = 3
 # After so many crashes an update has failed. A new service may crash until the deadline, while what it needs starts.
 CRASHES = 2
-LOG_LINES = 12
+LOG_LINES = 15
 
 
 def deployed(name: str) -> Json | None:
@@ -108,7 +109,9 @@ def last_lines(service: Service, task: Json) -> list[str]:
     if task["Status"].get("ContainerStatus", {}).get("ContainerID"):
         with suppress(DockerError, OSError):
             lines.extend(docker.log_lines(task, LOG_LINES))
-    return [service.mask(text)[:300] for _, text in sorted(lines, key=lambda line: line[0]) if text.strip()]
+    texts = (service.mask(text)[:300] for _, text in sorted(lines, key=lambda line: line[0]) if text.strip())
+    # Each probe makes a broken application repeat itself.
+    return [text for text, _ in groupby(texts)]
 
 
 def failure(service: Service, task: Json | None, reason: str) -> StepError:
