@@ -195,7 +195,8 @@ fn one_push_takes_empty_machines_to_a_site_behind_a_clustered_service() -> Resul
     cluster.says(&["status"])?.ended(0);
 
     let vps2 = lab.node("vps2");
-    vps2.sh("rm /var/lib/ring && systemctl stop hello@www")?;
+    // Without its membership record it counts as an empty machine, which joins.
+    vps2.sh("systemctl stop hello@www; cd /var/lib && rm ring windlass/components/ring/note")?;
     let runs = || vps2.sh("systemctl is-active --quiet hello@www").is_ok();
     until(&worker, "nothing was applied again", runs)?;
     assert_eq!(ran(&lab, &names)?, ["vps2 data", "vps2 prepare"]);
