@@ -50,7 +50,7 @@ pub struct RenderedCommit {
 impl RenderedCommit {
     /// Renders `offers.shows` and `offers.cautions`.
     pub(crate) fn remarks(&self) -> Remarks {
-        windlass_core::render::remarks(&self.model, &self.components)
+        render::remarks(&self.model, &self.components)
     }
 }
 
