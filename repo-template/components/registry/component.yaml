@@ -42,8 +42,8 @@ var_types:
     list: { type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_./:@-]*', example: "tools/backup:2" }
 
 secrets:
-  - { name: registry, make: random }
-  - { name: registry_ci, make: random }
+  - { name: registry, make: password }
+  - { name: registry_ci, make: password }
   - { name: registry_tls, make: x509 }
   # Made only so that nobody has to set it who needs no upstream login.
   - { name: registry_mirror, make: random }
@@ -170,6 +170,17 @@ watch:
   - label: the registry's disk has room
     command: |
       df --output=pcent {{ vars.directory }} | awk 'NR == 2 { used = $1 } END { print used " is used"; exit used == "" || used + 0 >= 90 }'
+
+tasks:
+  gc:
+    description: Delete the images that no release, rollback or recent push needs.
+    args:
+      dry_run: { type: boolean, default: false, description: Only list what would be deleted. }
+    run: |
+      if [ "$dry_run" = true ]; then set -- --dry-run "$@"; fi
+      exec windlass-registry-gc "$@"
+    at: Sun 04:30
+    late: 15d
 
 # The images stay.
 remove:
