@@ -193,6 +193,28 @@ fn restart_every_member(lab: &Lab, cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
+/// A share of one core, since the unit's main process and its children started.
+fn processor_share(node: &Node, unit: &str) -> Result<f64> {
+    let main = format!("$(systemctl show --property=MainPID --value {unit})");
+    let shares = node.sh(&format!("ps -o %cpu= -p {main} --ppid {main}"))?;
+    let percent = shares.split_whitespace().map(str::parse::<f64>);
+    Ok(percent.sum::<Result<f64, _>>()? / 100.0)
+}
+
+/// The writer's own clients must lose it too, and MariaDB must come back from a crash undelayed.
+fn partition_and_crash_the_writer(lab: &Lab) -> Result<()> {
+    let vps1 = lab.node("vps1");
+    vps1.cut()?;
+    writes_go_to(lab, "vps2", &["vps2", "vps3"])?;
+    let told = "journalctl -u windlass-db-health | grep -q 'not in the Primary Component'";
+    wait_until(PATIENCE, || vps1.sh(told).is_ok())?;
+    vps1.join()?;
+    writes_go_to(lab, "vps1", &THREE)?;
+    vps1.sh("systemctl kill --signal=KILL mariadb")?;
+    writes_go_to(lab, "vps2", &["vps2", "vps3"])?;
+    writes_go_to(lab, "vps1", &THREE)
+}
+
 fn kill_the_writer(lab: &Lab) -> Result<()> {
     let killed = now()?;
     lab.node("vps1").kill()?;
@@ -227,7 +249,11 @@ fn restarts_and_a_new_password_fail_no_request_and_a_crash_loses_no_row() -> Res
         "Access denied",
     );
 
+    partition_and_crash_the_writer(&lab)?;
     kill_the_writer(&lab)?;
+    let share = processor_share(vps2, "windlass-db-health")?;
+    println!("the health report takes {share:.4} of a core");
+    assert!(share < 0.01);
     let acknowledged = written(&lab, 0.0)?;
     println!("{} requests", acknowledged.len());
     cluster.git(&["rm", "--quiet", "databases/shop.yaml"])?;
