@@ -13,7 +13,11 @@ var_types:
     unit: s
     max: 7d
 
-secrets: []
+secrets: [databases.*]
+
+offers:
+  shows:
+    - { each: database in definitions.databases, what: "database {{ database.key }}", removed: its data stays }
 
 packages: [python3]
 
@@ -40,14 +44,23 @@ files:
 apply:
   - label: create databases and users, and add new passwords
     run: /usr/local/sbin/windlass-databases grant
+    finding: &failure '^error: (?<message>.+)'
     timeout: 5m
   # In a rollback, other nodes still use the new passwords and users.
   - label: drop old passwords, and lock removed users
     once: true
     run: '[ -n "${WINDLASS_ROLLBACK:-}" ] || /usr/local/sbin/windlass-databases revoke'
+    finding: *failure
     timeout: 5m
 
 gates:
   - each: database in definitions.databases
     label: the users of the database {{ database.key }} can log in
     command: /usr/local/sbin/windlass-databases login {{ database.key | shell_quote }}
+
+tasks:
+  sql:
+    description: Opens the MariaDB client as the user of a database.
+    args: { database: { type: text, required: true } }
+    terminal: true
+    run: /usr/local/sbin/windlass-databases sql "$database" "$@"

@@ -30,11 +30,6 @@ fn defined(lab: &Lab, network: &str) -> Result<Cluster> {
     let cluster = bare(lab, &kept)?;
     add(&cluster, &["databases", "db-proxy"])?;
     cluster.replace(
-        "components/databases/component.yaml",
-        "secrets: []",
-        "secrets: [shop_db, report_db]",
-    )?;
-    cluster.replace(
         "components/galera/component.yaml",
         "settle: 60s",
         "settle: 5s",
@@ -392,6 +387,16 @@ fn one_member_without_a_mesh_adopts_users_and_serves_another_node() -> Result<()
         as_user(vps2, "my-shop", "second-password", "SELECT 1")?,
         "1"
     );
+    let task = [
+        "run",
+        "databases",
+        "sql",
+        "my-shop",
+        "--",
+        "-Ne",
+        "SELECT CURRENT_USER()",
+    ];
+    cluster.says(&task)?.ended(0).names(&["my-shop@%"]);
     cluster.says(&["status"])?.ended(0);
     Ok(())
 }
