@@ -19,6 +19,7 @@ init:
 # `add` also brings these, beside those in the component's `after`.
 needs:
   consul-dns: [consul]
+  databases: [db-proxy]
 
 # `update` of one of these also updates the others that the repository has.
 together:

@@ -22,11 +22,11 @@ mod spaces;
 mod traps;
 mod tree;
 mod typed;
+mod verbatim;
 mod within;
 mod words;
-mod written;
 #[cfg(feature = "json-schema")]
-mod written_values;
+mod written;
 
 pub use at::At;
 pub use nearest::{did_you_mean, nearest};
@@ -35,10 +35,10 @@ pub use tree::locate;
 pub(crate) use tree::{locate_key, single_values};
 pub(crate) use typed::ascii_name;
 pub(crate) use typed::may_have_password;
+pub(crate) use verbatim::{Written, YamlContent, as_tree};
 pub(crate) use within::within;
-pub(crate) use written::{Content, Written, as_tree};
 #[cfg(feature = "json-schema")]
-pub(crate) use written_values::WrittenValues;
+pub(crate) use written::WrittenValues;
 
 use crate::finding::Findings;
 use crate::snapshot::as_text;

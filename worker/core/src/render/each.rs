@@ -188,8 +188,11 @@ impl EachLoop<'_> {
     }
 }
 
-/// The files of the definition with this name, where the clause walks `definitions.<kind>`.
+/// The files of the definition with this name, its own first, where the clause walks `definitions.<kind>`.
 fn definition<'a>(root: &'a Named, clause: Clause<'_>, name: &Key<'_>) -> Option<&'a [Arc<str>]> {
     let (_, kind) = clause.start().split_once('.')?;
-    root.kinds.get(kind)?.get(name.as_str()?).map(Vec::as_slice)
+    root.kinds
+        .get(kind)?
+        .get(name.as_str()?)
+        .map(|files| &files[..])
 }

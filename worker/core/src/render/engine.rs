@@ -289,7 +289,10 @@ impl Engine {
             return value.files.iter().collect();
         };
         let kinds = named.iter().filter_map(|kind| value.kinds.get(kind));
-        kinds.flat_map(BTreeMap::values).flatten().collect()
+        kinds
+            .flat_map(BTreeMap::values)
+            .flat_map(|files| files.iter())
+            .collect()
     }
 
     fn unknown_name(&self, name: &str, unknown: &str, item: Option<&BTreeSet<String>>) -> Finding {

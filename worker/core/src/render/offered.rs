@@ -217,7 +217,9 @@ fn files(
         if let Some(value) = shared(clause.root()).filter(|_| clause.is_path()) {
             let kind = clause.list.split('.').nth(1);
             match kind.and_then(|kind| value.kinds.get(kind)) {
-                Some(definitions) => files.extend(definitions.values().flatten().cloned()),
+                Some(definitions) => {
+                    files.extend(definitions.values().flat_map(|files| files.iter()).cloned())
+                }
                 None => files.extend(value.files.iter().cloned()),
             }
         }

@@ -22,8 +22,9 @@ pub(super) fn definitions(model: &Model) -> Arc<Named> {
         )
     });
     let files = model.definitions.iter().map(|(kind, values)| {
-        let files = values.iter().map(|(name, value)| {
-            let files = std::iter::once(&value.file).chain(&value.beside);
+        let values = values.iter();
+        let files = values.map(|(name, value)| {
+            let files = [&value.file].into_iter().chain(&value.beside);
             (name.to_string(), files.cloned().collect())
         });
         (kind.to_string(), files.collect())

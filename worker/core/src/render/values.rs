@@ -14,7 +14,7 @@ use crate::model::definitions::OwnVars;
 /// Repository files that a value was made from.
 pub(super) type Files = Arc<[Arc<str>]>;
 
-pub(super) type KindFiles = BTreeMap<String, BTreeMap<String, Vec<Arc<str>>>>;
+pub(super) type KindFiles = BTreeMap<String, BTreeMap<String, Files>>;
 
 /// A top-level value of the context, with the repository files that it was made from.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(super) struct Named {
     pub(super) files: Files,
     /// Where the value is a list: the files of each item.
     pub(super) items: Vec<Files>,
-    /// Only of `definitions`: kind → name → its file, then those beside it.
+    /// Only of `definitions`: kind → name → file.
     pub(super) kinds: KindFiles,
     digests: OnceLock<(Digest, Vec<Digest>)>,
 }
@@ -45,8 +45,7 @@ impl Named {
             files: kinds
                 .values()
                 .flat_map(BTreeMap::values)
-                .flatten()
-                .cloned()
+                .flat_map(|files| files.iter().cloned())
                 .collect(),
             items: Vec::new(),
             kinds,

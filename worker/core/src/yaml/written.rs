@@ -1,164 +1,87 @@
-//! A document of another program's format, for a reader of its own. Every single value is the text
-//! that was written, so `0440` and `1.10` stay as they are. Aliases and merge keys are resolved, and
-//! a place is where the value is written, since that is where it must be edited.
+//! Finds where and how the values of a file are written, by their JSON pointers. A value that an
+//! alias or `<<` brings is found at its anchor.
 
-use std::fmt;
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::ops::Range;
 
-use serde::de::{MapAccess, SeqAccess, Visitor};
-use serde::{Deserialize, Deserializer};
-use serde_yaml::{NonFiniteFloatPolicy, Spanned};
-
-use super::at::{At, small};
-use super::read::{options, text};
+use super::at::small;
+use super::read::{read, text};
 use super::spaces::between_values;
-use super::traps;
-use super::tree::range;
-use crate::finding::Finding;
+use super::tree::{Placed, Tree, range};
+use crate::finding::Location;
 use crate::snapshot::as_text;
 
-pub(crate) type Written = At<Content>;
-
-#[derive(Debug, Clone)]
-pub(crate) enum Content {
-    Map(Vec<(At<String>, Written)>),
-    List(Vec<Written>),
-    Text(String),
-    Null,
+pub(crate) struct WrittenValues<'a> {
+    file: &'a str,
+    bytes: &'a [u8],
+    /// Most files need none.
+    index: OnceCell<ValueIndex>,
 }
 
-impl Content {
-    /// Empty unless it is a map.
-    pub(crate) fn entries(&self) -> &[(At<String>, Written)] {
-        match self {
-            Self::Map(entries) => entries,
-            _ => &[],
+#[derive(Default)]
+struct ValueIndex {
+    text: String,
+    places: BTreeMap<String, (Location, Option<Range<usize>>)>,
+}
+
+impl<'a> WrittenValues<'a> {
+    pub(crate) const fn new(file: &'a str, bytes: &'a [u8]) -> Self {
+        let index = OnceCell::new();
+        Self { file, bytes, index }
+    }
+
+    /// The place of the value, or of the nearest one around it.
+    pub(crate) fn place(&self, mut pointer: &str) -> Location {
+        loop {
+            if let Some((place, _)) = self.index().places.get(pointer) {
+                return place.clone();
+            }
+            match pointer.rsplit_once('/') {
+                Some((above, _)) => pointer = above,
+                None => return Location::file(self.file),
+            }
         }
     }
 
-    /// The value of a key; an empty one counts as absent.
-    pub(crate) fn get(&self, key: &str) -> Option<&Written> {
-        let (_, value) = self.entries().iter().find(|(name, _)| name.value == key)?;
-        (!matches!(value.value, Self::Null)).then_some(value)
+    /// The characters of a number.
+    pub(crate) fn text(&self, pointer: &str) -> Option<&str> {
+        let index = self.index();
+        let (_, range) = index.places.get(pointer)?;
+        Some(index.text.get(range.clone()?)?.trim())
     }
 
-    pub(crate) fn text(&self) -> Option<&str> {
-        match self {
-            Self::Text(text) => Some(text),
-            _ => None,
+    /// The pointer of a key in a map.
+    pub(crate) fn below(pointer: &str, key: &str) -> String {
+        format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"))
+    }
+
+    fn index(&self) -> &ValueIndex {
+        self.index.get_or_init(|| {
+            let bytes = as_text(self.bytes);
+            let text = between_values(text(self.file, &bytes).unwrap_or_default());
+            let mut index = ValueIndex {
+                text: text.to_string(),
+                ..ValueIndex::default()
+            };
+            if let Ok(document) = read::<Placed>(&text) {
+                self.add(&mut index, String::new(), &document);
+            }
+            index
+        })
+    }
+
+    fn add(&self, index: &mut ValueIndex, pointer: String, value: &Placed) {
+        if let Tree::List(items) = &**value {
+            for (number, item) in items.iter().enumerate() {
+                self.add(index, format!("{pointer}/{number}"), item);
+            }
         }
-    }
-
-    pub(crate) fn is_map(&self) -> bool {
-        matches!(self, Self::Map(_))
-    }
-}
-
-impl Written {
-    /// One value is a list of one.
-    pub(crate) fn items(&self) -> &[Self] {
-        match &self.value {
-            Content::List(items) => items,
-            Content::Null => &[],
-            _ => std::slice::from_ref(self),
+        for (key, below) in value.entries() {
+            self.add(index, Self::below(&pointer, key), below);
         }
-    }
-}
-
-pub(crate) fn as_tree(file: &str, bytes: &[u8]) -> Result<Written, Box<Finding>> {
-    let bytes = as_text(bytes);
-    let text = between_values(text(file, &bytes)?);
-    let mut options = options();
-    options.leading_zero_numbers_as_strings = true;
-    options.underscored_numbers_as_strings = true;
-    options.non_finite_float_policy = NonFiniteFloatPolicy::PassThrough;
-    match serde_yaml::from_str_with_options(&text, options) {
-        Ok(parsed) => Ok(convert(parsed, &text)),
-        Err(error) => Err(Box::new(traps::finding(file, &text, &error))),
-    }
-}
-
-fn placed<T>(value: T, at: &serde_yaml::Location) -> At<T> {
-    At {
-        value,
-        line: small(at.line()),
-        column: small(at.column()),
-    }
-}
-
-fn convert(parsed: Spanned<Parsed>, text: &str) -> Written {
-    let content = match parsed.value {
-        Parsed::Map(entries) => {
-            let entries = entries.into_iter();
-            let entries =
-                entries.map(|(key, value)| (placed(key.value, &key.defined), convert(value, text)));
-            Content::Map(entries.collect())
-        }
-        Parsed::List(items) => {
-            Content::List(items.into_iter().map(|item| convert(item, text)).collect())
-        }
-        Parsed::Number(understood) => {
-            let written = range(&parsed.defined).and_then(|range| text.get(range));
-            let word = written.and_then(|written| written.split_whitespace().next());
-            let word = word.filter(|word| !word.starts_with(['"', '\'', '!', '&', '*']));
-            Content::Text(word.map_or(understood, str::to_owned))
-        }
-        Parsed::Text(text) => Content::Text(text),
-        Parsed::Null => Content::Null,
-    };
-    placed(content, &parsed.defined)
-}
-
-enum Parsed {
-    Map(Vec<(Spanned<String>, Spanned<Self>)>),
-    List(Vec<Spanned<Self>>),
-    Number(String),
-    Text(String),
-    Null,
-}
-
-impl<'de> Deserialize<'de> for Parsed {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(Anything)
-    }
-}
-
-struct Anything;
-
-impl<'de> Visitor<'de> for Anything {
-    type Value = Parsed;
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("anything")
-    }
-    fn visit_bool<E>(self, value: bool) -> Result<Parsed, E> {
-        Ok(Parsed::Text(value.to_string()))
-    }
-    fn visit_i64<E>(self, value: i64) -> Result<Parsed, E> {
-        Ok(Parsed::Number(value.to_string()))
-    }
-    fn visit_u64<E>(self, value: u64) -> Result<Parsed, E> {
-        Ok(Parsed::Number(value.to_string()))
-    }
-    fn visit_f64<E>(self, value: f64) -> Result<Parsed, E> {
-        Ok(Parsed::Number(value.to_string()))
-    }
-    fn visit_str<E>(self, value: &str) -> Result<Parsed, E> {
-        Ok(Parsed::Text(value.to_owned()))
-    }
-    fn visit_unit<E>(self) -> Result<Parsed, E> {
-        Ok(Parsed::Null)
-    }
-    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Parsed, A::Error> {
-        let mut items = Vec::new();
-        while let Some(item) = seq.next_element()? {
-            items.push(item);
-        }
-        Ok(Parsed::List(items))
-    }
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Parsed, A::Error> {
-        let mut entries = Vec::new();
-        while let Some(entry) = map.next_entry()? {
-            entries.push(entry);
-        }
-        Ok(Parsed::Map(entries))
+        let at = &value.defined;
+        let place = Location::new(self.file, small(at.line()), small(at.column()));
+        index.places.insert(pointer, (place, range(at)));
     }
 }

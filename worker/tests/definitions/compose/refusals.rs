@@ -1,96 +1,99 @@
 use super::{FILE, assert_only, findings, rendered, shop, web};
 
+/// Keys of a service, how their finding begins, and words of it.
+const KEYS: &[(&str, &str, &str)] = &[
+    ("privileged: true", "error WL182", "remove `privileged`"),
+    (
+        "enviroment: {}",
+        "error WL10",
+        "did you mean `environment`?",
+    ),
+    ("x-shared: true", "error WL10", "no key `x-shared`"),
+    ("x-shedule: '@daily'", "warning WL183", "`x-schedule`"),
+    ("cpu_shares: 2", "warning WL183", "no effect"),
+    (
+        "networks: { default: { ipv4_address: 10.0.0.2 } }",
+        "error WL182",
+        "by name",
+    ),
+    ("networks: [back]", "error WL185", "add `back:`"),
+    (
+        "network_mode: 'service:vpn'",
+        "error WL182",
+        "remove `network_mode`",
+    ),
+    (
+        "user: $WHO",
+        "error WL184",
+        "`WHO=VALUE` to stacks/shop/.env",
+    ),
+    (
+        "environment: ['A=${DB_PASSWORD:?}']",
+        "error WL184",
+        "x-secrets: [db_password]",
+    ),
+    ("user: '${A'", "error WL184", "malformed"),
+    ("command: a && b", "error WL10", "needs a shell"),
+    ("env_file: ../other/.env", "error WL186", "outside"),
+    (
+        "volumes: ['./nginx.conf:/etc/nginx.conf']",
+        "error WL186",
+        "add the file",
+    ),
+    ("volumes: ['./data:/data']", "error WL187", "`x-node: vps1`"),
+    (
+        "volumes: ['/srv/x:/x'], x-node: vps1, scale: 2",
+        "error WL187",
+        "`replicas: 1`",
+    ),
+    (
+        "volumes: ['/var/run/docker.sock:/s']",
+        "warning WL191",
+        "root",
+    ),
+    ("volumes: [/cache]", "warning WL183", "`NAME:/cache`"),
+    ("x-node: homelab", "error WL187", "vps1, vps2, vps3"),
+    (
+        "deploy: { placement: { constraints: [node.labels.a == b] } }",
+        "error WL10",
+        "node.hostname",
+    ),
+    (
+        "ports: ['80:80']",
+        "error WL1",
+        "the edge (http) | publish `\"9080:80\"`",
+    ),
+    ("ports: ['22:22']", "error WL1", "forwards/shop.yaml"),
+    ("ports: ['1-65535:1-65535']", "error WL190", "256 ports"),
+    (
+        "ports: ['127.0.0.1:9001:80', '[::1]:9002:80']",
+        "warning WL183",
+        "firewall",
+    ),
+    (
+        "ports: ['9001:80'], x-schedule: '@daily'",
+        "error WL188",
+        "remove `ports`",
+    ),
+    ("x-schedule: '0 0 1 * mon'", "error WL10", "not both"),
+    ("x-schedule: '0 0 30 2 *'", "error WL10", "five fields"),
+    ("depends_on: [web]", "error WL185", "wait for each other"),
+    ("extends: web", "error WL185", "circle"),
+    (
+        "labels: [traefik.enable=true]",
+        "warning WL183",
+        "on: { stack: shop }",
+    ),
+    (
+        "profiles: [debug]",
+        "warning WL183",
+        "COMPOSE_PROFILES=debug",
+    ),
+];
+
 #[test]
 fn a_key_that_is_not_honoured_is_reported_at_its_line() {
-    for (keys, start, words) in [
-        ("privileged: true", "error WL182", "remove `privileged`"),
-        (
-            "enviroment: {}",
-            "error WL10",
-            "did you mean `environment`?",
-        ),
-        ("x-shared: true", "error WL10", "no key `x-shared`"),
-        ("x-shedule: '@daily'", "warning WL183", "`x-schedule`"),
-        ("cpu_shares: 2", "warning WL183", "no effect"),
-        (
-            "networks: { default: { ipv4_address: 10.0.0.2 } }",
-            "error WL182",
-            "by name",
-        ),
-        ("networks: [back]", "error WL185", "add `back:`"),
-        (
-            "network_mode: 'service:vpn'",
-            "error WL182",
-            "remove `network_mode`",
-        ),
-        (
-            "user: $WHO",
-            "error WL184",
-            "`WHO=VALUE` to stacks/shop/.env",
-        ),
-        (
-            "environment: ['A=${DB_PASSWORD:?}']",
-            "error WL184",
-            "x-secrets: [db_password]",
-        ),
-        ("user: '${A'", "error WL184", "malformed"),
-        ("command: a && b", "error WL10", "needs a shell"),
-        ("env_file: ../other/.env", "error WL186", "outside"),
-        (
-            "volumes: ['./nginx.conf:/etc/nginx.conf']",
-            "error WL186",
-            "add the file",
-        ),
-        ("volumes: ['./data:/data']", "error WL187", "`x-node: vps1`"),
-        (
-            "volumes: ['/srv/x:/x'], x-node: vps1, scale: 2",
-            "error WL187",
-            "`replicas: 1`",
-        ),
-        (
-            "volumes: ['/var/run/docker.sock:/s']",
-            "warning WL191",
-            "root",
-        ),
-        ("volumes: [/cache]", "warning WL183", "`NAME:/cache`"),
-        ("x-node: homelab", "error WL187", "vps1, vps2, vps3"),
-        (
-            "deploy: { placement: { constraints: [node.labels.a == b] } }",
-            "error WL10",
-            "node.hostname",
-        ),
-        (
-            "ports: ['80:80']",
-            "error WL1",
-            "the edge (http) | publish `\"9080:80\"`",
-        ),
-        ("ports: ['22:22']", "error WL1", "forwards/shop.yaml"),
-        ("ports: ['1-65535:1-65535']", "error WL190", "256 ports"),
-        (
-            "ports: ['127.0.0.1:9001:80', '[::1]:9002:80']",
-            "warning WL183",
-            "firewall",
-        ),
-        (
-            "ports: ['9001:80'], x-schedule: '@daily'",
-            "error WL188",
-            "remove `ports`",
-        ),
-        ("x-schedule: '0 0 1 * mon'", "error WL10", "not both"),
-        ("x-schedule: '0 0 30 2 *'", "error WL10", "five fields"),
-        ("depends_on: [web]", "error WL185", "wait for each other"),
-        ("extends: web", "error WL185", "circle"),
-        (
-            "labels: [traefik.enable=true]",
-            "warning WL183",
-            "on: { stack: shop }",
-        ),
-        (
-            "profiles: [debug]",
-            "warning WL183",
-            "COMPOSE_PROFILES=debug",
-        ),
-    ] {
+    for (keys, start, words) in KEYS {
         let repository = web(keys);
         assert_only(&repository, start, words);
         assert_only(&repository, start, &format!("{FILE}:4 "));
@@ -194,6 +197,8 @@ fn stacks_share_a_port_only_on_different_nodes() {
         "error",
         "taken by the service `a` of the stack `blog`",
     );
+    let inherited = "services:\n  a: &a { image: 'a:1', ports: ['9001:80'] }\n  b: *a";
+    assert_only(&shop(inherited), "error", "give `b` its own `ports`");
     let forward = "listen: 9001\non: { role: edge }\nto: { address: 192.0.2.99 }\n";
     let forwarded = web("ports: ['9001:80']").with(&[("forwards/game.yaml", forward)]);
     assert_only(&forwarded, "error", "taken by the forward `game`");

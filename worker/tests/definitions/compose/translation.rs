@@ -205,3 +205,12 @@ fn the_example_of_the_manual_has_no_findings() {
     assert!(repository.snapshot.file("sites/wiki.yaml").is_some());
     assert_eq!(findings(&repository), "");
 }
+
+#[test]
+fn a_component_sees_the_secrets_of_its_stacks() {
+    let files = "secrets: [stacks.*]\nfiles:\n  \
+        - { path: /etc/key, secret: true, content: '{{ secrets.shop_key }}' }";
+    let repository = shop(SHOP).edited("components/apps/component.yaml", "files:", files);
+    let repository = repository.with_secret("shop_key", "s3same");
+    assert_eq!(repository.file("vps1", "/etc/key").trim(), "s3same");
+}

@@ -15,16 +15,7 @@ struct Holder {
 }
 
 pub(super) fn check(model: &Model, stacks: &[Stack], findings: &mut Findings) {
-    let mut held: BTreeMap<(&NodeName, u16, &str), Holder> = BTreeMap::new();
-    for ((node, port), (who, at)) in well_known(model) {
-        for protocol in ["tcp", "udp"]
-            .into_iter()
-            .filter(|it| *it == "tcp" || port == 53)
-        {
-            let (who, at) = (who.clone(), at.clone());
-            held.insert((node, port, protocol), Holder { who, at });
-        }
-    }
+    let mut held = held_by_nodes(model);
     let services = || {
         stacks
             .iter()
@@ -68,14 +59,35 @@ pub(super) fn check(model: &Model, stacks: &[Stack], findings: &mut Findings) {
                     "port {} of `{node}` is taken by {}",
                     port.published, holder.who
                 );
+                let mut hint = hint(&stack.name, node, port, &mut used);
+                if holder.at.as_ref() == Some(&at) {
+                    hint = format!(
+                        "both inherit this entry: give `{}` its own `ports`, and there {hint}",
+                        service.name
+                    );
+                }
                 let mut finding = Finding::error(codes::PORT_COLLISION, message).at(at);
                 finding
                     .related
                     .extend(holder.at.clone().map(|at| (at, "taken here".to_owned())));
-                findings.push(finding.hint(hint(&stack.name, node, port, &mut used)));
+                findings.push(finding.hint(hint));
             }
         }
     }
+}
+
+fn held_by_nodes(model: &Model) -> BTreeMap<(&NodeName, u16, &'static str), Holder> {
+    let mut held = BTreeMap::new();
+    for ((node, port), (who, at)) in well_known(model) {
+        for protocol in ["tcp", "udp"]
+            .into_iter()
+            .filter(|it| *it == "tcp" || port == 53)
+        {
+            let (who, at) = (who.clone(), at.clone());
+            held.insert((node, port, protocol), Holder { who, at });
+        }
+    }
+    held
 }
 
 fn forwarded<'m>(

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::keys;
 use super::networks::alias;
-use super::reader::Reader;
+use super::reader::StackReader;
 use super::stack::{Condition, Dependency, Restart, Service, ServiceKind};
 use super::units::{SWITCH, Unit};
 use crate::codes::definitions as codes;
@@ -30,7 +30,7 @@ fn started(name: &At<String>) -> At<Dependency> {
     })
 }
 
-pub(super) fn read(reader: &mut Reader<'_>, node: &Written, service: &mut Service) {
+pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut Service) {
     let dependencies = &mut service.wishes.dependencies;
     match node.get("depends_on").filter(|listed| listed.is_map()) {
         Some(map) => dependencies.extend(map.entries().iter().map(|(name, options)| {
@@ -57,7 +57,7 @@ pub(super) fn read(reader: &mut Reader<'_>, node: &Written, service: &mut Servic
 }
 
 /// Gives each service its kind, and returns the order in which they start.
-pub(super) fn settle(reader: &mut Reader<'_>, services: &mut Services) -> Vec<String> {
+pub(super) fn settle(reader: &mut StackReader<'_>, services: &mut Services) -> Vec<String> {
     let names: Vec<String> = services.keys().cloned().collect();
     let known: Vec<&str> = names.iter().map(String::as_str).collect();
     let (mut awaited, mut links) = (BTreeMap::<String, Vec<Condition>>::new(), Vec::new());
@@ -93,7 +93,7 @@ pub(super) fn settle(reader: &mut Reader<'_>, services: &mut Services) -> Vec<St
 }
 
 /// `conditions`: what the services that depend on this one wait for.
-fn kind(reader: &mut Reader<'_>, service: &Service, conditions: &[Condition]) -> ServiceKind {
+fn kind(reader: &mut StackReader<'_>, service: &Service, conditions: &[Condition]) -> ServiceKind {
     let restart = service.wishes.restart;
     let is_job = conditions.contains(&Condition::Completed) || restart.value == Restart::Job;
     if let Some(schedule) = service
@@ -147,7 +147,7 @@ fn kind(reader: &mut Reader<'_>, service: &Service, conditions: &[Condition]) ->
     }
 }
 
-fn check_count(reader: &mut Reader<'_>, service: &Service) {
+fn check_count(reader: &mut StackReader<'_>, service: &Service) {
     let (name, replicas) = (&service.name, &service.replicas);
     let is_pinned = !service.wishes.constraints.is_empty();
     match service.kind {
@@ -193,7 +193,7 @@ fn check_count(reader: &mut Reader<'_>, service: &Service) {
 }
 
 /// Dependencies first; jobs and what they need as early as possible.
-fn order(reader: &mut Reader<'_>, services: &Services) -> Vec<String> {
+fn order(reader: &mut StackReader<'_>, services: &Services) -> Vec<String> {
     let mut walk = Walk {
         services,
         open: BTreeSet::new(),
@@ -219,7 +219,12 @@ struct Walk<'s> {
 
 impl<'s> Walk<'s> {
     /// `job`: the job that needs this service.
-    fn visit(&mut self, reader: &mut Reader<'_>, service: &'s Service, job: Option<&At<String>>) {
+    fn visit(
+        &mut self,
+        reader: &mut StackReader<'_>,
+        service: &'s Service,
+        job: Option<&At<String>>,
+    ) {
         if self.order.contains(&service.name.value) {
             return;
         }

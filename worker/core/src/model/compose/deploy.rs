@@ -1,7 +1,7 @@
 //! How often, where and with which resources a service runs.
 
 use super::keys;
-use super::reader::Reader;
+use super::reader::StackReader;
 use super::schedule::SCHEDULE;
 use super::stack::{Constraint, Restart, Service};
 use super::units::{BYTES, LIMIT, MILLICORES, Unit};
@@ -54,11 +54,16 @@ const CONSTRAINT: Unit<Option<Constraint>> = Unit {
     hint: "remove this constraint, or write `node.hostname == NODE` or `node.hostname != NODE`",
 };
 
-fn placed<T>(reader: &mut Reader<'_>, map: &Written, key: &str, unit: &Unit<T>) -> Option<At<T>> {
+fn placed<T>(
+    reader: &mut StackReader<'_>,
+    map: &Written,
+    key: &str,
+    unit: &Unit<T>,
+) -> Option<At<T>> {
     Some(map.get(key)?.with(reader.value(map, key, unit)?))
 }
 
-pub(super) fn read(reader: &mut Reader<'_>, node: &Written, service: &mut Service) {
+pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut Service) {
     service.schedule = placed(reader, node, "x-schedule", &SCHEDULE);
     service.replicas = placed(reader, node, "scale", &REPLICAS).unwrap_or(At::nowhere(1));
     service.wishes.restart = placed(reader, node, "restart", &RESTART).unwrap_or_default();
@@ -97,11 +102,11 @@ pub(super) fn read(reader: &mut Reader<'_>, node: &Written, service: &mut Servic
     }
 }
 
-fn processes(reader: &mut Reader<'_>, map: &Written, key: &str) -> Option<u64> {
+fn processes(reader: &mut StackReader<'_>, map: &Written, key: &str) -> Option<u64> {
     u64::try_from(reader.value(map, key, &LIMIT)?).ok()
 }
 
-fn resources(reader: &mut Reader<'_>, node: &Written, service: &mut Service) {
+fn resources(reader: &mut StackReader<'_>, node: &Written, service: &mut Service) {
     let parts = [
         ("limits", &keys::LIMITS, &mut service.limits),
         (

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::mounted_files::{self, FileSources};
 use super::networks::{self, Networks};
-use super::reader::{Reader, short};
+use super::reader::{StackReader, short};
 use super::stack::{Constraint, Service, ServiceKind, Stack};
 use super::text::{Interpolated, PRIVATE};
 use super::units::{Unit, is_name};
@@ -34,7 +34,11 @@ struct Declarations<'n> {
 }
 
 /// The stack as far as it can be read. `nodes` are those that run stacks.
-pub(super) fn read(reader: &mut Reader<'_>, model: &Model, nodes: &[NodeName]) -> Option<Stack> {
+pub(super) fn read(
+    reader: &mut StackReader<'_>,
+    model: &Model,
+    nodes: &[NodeName],
+) -> Option<Stack> {
     let document = parse(reader)
         .map_err(|finding| reader.report(*finding))
         .ok()?;
@@ -73,7 +77,7 @@ pub(super) fn read(reader: &mut Reader<'_>, model: &Model, nodes: &[NodeName]) -
     Some(stack)
 }
 
-fn parse(reader: &Reader<'_>) -> Result<Written, Box<Finding>> {
+fn parse(reader: &StackReader<'_>) -> Result<Written, Box<Finding>> {
     let bytes = reader.snapshot.file(reader.file).unwrap_or_default();
     if bytes.len() > LARGEST_FILE {
         let finding = Finding::error(codes::STACK_LIMIT, "the file exceeds 256 KiB");
@@ -106,7 +110,7 @@ fn extension<'n>(document: &'n Written, key: &str) -> Option<&'n Written> {
     document.get(key).filter(|value| !value.is_map())
 }
 
-fn services(reader: &mut Reader<'_>, document: &Written) -> Option<BTreeMap<String, Service>> {
+fn services(reader: &mut StackReader<'_>, document: &Written) -> Option<BTreeMap<String, Service>> {
     let entries = reader.entries(document.get("services"));
     let Some(listed) = document.get("services").filter(|_| !entries.is_empty()) else {
         let hint = "write them below `services:`, or delete the stack's folder";
@@ -155,7 +159,7 @@ fn services(reader: &mut Reader<'_>, document: &Written) -> Option<BTreeMap<Stri
     Some(services)
 }
 
-fn is_active(reader: &mut Reader<'_>, name: &At<String>, node: &Written) -> bool {
+fn is_active(reader: &mut StackReader<'_>, name: &At<String>, node: &Written) -> bool {
     let profiles = reader.list(node, "profiles");
     let active = reader.variable("COMPOSE_PROFILES").unwrap_or_default();
     let is_listed = |it: &str| {
@@ -181,7 +185,7 @@ fn is_active(reader: &mut Reader<'_>, name: &At<String>, node: &Written) -> bool
 }
 
 fn service(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     name: &At<String>,
     node: &Written,
     declared: &Declarations<'_>,
@@ -213,7 +217,7 @@ fn service(
 }
 
 fn database(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     document: &Written,
     model: &Model,
     services: &BTreeMap<String, Service>,

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use super::dotenv::assignments;
 use super::keys;
-use super::reader::{Reader, items, short};
+use super::reader::{StackReader, items, short};
 use super::stack::Service;
 use super::text::Interpolated;
 use super::units::{SWITCH, Unit};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Location};
 use crate::snapshot::{as_text, not_text};
-use crate::yaml::{At, Content, Written};
+use crate::yaml::{At, Written, YamlContent};
 
 type Values = BTreeMap<String, Interpolated>;
 
@@ -23,11 +23,19 @@ const IS_RAW: Unit<bool> = Unit {
     hint: "write `format: raw`, or remove `format`",
 };
 
-pub(super) fn read_dotenv(reader: &mut Reader<'_>) {
+pub(super) fn read_dotenv(reader: &mut StackReader<'_>) {
     let Some(bytes) = reader.input(".env") else {
         return;
     };
     for (name, value, at) in lines(reader, ".env", bytes, false) {
+        if name == "COMPOSE_FILE" {
+            let finding = Finding::error(
+                codes::STACK_UNSUPPORTED,
+                "a stack has only one Compose file",
+            );
+            let hint = format!("merge the files into {}, and remove this line", reader.file);
+            reader.report(finding.at(at.clone()).hint(hint));
+        }
         let value = value.and_then(|value| reader.expand(&value, &at, &Values::new()));
         if let Some(value) = value {
             let value = reader.guarded(DOTENV_SCOPE, &name, value, &at);
@@ -37,7 +45,7 @@ pub(super) fn read_dotenv(reader: &mut Reader<'_>) {
 }
 
 fn lines(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     within: &str,
     bytes: &[u8],
     raw: bool,
@@ -70,7 +78,7 @@ fn lines(
 }
 
 /// The values of the files that `env_file` or `label_file` lists. Later ones win.
-fn from_files(reader: &mut Reader<'_>, entries: &[Written], scope: &str) -> Values {
+fn from_files(reader: &mut StackReader<'_>, entries: &[Written], scope: &str) -> Values {
     let mut values = Values::new();
     for entry in entries {
         let path = if entry.is_map() {
@@ -109,13 +117,13 @@ fn from_files(reader: &mut Reader<'_>, entries: &[Written], scope: &str) -> Valu
     values
 }
 
-fn inherited(reader: &mut Reader<'_>, name: &str, at: &Location) -> Option<Interpolated> {
+fn inherited(reader: &mut StackReader<'_>, name: &str, at: &Location) -> Option<Interpolated> {
     reader.accept(reader.variable(name)?, at)
 }
 
 /// A map, or a list of `NAME=value`. The value is `None` for a name alone.
 fn pairs(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     map: &Written,
     key: &str,
 ) -> Vec<(At<String>, Option<Interpolated>)> {
@@ -123,7 +131,7 @@ fn pairs(
     match map.get(key) {
         Some(node) if node.is_map() => {
             for (name, value) in node.entries() {
-                if matches!(value.value, Content::Null) {
+                if matches!(value.value, YamlContent::Null) {
                     found.push((name.clone(), None));
                 } else if let Some(text) = reader.interpolated(value) {
                     found.push((value.with(name.value.clone()), Some(text)));
@@ -153,7 +161,7 @@ fn pairs(
 
 /// Names with values that cannot be secrets.
 pub(super) fn options(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     map: &Written,
     key: &str,
 ) -> BTreeMap<String, String> {
@@ -165,7 +173,7 @@ pub(super) fn options(
     literal.collect()
 }
 
-pub(super) fn read(reader: &mut Reader<'_>, node: &Written, service: &mut Service) {
+pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut Service) {
     let scope = service.name.as_str();
     service.environment = from_files(reader, items(node, "env_file"), scope);
     for (name, value) in pairs(reader, node, "environment") {

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::keys;
-use super::reader::Reader;
+use super::reader::StackReader;
 use crate::codes::definitions as codes;
-use crate::yaml::{At, Content, Written};
+use crate::yaml::{At, Written, YamlContent};
 
 const LONGEST_CHAIN: usize = 8;
 /// Lists that a service replaces instead of adding to them.
@@ -14,7 +14,11 @@ const ONE_OR_MANY: &str = "env_file label_file dns dns_search tmpfs";
 /// Keys that take a list or a map.
 const EITHER: &str = "environment labels sysctls depends_on networks extra_hosts";
 
-pub(super) fn resolved(reader: &mut Reader<'_>, services: &Written, node: &Written) -> Written {
+pub(super) fn resolved(
+    reader: &mut StackReader<'_>,
+    services: &Written,
+    node: &Written,
+) -> Written {
     let (mut merged, mut last) = (node.clone(), node);
     for depth in 0.. {
         let Some(extends) = last.get("extends") else {
@@ -35,13 +39,27 @@ pub(super) fn resolved(reader: &mut Reader<'_>, services: &Written, node: &Writt
         let Some(base) = base(reader, services, extends) else {
             break;
         };
+        if reader.charge(size(base)).is_none() {
+            break;
+        }
         (merged, last) = (merge("", base.clone(), merged), base);
     }
     merged
 }
 
+/// Roughly the bytes that a copy takes.
+fn size(node: &Written) -> usize {
+    size_of::<Written>()
+        + match &node.value {
+            YamlContent::Map(entries) => entries.iter().map(|(key, it)| key.len() + size(it)).sum(),
+            YamlContent::List(items) => items.iter().map(size).sum(),
+            YamlContent::Text(text) => text.len(),
+            YamlContent::Null => 0,
+        }
+}
+
 fn base<'n>(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     services: &'n Written,
     extends: &Written,
 ) -> Option<&'n Written> {
@@ -68,19 +86,19 @@ fn base<'n>(
 fn merge(key: &str, base: Written, over: Written) -> Written {
     let place = over.with(());
     if keys::has(ONE_OR_MANY, key) {
-        return place.with(Content::List([base.items(), over.items()].concat()));
+        return place.with(YamlContent::List([base.items(), over.items()].concat()));
     }
     let is_mixed = keys::has(EITHER, key) && base.is_map() != over.is_map();
     place.with(match (base.value, over.value) {
-        (Content::List(list), Content::Map(map)) if is_mixed => {
+        (YamlContent::List(list), YamlContent::Map(map)) if is_mixed => {
             merge_maps(as_entries(key, list), map)
         }
-        (Content::Map(map), Content::List(list)) if is_mixed => {
+        (YamlContent::Map(map), YamlContent::List(list)) if is_mixed => {
             merge_maps(map, as_entries(key, list))
         }
-        (Content::Map(base), Content::Map(over)) => merge_maps(base, over),
-        (Content::List(base), Content::List(over)) if !keys::has(REPLACED, key) => {
-            Content::List([base, over].concat())
+        (YamlContent::Map(base), YamlContent::Map(over)) => merge_maps(base, over),
+        (YamlContent::List(base), YamlContent::List(over)) if !keys::has(REPLACED, key) => {
+            YamlContent::List([base, over].concat())
         }
         (_, over) => over,
     })
@@ -88,7 +106,7 @@ fn merge(key: &str, base: Written, over: Written) -> Written {
 
 type Entries = Vec<(At<String>, Written)>;
 
-fn merge_maps(base: Entries, over: Entries) -> Content {
+fn merge_maps(base: Entries, over: Entries) -> YamlContent {
     let mut merged = BTreeMap::new();
     for (key, value) in base.into_iter().chain(over) {
         let value = match merged.remove(&key.value) {
@@ -97,14 +115,16 @@ fn merge_maps(base: Entries, over: Entries) -> Content {
         };
         merged.insert(key.value.clone(), (key, value));
     }
-    Content::Map(merged.into_values().collect())
+    YamlContent::Map(merged.into_values().collect())
 }
 
 fn as_entries(key: &str, list: Vec<Written>) -> Entries {
     let entries = list.into_iter().map(|item| {
         let text = item.text().unwrap_or_default();
         let split = text.split_once(|c| c == '=' || c == ':' && key == "extra_hosts");
-        let value = split.map_or(Content::Null, |(_, value)| Content::Text(value.to_owned()));
+        let value = split.map_or(YamlContent::Null, |(_, value)| {
+            YamlContent::Text(value.to_owned())
+        });
         (
             item.with(split.map_or(text, |(name, _)| name).to_owned()),
             item.with(value),

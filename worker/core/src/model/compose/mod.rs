@@ -14,7 +14,7 @@ use super::{Defined, Model};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location, Severity};
 use crate::snapshot::Snapshot;
-use reader::{Collected, Reader};
+use reader::{Collected, StackReader};
 use stack::Stack;
 
 mod collisions;
@@ -56,7 +56,7 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
                 broken.insert(name);
                 continue;
             };
-            let mut reader = Reader {
+            let mut reader = StackReader {
                 snapshot,
                 stack: name,
                 folder: &folder,
@@ -137,7 +137,8 @@ fn locate(
 
 fn definition(stack: &Stack, state: Collected) -> Defined<Value> {
     // All keys are texts, so this cannot fail.
-    let value = serde_json::to_value(stack).unwrap_or_default();
+    let mut value = serde_json::to_value(stack).unwrap_or_default();
+    drop_unset(&mut value);
     let mut definition = Defined::new(Arc::from(stack.file.as_str()), Arc::new(value));
     definition.beside = state.inputs.into_iter().map(Arc::from).collect();
     let used = state.used.into_iter();
@@ -158,4 +159,16 @@ fn definition(stack: &Stack, state: Collected) -> Defined<Value> {
         });
     }
     definition
+}
+
+/// What is not set is absent for templates, never null.
+fn drop_unset(value: &mut Value) {
+    match value {
+        Value::Object(entries) => {
+            entries.retain(|_, below| !below.is_null());
+            entries.values_mut().for_each(drop_unset);
+        }
+        Value::Array(items) => items.iter_mut().for_each(drop_unset),
+        _ => {}
+    }
 }

@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::keys;
 use super::networks::external_name;
-use super::reader::{Reader, items, short};
+use super::reader::{StackReader, items, short};
 use super::stack::{MountedFile, Service};
 use super::text::Interpolated;
 use super::units::{COUNT, MODE, OBJECT_NAME, TARGET};
@@ -26,7 +26,7 @@ pub(super) struct FileSources<'n> {
 }
 
 pub(super) fn declared<'n>(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     document: &'n Written,
     key: &'static str,
 ) -> FileSources<'n> {
@@ -53,7 +53,7 @@ fn of_text(text: Option<Interpolated>) -> MountedFile {
 
 /// A file of the stack's folder. Snapshots have no modes, so a script is known by its first line.
 pub(super) fn from_git<T>(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     within: &str,
     at: &At<T>,
 ) -> Option<MountedFile> {
@@ -81,7 +81,7 @@ pub(super) fn from_git<T>(
 
 /// Of two files at one path the later one counts, as in Compose.
 pub(super) fn add<T>(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     service: &mut Service,
     file: MountedFile,
     at: &At<T>,
@@ -103,7 +103,7 @@ pub(super) fn add<T>(
 }
 
 impl FileSources<'_> {
-    pub(super) fn read(&self, reader: &mut Reader<'_>, node: &Written, service: &mut Service) {
+    pub(super) fn read(&self, reader: &mut StackReader<'_>, node: &Written, service: &mut Service) {
         for item in items(node, self.key) {
             if let Some(file) = self.mounted(reader, item) {
                 add(reader, service, file, item);
@@ -111,7 +111,7 @@ impl FileSources<'_> {
         }
     }
 
-    fn mounted(&self, reader: &mut Reader<'_>, item: &Written) -> Option<MountedFile> {
+    fn mounted(&self, reader: &mut StackReader<'_>, item: &Written) -> Option<MountedFile> {
         let source = if item.is_map() {
             reader.check_keys(item, &keys::FILE_MOUNT);
             reader.required(item, "source")?
@@ -146,7 +146,7 @@ impl FileSources<'_> {
 }
 
 fn content(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     name: &At<String>,
     node: &Written,
     is_secret: bool,
@@ -215,7 +215,7 @@ fn how_to_store(name: &str) -> String {
 }
 
 /// The repository's secret of this name.
-fn stored(reader: &mut Reader<'_>, name: &At<String>) -> Option<MountedFile> {
+fn stored(reader: &mut StackReader<'_>, name: &At<String>) -> Option<MountedFile> {
     let secret = secret_name(name);
     if !reader.is_secret(&secret) {
         reader.unknown("secret", &name.with(secret), &[], &how_to_store(name));

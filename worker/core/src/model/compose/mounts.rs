@@ -3,7 +3,7 @@
 use super::folder::{self, COMPOSE_FILES};
 use super::keys;
 use super::mounted_files::{add, from_git};
-use super::reader::{Reader, items, short};
+use super::reader::{StackReader, items, short};
 use super::stack::{Constraint, LocalData, Mount, Service, Storage};
 use super::units::{BYTES, MODE, SWITCH, TARGET, normalized};
 use super::volumes::Volumes;
@@ -31,7 +31,7 @@ struct Request {
 }
 
 pub(super) fn read(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     node: &Written,
     volumes: &Volumes,
     service: &mut Service,
@@ -76,7 +76,7 @@ fn mount(service: &mut Service, target: &str, storage: Storage) {
     service.mounts.push(Mount { target, storage });
 }
 
-fn short_form(reader: &mut Reader<'_>, item: &Written) -> Option<Request> {
+fn short_form(reader: &mut StackReader<'_>, item: &Written) -> Option<Request> {
     let text = reader.text(item)?;
     let (source, rest) = text.split_once(':').unwrap_or(("", &text));
     let (target, options) = rest.split_once(':').unwrap_or((rest, ""));
@@ -117,7 +117,11 @@ fn short_form(reader: &mut Reader<'_>, item: &Written) -> Option<Request> {
     Some(request)
 }
 
-fn long_form(reader: &mut Reader<'_>, item: &Written, service: &mut Service) -> Option<Request> {
+fn long_form(
+    reader: &mut StackReader<'_>,
+    item: &Written,
+    service: &mut Service,
+) -> Option<Request> {
     reader.check_keys(item, &keys::MOUNT);
     let bind = reader.section(item, "bind", &keys::BIND);
     let volume = reader.section(item, "volume", &keys::VOLUME_MOUNT);
@@ -158,7 +162,7 @@ fn long_form(reader: &mut Reader<'_>, item: &Written, service: &mut Service) -> 
     })
 }
 
-fn tmpfs(reader: &mut Reader<'_>, entry: &At<String>, service: &mut Service) -> Option<()> {
+fn tmpfs(reader: &mut StackReader<'_>, entry: &At<String>, service: &mut Service) -> Option<()> {
     let (target, options) = entry.split_once(':').unwrap_or((entry, ""));
     let (mut size, mut mode) = (None, None);
     for option in options.split(',') {
@@ -191,7 +195,7 @@ fn note_local(service: &mut Service, request: &Request, source: &str) {
 }
 
 fn volume(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     request: &Request,
     volumes: &Volumes,
     service: &mut Service,
@@ -238,7 +242,7 @@ fn volume(
     Some(())
 }
 
-fn absolute(reader: &mut Reader<'_>, request: &Request, service: &mut Service) -> Option<()> {
+fn absolute(reader: &mut StackReader<'_>, request: &Request, service: &mut Service) -> Option<()> {
     let at = &request.source;
     let Some(source) = normalized(at).map(|path| format!("/{path}")) else {
         let message = format!("`{}` is not a path", short(at));
@@ -294,7 +298,7 @@ fn looks_like_file(path: &str) -> bool {
 }
 
 /// A file or folder in Git, or else a data folder on the node.
-fn relative(reader: &mut Reader<'_>, request: &Request, service: &mut Service) -> Option<()> {
+fn relative(reader: &mut StackReader<'_>, request: &Request, service: &mut Service) -> Option<()> {
     let (at, within) = (&request.source, reader.relative(&request.source)?);
     let paths = in_git(reader, &within)?;
     if paths.is_empty() {
@@ -349,7 +353,7 @@ fn relative(reader: &mut Reader<'_>, request: &Request, service: &mut Service) -
 }
 
 /// What to append to a path to get each file at or below it.
-fn in_git(reader: &mut Reader<'_>, within: &str) -> Option<Vec<String>> {
+fn in_git(reader: &mut StackReader<'_>, within: &str) -> Option<Vec<String>> {
     let path = format!("{}/{within}", reader.folder);
     if reader.snapshot.entries.contains_key(&path) {
         return Some(vec![String::new()]);

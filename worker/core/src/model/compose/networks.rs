@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::keys;
-use super::reader::{Reader, short};
+use super::reader::{StackReader, short};
 use super::stack::{Attachment, Service};
 use super::units::{OBJECT_NAME, SWITCH, is_name};
 use crate::codes::definitions as codes;
@@ -24,7 +24,7 @@ fn network(name: String, internal: bool) -> Attachment {
 
 /// The name outside of the file, if a network, volume, config or secret is `external`.
 pub(super) fn external_name(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     key: &At<String>,
     node: &Written,
 ) -> Option<At<String>> {
@@ -37,13 +37,17 @@ pub(super) fn external_name(
 }
 
 /// What Docker calls a network or volume.
-pub(super) fn docker_name(reader: &mut Reader<'_>, key: &At<String>, node: &Written) -> String {
+pub(super) fn docker_name(
+    reader: &mut StackReader<'_>,
+    key: &At<String>,
+    node: &Written,
+) -> String {
     let given = external_name(reader, key, node).or_else(|| reader.field(node, "name"));
     let name = given.unwrap_or_else(|| key.with(format!("{}_{key}", reader.stack)));
     reader.parse(&name, &OBJECT_NAME).unwrap_or_default()
 }
 
-pub(super) fn declared(reader: &mut Reader<'_>, document: &Written) -> Networks {
+pub(super) fn declared(reader: &mut StackReader<'_>, document: &Written) -> Networks {
     let default = network(format!("{}_default", reader.stack), false);
     let mut networks = Networks::from([("default".to_owned(), default)]);
     for (key, node) in reader.entries(document.get("networks")) {
@@ -71,7 +75,7 @@ pub(super) fn declared(reader: &mut Reader<'_>, document: &Written) -> Networks 
 }
 
 pub(super) fn read(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     node: &Written,
     networks: &Networks,
     service: &mut Service,
@@ -124,7 +128,7 @@ pub(super) fn read(
 }
 
 /// The networks that the service lists, each with its aliases there.
-fn joined(reader: &mut Reader<'_>, node: &Written) -> Vec<(At<String>, Vec<String>)> {
+fn joined(reader: &mut StackReader<'_>, node: &Written) -> Vec<(At<String>, Vec<String>)> {
     let mut joined = Vec::new();
     match node.get("networks").filter(|listed| listed.is_map()) {
         Some(map) => {
@@ -148,7 +152,7 @@ fn joined(reader: &mut Reader<'_>, node: &Written) -> Vec<(At<String>, Vec<Strin
     joined
 }
 
-pub(super) fn alias(reader: &mut Reader<'_>, name: &At<String>) -> Option<String> {
+pub(super) fn alias(reader: &mut StackReader<'_>, name: &At<String>) -> Option<String> {
     if name.len() <= 253 && name.split('.').all(|label| is_name(label, "_-")) {
         return Some(name.value.clone());
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::keys;
 use super::process::name_and_tag;
-use super::reader::{Reader, items, short};
+use super::reader::{StackReader, items, short};
 use super::stack::{Constraint, Service, ServiceKind};
 use crate::codes::definitions as codes;
 use crate::ids::NodeName;
@@ -45,7 +45,7 @@ pub(super) fn component_nodes(model: &Model, snapshot: &Snapshot, schema: &str) 
 }
 
 pub(super) fn place(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     model: &Model,
     nodes: &[NodeName],
     services: &mut BTreeMap<String, Service>,
@@ -71,7 +71,7 @@ pub(super) fn place(
     }
 }
 
-fn narrow(reader: &mut Reader<'_>, nodes: &[NodeName], service: &mut Service) {
+fn narrow(reader: &mut StackReader<'_>, nodes: &[NodeName], service: &mut Service) {
     service.nodes = nodes.to_vec();
     let known: Vec<&str> = nodes.iter().map(NodeName::as_str).collect();
     for constraint in &service.wishes.constraints {
@@ -110,7 +110,7 @@ fn pin_hint(service: &Service, node: &NodeName) -> String {
 }
 
 fn keep_with_data(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     writers: &BTreeMap<String, (String, Vec<NodeName>)>,
     service: &mut Service,
 ) {
@@ -159,7 +159,7 @@ fn keep_with_data(
     }
 }
 
-fn check_database(reader: &mut Reader<'_>, service: &Service) {
+fn check_database(reader: &mut StackReader<'_>, service: &Service) {
     let (image, _) = name_and_tag(&service.image);
     let is_server = matches!(service.kind, ServiceKind::Internal | ServiceKind::Published);
     if !is_server || !keys::has(DATABASES, image) && !keys::has(CACHES, image) {
@@ -204,7 +204,7 @@ fn check_database(reader: &mut Reader<'_>, service: &Service) {
     }
 }
 
-fn check_shared(reader: &mut Reader<'_>, model: &Model, service: &Service) {
+fn check_shared(reader: &mut StackReader<'_>, model: &Model, service: &Service) {
     let Some(volume) = &service.wishes.shared_volume else {
         return;
     };
@@ -229,7 +229,7 @@ fn check_shared(reader: &mut Reader<'_>, model: &Model, service: &Service) {
 
 /// In Docker a service is called STACK_SERVICE, and an instance STACK_SERVICE_NODE.
 fn check_name(
-    reader: &mut Reader<'_>,
+    reader: &mut StackReader<'_>,
     nodes: &[NodeName],
     services: &BTreeMap<String, Service>,
     service: &Service,

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
 use super::keys;
-use super::reader::{Reader, items};
+use super::reader::{StackReader, items};
 use super::stack::{PublishedPort, Service};
 use super::units::Unit;
 use crate::codes::definitions as codes;
@@ -52,7 +52,7 @@ fn mapping(text: &str) -> Option<Mapping> {
     })
 }
 
-fn entry(reader: &mut Reader<'_>, item: &Written) -> Option<Mapping> {
+fn entry(reader: &mut StackReader<'_>, item: &Written) -> Option<Mapping> {
     if !item.is_map() {
         let text = reader.text(item)?;
         return reader.parse(&text, &MAPPING);
@@ -70,7 +70,7 @@ fn entry(reader: &mut Reader<'_>, item: &Written) -> Option<Mapping> {
     reader.parse(&item.with(text), &MAPPING)
 }
 
-pub(super) fn read(reader: &mut Reader<'_>, node: &Written, service: &mut Service) {
+pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut Service) {
     for item in items(node, "ports") {
         let Some(mapping) = entry(reader, item) else {
             continue;

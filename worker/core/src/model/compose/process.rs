@@ -7,7 +7,7 @@ use regex::Regex;
 
 use super::environment::options;
 use super::keys;
-use super::reader::{Reader, items, short};
+use super::reader::{StackReader, items, short};
 use super::stack::{ExtraHost, Healthcheck, Logging, Service, Ulimit};
 use super::text::{Interpolated, PRIVATE};
 use super::units::{COUNT, LIMIT, MILLISECONDS, SWITCH, Unit, Unsplittable, is_name, words};
@@ -57,7 +57,7 @@ pub(super) fn name_and_tag(image: &str) -> (&str, Option<&str>) {
         .map_or((last, None), |(name, tag)| (name, Some(tag)))
 }
 
-pub(super) fn read(reader: &mut Reader<'_>, node: &Written, service: &mut Service) {
+pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut Service) {
     service.image = image(reader, node, &service.name).unwrap_or_default();
     service.entrypoint = node.get("entrypoint").and_then(|it| command(reader, it));
     service.command = node.get("command").and_then(|it| command(reader, it));
@@ -99,7 +99,7 @@ pub(super) fn read(reader: &mut Reader<'_>, node: &Written, service: &mut Servic
     }
 }
 
-fn each<T>(reader: &mut Reader<'_>, node: &Written, key: &str, unit: &Unit<T>) -> Vec<T> {
+fn each<T>(reader: &mut StackReader<'_>, node: &Written, key: &str, unit: &Unit<T>) -> Vec<T> {
     let texts = reader.list(node, key);
     texts
         .iter()
@@ -107,7 +107,7 @@ fn each<T>(reader: &mut Reader<'_>, node: &Written, key: &str, unit: &Unit<T>) -
         .collect()
 }
 
-fn image(reader: &mut Reader<'_>, node: &Written, service: &At<String>) -> Option<String> {
+fn image(reader: &mut StackReader<'_>, node: &Written, service: &At<String>) -> Option<String> {
     let Some(written) = node.get("image") else {
         let message = format!("the service `{}` has no `image`", short(service));
         let hint =
@@ -132,7 +132,7 @@ fn image(reader: &mut Reader<'_>, node: &Written, service: &At<String>) -> Optio
     Some(image)
 }
 
-fn command(reader: &mut Reader<'_>, node: &Written) -> Option<Vec<Interpolated>> {
+fn command(reader: &mut StackReader<'_>, node: &Written) -> Option<Vec<Interpolated>> {
     if node.text().is_none() {
         return Some(arguments(reader, node));
     }
@@ -152,7 +152,7 @@ fn command(reader: &mut Reader<'_>, node: &Written) -> Option<Vec<Interpolated>>
     None
 }
 
-fn arguments(reader: &mut Reader<'_>, node: &Written) -> Vec<Interpolated> {
+fn arguments(reader: &mut StackReader<'_>, node: &Written) -> Vec<Interpolated> {
     let words = node.items().iter().filter_map(|item| {
         let word = reader.interpolated(item)?;
         if let Some(secret) = word.references().find(|name| !name.starts_with(PRIVATE)) {
@@ -169,7 +169,7 @@ fn arguments(reader: &mut Reader<'_>, node: &Written) -> Vec<Interpolated> {
     words.collect()
 }
 
-fn healthcheck(reader: &mut Reader<'_>, node: &Written) -> Healthcheck {
+fn healthcheck(reader: &mut StackReader<'_>, node: &Written) -> Healthcheck {
     let mut test = node.get("test").map(|test| {
         let mut words = arguments(reader, test);
         let is_whole = words.len() == test.items().len();
@@ -203,7 +203,7 @@ fn healthcheck(reader: &mut Reader<'_>, node: &Written) -> Healthcheck {
     }
 }
 
-fn extra_hosts(reader: &mut Reader<'_>, node: &Written) -> Vec<ExtraHost> {
+fn extra_hosts(reader: &mut StackReader<'_>, node: &Written) -> Vec<ExtraHost> {
     let [map] = items(node, "extra_hosts") else {
         return each(reader, node, "extra_hosts", &EXTRA_HOST);
     };
@@ -222,7 +222,7 @@ fn extra_hosts(reader: &mut Reader<'_>, node: &Written) -> Vec<ExtraHost> {
     hosts
 }
 
-fn ulimit(reader: &mut Reader<'_>, name: &At<String>, node: &Written) -> Option<Ulimit> {
+fn ulimit(reader: &mut StackReader<'_>, name: &At<String>, node: &Written) -> Option<Ulimit> {
     let [soft, hard] = if node.is_map() {
         reader.check_keys(node, &keys::ULIMIT);
         ["soft", "hard"].map(|key| reader.required(node, key))
@@ -237,7 +237,7 @@ fn ulimit(reader: &mut Reader<'_>, name: &At<String>, node: &Written) -> Option<
     })
 }
 
-fn forbids_new_privileges(reader: &mut Reader<'_>, option: &At<String>) -> bool {
+fn forbids_new_privileges(reader: &mut StackReader<'_>, option: &At<String>) -> bool {
     match option.split_once([':', '=']).unwrap_or((option, "true")) {
         ("no-new-privileges", "true") => {
             let message = "`no-new-privileges` needs Docker 25 in a service, so it has no effect on Debian 12";

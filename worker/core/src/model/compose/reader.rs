@@ -10,15 +10,17 @@ use super::variables::{LONGEST_VALUE, Unresolved, interpolate};
 use crate::codes::{Code, definitions as codes};
 use crate::finding::{Finding, Location, Severity};
 use crate::snapshot::Snapshot;
-use crate::yaml::{At, Content, Written, nearest};
+use crate::yaml::{At, Written, YamlContent, nearest};
 
 const MOST_FINDINGS: usize = 200;
+/// Of a map whose keys are searched for misspelt names.
+const MOST_KEYS: usize = 500;
 /// Of all values and files, each counted as often as it is used.
 const LARGEST_STACK: usize = 8 * 1024 * 1024;
 /// What a value counts at least, so that many short ones are limited too.
 const SHORTEST_CHARGE: usize = 64;
 
-pub(super) struct Reader<'a> {
+pub(super) struct StackReader<'a> {
     pub(super) snapshot: &'a Snapshot,
     pub(super) stack: &'a str,
     pub(super) folder: &'a str,
@@ -46,7 +48,7 @@ pub(super) struct Collected {
     size: usize,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> StackReader<'a> {
     pub(super) fn at<T>(&self, value: &At<T>) -> Location {
         value.location(self.file)
     }
@@ -81,12 +83,19 @@ impl<'a> Reader<'a> {
         known: &[&str],
         otherwise: &str,
     ) {
+        if self.is_full() {
+            return;
+        }
         let hint = match nearest(name, known.iter().copied()) {
             Some(word) => format!("did you mean `{word}`? If not, {otherwise}"),
             None => otherwise.to_owned(),
         };
         let message = format!("there is no {what} `{}`", short(name));
         self.error(codes::STACK_REFERENCE, name, &message, &hint);
+    }
+
+    fn is_full(&self) -> bool {
+        self.state.findings.len() >= MOST_FINDINGS
     }
 
     pub(super) fn is_exhausted(&self) -> bool {
@@ -305,6 +314,11 @@ impl<'a> Reader<'a> {
             let hint = "write `key: value` lines below it, without dashes";
             self.error(codes::WRONG_VALUE, node, "expected a map", hint);
         }
+        if let Some((key, _)) = node.entries().get(MOST_KEYS) {
+            let message = format!("this map has more than {MOST_KEYS} keys");
+            self.error(codes::STACK_LIMIT, key, &message, "split the stack");
+            return &[];
+        }
         node.entries()
     }
 
@@ -354,6 +368,9 @@ impl<'a> Reader<'a> {
     }
 
     fn unknown_key(&mut self, key: &At<String>, value: &Written, known: &Keys) {
+        if self.is_full() || self.charge(key.len()).is_none() {
+            return;
+        }
         let message = format!("there is no key `{}` here", short(key));
         let meant = nearest(key, known.names());
         let hint = meant.map_or_else(
@@ -417,8 +434,8 @@ pub(super) fn items<'n>(map: &'n Written, key: &str) -> &'n [Written] {
 /// `privileged: false` and `devices: []` ask for nothing.
 fn is_off(value: &Written) -> bool {
     match &value.value {
-        Content::Text(text) => text == "false" || text.is_empty(),
-        Content::Map(entries) => entries.is_empty(),
+        YamlContent::Text(text) => text == "false" || text.is_empty(),
+        YamlContent::Map(entries) => entries.is_empty(),
         _ => value.items().is_empty(),
     }
 }

@@ -56,17 +56,6 @@ fn instances<'s>(
     name: &At<String>,
     stacks: &'s [Stack],
 ) -> Result<(&'s Service, u16), Box<Finding>> {
-    let at = site
-        .port
-        .as_ref()
-        .map_or_else(|| site.place(name), |port| site.place(port));
-    let refuse = |message: String, hint: String| {
-        Box::new(
-            Finding::error(codes::SITE_STACK, message)
-                .at(at.clone())
-                .hint(hint),
-        )
-    };
     let Some(stack) = stacks.iter().find(|stack| stack.name == name.value) else {
         let hint = match nearest(name, stacks.iter().map(|stack| stack.name.as_str())) {
             Some(other) => format!("did you mean `{other}`?"),
@@ -77,56 +66,71 @@ fn instances<'s>(
         let finding = Finding::error(codes::SITE_STACK, format!("there is no stack `{name}`"));
         return Err(Box::new(finding.at(site.place(name)).hint(hint)));
     };
-    let published = || {
-        stack
-            .services
-            .values()
-            .filter(|it| it.kind == ServiceKind::Published)
-    };
-    let ports =
-        published().flat_map(|service| service.ports.iter().map(move |port| (service, port)));
-    let ports: Vec<(&Service, u16)> = ports
-        .filter(|(_, it)| it.protocol == "tcp")
-        .map(|(service, it)| (service, it.published))
-        .collect();
-    let on_host = published().find(|service| service.has_host_network());
-    let found = match (site.port.map(|port| port.get()), &ports[..]) {
-        (Some(wanted), _) => {
+    let wanted = site.port.map(|port| port.get());
+    let found = match (wanted, &tcp_ports(stack)[..]) {
+        (Some(wanted), ports) => {
             let listed = ports.iter().copied().find(|(_, port)| *port == wanted);
-            listed.or_else(|| Some((on_host?, wanted)))
+            listed.or_else(|| Some((on_host(stack)?, wanted)))
         }
         (None, [only]) => Some(*only),
         (None, _) => None,
     };
+    let (message, hint) = match found {
+        Some((service, _)) if service.nodes.is_empty() => (
+            format!("no node runs the stack `{name}`"),
+            "give nodes the role that `on` of the component for stacks names".to_owned(),
+        ),
+        Some(found) => return Ok(found),
+        None => no_port(stack, wanted),
+    };
+    let at = site
+        .port
+        .map_or_else(|| site.place(name), |port| site.place(&port));
+    Err(Box::new(
+        Finding::error(codes::SITE_STACK, message).at(at).hint(hint),
+    ))
+}
+
+fn tcp_ports(stack: &Stack) -> Vec<(&Service, u16)> {
+    let ports = stack.services.values().flat_map(|service| {
+        let tcp = service.ports.iter().filter(|port| port.protocol == "tcp");
+        tcp.map(move |port| (service, port.published))
+    });
+    ports.collect()
+}
+
+fn on_host(stack: &Stack) -> Option<&Service> {
+    let mut services = stack.services.values();
+    services.find(|it| it.kind == ServiceKind::Published && it.has_host_network())
+}
+
+/// Message and hint.
+fn no_port(stack: &Stack, wanted: Option<u16>) -> (String, String) {
+    let (name, ports) = (&stack.name, tcp_ports(stack));
     let choices = ports
         .iter()
         .take(10)
         .map(|(service, port)| format!("`port: {port}` for {}", service.name));
     let choices = format!("write {}", choices.collect::<Vec<_>>().join(", or "));
-    Err(match (found, site.port) {
-        (Some((service, _)), _) if service.nodes.is_empty() => refuse(
-            format!("no node runs the stack `{name}`"),
-            "give nodes the role that `on` of the component for stacks names".to_owned(),
-        ),
-        (Some(found), _) => return Ok(found),
-        _ if ports.is_empty() && on_host.is_some() => refuse(
+    match wanted {
+        _ if ports.is_empty() && on_host(stack).is_some() => (
             format!("the stack `{name}` uses the node's network, so its port is not known"),
             "add `port:` with the port that it listens on".to_owned(),
         ),
-        _ if ports.is_empty() => refuse(
+        _ if ports.is_empty() => (
             format!("the stack `{name}` publishes no TCP port"),
             format!(
                 "add `ports: [\"9001:80\"]`, with the container's port last, to a service in {}",
                 stack.file
             ),
         ),
-        (None, Some(port)) => refuse(
+        Some(port) => (
             format!("the stack `{name}` does not publish port {port}"),
             choices,
         ),
-        (None, None) => refuse(
+        None => (
             format!("the stack `{name}` publishes several ports"),
             choices,
         ),
-    })
+    }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::environment::options;
 use super::keys;
 use super::networks::docker_name;
-use super::reader::Reader;
+use super::reader::StackReader;
 use super::units::{OBJECT_NAME, SWITCH};
 use crate::codes::definitions as codes;
 use crate::yaml::{At, Written};
@@ -30,13 +30,13 @@ impl Volume {
     }
 }
 
-pub(super) fn declared(reader: &mut Reader<'_>, document: &Written) -> Volumes {
+pub(super) fn declared(reader: &mut StackReader<'_>, document: &Written) -> Volumes {
     let entries = reader.entries(document.get("volumes")).iter();
     let volumes = entries.map(|(key, node)| (key.value.clone(), volume(reader, key, node)));
     volumes.collect()
 }
 
-fn volume(reader: &mut Reader<'_>, key: &At<String>, node: &Written) -> Volume {
+fn volume(reader: &mut StackReader<'_>, key: &At<String>, node: &Written) -> Volume {
     reader.check_keys(node, &keys::VOLUME);
     let driver = reader.field(node, "driver").map(|driver| driver.value);
     let mut volume = Volume {
