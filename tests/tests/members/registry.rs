@@ -400,7 +400,7 @@ fn a_broken_configuration_is_refused(cluster: &Cluster, home: &Node) -> Result<(
         run_of_the_registry(home)?,
     );
     cluster.replace(template, "level: warn", "level: loud")?;
-    let said = roll(cluster, "Log more")?.names(&["Invalid loglevel loud"]);
+    let said = roll(cluster, "Log more")?.names(&["invalid loglevel loud"]);
     assert_ne!(said.code, Some(0));
     assert_eq!(run_of_the_registry(home)?, run);
     cluster.replace(template, "level: loud", "level: warn")
