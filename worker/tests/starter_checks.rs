@@ -197,6 +197,10 @@ fn with_file(mut snapshot: Snapshot, path: &str, text: &str) -> Snapshot {
 fn with_galera() -> Result<Snapshot> {
     let mesh = "\nnetworks:\n  mesh: 10.8.0.0/24\n";
     let mut snapshot = replaced(starter()?, "cluster.yaml", "\nnetworks:\n", mesh)?;
+    let is_added_later = |path: &str| {
+        path.starts_with("components/db-proxy/") || path.starts_with("components/databases/")
+    };
+    snapshot.entries.retain(|path, _| !is_added_later(path));
     for number in 1..=3 {
         let path = format!("nodes/vps{number}.yaml");
         let address = format!("\naddresses:\n  mesh: 10.8.0.{number}\n");

@@ -64,6 +64,7 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/records.py, source: windlass_stacks/records.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/services.py, source: windlass_stacks/services.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/spec.py, source: windlass_stacks/spec.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/updates.py, source: windlass_stacks/updates.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/volumes.py, source: windlass_stacks/volumes.py }
   - { path: /etc/systemd/system/windlass-stacks.service, source: windlass-stacks.service }
   - { path: /etc/windlass/stacks/node.json, template: node.json.tera }
@@ -160,6 +161,11 @@ tasks:
     args: *selection
     on_each: true
     run: windlass-stacks restart "$stack" "$service"
+  stop:
+    description: Stop the containers on all nodes, until `restart` or the next change to any stack.
+    args: *selection
+    confirm: The stack is down afterwards.
+    run: windlass-stacks stop "$stack" "$service"
   job:
     description: Run a scheduled job now.
     args: { stack: *stack, service: *stack }
@@ -169,9 +175,9 @@ tasks:
     args: { stack: *stack }
     run: windlass-stacks digests "$stack"
   moved:
-    description: Allow the next roll to move the stack's volumes to another node, after you copied their data.
+    description: Let the stack start on another node or on a new machine, after you copied its data there.
     args: { stack: *stack }
-    confirm: Services that move start with whatever their volumes hold on the new node.
+    confirm: The services start with whatever their volumes hold there.
     run: windlass-stacks moved "$stack"
 
 # Volumes and images stay.

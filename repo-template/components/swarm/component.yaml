@@ -58,7 +58,7 @@ offers:
   swarms: [{ address: '{{ node.addresses[vars.network] | default(value="127.0.0.1") }}' }]
 
 # Where the kernel has AppArmor, Docker starts no container without its parser.
-packages: [docker.io, apparmor, curl, iproute2, openssl]
+packages: [docker.io, "docker-cli | docker.io", apparmor, curl, iproute2, openssl]
 units: [docker]
 
 files:
@@ -94,6 +94,7 @@ members:
   join: sh member.sh join
   forget: sh member.sh forget
   settle: 60s
+  reapply: true
 
 apply:
   - when: [/etc/docker/daemon.json, /etc/windlass/swarm/cluster]

@@ -185,7 +185,7 @@ impl RollFailure {
 
     pub(crate) fn kind(&self) -> FailureKind {
         match (self.step.as_str(), self.what.as_str()) {
-            (_, NotYet::STEP) => FailureKind::Waits,
+            (CANCEL, NotYet::STEP) => FailureKind::Waits,
             (CANCEL, _) => FailureKind::Cancelled,
             (_, DECLINED) => FailureKind::Declined,
             (_, ROLLED_BACK_ITSELF) => FailureKind::RolledBackItself,

@@ -13,7 +13,7 @@ mod hooks;
 mod remarks;
 
 pub use hooks::set_hook;
-use remarks::Remarks;
+use remarks::SetupRemarks;
 
 /// What the token is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +43,7 @@ pub async fn check(config: &Config, cluster: &ClusterName, wanted: Use) -> anyho
         let headline = Text::fill(headline, [&me.login, project]);
         return Ok(unusable(headline, forge, &error));
     }
-    let mut rights = Remarks::default();
+    let mut rights = SetupRemarks::default();
     match client.prove(&me, branch).await {
         Ok(proven) => {
             let missing = proven.iter().filter(|one| !one.good);
@@ -63,7 +63,7 @@ pub async fn check(config: &Config, cluster: &ClusterName, wanted: Use) -> anyho
     Ok(conclude([&me.login, project], rights, hooks))
 }
 
-fn conclude(names: [&String; 2], rights: Remarks, hooks: Remarks) -> Message {
+fn conclude(names: [&String; 2], rights: SetupRemarks, hooks: SetupRemarks) -> Message {
     let (level, headline) = match (rights.wrong.is_empty(), hooks.wrong.is_empty()) {
         (true, true) => (Level::Fine, "{} can do what the worker needs at {}."),
         (true, false) => (
@@ -116,7 +116,7 @@ fn stored(forge: &ForgeConfig) -> Step {
 }
 
 /// Compares the scopes of the token with those that it needs, if the forge lists them.
-async fn scopes(client: &ForgeClient, kind: ForgeKind, wanted: Use, rights: &mut Remarks) {
+async fn scopes(client: &ForgeClient, kind: ForgeKind, wanted: Use, rights: &mut SetupRemarks) {
     let scopes = match client.scopes().await {
         Ok(scopes) => scopes,
         Err(error) => {
@@ -136,7 +136,7 @@ async fn scopes(client: &ForgeClient, kind: ForgeKind, wanted: Use, rights: &mut
     }
 }
 
-fn compare_scopes(needed: &str, granted: &[String], wanted: Use, rights: &mut Remarks) {
+fn compare_scopes(needed: &str, granted: &[String], wanted: Use, rights: &mut SetupRemarks) {
     if !granted.iter().any(|scope| scope == needed) {
         let words = format!("The token lacks the scope {needed}.");
         rights.wrong.push(Step::new(words));

@@ -10,7 +10,8 @@ use crate::store::reports::Report;
 
 /// An image that CI is still pushing arrives within seconds.
 const FIRST_DELAY: Duration = Duration::from_secs(10);
-const LONGEST_DELAY: Duration = Duration::from_secs(180);
+/// Each attempt applies and rolls back the commit's other changes, which may restart a database.
+const LONGEST_DELAY: Duration = Duration::from_secs(3600);
 
 #[derive(Debug, Default)]
 pub(super) struct WaitingRoll {

@@ -136,8 +136,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             return Vec::new();
         };
         let mut steps: Vec<_> = turn.forward.iter().collect();
-        if steps.iter().any(|step| why.starts_with(&step.label)) {
-            steps.retain(|step| why.starts_with(&step.label));
+        let is_named = |label: &str| {
+            why.strip_prefix(label)
+                .is_some_and(|rest| rest.starts_with(':'))
+        };
+        if steps.iter().any(|step| is_named(&step.label)) {
+            steps.retain(|step| is_named(&step.label));
         }
         let acted = |name: &ComponentName| steps.iter().any(|step| step.component == *name);
         self.logs(node, acted).await

@@ -68,7 +68,7 @@ impl<'a> SummaryResponse<'a> {
             .filter(|(_, table)| !table.is_empty())
             .collect();
         let sum = |count: fn(&ApplicationTable) -> usize| {
-            (!tables.is_empty()).then(|| tables.values().copied().map(count).sum())
+            (!tables.is_empty()).then(|| tables.values().copied().map(count).sum::<usize>())
         };
         Some(Self {
             summary: ClusterSummary::of(clusters)?,

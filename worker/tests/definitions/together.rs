@@ -151,10 +151,13 @@ fn a_role_that_nothing_uses_gets_a_warning() {
         "warning WL227 nodes/vps3.yaml:1 no component or definition uses the role `galara` | did you mean `galera`?\n"
     );
     let mut missing = database_cluster();
-    missing
-        .snapshot
-        .entries
-        .retain(|path, _| !path.starts_with("components/galera/"));
+    for component in ["galera", "databases", "db-proxy"] {
+        let folder = format!("components/{component}/");
+        missing
+            .snapshot
+            .entries
+            .retain(|path, _| !path.starts_with(&folder));
+    }
     assert!(found(&missing, "WL227").contains("the role `galera`"));
     let template =
         "name: x\non: all\nfiles: [{ path: /etc/x, content: \"{{ 'galara' in node.roles }}\" }]\n";

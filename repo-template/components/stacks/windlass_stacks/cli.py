@@ -20,10 +20,10 @@ def _parser() -> argparse.ArgumentParser:
     verbs = parser.add_subparsers(dest="verb", required=True)
     for verb in (*STEPS, "check", "drain", "undrain"):
         verbs.add_parser(verb)
-    of_stack = {verb: verbs.add_parser(verb) for verb in ("status", "digests", "moved", "logs", "exec", "restart", "job")}
+    of_stack = {verb: verbs.add_parser(verb) for verb in ("status", "digests", "moved", "logs", "exec", "restart", "stop", "job")}
     for verb, subparser in of_stack.items():
         subparser.add_argument("stack")
-        if verb in ("logs", "exec", "restart", "job"):
+        if verb in ("logs", "exec", "restart", "stop", "job"):
             subparser.add_argument("service")
     of_stack["status"].add_argument("--local", action="store_true", help="only what is bound to this node")
     of_stack["logs"].add_argument("-n", "--tail", type=int, default=100)
@@ -62,18 +62,20 @@ def _run(arguments: argparse.Namespace) -> int:
         case "job":
             jobs.trigger(load(arguments.stack).select(arguments.service)[0], arguments.timer)
         case "moved":
-            print(f"Forgot where {volumes.forget(arguments.stack)} volumes of {arguments.stack} are. Now run `windlass retry`.")
+            volumes.accept_move(load(arguments.stack))
+        case "stop":
+            for service in reversed(load(arguments.stack).select(arguments.service)):
+                deploy.stop(service)
         case "restart":
             with _exclusive():
-                stack = load(arguments.stack)
-                for service in stack.select(arguments.service):
-                    deploy.restart(stack, service)
+                for service in load(arguments.stack).select(arguments.service):
+                    deploy.restart(service, load_all())
         case "check":
             load_all()
         case "drain":
             _drain_node()
         case "undrain":
-            drain.refuse_connections([])
+            drain.reopen()
         case step:
             with _exclusive():
                 STEPS[step](load_all())
@@ -86,7 +88,8 @@ def main(words: list[str]) -> int:
     except StepError as error:
         sys.stdout.flush()
         print(*(f"  | {line}" for line in error.output), f"error: {error}", sep="\n", file=sys.stderr)
-        return error.status
+        # To a task, 75 means that another node should try.
+        return 1 if words[0] in ("restart", "stop", "moved", "job") else error.status
     except OSError as error:
         print(f"error: {error}", file=sys.stderr)
         return 1

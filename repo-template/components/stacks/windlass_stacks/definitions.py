@@ -13,6 +13,7 @@ from .errors import StepError
 FOLDER = Path("/etc/windlass/stacks")
 # In rendered texts `$$` is a dollar sign and `${name}` a secret.
 REFERENCE = re.compile(r"\$\$|\$\{([^}]+)\}")
+SYSTEM_PATH = re.compile(r"/(dev|etc|proc|run|sys|tmp|var/run)(/|$)|.*[.]sock$")
 # Shorter values would mask ordinary words in logs.
 SHORTEST_MASKED = 4
 
@@ -25,6 +26,13 @@ def read(name: str) -> Json:
 @cache
 def node() -> Json:
     return read("node.json")
+
+
+def _is_local_data(mount: Json) -> bool:
+    if mount["type"] == "volume":
+        is_remote = mount.get("driver", "local") != "local" or mount["options"].get("type", "none") != "none"
+        return bool(mount["source"]) and not is_remote
+    return mount["type"] == "bind" and not mount["read_only"] and not SYSTEM_PATH.match(mount["source"])
 
 
 @dataclass(frozen=True)
@@ -59,6 +67,15 @@ class Service:
     def is_bound(self) -> bool:
         """Whether each of its nodes has a Swarm service of its own."""
         return self.kind == "published" or (self.kind == "internal" and self.compose["pinned"])
+
+    @property
+    def local_data(self) -> list[Json]:
+        """The mounts whose content would be missing on another machine."""
+        return [mount for mount in self.compose["mounts"] if _is_local_data(mount)] if len(self.nodes) == 1 else []
+
+    @property
+    def tcp_ports(self) -> set[int]:
+        return {port["published"] for port in self.compose["ports"] if port["protocol"] == "tcp"}
 
     def swarm_name(self, node_name: str) -> str:
         return f"{self.stack}_{self.name}" + (f"_{node_name}" if self.is_bound else "")
@@ -102,10 +119,9 @@ def load(name: str) -> Stack:
     if name not in stack_names():
         raise StepError(f"there is no stack {name!r}; there are: {', '.join(stack_names()) or 'none'}")
     stack = read(f"{name}/stack.json")
-    services = [
-        Service(name, read(f"{name}/services/{service}.json"), _secrets(name, service), stack["writer"])
-        for service in stack["order"]
-    ]
+    # Each service gets all of them, because its output may quote another's.
+    secrets = {key: value for service in stack["order"] for key, value in _secrets(name, service).items()}
+    services = [Service(name, read(f"{name}/services/{service}.json"), secrets, stack["writer"]) for service in stack["order"]]
     return Stack(name, services)
 
 

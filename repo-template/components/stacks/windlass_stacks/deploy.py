@@ -1,19 +1,22 @@
 """The three steps of a roll: `prepare` on the first node, `switch` on each, `prune` on the last."""
 
 import os
-import socket
 import time
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
-from . import docker, drain, images, instances, jobs, records, services, spec, volumes
+from . import docker, drain, images, jobs, records, services, spec, updates, volumes
 from .definitions import Service, Stack, node
 from .docker import Json
-from .errors import RetryLater, StepError
+from .errors import StepError
+from .updates import Update
 
 # For each stack: how many pinned tags and finished jobs the swarm remembers.
 REMEMBERED = 50
+# Tells `switch` that this node is the last to roll back, so what the failed release added can go.
+LAST_TO_ROLL_BACK = Path("/run/windlass-stacks.last")
 
 
 def is_rollback() -> bool:
@@ -24,40 +27,88 @@ def prepare(stacks: list[Stack]) -> None:
     """Everything that must be there before any instance changes."""
     for stack in stacks:
         volumes.guard(stack, is_rollback())
-    # All images first, so that a missing one changes nothing.
+    # Whatever makes the roll wait is found before anything changes.
+    planned: list[tuple[Stack, Update]] = []
     for stack in stacks:
         for service in stack.services:
             with _lenient_in_rollback():
-                images.resolve(service)
-    for stack in stacks:
-        for service in stack.services:
-            if service.kind != "published" and not stack.home:
-                with _lenient_in_rollback():
-                    _deploy(stack, service)
-    if is_rollback():
-        _remove_strays(stacks)
+                update = updates.plan(service)
+                is_elsewhere = not service.may_run_here and (stack.home or service.kind == "published")
+                if not is_rollback() and not is_elsewhere and update.is_due:
+                    updates.require_ready(update)
+                planned.append((stack, update))
+    lacks_instances: set[str] = set()
+    for stack, update in planned:
+        service = update.service
+        if stack.home:
+            continue
+        if service.kind != "published" or _may_start_early(update, stacks):
+            with _lenient_in_rollback():
+                # It may depend on a published service, whose first instance comes later.
+                _deploy(update, stacks, verify_later=stack.name in lacks_instances and not update.existing)
+        elif not update.existing:
+            lacks_instances.add(stack.name)
+    if is_rollback() and _is_last_to_roll_back(stacks):
+        LAST_TO_ROLL_BACK.touch()
+
+
+def _may_start_early(update: Update, stacks: list[Stack]) -> bool:
+    """A new published service on one node, such as a database, may be needed by the instances of earlier nodes."""
+    if update.existing or len(update.service.nodes) > 1 or is_rollback():
+        return False
+    return not any(_is_published_on(stray, update.service.nodes[0]) for stray in updates.strays(stacks))
+
+
+def _is_published_on(existing: Json, node_name: str) -> bool:
+    labels = existing["Spec"]["Labels"]
+    return bool(labels.get(spec.NODE) == node_name and labels.get(spec.KIND) == "published")
+
+
+def _release(stacks: list[Stack]) -> str:
+    return records.digest([service.compose for stack in stacks for service in stack.services])
+
+
+def _is_last_to_roll_back(stacks: list[Stack]) -> bool:
+    failed = records.get("node", node()["name"])
+    holders = [record for record in records.newest_first("node") if record["Spec"]["Labels"][records.VALUE] == failed]
+    return failed == _release(stacks) or len(holders) <= 1
 
 
 def switch(stacks: list[Stack]) -> None:
     """This node's instances, and the stacks that run only here."""
     here = node()["name"]
-    records.put("node", here, here)
+    records.put("node", here, _release(stacks))
     local = [(stack, service) for stack in stacks for service in stack.services if service.may_run_here]
     # Also for services that Swarm may move here while the registry is unreachable.
     for _, service in local:
         with _lenient_in_rollback():
-            images.resolve(service)
-            volumes.make_folders(service)
-    for stray in _strays(stacks):
-        if stray["Spec"]["Labels"].get(spec.NODE) == here and stray["Spec"].get("EndpointSpec", {}).get("Ports"):
+            volumes.make_folders(service, images.resolve(service))
+    for stray in updates.strays(stacks):
+        if _is_published_on(stray, here):
             drain.drain(docker.find("containers/json", label=f"com.docker.swarm.service.id={stray['ID']}"))
             services.remove(stray)
     for stack, service in local:
         if service.kind == "published" or stack.home:
             with _lenient_in_rollback():
-                _deploy(stack, service)
-    drain.refuse_connections([])
+                _deploy(updates.plan(service), stacks)
+    drain.reopen()
     images.retain(stacks, is_rollback())
+    if is_rollback() and LAST_TO_ROLL_BACK.exists():
+        _remove_strays(stacks)
+    LAST_TO_ROLL_BACK.unlink(missing_ok=True)
+
+
+def _deploy(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:
+    if is_rollback():
+        try:
+            if update.service.kind != "job" and update.is_due:
+                updates.carry_out(update, stacks)
+        finally:
+            records.drop("unverified", update.name)
+    elif update.is_due:
+        updates.carry_out(update, stacks, verify_later)
+    else:
+        updates.verify(update.service, update.name)
 
 
 def prune(stacks: list[Stack]) -> None:
@@ -65,9 +116,17 @@ def prune(stacks: list[Stack]) -> None:
     # A rollback begins on the last node, while the others still run the newer release.
     if is_rollback():
         return
-    _remove_strays(stacks)
+    for stack in stacks:
+        for service in stack.services:
+            if service.kind == "internal" and not stack.home:
+                updates.verify(service, service.swarm_name(service.nodes[0]))
+    # So may a node that was skipped, or that rolled back alone.
+    ready = services.ready_nodes().values()
+    if all(records.get("node", name) in (None, _release(stacks)) for name in node()["members"] if name in ready):
+        _remove_strays(stacks)
+    members = {records.name_of("node", name) for name in node()["members"]}
     for record in records.newest_first("node"):
-        if record["Spec"]["Labels"][records.VALUE] not in node()["members"]:
+        if record["Spec"]["Name"] not in members:
             records.forget(record)
     in_use = {records.name_of("image", service.compose["image"]) for stack in stacks for service in stack.services}
     names = {stack.name for stack in stacks}
@@ -80,17 +139,24 @@ def prune(stacks: list[Stack]) -> None:
                 records.forget(record)
 
 
-def restart(stack: Stack, service: Service) -> None:
+def restart(service: Service, stacks: list[Stack]) -> None:
     """This node's instance; a service that Swarm places is restarted from the first of its nodes."""
-    if (
-        service.kind in ("published", "internal")
-        and service.may_run_here
-        and (service.is_bound or service.nodes[0] == node()["name"])
-    ):
-        try:
-            _deploy(stack, service, force=True)
-        finally:
-            drain.refuse_connections([])
+    if service.kind == "job" or not service.may_run_here or not (service.is_bound or service.nodes[0] == node()["name"]):
+        return
+    update = updates.plan(service)
+    try:
+        if service.kind != "scheduled" or not update.existing:
+            updates.carry_out(update, stacks)
+    finally:
+        drain.reopen()
+        records.drop("unverified", update.name)
+
+
+def stop(service: Service) -> None:
+    """On all nodes, until it is restarted or any stack changes."""
+    for name in sorted({service.swarm_name(name) for name in service.nodes}):
+        if existing := services.deployed(name):
+            services.remove(existing)
 
 
 @contextmanager
@@ -104,73 +170,11 @@ def _lenient_in_rollback() -> Iterator[None]:
         print(f"after the rollback, {error}", flush=True)
 
 
-def _deploy(stack: Stack, service: Service, force: bool = False) -> None:
-    if service.kind == "job" and is_rollback():
-        return
-    target = node()["name"] if service.may_run_here else service.nodes[0]
-    image = images.resolve(service)
-    wanted = spec.build(service, image, target)
-    existing = services.deployed(wanted["Name"])
-    if service.kind == "job" and records.get("job", wanted["Labels"][spec.DIGEST]):
-        return
-    if service.kind != "job" and services.is_current(existing, wanted) and not force:
-        return
-    if not {*service.nodes} & {*services.ready_nodes().values()}:
-        raise RetryLater(f"{service} cannot be updated while {' and '.join(service.nodes)} is down")
-    if service.writer and not is_rollback():
-        _require_database(service)
-    volumes.make_folders(service)
-    volumes.make_folders_there(service, image)
-    _remove_rivals(stack, service, wanted)
-    if service.kind == "job":
-        jobs.run_once(service, wanted)
-    elif service.kind == "scheduled":
-        jobs.schedule(service, wanted, is_rollback())
-    elif service.kind == "published":
-        print(f"replacing {service} on {target}", flush=True)
-        instances.replace(service, wanted, existing)
-    else:
-        print(f"updating {service}", flush=True)
-        services.apply(wanted, existing)
-        services.await_healthy(service, wanted["Name"], existing is None)
-
-
-def _require_database(service: Service) -> None:
-    """The proxy accepts every connection, but only a member of Galera greets."""
-    deadline = time.monotonic() + 15
-    while True:
-        try:
-            with socket.create_connection((node()["db_hosts"][service.writer], 3306), timeout=5) as connection:
-                if connection.recv(1):
-                    return
-        except OSError:
-            pass
-        if time.monotonic() > deadline:
-            raise RetryLater(f"{service.stack}: no member of Galera is ready for its database")
-        time.sleep(1)
-
-
-def _strays(stacks: list[Stack]) -> list[Json]:
-    wanted = {service.swarm_name(name) for stack in stacks for service in stack.services for name in service.nodes}
-    return [found for found in docker.find("services", label=spec.STACK) if found["Spec"]["Name"] not in wanted]
-
-
-def _remove_rivals(stack: Stack, service: Service, wanted: Json) -> None:
-    """A renamed database must not start on the files of its predecessor while that still runs."""
-    if not volumes.writable(wanted) or (service.kind == "published" and len(service.nodes) > 1):
-        return
-    for stray in _strays([stack]):
-        if stray["Spec"]["Labels"][spec.STACK] == service.stack and volumes.writable(stray["Spec"]) & volumes.writable(wanted):
-            services.remove(stray)
-            if stray["Spec"]["Labels"].get(spec.NODE) != node()["name"]:
-                # Swarm does not report when the container of a removed service has stopped on another node.
-                time.sleep(stray["Spec"]["TaskTemplate"]["ContainerSpec"]["StopGracePeriod"] / spec.SECOND + 2)
-
-
 def _remove_strays(stacks: list[Stack]) -> None:
-    for stray in _strays(stacks):
+    for stray in updates.strays(stacks):
         if not jobs.is_running(stray):
             services.remove(stray)
+            records.drop("unverified", stray["Spec"]["Name"])
     for kind in ("secrets", "configs"):
         for found in docker.find(kind, label=spec.STACK):
             docker.remove_unused(f"/{kind}/{found['ID']}")

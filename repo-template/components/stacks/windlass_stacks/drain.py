@@ -7,7 +7,7 @@ Swarm disconnects it before it can finish its requests.
 import re
 import subprocess
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from . import docker
 from .definitions import node
@@ -22,15 +22,27 @@ HOOKS = {"INPUT": [], "DOCKER-USER": ["-m", "conntrack", "--ctstate", "DNAT"], "
 IDLE = 2000
 
 
-def refuse_connections(ports: Iterable[int]) -> None:
-    """To exactly these ports."""
-    rejects = [f"-A {CHAIN} -p tcp -m conntrack --ctorigdstport {port} -j REJECT --reject-with tcp-reset" for port in ports]
+def close(ports: Iterable[int]) -> None:
+    _change(lambda closed: closed | {*ports})
+
+
+def reopen(ports: Iterable[int] | None = None) -> None:
+    """By default all."""
+    _change(lambda closed: set() if ports is None else closed - {*ports})
+
+
+def _change(wanted: Callable[[set[int]], set[int]]) -> None:
     for program, exempt in (("iptables", [f"-A {CHAIN} -s {PROBE_SOURCE} -j RETURN"]), ("ip6tables", [])):
         listed = subprocess.run([program, "-w", "-S"], capture_output=True, text=True, check=False).stdout.splitlines()
         hooked = {line.split()[1] for line in listed if line.endswith(f"-j {CHAIN}")}
         chains = {line.split()[1] for line in listed if line.startswith(("-N", "-P"))}
-        if not chains or not (rejects or any(line.startswith(f"-A {CHAIN} -p") for line in listed)):
+        closed = {int(found[1]) for line in listed if (found := re.match(rf"-A {CHAIN} .*--ctorigdstport (\d+)", line))}
+        ports = wanted(closed)
+        if not chains or ports == closed:
             continue
+        rejects = [
+            f"-A {CHAIN} -p tcp -m conntrack --ctorigdstport {port} -j REJECT --reject-with tcp-reset" for port in sorted(ports)
+        ]
         hooks = [
             " ".join(["-I", chain, "-p tcp --syn", *match, "-j", CHAIN])
             for chain, match in HOOKS.items()
@@ -46,7 +58,7 @@ def refuse_connections(ports: Iterable[int]) -> None:
 
 def drain(containers: list[Json], also: Iterable[int] = ()) -> None:
     """Refuses new connections to the containers' ports, and `also` to those; waits for the requests under way."""
-    refuse_connections(sorted({*also, *(port["PublicPort"] for container in containers for port in _ports(container))}))
+    close({*also, *(port["PublicPort"] for container in containers for port in _ports(container))})
     began = time.monotonic()
     listeners = [_listener(container) for container in containers if _ports(container)]
     clear = 0

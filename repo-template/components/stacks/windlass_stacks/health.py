@@ -18,8 +18,7 @@ def _sites() -> list[Json]:
 
 
 def sites_of(service: Service) -> list[Json]:
-    ports = {port["published"] for port in service.compose["ports"] if port["protocol"] == "tcp"}
-    return [site for site in _sites() if site["port"] in ports and site["scheme"] != "h2c"]
+    return [site for site in _sites() if site["port"] in service.tcp_ports and site["scheme"] != "h2c"]
 
 
 def problem(service: Service, node_name: str = "", while_drained: bool = False) -> str | None:

@@ -3,6 +3,8 @@
 import base64
 import json
 import os
+import time
+from contextlib import suppress
 from pathlib import Path
 
 from . import docker, records
@@ -45,7 +47,7 @@ def login_for(image: str) -> str:
     return ""
 
 
-def _without_tag(reference: str) -> str:
+def without_tag(reference: str) -> str:
     name, _, digest = reference.partition("@")
     if ":" in name.rsplit("/", 1)[-1]:
         name = name.rpartition(":")[0]
@@ -60,7 +62,7 @@ def registry_digest(image: str) -> str:
 def _pull(reference: str) -> str:
     print(f"pulling {reference}", flush=True)
     digest = ""
-    query = {"fromImage": _without_tag(reference) if "@" in reference else reference}
+    query = {"fromImage": without_tag(reference) if "@" in reference else reference}
     for line in docker.request("POST", "/images/create", query, login=login_for(reference), timeout=PULL_TIMEOUT):
         event = json.loads(line)
         if "error" in event:
@@ -68,6 +70,16 @@ def _pull(reference: str) -> str:
         if event.get("status", "").startswith("Digest: "):
             digest = event["status"].removeprefix("Digest: ")
     return digest
+
+
+def _pull_patiently(reference: str) -> None:
+    """The image is known to exist, and in a later turn a failed pull takes the whole roll back."""
+    for _ in range(2):
+        with suppress(DockerError, OSError):
+            _pull(reference)
+            return
+        time.sleep(5)
+    _pull(reference)
 
 
 def resolve(service: Service) -> str:
@@ -80,8 +92,8 @@ def resolve(service: Service) -> str:
         if not digest:
             digest = (_pull(image) if service.may_run_here else "") or registry_digest(image)
         reference = f"{image.partition('@')[0]}@{digest}"
-        if service.may_run_here and not docker.inspect(f"/images/{_without_tag(reference)}/json"):
-            _pull(reference)
+        if service.may_run_here and not docker.inspect(f"/images/{without_tag(reference)}/json"):
+            _pull_patiently(reference)
     except (DockerError, OSError) as error:
         raise RetryLater(f"{service.stack}: the image {image} cannot be pulled: {error}") from error
     if not recorded:
@@ -115,6 +127,6 @@ def _remove(image: str, digest: str, wanted_digests: set[str | None]) -> bool:
     # Removing a repository's last tag removes its digests too, and with them an image that another tag was pinned to.
     if digest in wanted_digests:
         return False
-    names = [image.partition("@")[0], _without_tag(f"{image.partition('@')[0]}@{digest}")]
+    names = [image.partition("@")[0], without_tag(f"{image.partition('@')[0]}@{digest}")]
     results = [docker.remove_unused(f"/images/{name}") for name in names[1 if "@" in image else 0 :]]
     return all(results)

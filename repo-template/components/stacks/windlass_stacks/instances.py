@@ -48,12 +48,15 @@ def await_peer(service: Service) -> int:
 def replace(service: Service, spec: Json, existing: Json | None) -> None:
     """After a failure the port stays closed, so that no visitor reaches the broken instance before the rollback."""
     others = await_peer(service)
-    ports = [port["published"] for port in service.compose["ports"] if port["protocol"] == "tcp"]
-    drain.drain(containers(service), ports)
+    drain.drain(containers(service), service.tcp_ports)
     services.apply(spec, existing)
-    probe = (lambda: health.problem(service, while_drained=True)) if health.sites_of(service) else None
-    services.await_healthy(service, spec["Name"], existing is None, probe)
-    drain.refuse_connections([])
+    verify(service, spec["Name"], existing is None)
     if others == 1 and existing:
         # The only other instance may be next: the edges must see this one first.
         time.sleep(node()["vars"]["notice"])
+
+
+def verify(service: Service, name: str, is_new: bool) -> None:
+    probe = (lambda: health.problem(service, while_drained=True)) if health.sites_of(service) else None
+    services.await_healthy(service, name, is_new, probe)
+    drain.reopen(service.tcp_ports)

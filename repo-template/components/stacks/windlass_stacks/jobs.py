@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from . import docker, records, services
 from .definitions import Service, node
 from .docker import DockerError, Json
-from .errors import RetryLater, StepError
+from .errors import StepError
 from .spec import DIGEST, on_node
 
 # Labels of a scheduled job's service: the minute of its last start, and how that run ended.
@@ -58,16 +58,6 @@ def run_once(service: Service, spec: Json) -> None:
         raise error
 
 
-def schedule(service: Service, spec: Json, is_rollback: bool) -> None:
-    """The service waits with no replica, so every node's timer starts the current version."""
-    existing = services.deployed(spec["Name"])
-    if services.is_current(existing, spec):
-        return
-    if existing and is_running(existing) and not is_rollback:
-        raise RetryLater(f"{service} is running, and is updated when it has finished")
-    services.apply(spec, existing)
-
-
 def _update(existing: Json, replicas: int, labels: dict[str, str]) -> None:
     spec = existing["Spec"]
     spec["Mode"]["Replicated"]["Replicas"] = replicas
@@ -77,7 +67,10 @@ def _update(existing: Json, replicas: int, labels: dict[str, str]) -> None:
 
 
 def trigger(service: Service, by_timer: bool) -> None:
-    """All nodes' timers call this. Swarm accepts one update of a version, so exactly one of them starts the job."""
+    """All nodes' timers call this. Swarm accepts one update of a version, so exactly one of them starts the job.
+
+    Between runs the service has no replica. It is the current version even where the node has missed a roll.
+    """
     name = service.swarm_name("")
     slot = str(round(time.time() / 60)) if by_timer else f"manual-{time.time_ns()}"
     while True:

@@ -45,6 +45,10 @@ def put(kind: str, key: str, value: str, stack: str = "") -> None:
         docker.call("POST", f"/configs/{found['ID']}/update", version, found["Spec"] | {"Labels": labels})
 
 
+def drop(kind: str, key: str) -> None:
+    docker.remove_unused(f"/configs/{name_of(kind, key)}")
+
+
 def newest_first(kind: str) -> list[Json]:
     return sorted(docker.find("configs", label=f"{KIND}={kind}"), key=lambda config: config["CreatedAt"], reverse=True)
 

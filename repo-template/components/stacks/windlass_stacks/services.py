@@ -9,7 +9,7 @@ from . import docker, images
 from .definitions import Service, node
 from .docker import DockerError, Json
 from .errors import StepError
-from .spec import DIGEST, NODE
+from .spec import DIGEST, NODE, SECOND, STACK, data_marker
 
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
 POLL = 0.2
@@ -18,6 +18,8 @@ SETTLE = 3
 # After so many crashes an update has failed. A new service may crash until the deadline, while what it needs starts.
 CRASHES = 2
 LOG_LINES = 15
+# Seconds. After about a minute Swarm starts the new container although the old one is still stopping.
+SWARM_WAITS = 50
 
 
 def deployed(name: str) -> Json | None:
@@ -43,6 +45,28 @@ def apply(spec: Json, existing: Json | None) -> None:
     if not existing:
         docker.call("POST", "/services/create", body=spec, login=login)
         return
+    grace = existing["Spec"]["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0) / SECOND
+    if grace > SWARM_WAITS and spec["Mode"] == {"Replicated": {"Replicas": 1}}:
+        stop(existing)
+    _update(existing, spec, login)
+
+
+def stop(existing: Json) -> None:
+    """Scales it to zero, and waits until its containers have ended, on whichever node."""
+    if "Replicated" not in existing["Spec"]["Mode"]:
+        return
+    grace = existing["Spec"]["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0) / SECOND
+    deadline = time.monotonic() + grace + 30
+    _update(existing, existing["Spec"] | {"Mode": {"Replicated": {"Replicas": 0}}}, "")
+    ready = ready_nodes()
+    while time.monotonic() < deadline:
+        found = docker.find("tasks", service=existing["ID"])
+        if not any(task["Status"]["State"] in ("starting", "running") and task.get("NodeID") in ready for task in found):
+            return
+        time.sleep(POLL)
+
+
+def _update(existing: Json, spec: Json, login: str) -> None:
     for attempts_left in reversed(range(5)):
         fresh = docker.call("GET", f"/services/{existing['ID']}")
         task = spec["TaskTemplate"] | {"ForceUpdate": fresh["Spec"]["TaskTemplate"].get("ForceUpdate", 0) + 1}
@@ -63,12 +87,10 @@ def apply(spec: Json, existing: Json | None) -> None:
 
 
 def remove(existing: Json) -> None:
-    """Waits for its containers on this node, which hold ports and volumes."""
     print(f"removing {existing['Spec']['Name']}", flush=True)
+    # Swarm does not report when the containers of a removed service have released their ports and volumes.
+    stop(existing)
     docker.remove_unused(f"/services/{existing['ID']}")
-    deadline = time.monotonic() + node()["vars"]["deadline"]
-    while docker.find("containers/json", label=f"com.docker.swarm.service.id={existing['ID']}") and time.monotonic() < deadline:
-        time.sleep(POLL)
 
 
 def tasks(existing: Json) -> list[Json]:
@@ -96,6 +118,9 @@ def wanted(service: Service, existing: Json) -> int:
 
 def describe(task: Json) -> str:
     status = task["Status"]
+    if data_marker("") in status.get("Err", ""):
+        stack = task["Spec"]["ContainerSpec"]["Labels"][STACK]
+        return f"does not start on a new machine. Restore its volumes, then run `windlass run stacks moved {stack}`"
     code = status.get("ContainerStatus", {}).get("ExitCode", 0)
     if status["State"] == "complete" or (
         status["State"] == "failed" and "non-zero exit" in status.get("Err", "") and "unhealthy" not in status["Err"]
@@ -119,12 +144,19 @@ def failure(service: Service, task: Json | None, reason: str) -> StepError:
     return StepError(service.mask(f"{service} {reason}") + (f": {lines[-1].strip()}" if lines else ""), lines)
 
 
+def _first_check(existing: Json) -> float:
+    """Seconds that Docker may take before it first counts a health check."""
+    container = existing["Spec"]["TaskTemplate"]["ContainerSpec"]
+    image = docker.inspect(f"/images/{images.without_tag(container['Image'])}/json") or {}
+    checks = [container.get("Healthcheck") or {}, (image.get("Config") or {}).get("Healthcheck") or {}]
+    return float(sum(checks[0].get(key) or checks[1].get(key, 0) for key in ("Interval", "StartPeriod")) / SECOND)
+
+
 def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[], str | None] | None = None) -> None:
     """`probe` returns what is wrong with the instance."""
     existing = docker.call("GET", f"/services/{name}")
     count = wanted(service, existing)
-    check = service.compose.get("healthcheck", {})
-    patience = (node()["vars"]["deadline"] + check.get("start_period", 0) / 1000) * max(count, 1)
+    patience = (node()["vars"]["deadline"] + _first_check(existing)) * max(count, 1)
     deadline = time.monotonic() + patience
     stable: tuple[list[str], float] = ([], 0)
     ended: dict[str, Json] = {}

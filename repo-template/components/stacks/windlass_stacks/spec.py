@@ -1,6 +1,8 @@
 """Translates a service into Swarm's specification, and creates the networks and files that it refers to."""
 
 import base64
+import copy
+import hashlib
 import json
 import re
 import subprocess
@@ -12,6 +14,7 @@ from .docker import Json
 from .errors import StepError
 
 STACK, SERVICE, NODE, DIGEST = "windlass.stack", "windlass.service", "windlass.node", "windlass.digest"
+KIND = "windlass.kind"
 # Makes `docker stack ls` and Portainer group the services.
 NAMESPACE = "com.docker.stack.namespace"
 MILLISECOND = 1_000_000
@@ -51,7 +54,7 @@ def build(service: Service, image: str, node_name: str) -> Json:
     ]
     spec: Json = {
         "Name": service.swarm_name(node_name),
-        "Labels": labels | ({NODE: node_name} if service.is_bound else {}),
+        "Labels": labels | {KIND: service.kind} | ({NODE: node_name} if service.is_bound else {}),
         "TaskTemplate": task,
         "Mode": _mode(service),
         # Virtual IPs need IPVS, which the kernels of some VPSs lack.
@@ -60,8 +63,26 @@ def build(service: Service, image: str, node_name: str) -> Json:
     }
     if spec["Mode"].get("Replicated", {}).get("Replicas", 2) > 1:
         spec["UpdateConfig"]["Delay"] = 3 * SECOND
-    spec["Labels"][DIGEST] = records.digest(spec)
+    spec["Labels"][DIGEST] = _digest(service, spec)
     return spec
+
+
+def _digest(service: Service, spec: Json) -> str:
+    """Without what changes while the definition stays, which would run a finished job again."""
+    spec = copy.deepcopy(spec)
+    container = spec["TaskTemplate"]["ContainerSpec"]
+    for kind in ("Config", "Secret"):
+        for file in container.get(f"{kind}s", []):
+            del file[f"{kind}ID"]
+    if service.kind == "job":
+        del spec["TaskTemplate"]["Placement"]
+        container["Env"] = [entry for entry in container["Env"] if not entry.startswith("WINDLASS_NODE=")]
+    return records.digest(spec)
+
+
+def data_marker(stack: str) -> str:
+    """A folder that exists on the machine that has the stack's data. Swarm starts no task whose bind mount is missing."""
+    return f"/var/lib/windlass-stacks/data-is-here/{stack}"
 
 
 def uses_host_network(service: Service) -> bool:
@@ -120,6 +141,9 @@ def _container(service: Service, image: str, labels: dict[str, str], node_name: 
         container["Healthcheck"] = {"Test": ["NONE"]}
     elif "healthcheck" in compose:
         container["Healthcheck"] = _healthcheck(service, compose["healthcheck"])
+    if service.local_data:
+        marker = {"Type": "bind", "Source": data_marker(service.stack), "Target": "/.windlass", "ReadOnly": True}
+        container["Mounts"].append(marker)
     _add_files(service, container)
     return container
 
@@ -171,6 +195,9 @@ def _mount(mount: Json) -> Json:
         source = "shared." + source.replace("/", ".")
     elif mount["options"] or "driver" in mount:
         options["DriverConfig"] = {"Name": mount.get("driver", "local"), "Options": mount["options"]}
+        if source and mount["options"] and mount.get("driver", "local") == "local":
+            # Docker would keep the options of an existing volume, such as the address of a former NFS server.
+            source += "." + hashlib.sha256(json.dumps(mount["options"], sort_keys=True).encode()).hexdigest()[:8]
     return result | {"Type": "volume", "Source": source, "VolumeOptions": options}
 
 

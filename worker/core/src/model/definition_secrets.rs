@@ -1,14 +1,6 @@
 //! The secrets that definitions of the repository's own kinds name.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use serde_json::Value;
-
-use super::Defined;
-use super::names::Label;
-use crate::encrypted_secrets;
 use crate::finding::Location;
-use crate::snapshot::Snapshot;
 
 /// What `windlass secret make` makes for a definition.
 #[doc(hidden)]
@@ -39,26 +31,4 @@ impl NamedSecret {
                 .is_some_and(|key| wanted == "*" || wanted == key)
         })
     }
-}
-
-impl Defined<Value> {
-    /// Components with `secrets: [KIND.FIELD]` or `[KIND.*]` then see it.
-    pub(crate) fn name_secret(&mut self, secret: NamedSecret) {
-        self.secrets.push(secret);
-    }
-}
-
-/// The secrets that the repository has encrypted, and those that these definitions name. Files in
-/// the worker's directory of secrets are not known here.
-pub(crate) fn known_secrets(
-    snapshot: &Snapshot,
-    kinds: &BTreeMap<Label, BTreeMap<Label, Defined<Value>>>,
-) -> BTreeSet<String> {
-    let stored = encrypted_secrets::all(snapshot).map(|secret| secret.name);
-    let definitions = kinds.values().flat_map(BTreeMap::values);
-    let named = definitions.flat_map(|definition| &definition.secrets);
-    stored
-        .chain(named.map(|secret| secret.name.as_str()))
-        .map(str::to_owned)
-        .collect()
 }

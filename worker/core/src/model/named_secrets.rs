@@ -1,10 +1,15 @@
 //! The secrets that definitions name. A component sees them if its `secrets` lists their key.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::Model;
-use super::definition_secrets::SecretRecipe;
+use serde_json::Value;
+
+use super::definition_secrets::{NamedSecret, SecretRecipe};
+use super::names::Label;
+use super::{Defined, Model};
+use crate::encrypted_secrets;
 use crate::finding::Location;
+use crate::snapshot::Snapshot;
 use crate::yaml::At;
 
 /// The keys of definitions that name a secret, as components list them.
@@ -60,4 +65,26 @@ impl Model {
         }
         recipes
     }
+}
+
+impl Defined<Value> {
+    /// Components with `secrets: [KIND.FIELD]` or `[KIND.*]` then see it.
+    pub(crate) fn name_secret(&mut self, secret: NamedSecret) {
+        self.secrets.push(secret);
+    }
+}
+
+/// The secrets that the repository has encrypted, and those that these definitions name. Files in
+/// the worker's directory of secrets are not known here.
+pub(crate) fn known_secrets(
+    snapshot: &Snapshot,
+    kinds: &BTreeMap<Label, BTreeMap<Label, Defined<Value>>>,
+) -> BTreeSet<String> {
+    let stored = encrypted_secrets::all(snapshot).map(|secret| secret.name);
+    let definitions = kinds.values().flat_map(BTreeMap::values);
+    let named = definitions.flat_map(|definition| &definition.secrets);
+    stored
+        .chain(named.map(|secret| secret.name.as_str()))
+        .map(str::to_owned)
+        .collect()
 }

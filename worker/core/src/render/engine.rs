@@ -9,7 +9,7 @@ use std::sync::Arc;
 use tera::{Context, ErrorKind, Tera};
 
 use super::values::Named;
-use super::{filters, gate_texts, inline_templates, offered_lists, tasks};
+use super::{filters, gate_texts, inline_templates, offered_lists};
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::finding::{Finding, Findings, Location};
@@ -122,7 +122,7 @@ impl Engine {
             let list = folder.clause(each, clause);
             engine.gather_text(folder, name, &list, Some(LIST), &mut sources);
         }
-        for (name, at, condition) in tasks::texts(folder) {
+        for (name, at, condition) in inline_templates::task_texts(folder) {
             engine.gather_text(
                 folder,
                 name,

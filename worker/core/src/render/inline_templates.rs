@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::component::Folder;
 use crate::component::actions::Action;
 use crate::component::format::{Component, FileEntry};
 use crate::component::offers::{Offers, PORTS};
@@ -12,6 +13,30 @@ use crate::yaml::At;
 
 /// Name, text, and whether it is a condition rather than a text.
 type Entry<'a> = (String, &'a At<String>, bool);
+
+/// The templates of tasks and of applications' names, in the form of `texts`.
+pub(super) fn task_texts(folder: &Folder) -> Vec<Entry<'_>> {
+    let mut texts = Vec::new();
+    for (name, entry) in &folder.tasks.entries {
+        let keys = [
+            ("run", Some(&entry.run)),
+            ("when", entry.when.as_ref()),
+            ("confirm", entry.confirm.as_ref()),
+            ("at", entry.at.as_ref()),
+        ];
+        for (key, text) in keys {
+            texts.extend(text.map(|text| (task_template(name, key), text, key == "when")));
+        }
+    }
+    for (index, name) in &folder.tasks.applications {
+        texts.push((format!("watch[{index}].application"), name, false));
+    }
+    texts
+}
+
+pub(super) fn task_template(task: &str, key: &str) -> String {
+    format!("tasks[{task}].{key}")
+}
 
 pub(super) fn texts(component: &Component) -> Vec<Entry<'_>> {
     let mut all = Vec::new();

@@ -3,6 +3,7 @@
 use tera::Context;
 
 use super::engine::Engine;
+use super::inline_templates::task_template;
 use super::scripts;
 use crate::codes::components::BAD_TASK;
 use crate::component::Folder;
@@ -10,36 +11,11 @@ use crate::component::tasks::TaskEntry;
 use crate::finding::{Finding, Findings};
 use crate::ids::ComponentName;
 use crate::release::{ReleaseComponent, ReleaseTask, TASKS_COMPONENT};
-use crate::yaml::At;
 
 pub(super) struct RenderedTask<'a> {
     pub(super) folder: &'a Folder,
     pub(super) entry: &'a TaskEntry,
     pub(super) task: ReleaseTask,
-}
-
-/// The templates of tasks and of applications' names, in the form of `inline_templates::texts`.
-pub(super) fn texts(folder: &Folder) -> Vec<(String, &At<String>, bool)> {
-    let mut texts = Vec::new();
-    for (name, entry) in &folder.tasks.entries {
-        let keys = [
-            ("run", Some(&entry.run)),
-            ("when", entry.when.as_ref()),
-            ("confirm", entry.confirm.as_ref()),
-            ("at", entry.at.as_ref()),
-        ];
-        for (key, text) in keys {
-            texts.extend(text.map(|text| (template(name, key), text, key == "when")));
-        }
-    }
-    for (index, name) in &folder.tasks.applications {
-        texts.push((format!("watch[{index}].application"), name, false));
-    }
-    texts
-}
-
-fn template(task: &str, key: &str) -> String {
-    format!("tasks[{task}].{key}")
 }
 
 pub(super) fn of_component<'a>(
@@ -48,10 +24,10 @@ pub(super) fn of_component<'a>(
     context: &Context,
 ) -> Result<Vec<RenderedTask<'a>>, Findings> {
     let render = |name: &String, entry: &'a TaskEntry| -> Result<_, Finding> {
-        if !engine.holds(&template(name, "when"), context)? {
+        if !engine.holds(&task_template(name, "when"), context)? {
             return Ok(None);
         }
-        let text = |key| engine.render(&template(name, key), context);
+        let text = |key| engine.render(&task_template(name, key), context);
         let at = entry.at.as_ref();
         let at = at.map(|at| calendar(&text("at")?).map_err(|it| it.at(folder.place(at))));
         let confirm = entry.confirm.as_ref().map(|_| text("confirm"));

@@ -7,7 +7,7 @@ use anyhow::{Context as _, bail};
 use windlass_core::ids::ClusterName;
 use windlass_core::report::message::{Step, Text};
 
-use super::remarks::Remarks;
+use super::remarks::SetupRemarks;
 use crate::config::{Config, ForgeConfig};
 use crate::daemon::pull_requests::client;
 use crate::forge::ForgeClient;
@@ -103,8 +103,8 @@ pub(super) async fn check_webhooks(
     config: &Config,
     (cluster, forge): (&ClusterName, &ForgeConfig),
     client: &ForgeClient,
-) -> Remarks {
-    let mut remarks = Remarks::default();
+) -> SetupRemarks {
+    let mut remarks = SetupRemarks::default();
     let hooks = match client.hooks().await {
         Ok(hooks) => hooks,
         // Here the worker needs the same right for more, and the checks before have reported it.
@@ -146,7 +146,7 @@ pub(super) async fn check_webhooks(
     remarks
 }
 
-fn without_hook(remarks: &mut Remarks, command: String) {
+fn without_hook(remarks: &mut SetupRemarks, command: String) {
     let words = "There is no webhook: pushes and comments are found by polling alone.";
     remarks.about.push(words.into());
     let make = "Make one, with the address at which the forge reaches the worker:";
@@ -194,7 +194,7 @@ async fn test_delivery(
     forge: &ForgeConfig,
     client: &ForgeClient,
     hook: &Webhook,
-    remarks: &mut Remarks,
+    remarks: &mut SetupRemarks,
 ) {
     let mark = forge_webhooks::mark(forge.kind, &config.state);
     let before = std::fs::read(&mark).ok();

@@ -5,7 +5,7 @@ use windlass_core::report::message::{Step, Text};
 use crate::ports::forge::ForgeError;
 
 #[derive(Debug, Default)]
-pub(super) struct Remarks {
+pub(super) struct SetupRemarks {
     /// What a person must correct.
     pub(super) wrong: Vec<Step>,
     /// Whole sentences that are good to know.
@@ -14,7 +14,7 @@ pub(super) struct Remarks {
     pub(super) options: Vec<Step>,
 }
 
-impl Remarks {
+impl SetupRemarks {
     /// A question that the forge did not answer.
     pub(super) fn failed(&mut self, what: &str, error: &ForgeError) {
         let why = Text::told(&error.to_string());

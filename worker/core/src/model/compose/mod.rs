@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::definition_secrets::{NamedSecret, SecretRecipe, known_secrets};
+use super::definition_secrets::{NamedSecret, SecretRecipe};
 use super::files::{brought_folders, brought_kinds};
+use super::named_secrets::known_secrets;
 use super::names::Label;
 use super::{Defined, Model};
 use crate::codes::definitions as codes;
