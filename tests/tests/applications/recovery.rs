@@ -92,7 +92,7 @@ fn add_wordpress(platform: &Platform) -> Result<String> {
     })?;
     let installer = "/wp-admin/install.php?step=2";
     let page = platform.fetch("vps1", "blog", installer, &["--data", INSTALL])?;
-    ensure!(page.contains("WordPress has been installed"), "{page}");
+    ensure!(page.contains("<h1>Success!</h1>"), "{page}");
     let answer = platform.fetch("vps2", "blog", "/xmlrpc.php", &["--data", UPLOAD])?;
     let (_, url) = answer
         .split_once("https://blog.example.org/wp-content")

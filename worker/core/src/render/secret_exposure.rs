@@ -2,7 +2,7 @@
 //! marked as secret.
 
 use super::engine::Engine;
-use super::{inline_templates, tasks};
+use super::inline_templates;
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::finding::{Finding, Findings};
@@ -25,7 +25,10 @@ pub(super) fn exposed(folder: &Folder, engine: &Engine) -> Findings {
         }
     }
     let texts = inline_templates::texts(&folder.definition);
-    for (name, at, _) in texts.into_iter().chain(tasks::texts(folder)) {
+    for (name, at, _) in texts
+        .into_iter()
+        .chain(inline_templates::task_texts(folder))
+    {
         let is_fetch = [".url", ".sha256", ".inside"];
         let is_fetch = is_fetch.iter().any(|key| name.ends_with(key));
         let is_file = name.starts_with("files[") && !is_fetch;
