@@ -32,6 +32,12 @@ start_client() {
     systemctl restart windlass-gluster-repair
 }
 
+# glusterd silently leaves a peer out of a change until it has finished its handshake with that peer.
+peers_are_ready() {
+    ready=$(gluster peer status | grep -c 'Peer in Cluster (Connected)') || true
+    [ "$(count)" -gt 0 ] && [ "$ready" -ge "$(bricks | grep -cvxF "$1")" ]
+}
+
 set_options() {
     while read -r name value; do
         # A volume of one brick has no options for replication.
@@ -119,6 +125,8 @@ add_brick() {
 
 join() {
     mkdir -p "$brick"
+    # A peer that missed the new brick would write past it. One that is down catches up when it returns.
+    retry 90 peers_are_ready "$1" || echo "going on without the peers that are not connected"
     retry 120 add_brick "$1"
     set_options
     start_client
