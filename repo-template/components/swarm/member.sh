@@ -96,7 +96,11 @@ others() {
 }
 
 # A manager can be removed only once it has left raft, which follows its demotion after a moment.
-drop_node() { docker node demote "$1" >/dev/null && docker node rm --force "$1" >/dev/null; }
+# After --force-new-cluster it has left already, and the demotion fails.
+drop_node() {
+    docker node demote "$1" >/dev/null || true
+    docker node rm --force "$1" >/dev/null
+}
 
 # drop_nodes [ADDRESS]: removes the other nodes, or those with this address.
 drop_nodes() {
