@@ -130,8 +130,8 @@ join() {
     retry 120 add_brick "$1"
     set_options
     start_client
-    # Healing goes on in the background. Until it ends, reads come from the other bricks.
-    volume heal shared >/dev/null 2>&1 || true
+    # Until the brick is filled, reads come from the others.
+    retry 180 is_healed || echo "healing goes on in the background"
 }
 
 # Whether the brick at $1 is offline, or has nothing that the others lack.

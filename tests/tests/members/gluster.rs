@@ -4,7 +4,9 @@ use anyhow::{Result, ensure};
 use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::Lab;
 
-use super::fixture::{THREE, add, bare, connect, give, private, roll, runs, stack_lab, take};
+use super::fixture::{
+    THREE, add, bare, connect, give, private, roll, runs, stack_lab, status_says, take,
+};
 use super::lifecycle::{self, Setting, System};
 use super::swarm::{IMAGE, eventually};
 
@@ -106,8 +108,7 @@ fn crashes_are_repaired_and_a_minority_writes_nothing() -> Result<()> {
     ensure!(written.is_err(), "one brick of three accepted a write");
     vps1.restart()?;
     eventually(vps1, "systemctl is-active docker")?;
-    let status = cluster.says(&["status"])?;
-    status.names(&["all bricks are online", "/srv/shared is mounted"]);
+    status_says(&cluster, "all bricks are online")?.names(&["/srv/shared is mounted"]);
     lab.node("vps2").start()?;
     eventually(vps1, "echo 3 >/srv/shared/files/second")
 }
