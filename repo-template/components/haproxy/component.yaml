@@ -1,7 +1,8 @@
 name: haproxy
 description: The edge. Takes HTTP and HTTPS for every site, sends it to a healthy instance, and forwards TCP ports.
 on: { role: edge }
-after: [base, firewall, hello]
+after: [base, firewall]
+wants: [hello]
 
 vars:
   listen: ["*"]

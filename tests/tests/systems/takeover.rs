@@ -144,8 +144,6 @@ fn machines_made_by_hand_come_under_windlass_and_back_out() -> Result<()> {
     set_up_by_hand(&lab, &cluster)?;
     // The applications remain the owner's.
     cluster.git(&["rm", "--quiet", "-r", "components/hello"])?;
-    let after = ["after: [base, firewall, hello]", "after: [base, firewall]"];
-    cluster.replace("components/haproxy/component.yaml", after[0], after[1])?;
     cluster.commit("The application is not ours")?;
     let soon = Duration::from_secs(30);
     wait_until(soon, || {

@@ -36,7 +36,7 @@ def _parser() -> argparse.ArgumentParser:
 @contextmanager
 def _exclusive() -> Iterator[None]:
     """A roll and a restart would open each other's ports."""
-    with open("/run/windlass-stacks.lock", "w") as lock:
+    with open("/run/lock/windlass-stacks", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 
