@@ -30,7 +30,7 @@ tasks:
   wipe: { confirm: "Wipes {{ node.name }}.", run: touch /run/wiped }
   follow: { run: 'echo following >&2; sleep 987 | cat' }
   slow: { timeout: 1s, run: sleep 60 }
-  shell: { terminal: true, run: 'tty; exit 4' }
+  shell: { terminal: true, run: 'tty || true; exit 4' }
 "#;
 const SCHEDULED: &str = r#"name: toy
 on: all
