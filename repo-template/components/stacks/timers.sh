@@ -9,6 +9,7 @@ for link in "$units"/timers.target.wants/windlass-job-*.timer; do
     fi
 done
 systemctl daemon-reload
+systemctl reset-failed 'windlass-job-*'
 for timer in "$units"/windlass-job-*.timer; do
     [ -e "$timer" ] || continue
     systemctl enable --quiet "${timer##*/}"

@@ -12,6 +12,7 @@ from .docker import DockerError
 from .errors import StepError
 from .spec import STACK
 
+LOCK = "/run/windlass-stacks.changing"
 STEPS = {"prepare": deploy.prepare, "switch": deploy.switch, "prune": deploy.prune}
 
 
@@ -36,9 +37,18 @@ def _parser() -> argparse.ArgumentParser:
 @contextmanager
 def _exclusive() -> Iterator[None]:
     """A roll and a restart would open each other's ports."""
-    with open("/run/lock/windlass-stacks", "w") as lock:
+    with open(LOCK, "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
+
+
+def _is_changing() -> bool:
+    with open(LOCK, "w") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return True
+        return False
 
 
 def _drain_node() -> None:
@@ -52,7 +62,7 @@ def _drain_node() -> None:
 def _run(arguments: argparse.Namespace) -> int:
     match arguments.verb:
         case "status":
-            return queries.status(load(arguments.stack), arguments.local)
+            return queries.status(load(arguments.stack), arguments.local, _is_changing())
         case "logs":
             queries.logs(load(arguments.stack), arguments.service, max(arguments.tail, 1), arguments.follow)
         case "exec":

@@ -5,6 +5,7 @@ import json
 import socket
 import struct
 from collections.abc import Iterator, Mapping
+from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
@@ -12,6 +13,7 @@ from .errors import StepError
 
 Json = dict[str, Any]
 SOCKET = "/run/docker.sock"
+PID_FILE = Path("/run/docker.pid")
 
 
 class DockerError(StepError):
@@ -24,6 +26,9 @@ class DockerError(StepError):
 
 class _Connection(http.client.HTTPConnection):
     def connect(self) -> None:
+        # The socket belongs to systemd, which would start a stopped Docker, or keep us waiting for one that has crashed.
+        if not PID_FILE.exists() or not Path("/proc", PID_FILE.read_text().strip() or "0").exists():
+            raise ConnectionRefusedError("it is not running")
         self.sock = socket.socket(socket.AF_UNIX)
         self.sock.settimeout(self.timeout)
         self.sock.connect(SOCKET)

@@ -13,7 +13,7 @@ from .errors import RetryLater, StepError
 from .spec import SERVICE, STACK
 
 
-def status(stack: Stack, only_local: bool) -> int:
+def status(stack: Stack, only_local: bool, is_changing: bool) -> int:
     """Prints the version that runs on this node, and what is wrong."""
     local = [service for service in stack.services if service.may_run_here and (service.is_bound or not only_local)]
     main = sorted(local, key=lambda service: ("published", "internal", "scheduled", "job").index(service.kind))[:1]
@@ -21,6 +21,10 @@ def status(stack: Stack, only_local: bool) -> int:
     try:
         for service in main:
             version = _version(service)
+        # A drained instance is no incident, and the step that drains it judges the result.
+        if is_changing and not only_local:
+            print(f"{version} (updating)")
+            return 0
         problems = [f"{service.name} {problem}" for service in local if (problem := _problem(service))]
     except DockerError as error:
         problems = [str(error)]
