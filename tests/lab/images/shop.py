@@ -70,4 +70,7 @@ elif VERSION == "crash":
     sys.exit(f"cannot parse {os.environ.get('DATABASE_URL')}")
 else:
     print(f"shop {VERSION} listens", flush=True)
-    ThreadingHTTPServer(("", 8000), Shop).serve_forever()
+    server = ThreadingHTTPServer(("", 8000), Shop)
+    # HAProxy ends each health check with a reset.
+    server.handle_error = lambda *_: None
+    server.serve_forever()

@@ -72,6 +72,7 @@ fn one_node_runs_a_stack_with_files_secrets_and_a_job() -> Result<()> {
     platform.serves("2")?;
     a_rollback_needs_no_registry(&platform)?;
     a_lost_swarm_is_deployed_again(&platform)?;
+    a_new_machine_does_not_start_on_empty_volumes(&platform)?;
 
     for path in ["stacks/shop", "sites"] {
         std::fs::remove_dir_all(cluster.checkout().join(path))?;
@@ -111,4 +112,20 @@ fn a_lost_swarm_is_deployed_again(platform: &Platform) -> Result<()> {
     platform.serves("1")?;
     ensure!(swarm()? != before, "{before}");
     Ok(())
+}
+
+fn a_new_machine_does_not_start_on_empty_volumes(platform: &Platform) -> Result<()> {
+    let task = |name: &str, more: &[&str]| {
+        let words = [&["run", "stacks", name, "shop"], more, &["--yes"]].concat();
+        platform.cluster.says(&words)
+    };
+    task("stop", &["web"])?.ended(0);
+    platform
+        .home()
+        .sh("rm -r /var/lib/windlass-stacks/data-is-here")?;
+    let refused = task("restart", &["web"])?.ended(1);
+    refused.names(&["does not start on a new machine"]);
+    task("moved", &[])?.ended(0);
+    task("restart", &["web"])?.ended(0);
+    platform.serves("1")
 }

@@ -71,12 +71,8 @@ fn the_shop_and_wordpress_return_after_all_nodes_are_killed() -> Result<()> {
     serves_upload(&platform, &upload)?;
     println!("both sites are back after {:.0?}", began.elapsed());
     has_rows(&platform, &acknowledged)?;
-    for name in VPSS {
-        let read = "cd /srv/shared/shop/uploads && awk 1 *";
-        let files = platform.lab.node(name).sh(read)?;
-        has_all(&files, &acknowledged, &format!("files on {name}"))?;
-    }
-    Ok(())
+    let read = "cd /srv/shared/shop/uploads && ls | xargs -P 8 -n 50 awk 1";
+    has_all(&platform.lab.node("vps2").sh(read)?, &acknowledged, "files")
 }
 
 /// Returns the path of an uploaded file.

@@ -98,7 +98,9 @@ pub(crate) fn role_hints(
     for node in model.nodes.values() {
         for role in &node.roles {
             if let Some(names) = by_role.get(role.as_str()) {
-                let names = names.join(" ");
+                // The others that select the role only build on the component of that name.
+                let namesake = names.iter().find(|name| **name == role.as_str());
+                let names = namesake.map_or_else(|| names.join(" "), ToString::to_string);
                 let hint = format!("run `windlass component add {names}`, or remove the role");
                 hints.insert(node.place(role), hint);
             }

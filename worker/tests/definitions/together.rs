@@ -220,3 +220,40 @@ fn a_port_without_authentication_is_published_only_to_some() {
         ""
     );
 }
+
+/// The files that the page on applications has its reader write.
+fn documented_shop() -> Repository {
+    let page = fs::read_to_string(root().join("docs/applications.md")).unwrap();
+    let mut repository = with_roles(
+        with_networks(Repository::starter()),
+        "wireguard, galera, swarm",
+    );
+    for block in page.split("```yaml ").skip(1) {
+        let (path, rest) = block.split_once('\n').unwrap();
+        let (text, _) = rest.split_once("```").unwrap();
+        let indent = text.len() - text.trim_start().len();
+        let lines = text
+            .lines()
+            .map(|line| format!("{}\n", line.get(indent..).unwrap_or("")));
+        // The starter has no authority to order from.
+        let text = lines.collect::<String>().replace("tls: true\n", "");
+        repository = repository.with(&[(path, &text)]);
+    }
+    repository
+}
+
+#[test]
+fn the_documented_application_renders_and_its_mistakes_are_named() {
+    let shop = documented_shop();
+    assert_eq!(errors(shop.render().1), "");
+    let web = shop.file("vps2", "/etc/windlass/stacks/shop/services/web.json");
+    assert!(web.contains("mysql://shop:${shop_db}@db/shop"), "{web}");
+    let edge = shop.file("vps2", "/etc/haproxy/haproxy.cfg");
+    assert!(edge.contains("server vps2 127.0.0.1:9001 check"), "{edge}");
+
+    let late = documented_shop().edited("nodes/vps1.yaml", "galera, ", "");
+    let refused = errors(late.render().1);
+    let is_named =
+        refused.contains("stacks/shop/compose.yaml") && refused.contains("before vps1 uses it");
+    assert!(is_named, "{refused}");
+}
