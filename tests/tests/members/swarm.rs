@@ -223,15 +223,15 @@ fn recovery_from_a_lost_quorum() -> Result<()> {
     let chosen = cluster.says(&BOOTSTRAP)?.ended(0);
     chosen.names(&["begun again on vps1"]);
 
-    // One returns with its old data, the other as an empty machine.
-    lab.node("vps2").start()?;
     let old_key = lab.node("vps3").host_key().to_owned();
     lab.reinstall("vps3")?;
     cluster.replace("nodes/vps3.yaml", &old_key, lab.node("vps3").host_key())?;
-    cluster.commit("Replace vps3")?;
-    cluster.push()?;
-    let worker = cluster.worker()?;
-    status_says(&cluster, ALL_IN).with_context(|| worker.log_tail(30))?;
+    roll(&cluster, "Replace vps3")?.names(&["vps3 joined"]);
+
+    // No second node witnessed the first command, so a node that returns with its data needs it again.
+    lab.node("vps2").start()?;
+    status_says(&cluster, "vps2: out")?;
+    cluster.says(&BOOTSTRAP)?.ended(0).names(&[ALL_IN]);
     lab.node("vps3").sh("docker config inspect kept")?;
     expect_three_nodes(lab.node("vps2"))
 }
