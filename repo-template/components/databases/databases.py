@@ -161,9 +161,7 @@ def read_server() -> Server:
     schemas = select("schema_name, default_character_set_name, default_collation_name", "information_schema.schemata")
     accounts = select("CONVERT(user USING utf8mb4), HEX(priv)", "mysql.global_priv WHERE host = '%'")
     privileges = defaultdict(set)
-    for grantee, database, privilege in select(
-        "grantee, table_schema, privilege_type", "information_schema.schema_privileges"
-    ):
+    for grantee, database, privilege in select("grantee, table_schema, privilege_type", "information_schema.schema_privileges"):
         privileges[grantee, database].add(privilege)
     has_ledger = bool(select("1", "information_schema.tables WHERE table_schema = 'windlass' AND table_name = 'grants'"))
     return Server(

@@ -56,6 +56,12 @@ offers:
     - { when: vars.network in node.addresses, port: [2377, 7946, 7946/udp, 4789/udp], on: "{{ vars.network }}" }
   # A single node gets a new, empty swarm when this changes. A component that has it in a file then deploys again.
   swarms: [{ address: '{{ node.addresses[vars.network] | default(value="127.0.0.1") }}' }]
+  cautions:
+    - when: members | length == 1
+      path: /etc/windlass/swarm/startup-settings
+      text: Docker restarts on the only node of the swarm, so its containers are down meanwhile
+    - path: /etc/systemd/system/docker.service.d/windlass.conf
+      text: Docker restarts. If the only node of a swarm gets another address, it starts a new swarm, without services that were created manually
 
 # Where the kernel has AppArmor, Docker starts no container without its parser.
 packages: [docker.io, "docker-cli | docker.io", apparmor, curl, iproute2, openssl]
@@ -94,6 +100,7 @@ members:
   join: sh member.sh join
   forget: sh member.sh forget
   settle: 60s
+  # A new swarm is empty, and --force-new-cluster can drop the last change.
   reapply: true
 
 apply:

@@ -151,7 +151,7 @@ fn a_role_that_nothing_uses_gets_a_warning() {
         "warning WL227 nodes/vps3.yaml:1 no component or definition uses the role `galara` | did you mean `galera`?\n"
     );
     let mut missing = database_cluster();
-    for component in ["galera", "databases", "db-proxy"] {
+    for component in ["galera", "databases", "db-proxy", "stacks"] {
         let folder = format!("components/{component}/");
         missing
             .snapshot
