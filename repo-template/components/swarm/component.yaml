@@ -57,7 +57,7 @@ offers:
   # A single node gets a new, empty swarm when this changes. A component that has it in a file then deploys again.
   swarms: [{ address: '{{ node.addresses[vars.network] | default(value="127.0.0.1") }}' }]
   cautions:
-    - when: members | length == 1
+    - when: '[n for n in nodes if "swarm" in n.roles] | length == 1'
       path: /etc/windlass/swarm/startup-settings
       text: Docker restarts on the only node of the swarm, so its containers are down meanwhile
     - path: /etc/systemd/system/docker.service.d/windlass.conf
