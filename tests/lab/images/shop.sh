@@ -8,6 +8,7 @@ tar --create --dereference --exclude='config-3*' /usr/bin/python3 /usr/lib/pytho
     tar --extract --directory "$root"
 mkdir -p "$root/bin" "$root/etc" "$root/tmp"
 cp shop.py "$root"
+echo "root:x:0:0::/:/bin/sh" >"$root/etc/passwd"
 cp /bin/busybox "$root/bin"
 for name in sh cat echo env ls nc sleep wget; do ln -s busybox "$root/bin/$name"; done
 chmod 755 "$root"
