@@ -34,7 +34,7 @@ for generator in cryptsetup debug fstab getty gpt-auto hibernate-resume integrit
     ln -s /dev/null "$root/etc/systemd/system-generators/systemd-$generator-generator"
 done
 # The default withstands quantum computers, and takes a third of what a connection costs.
-printf 'KexAlgorithms curve25519-sha256\n' >"$root/etc/ssh/sshd_config.d/10-lab.conf"
+printf 'KexAlgorithms curve25519-sha256,curve25519-sha256@libssh.org\n' >"$root/etc/ssh/sshd_config.d/10-lab.conf"
 
 # An unprivileged way in, for clusters whose nodes allow no root login.
 chroot "$root" useradd --uid 1000 --create-home --shell /bin/sh admin
