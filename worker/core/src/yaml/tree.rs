@@ -32,6 +32,7 @@ pub(super) struct Placed {
     tree: Tree,
     at: serde_yaml::Location,
     /// Differs from `at` where an alias or `<<` brings it.
+    #[cfg(feature = "json-schema")]
     pub(super) defined: serde_yaml::Location,
 }
 
@@ -92,6 +93,7 @@ impl<'de> Deserialize<'de> for Placed {
         Ok(Self {
             tree: spanned.value,
             at: spanned.referenced,
+            #[cfg(feature = "json-schema")]
             defined: spanned.defined,
         })
     }

@@ -257,3 +257,42 @@ fn variables_that_multiply_are_refused() {
     let nested = format!("user: '{}{}'", "${A:-".repeat(5000), "}".repeat(5000));
     assert_only(&web(&nested), "error WL190", "16 levels");
 }
+
+#[test]
+fn what_is_read_counts_towards_the_limit_though_it_yields_little() {
+    let large = "x".repeat(100_000);
+    for (variable, usage) in [("A", "${A:+b}"), ("A_PASSWORD", "${A_PASSWORD}")] {
+        let repository = web(&format!("environment: {{ B: '{}' }}", usage.repeat(200)))
+            .with(&[("stacks/shop/.env", &format!("{variable}={large}\n"))]);
+        let found = findings(&repository);
+        assert!(found.contains("exceed 8 MiB"), "{variable}: {found}");
+    }
+}
+
+#[test]
+fn a_reset_tag_is_found_wherever_a_value_begins() {
+    for keys in ["user: a, ports: !reset []", "ports: &a !override []"] {
+        assert_only(&web(keys), "error WL182", "`!reset`");
+    }
+    assert_eq!(findings(&web("command: [echo, 'a !reset b']")), "");
+}
+
+#[test]
+fn replicas_do_not_write_to_a_volume_that_follows_a_read_only_one() {
+    let compose = "x-node: vps1\nservices:\n  a: { image: 'a:1', volumes: ['one:/one'] }\n  \
+        b: { image: 'a:1', scale: 2, volumes: ['one:/one:ro', 'two:/two'] }\nvolumes: { one: , two: }\n";
+    assert_only(&shop(compose), "error WL187", "several replicas of `b`");
+}
+
+#[test]
+fn a_secret_that_previews_could_not_hide_is_refused() {
+    let compose =
+        "services:\n  a: { image: 'a:1', secrets: [key] }\nsecrets: { key: { file: key.bin } }\n";
+    let repository = shop(compose).with(&[("stacks/shop/key.bin", "a\0b")]);
+    assert_only(&repository, "error WL186", "is not text");
+    assert_only(
+        &web("labels: { api.token: hunter2 }"),
+        "warning WL191",
+        "looks like a password",
+    );
+}

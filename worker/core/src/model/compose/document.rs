@@ -86,9 +86,13 @@ fn parse(reader: &StackReader<'_>) -> Result<Written, Box<Finding>> {
     }
     // The parser drops tags, which would turn these two into their opposite.
     let is_tagged = |line: &str| {
-        let value = line.split_once(": ").filter(|(key, _)| !key.contains('#'));
-        let word = value.and_then(|(_, value)| value.split_whitespace().next());
-        matches!(word, Some("!reset" | "!override"))
+        let code = line.split(" #").next().filter(|it| !it.starts_with('#'));
+        let words: Vec<&str> = code.unwrap_or_default().split_whitespace().collect();
+        words.iter().enumerate().any(|(index, word)| {
+            let before = words[..index].last();
+            let begins_value = before.is_none_or(|it| it.ends_with(':') || it.starts_with('&'));
+            begins_value && matches!(*word, "!reset" | "!override")
+        })
     };
     let text = String::from_utf8_lossy(bytes);
     if let Some((line, _)) = (1..).zip(text.lines()).find(|(_, line)| is_tagged(line)) {

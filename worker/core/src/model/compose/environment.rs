@@ -198,6 +198,8 @@ pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut S
         reader.warn(codes::STACK_IGNORED, name, message, &hint);
     }
     for (name, value) in labels {
-        service.labels.insert(name.value, value.unwrap_or_default());
+        let at = reader.at(&name);
+        let value = reader.guarded(scope, &name, value.unwrap_or_default(), &at);
+        service.labels.insert(name.value, value);
     }
 }

@@ -13,6 +13,7 @@ use super::text::Interpolated;
 use super::units::{COUNT, MODE, OBJECT_NAME, TARGET};
 use super::variables::Unresolved;
 use crate::codes::definitions as codes;
+use crate::finding::Location;
 use crate::yaml::{At, Written};
 
 /// Swarm's limit for a config or secret.
@@ -153,7 +154,7 @@ fn content(
 ) -> Option<MountedFile> {
     let external = external_name(reader, name, node);
     let given = ["file", "content", "environment"].map(|key| node.get(key));
-    let (at, mut file) = match (given, external) {
+    let (at, file) = match (given, external) {
         ([Some(path), None, None], None) => {
             let path = reader.text(path)?;
             let within = reader.relative(&path)?;
@@ -192,13 +193,29 @@ fn content(
             return None;
         }
     };
-    let literal = file
-        .text
-        .as_ref()
-        .filter(|it| is_secret && it.references().next().is_none());
-    if let Some(literal) = literal.map(|it| it.0.replace("$$", "$")) {
+    if is_secret {
+        return hidden(reader, name, file, &at);
+    }
+    Some(file)
+}
+
+/// Keeps a secret that is in Git out of previews.
+fn hidden(
+    reader: &mut StackReader<'_>,
+    name: &At<String>,
+    mut file: MountedFile,
+    at: &Location,
+) -> Option<MountedFile> {
+    let Some(text) = &file.text else {
+        let message = format!("the secret `{}` is not text", short(name));
+        let hint = "store it in Base64 with `windlass secret set`, and decode it in the container";
+        reader.error(codes::STACK_FILE, name, &message, hint);
+        return None;
+    };
+    if text.references().next().is_none() {
+        let literal = text.0.replace("$$", "$");
         let key = format!("_secrets/{}", reader.parse(name, &OBJECT_NAME)?);
-        file.text = Some(reader.hide(&key, literal, &at));
+        file.text = Some(reader.hide(&key, literal, at));
     }
     Some(file)
 }

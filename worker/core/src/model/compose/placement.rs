@@ -145,17 +145,18 @@ fn keep_with_data(
             }
             _ => {}
         }
-        if is_first
-            && data.writable
-            && service.replicas.value > 1
-            && service.kind == ServiceKind::Internal
-        {
-            let message = format!("several replicas of `{name}` would write to `{source}`");
-            let hint = "write `replicas: 1`, or give the volume `x-shared: true`";
-            reader.error(codes::STACK_PLACEMENT, &service.replicas, &message, hint);
-        }
         service.pinned = service.nodes.len() == 1;
         is_first = false;
+    }
+    let written = service.wishes.local_data.iter().find(|it| it.writable);
+    if let Some(data) = written
+        && service.replicas.value > 1
+        && service.kind == ServiceKind::Internal
+    {
+        let (name, source) = (&service.name, short(&data.source));
+        let message = format!("several replicas of `{name}` would write to `{source}`");
+        let hint = "write `replicas: 1`, or give the volume `x-shared: true`";
+        reader.error(codes::STACK_PLACEMENT, &service.replicas, &message, hint);
     }
 }
 

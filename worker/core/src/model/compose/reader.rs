@@ -1,6 +1,7 @@
 //! The state of reading one stack: its files, variables and findings. A method that returns `None`
 //! has reported why, so that reading goes on and all mistakes are found at once.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::keys::{self, Keys};
@@ -137,8 +138,25 @@ impl<'a> StackReader<'a> {
         earlier: &BTreeMap<String, Interpolated>,
     ) -> Option<Interpolated> {
         self.charge(text.len())?;
-        let lookup = |name: &str| self.variable(name).or_else(|| earlier.get(name).cloned());
-        let problems = match interpolate(text, &lookup) {
+        // `${A:+b}` reads all of A and yields little, so the result's size alone limits nothing.
+        let read = Cell::new(0);
+        let lookup = |name: &str| {
+            if self.state.size + read.get() > LARGEST_STACK {
+                return None;
+            }
+            let value = self.variable(name).or_else(|| earlier.get(name).cloned())?;
+            read.set(read.get() + value.0.len());
+            Some(value)
+        };
+        let expanded = interpolate(text, &lookup);
+        let kept = expanded.as_ref().map_or(0, |value| value.0.len());
+        if read.get() > kept {
+            self.charge(read.get() - kept)?;
+        }
+        if self.state.size + kept > LARGEST_STACK {
+            self.charge(kept)?;
+        }
+        let problems = match expanded {
             Ok(value) if value.0.contains('\0') => vec![Unresolved::Malformed],
             Ok(value) => return self.accept(value, at),
             Err(problems) => problems,
@@ -153,6 +171,9 @@ impl<'a> StackReader<'a> {
     pub(super) fn accept(&mut self, value: Interpolated, at: &Location) -> Option<Interpolated> {
         self.charge(value.0.len())?;
         for name in value.references() {
+            if let Some(hidden) = self.state.private.get(name) {
+                self.charge(hidden.len())?;
+            }
             let first = self.state.used.entry(name.to_owned());
             first.or_insert_with(|| at.clone());
         }

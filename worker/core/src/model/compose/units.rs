@@ -52,7 +52,7 @@ pub(super) const MODE: Unit<u32> = Unit {
 pub(super) const TARGET: Unit<String> = Unit {
     parse: |text| {
         let path = normalized(text.strip_prefix('/')?)?;
-        (!path.is_empty()).then(|| format!("/{path}"))
+        (!path.is_empty() && !path.contains(char::is_control)).then(|| format!("/{path}"))
     },
     hint: "write an absolute path in the container, e.g. `/data`",
 };
