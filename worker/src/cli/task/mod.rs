@@ -102,7 +102,9 @@ fn call<'a>(found: &'a NodeTask, args: &'a RunArgs) -> anyhow::Result<TaskCall<'
         task,
         arguments,
         words: &args.words,
-        has_terminal: task.terminal && std::io::stdin().is_terminal(),
+        has_terminal: task.terminal
+            && std::io::stdin().is_terminal()
+            && std::io::stdout().is_terminal(),
         is_recorded: task.at.is_some() && args.arguments.is_empty() && args.words.is_empty(),
     })
 }
