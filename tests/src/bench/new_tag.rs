@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use serde::Serialize;
 
 use super::numbers::{Spread, millis, shown};
-use crate::applications::Platform;
+use crate::applications::{Platform, VPSS};
 
 const STACK: &str = "services:\n  web:\n    image: REGISTRY/shop:1\n    ports: [\"9001:8000\"]\n";
 const CREATE: &str = "docker service create --quiet --name bare --with-registry-auth --mode global \
@@ -57,13 +57,13 @@ pub fn new_tag(rounds: usize) -> Result<NewTag> {
         manager.sh(&format!(
             "docker service update --quiet --with-registry-auth --image {registry}/shop:{bare_tag} bare"
         ))?;
+        // It exits with 0 after a failed update too, and can return before the last node has begun.
+        let serves = |node: &&str| {
+            let served = platform.lab.node(node).sh("curl -s http://127.0.0.1:9100/");
+            served.is_ok_and(|served| served.starts_with(&bare_tag))
+        };
+        platform.until("each node serves the bare tag", || VPSS.iter().all(serves))?;
         let bare_time = millis(began.elapsed());
-        // It exits with 0 after a failed update too.
-        let served = platform
-            .lab
-            .node("vps3")
-            .sh("curl -s http://127.0.0.1:9100/")?;
-        ensure!(served.starts_with(&bare_tag), "{served}");
         eprintln!(
             "bench: new tag {round}: {} beside {}",
             shown(our_time),
