@@ -17,7 +17,7 @@ secrets: [databases.*]
 
 offers:
   shows:
-    - { each: database in definitions.databases, what: "database {{ database.key }}", removed: its data stays }
+    - { each: database in definitions.databases, what: "database {{ database.value.name | default(value=database.key) }}", removed: its data stays }
 
 packages: [python3]
 
@@ -38,7 +38,7 @@ files:
       {%- for user in database.value.users | default(value=[]) %}
         {{ user.name | json }}: {{ secrets[user.password] | json }},
       {%- endfor %}
-        {{ database.key | json }}: {{ secrets[database.value.password] | json }}
+        {{ database.value.name | default(value=database.key) | json }}: {{ secrets[database.value.password] | json }}
       }
 
 apply:

@@ -93,11 +93,11 @@ def read_database(name: str) -> Database:
         raise Failure(f"no database {name} is defined; there are: {', '.join(defined_names()) or 'none'}")
     definition = json.loads((FOLDER / "defined" / f"{name}.json").read_bytes())
     passwords = json.loads((FOLDER / "passwords" / f"{name}.json").read_bytes())
-    users = [User(user, name, access, passwords[user]) for user, access in definition["users"].items()]
+    users = [User(user, definition["name"], access, passwords[user]) for user, access in definition["users"].items()]
     for user in users:
         if not user.password or "\0" in user.password:
             raise Failure(f"the password of the user {user.name} is empty or has a NUL byte; set its secret again")
-    return Database(name, definition["character_set"], definition["collation"], users)
+    return Database(definition["name"], definition["character_set"], definition["collation"], users)
 
 
 def defined_names() -> list[str]:
@@ -212,7 +212,7 @@ def refuse_unmanaged(users: list[User], server: Server) -> None:
         existing = server.accounts.get(user.name)
         if existing and user.name not in managed and existing != Account([user.hash], locked=False):
             raise Failure(
-                f"the user {user.name} of databases/{user.database}.yaml already exists, with another password or locked."
+                f"the user {user.name} of the database {user.database} already exists, with another password or locked."
                 " To adopt it, put its password into the secret; otherwise rename or drop it"
             )
 
@@ -230,7 +230,7 @@ def grant() -> None:
         for user in database.users:
             statements += user_statements(user, server)
         if statements:
-            run_sql(statements, f"set up databases/{database.name}.yaml")
+            run_sql(statements, f"set up the database {database.name}")
             print(f"set up the database {database.name}")
 
 

@@ -33,6 +33,11 @@ files:
     source: addresses.sh
   - path: /etc/systemd/system/windlass-db-proxy.service
     source: windlass-db-proxy.service
+  # Whatever flushes the packet filter has the firewall reloaded, and that restores the proxy's rules too.
+  - path: /etc/systemd/system/windlass-firewall.service.d/db-proxy.conf
+    content: |
+      [Service]
+      ExecReload=-/bin/sh /usr/local/lib/windlass-db-proxy/addresses.sh
 
   - path: /etc/windlass/db-health/listen
     when: &member '"galera" in node.roles'
@@ -54,7 +59,7 @@ apply:
     label: reload the member's health report
     run: sh reload-health.sh
     timeout: 2m
-  - when: [/etc/windlass/db-proxy/*, /usr/local/lib/windlass-db-proxy/*, /etc/systemd/system/windlass-db-proxy.service]
+  - when: [/etc/windlass/db-proxy/*, /usr/local/lib/windlass-db-proxy/*, /etc/systemd/system/windlass-db-proxy.service, /etc/systemd/system/windlass-firewall.service.d/*]
     label: reload the database proxy
     run: sh reload-proxy.sh
 

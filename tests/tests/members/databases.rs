@@ -284,13 +284,15 @@ fn adopt_a_user(lab: &Lab, cluster: &Cluster) -> Result<()> {
          CREATE USER report IDENTIFIED BY 'by-hand'; GRANT SELECT ON other.* TO report")?;
     cluster.write("databases/my-shop.yaml", MY_SHOP)?;
     let refused = roll(cluster, "Add a database")?.ended(1);
-    refused.names(&["the user report of databases/my-shop.yaml already exists"]);
+    refused.names(&["the user report of the database my-shop already exists"]);
     assert_eq!(as_user(vps1, "report", "by-hand", "USE other")?, "");
 
     set_secret(cluster, "report_db", "by-hand")?;
     rolled(lab, cluster, "Adopt the user")?;
     set_secret(cluster, "report_db", AWKWARD)?;
+    cluster.write("databases/old.yaml", "name: Old_db\npassword: shop_db\n")?;
     rolled(lab, cluster, "Change its password")?;
+    assert_eq!(as_user(vps1, "Old_db", "first-password", "USE Old_db")?, "");
     let write =
         "USE other; INSERT INTO `my-shop`.t VALUES (7); USE `my-shop`; SELECT @@collation_database";
     assert_eq!(as_user(vps1, "report", AWKWARD, write)?, "utf8mb4_bin");
@@ -328,6 +330,8 @@ fn revoke_later(lab: &Lab, cluster: &Cluster) -> Result<()> {
     as_root(vps1, "CREATE USER newer")?;
     vps1.sh(fire)?;
     wait_until(PATIENCE, || vps1.sh(is_over).is_ok())?;
+    let log = "journalctl -u windlass-databases-revoke.service | grep 'nothing is revoked'";
+    wait_until(PATIENCE, || vps1.sh(log).is_ok())?;
     assert_eq!(old()?, "7");
 
     cluster.replace("cluster.yaml", "revoke_delay: 1h", "revoke_delay: 1s")?;
@@ -379,6 +383,10 @@ fn one_member_without_a_mesh_adopts_users_and_serves_another_node() -> Result<()
     assert_eq!(as_root(vps1, position)?, before);
 
     assert!(greets_through(vps2, "docker_gwbridge")?);
+    vps2.sh(
+        "iptables -t mangle -F WINDLASS-DB; systemctl reload windlass-firewall
+         iptables -t mangle -C WINDLASS-DB -j DROP",
+    )?;
     assert!(!greets_through(vps2, "eth7")?);
     vps2.sh(&format!(
         "for i in $(seq 150); do socat -u /dev/null TCP:{ONE}:3306; done"
