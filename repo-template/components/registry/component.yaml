@@ -122,6 +122,9 @@ takeover:
       if systemctl is-active --quiet docker-registry; then
           echo "ends docker-registry: its addresses and accounts are replaced, and garbage collection will delete old images"
       else
+          if [ -d {{ vars.directory }}/docker/registry/v2 ]; then
+              echo "ends the store in {{ vars.directory }}: its images are served, and garbage collection will delete old ones"
+          fi
           for port in $ports; do
               if ss -Hltn "sport = :$port" | grep -q .; then
                   echo "blocks: another program has port $port; stop it, or give the component registry another port"
@@ -159,14 +162,14 @@ apply:
 gates:
   - &login
     label: the registry accepts the nodes' login, and no anonymous request
-    command: windlass-registry probe {{ node.addresses[vars.network] | default(value="") }}:{{ vars.port }}
+    command: windlass-registry probe {{ node.addresses[vars.network] | default(value="") }}:{{ vars.port }} {{ node.listen[vars.network] | default(value="") }}
 
 watch:
   - *login
   # No gate: the mirror does not start while its upstream is unreachable, and that must not fail a roll.
   - when: vars.mirror.enabled
     label: the mirror responds
-    command: windlass-registry probe-mirror {{ node.addresses[vars.network] | default(value="") }}:{{ vars.mirror.port }}
+    command: windlass-registry probe-mirror {{ node.addresses[vars.network] | default(value="") }}:{{ vars.mirror.port }} {{ node.listen[vars.network] | default(value="") }}
   - label: the registry's disk has room
     command: |
       df --output=pcent {{ vars.directory }} | awk 'NR == 2 { used = $1 } END { print used " is used"; exit used == "" || used + 0 >= 90 }'

@@ -54,8 +54,6 @@ var_types:
 offers:
   ports:
     - { when: vars.network in node.addresses, port: [2377, 7946, 7946/udp, 4789/udp], on: "{{ vars.network }}" }
-  # A single node gets a new, empty swarm when this changes. A component that has it in a file then deploys again.
-  swarms: [{ address: '{{ node.addresses[vars.network] | default(value="127.0.0.1") }}' }]
   cautions:
     - when: '[n for n in nodes if "swarm" in n.roles] | length == 1'
       path: /etc/windlass/swarm/startup-settings

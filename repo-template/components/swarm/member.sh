@@ -126,7 +126,10 @@ rejoin() {
 
 # Whether this is a swarm of one node whose address has changed, as from the loopback to a new mesh.
 has_moved() {
-    systemctl is-active --quiet docker && [ "$(swarm '{{.Nodes}}')" = 1 ] && [ "$(swarm '{{.NodeAddr}}')" != "$address" ]
+    systemctl is-active --quiet docker || return
+    # One query, so that a Docker that stops answering is not taken for one with another address.
+    found=$(swarm '{{.Nodes}} {{.NodeAddr}}') || return
+    case $found in "1 $address") return 1 ;; '1 '?*) ;; *) return 1 ;; esac
 }
 
 new_swarm() {

@@ -6,7 +6,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import suppress
 
-from . import docker, health, images, instances, jobs, services
+from . import docker, health, images, instances, jobs, records, services
 from .definitions import Service, Stack, node, version_of
 from .docker import DockerError, Json
 from .errors import RetryLater, StepError
@@ -22,14 +22,20 @@ def status(stack: Stack, only_local: bool, is_changing: bool) -> int:
         for service in main:
             version = _version(service)
         # A drained instance is no incident, and the step that drains it judges the result.
-        if is_changing and not only_local:
-            print(f"{version} (updating)")
-            return 0
-        problems = [f"{service.name} {problem}" for service in local if (problem := _problem(service))]
+        updating = [service for service in local if is_changing and not only_local and _is_updating(service)]
+        if updating:
+            version += " (updating)"
+        judged = [service for service in local if service not in updating]
+        problems = [f"{service.name} {problem}" for service in judged if (problem := _problem(service))]
     except DockerError as error:
         problems = [str(error)]
     print(": ".join([version, "; ".join(problems)]) if problems else version)
     return int(bool(problems))
+
+
+def _is_updating(service: Service) -> bool:
+    name = service.swarm_name(node()["name"])
+    return bool(records.get("unverified", name)) or not services.deployed(name)
 
 
 def _version(service: Service) -> str:
