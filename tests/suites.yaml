@@ -668,3 +668,14 @@ suites:
       - tests/tests/members/fixture.rs
       - worker/core/src/members/
       - worker/src/members/
+
+  - name: openvpn
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::home home::vpn::"
+    inputs:
+      - repo-template/components/openvpn/
+      - tests/tests/home.rs
+      - tests/tests/home/fixture.rs
+      - tests/tests/home/vpn.rs

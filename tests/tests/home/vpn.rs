@@ -1,0 +1,94 @@
+//! The tunnels: outages, new keys, and changes that must not get through.
+
+use anyhow::Result;
+
+use super::fixture::Home;
+
+/// A site at home, so that every roll needs the tunnels.
+fn with_wiki(names: &[&str]) -> Result<Home> {
+    let home = Home::boot(names)?;
+    home.add_roles("homelab", "web")?;
+    home.cluster.write_site("wiki", 8090)?;
+    let (everywhere, at_home) = ("{ role: web }", "{ nodes: [homelab] }");
+    home.cluster
+        .replace("sites/wiki.yaml", everywhere, at_home)?;
+    Ok(home)
+}
+
+fn serves_wiki(home: &Home) -> Result<()> {
+    home.until("every VPS serves the site at home", || {
+        home.vpss().all(|vps| {
+            let (ca, ip) = (home.cluster.ca().display(), vps.ip());
+            let get = format!(
+                "curl -fsS -m 2 --cacert {ca} --resolve wiki.example.org:443:{ip} https://wiki.example.org/"
+            );
+            home.as_stranger(&get)
+                .is_ok_and(|page| page.contains("homelab"))
+        })
+    })
+}
+
+/// Every tunnel runs with the current settings, and no node has kept earlier keys.
+fn is_settled(home: &Home) -> Result<()> {
+    let settled = "windlass-openvpn status && ! ls /var/lib/windlass-openvpn/*/previous";
+    home.until("the tunnels have settled", || {
+        let mut ends = home.vpss().chain([home.interconnect()]);
+        ends.all(|node| node.sh(settled).is_ok())
+    })
+}
+
+fn renew(home: &Home, secrets: &[&str]) -> Result<()> {
+    for secret in secrets {
+        home.cluster.says(&["secret", "renew", secret])?.ended(0);
+    }
+    home.cluster.commit("Renew the keys").map(drop)
+}
+
+/// Rolled out from the desk. From then on the only way to homelab is the tunnel of vps1.
+fn behind_one_tunnel() -> Result<Home> {
+    let home = with_wiki(&["homelab", "vps1"])?;
+    home.rolled_out("Connect the home lab")?;
+    home.cluster
+        .replace("nodes/homelab.yaml", "ssh: {", "ssh: { jump: vps1,")?;
+    home.cluster.commit("Go through vps1")?;
+    home.says_outside(&["roll", "--yes"])?.ended(0);
+    Ok(home)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn keys_rotate_through_the_only_tunnel_in_either_order() -> Result<()> {
+    let home = behind_one_tunnel()?;
+    let (homelab, vps1) = (home.lab.node("homelab"), home.lab.node("vps1"));
+    let active = "/var/lib/windlass-openvpn/vps1/active";
+    homelab.sh(&format!("cp {active} /root/before.conf"))?;
+
+    renew(&home, &["openvpn.homelab", "openvpn.vps1"])?;
+    let said = home.says_outside(&["roll", "--yes"])?;
+    said.ended(0).names(&["Rolled out"]);
+    is_settled(&home)?;
+
+    // The old certificate is refused, although its packets still pass tls-crypt.
+    let refusals = "journalctl -u windlass-openvpn@home | grep -c 'VERIFY ERROR' || true";
+    let before = vps1.sh(refusals)?;
+    let trusting = format!(
+        "sed -e '/^<ca>/,/^<.ca>/d' -e '/^dev/d' /root/before.conf; sed -n '/^<ca>/,/^<.ca>/p' {active}"
+    );
+    homelab.sh(&format!(
+        "({trusting}) >/root/old.conf; systemd-run --quiet --unit old openvpn --config /root/old.conf --dev null"
+    ))?;
+    home.until("vps1 refuses the old key", || {
+        vps1.sh(refusals).is_ok_and(|now| now != before)
+    })?;
+    homelab.sh("systemctl stop old")?;
+    is_settled(&home)?;
+
+    home.cluster
+        .replace("cluster.yaml", "[homelab, vps1]", "[vps1, homelab]")?;
+    home.configure("openvpn", "{ vars: { port: 41195 } }")?;
+    renew(&home, &["openvpn.vps1", "openvpn_crypt"])?;
+    let said = home.says_outside(&["roll", "--yes"])?;
+    said.ended(0).names(&["Rolled out"]);
+    is_settled(&home)?;
+    serves_wiki(&home)
+}
