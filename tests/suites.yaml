@@ -263,6 +263,17 @@ suites:
       - worker/core/src/plan/
       - worker/src/roll/
 
+  - name: remote-gates
+    image: core
+    tests:
+      - "windlass-tests::machines machines::remote::"
+    inputs:
+      - tests/tests/machines/remote.rs
+      - worker/core/src/gates/
+      - worker/core/src/plan/
+      - worker/src/node/
+      - worker/src/roll/
+
   - name: once-first
     image: core
     tests:

@@ -9,6 +9,7 @@ mod machines {
     mod once;
     mod placement;
     mod port;
+    mod remote;
     mod renamed;
     mod replaced;
     mod retired;

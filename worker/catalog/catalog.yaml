@@ -74,6 +74,11 @@ fixes:
     after: "0.2.0-post1"
     kind: security
     problem: clients can forge X-Real-IP and similar headers for the applications
+  - id: further-jump-nodes
+    components: [sshd]
+    after: "0.2.0-post1"
+    kind: other
+    problem: of several jump nodes, only the first is set up to forward
   - id: revoked-groups
     components: [base]
     after: "0.2.0-post1"

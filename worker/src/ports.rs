@@ -113,6 +113,11 @@ pub trait NodeWriter: NodeReader {
     fn jumped(&self, _: IpAddr) -> Option<&JumpedAddress> {
         None
     }
+    /// Drops the connection to the node, so that the next call logs in again.
+    #[doc(hidden)]
+    fn disconnect(&self, _: &NodeName) -> impl Future<Output = ()> + Send {
+        std::future::ready(())
+    }
     /// A TCP connection that the node itself makes, for gates that the worker cannot reach.
     fn connect(
         &self,

@@ -26,7 +26,7 @@ files:
   - path: /etc/ssh/sshd_config.d/50-windlass.conf
     template: 50-windlass.conf.tera
   - path: /etc/ssh/sshd_config.d/60-jump-windlass.conf
-    when: "[n for n in nodes if n.ssh.jump is defined and n.ssh.jump == node.name] | length > 0"
+    when: "[n for n in nodes if node.name in n.ssh.jumps] | length > 0"
     template: 60-jump-windlass.conf.tera
 
 checks:
@@ -40,10 +40,10 @@ checks:
     on: node
     finding: '(?:(?<file>/etc/ssh/[^:\s]+):? line (?<line>\d+): )?(?<message>.+)'
   - label: sshd forwards the worker to the nodes behind this one
-    when: "[n for n in nodes if n.ssh.jump is defined and n.ssh.jump == node.name] | length > 0"
+    when: "[n for n in nodes if node.name in n.ssh.jumps] | length > 0"
     run: |
       sh may-forward.sh {{ node.ssh.user }}
-      {%- for n in nodes %}{% if n.ssh.jump is defined and n.ssh.jump == node.name %} {{ n.name }} {{ n.ssh.address | shell_quote }} {{ n.ssh.port }}{% endif %}{% endfor %}
+      {%- for n in nodes %}{% if node.name in n.ssh.jumps %} {{ n.name }} {{ n.ssh.address | shell_quote }} {{ n.ssh.port }}{% endif %}{% endfor %}
     on: node
     finding: '(?<message>the worker could not reach .+)'
 

@@ -1,6 +1,6 @@
 #!/bin/sh
-# may-forward.sh USER NODE HOST PORT …: sshd forwards USER to each of these nodes. The turn of a jump node is confirmed
-# over a connection to itself, which does not show that the nodes behind it are cut off.
+# may-forward.sh USER NODE HOST PORT …: sshd forwards USER to each of these nodes. This names the setting at fault
+# before anything changes, also where the worker would still get through another jump node.
 set -uf
 user=$1
 shift

@@ -41,6 +41,13 @@ impl NodeName {
     }
 }
 
+impl ComponentName {
+    /// For the gates with which a plan tests logins. No folder has to have this name.
+    pub(crate) fn of_logins() -> Self {
+        Self("ssh".to_owned())
+    }
+}
+
 macro_rules! label {
     ($(#[$doc:meta])* $name:ident, $what:literal) => {
         $(#[$doc])*

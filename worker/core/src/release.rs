@@ -7,6 +7,7 @@ mod directives;
 mod members;
 mod offers;
 mod remarks;
+mod remote_probe;
 mod review;
 mod steps;
 mod takeover;
@@ -32,6 +33,8 @@ pub use offers::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
 #[doc(hidden)]
 pub use remarks::Remarks;
 pub(crate) use remarks::ShownThing;
+#[doc(hidden)]
+pub use remote_probe::RemoteProbe;
 pub use review::{Reviewable, Reviewed};
 pub use steps::{Part, ReleaseStep};
 pub use takeover::Questions;

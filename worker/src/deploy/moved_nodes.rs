@@ -62,7 +62,8 @@ pub async fn query_old_addresses<N: NodeReader + 'static>(
     let missed = missed(before, &now.model, &renamed, observed);
     let jumps = missed
         .iter()
-        .filter_map(|name| before.nodes.get(name)?.ssh.jump.as_deref());
+        .filter_map(|name| before.nodes.get(name))
+        .flat_map(|node| node.jumps().map(|jump| &jump.value));
     let jumps: BTreeSet<&NodeName> = jumps.collect();
     old.nodes
         .retain(|name, _| missed.contains(name) || jumps.contains(name));
@@ -138,7 +139,7 @@ fn only_gets_a_jump(was: Option<&Defined<Node>>, is: Option<&Defined<Node>>) -> 
     was.zip(is).is_some_and(|(was, is)| {
         let mut addresses = was.addresses.iter();
         let stay = addresses.all(|(network, own)| address_of(is, network) == Some(own.value));
-        stay && is.ssh.jump.is_some() && is.ssh.jump.as_deref() != was.ssh.jump.as_deref()
+        stay && is.ssh.jump.is_some() && !is.jumps().eq(was.jumps())
     })
 }
 

@@ -58,7 +58,7 @@ impl Nodes {
         })
     }
 
-    /// For a cluster whose definitions may name its former name.
+    /// With what only the definitions say: the cluster's former name, and further jump nodes.
     pub fn from_model(
         model: &Model,
         login: SshLogin,
@@ -66,9 +66,9 @@ impl Nodes {
     ) -> io::Result<Self> {
         let before = model.cluster.renamed_from.as_ref();
         Ok(Self {
+            pool: Pool::new(login, targets)?.with_further_jumps(model),
             renamed_from: before.map(|at| at.value.clone()),
             jumped: jumped_addresses(model),
-            ..Self::new(login, targets)?
         })
     }
 
@@ -270,6 +270,10 @@ impl NodeReader for Nodes {
 impl NodeWriter for Nodes {
     fn jumped(&self, address: IpAddr) -> Option<&JumpedAddress> {
         self.jumped.get(&address)
+    }
+
+    async fn disconnect(&self, node: &NodeName) {
+        self.pool.retire(node).await;
     }
 
     async fn connect(&self, node: &NodeName, to: SocketAddr) -> Result<DuplexStream, String> {

@@ -8,6 +8,7 @@
 
 mod agent;
 mod archive;
+mod failover;
 mod finding;
 mod jump;
 mod manifest;

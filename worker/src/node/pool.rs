@@ -11,9 +11,11 @@ use std::time::Instant;
 use tempfile::TempDir;
 use tokio::sync::{Mutex, Semaphore};
 use windlass_core::ids::NodeName;
+use windlass_core::model::Model;
 
+use super::failover::first_success;
 use super::session::Connection;
-use super::ssh_config::{SshLogin, SshTarget, write_config};
+use super::ssh_config::{JumpNode, SshLogin, SshTarget, write_config};
 use crate::ports::NodeError;
 
 /// sshd's `MaxStartups` drops logins from the eleventh on, and a jump node gets those of all nodes
@@ -31,6 +33,8 @@ pub(super) struct Pool {
 
 struct Slot {
     target: SshTarget,
+    /// The same machine through each of its further jump nodes.
+    fallbacks: Vec<SshTarget>,
     held: Mutex<Held>,
 }
 
@@ -39,6 +43,9 @@ struct Held {
     connection: Option<Arc<Connection>>,
     /// When dialling last failed, and why.
     failed: Option<(Instant, NodeError)>,
+    /// Which way worked last, counting from `target`. It is tried first, so that a jump node that is
+    /// down delays one login and not all.
+    way: usize,
 }
 
 impl Pool {
@@ -47,8 +54,12 @@ impl Pool {
         let nodes = targets
             .into_iter()
             .map(|(node, target)| {
-                let held = Mutex::default();
-                (node, Slot { target, held })
+                let slot = Slot {
+                    target,
+                    fallbacks: Vec::new(),
+                    held: Mutex::default(),
+                };
+                (node, slot)
             })
             .collect();
         Ok(Self {
@@ -57,6 +68,27 @@ impl Pool {
             nodes,
             jumps: Semaphore::new(JUMPS_AT_ONCE),
         })
+    }
+
+    /// Only nodes that the pool may dial serve as jump nodes.
+    pub(super) fn with_further_jumps(mut self, model: &Model) -> Self {
+        for (name, node) in &model.nodes {
+            let fallbacks = node.jumps().skip(1).filter_map(|jump| {
+                let through = JumpNode {
+                    name: jump.value.clone(),
+                    target: self.target(jump).ok()?.clone(),
+                };
+                Some(SshTarget {
+                    jump: Some(Box::new(through)),
+                    ..self.target(name).ok()?.clone()
+                })
+            });
+            let fallbacks = fallbacks.collect();
+            if let Some(slot) = self.nodes.get_mut(name) {
+                slot.fallbacks = fallbacks;
+            }
+        }
+        self
     }
 
     pub(super) fn target(&self, node: &NodeName) -> Result<&SshTarget, NodeError> {
@@ -80,18 +112,25 @@ impl Pool {
         if let Some((_, why)) = held.failed.as_ref().filter(|(at, _)| *at > requested) {
             return Err(why.clone());
         }
-        let dialled = self.dial(node, &slot.target).await;
+        let dialled = self.dial(node, slot, held.way).await;
         held.failed = dialled
             .as_ref()
             .err()
             .map(|why| (Instant::now(), why.clone()));
-        let connection = Arc::new(dialled?);
+        let (way, connection) = dialled?;
+        let connection = Arc::new(connection);
+        held.way = way;
         held.connection = Some(Arc::clone(&connection));
         Ok((connection, true))
     }
 
-    async fn dial(&self, node: &NodeName, target: &SshTarget) -> Result<Connection, NodeError> {
-        let dir = self.dir.path();
+    async fn dial(
+        &self,
+        node: &NodeName,
+        slot: &Slot,
+        preferred: usize,
+    ) -> Result<(usize, Connection), NodeError> {
+        let (dir, target) = (self.dir.path(), &slot.target);
         let config = write_config(dir, node, target).map_err(|error| {
             let why = format!("cannot write to {}: {error}", dir.display());
             NodeError::Unreachable {
@@ -108,7 +147,13 @@ impl Pool {
             Some(_) => self.jumps.acquire().await.ok(),
             None => None,
         };
-        Connection::dial(dir, &config, node, target, &self.login, key_owner).await
+        let mut attempts = Vec::new();
+        for (way, target) in std::iter::once(target).chain(&slot.fallbacks).enumerate() {
+            let attempt = Connection::dial(dir, &config, node, target, &self.login, key_owner);
+            attempts.push((way, attempt));
+        }
+        attempts.sort_by_key(|(way, _)| *way != preferred);
+        first_success(node, attempts).await
     }
 
     /// Drops the node's connection, so that the next call dials.

@@ -74,6 +74,7 @@ pub struct SshReadOnlyFleet {
 struct Last {
     used: Instant,
     targets: BTreeMap<NodeName, SshTarget>,
+    jumps: Vec<Vec<NodeName>>,
     nodes: Arc<ReadOnly<Nodes>>,
 }
 
@@ -89,8 +90,13 @@ impl ReadOnlyFleet for SshReadOnlyFleet {
 
     fn readers(&self, model: &Model) -> io::Result<Arc<Self::Nodes>> {
         let targets = SshTarget::all(model);
+        let jumps: Vec<Vec<NodeName>> = (model.nodes.values())
+            .map(|node| node.jumps().map(|jump| jump.value.clone()).collect())
+            .collect();
         let mut last = self.last.lock();
-        let is_good = |last: &&mut Last| last.targets == targets && last.used.elapsed() < KEPT;
+        let is_good = |last: &&mut Last| {
+            last.targets == targets && last.jumps == jumps && last.used.elapsed() < KEPT
+        };
         if let Some(last) = last.as_mut().filter(is_good) {
             last.used = Instant::now();
             return Ok(Arc::clone(&last.nodes));
@@ -99,10 +105,12 @@ impl ReadOnlyFleet for SshReadOnlyFleet {
             key: self.key.clone(),
             connect_timeout: CONNECT_TIMEOUT,
         };
-        let nodes = Arc::new(ReadOnly::new(Nodes::new(login, targets.clone())?));
+        let nodes = Nodes::from_model(model, login, targets.clone())?;
+        let nodes = Arc::new(ReadOnly::new(nodes));
         *last = Some(Last {
             used: Instant::now(),
             targets,
+            jumps,
             nodes: Arc::clone(&nodes),
         });
         Ok(nodes)

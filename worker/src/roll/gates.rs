@@ -10,6 +10,7 @@ use tokio::time::{Duration, sleep, timeout};
 use windlass_core::gate::{Gate, Probe, ProbeResult};
 use windlass_core::ids::{ComponentName, NodeName};
 use windlass_core::reason::{CommandEnd, ProbeFailure};
+use windlass_core::release::RemoteProbe;
 use windlass_core::roll::gate_evaluator::{GateEvaluator, GateVerdict};
 use windlass_core::roll::{Hold, RollEvent};
 
@@ -33,6 +34,7 @@ const LOG_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
     pub(super) async fn watch_gates(self: &Arc<Self>, hold: Hold) -> RollEvent {
+        self.drop_old_logins(&hold).await;
         let (sender, mut results) = mpsc::channel(PROBES_AT_ONCE);
         let probes = Arc::new(Semaphore::new(PROBES_AT_ONCE));
         let mut loops = JoinSet::new();
@@ -76,6 +78,15 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             if let Ok(Some((index, result, began))) = timeout(TICK, results.recv()).await {
                 evaluator.note(index, &result, began, self.clock.now());
                 self.notify_observer(&evaluator);
+            }
+        }
+    }
+
+    /// An open connection may outlive a change that lets no new one through.
+    async fn drop_old_logins(&self, hold: &Hold) {
+        for watched in &hold.gates {
+            if let Some(RemoteProbe::Login { node }) = RemoteProbe::of(&watched.gate.probe) {
+                self.nodes.disconnect(&node).await;
             }
         }
     }
@@ -169,6 +180,9 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     /// Probes a gate of this node once.
     pub async fn probe(&self, node: &NodeName, gate: &Gate) -> ProbeResult {
+        if let Some(remote) = RemoteProbe::of(&gate.probe) {
+            return self.probe_remote(gate, remote).await;
+        }
         let Probe::Command { run, timeout } = &gate.probe else {
             return self.probe_network(gate).await;
         };

@@ -10,7 +10,7 @@ use tokio::net::{TcpListener, UdpSocket};
 use tokio::task::JoinSet;
 use tokio::time::{Duration, timeout};
 use windlass_core::gate::{DnsExpect, Gate, NO_ANSWER, Probe, ProbeResult, REFUSED};
-use windlass_core::model::JumpedAddress;
+use windlass_core::ids::NodeName;
 
 use crate::ports::{NodeWriter, Prober, SiteProber};
 
@@ -37,18 +37,30 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
             let seen = "the worker has no way to this address".to_owned();
             return ProbeResult { ok: true, seen };
         }
-        let mut relayed = gate.clone();
+        let through_itself = |address: SocketAddr| {
+            let jumped = self.nodes.jumped(address.ip());
+            let jumped = jumped.filter(|own| !(own.is_published && has_route(address)))?;
+            let held = SocketAddr::new(jumped.held, address.port());
+            let name = format!("{held}, asked on {} itself", jumped.node);
+            Some((jumped.node.clone(), held, name))
+        };
+        self.probe_relayed(gate.clone(), through_itself).await
+    }
+
+    /// `route` gives for an address: the node that connects, where to, and how errors name that.
+    /// With `None` the worker connects.
+    pub(super) async fn probe_relayed(
+        &self,
+        mut relayed: Gate,
+        route: impl Fn(SocketAddr) -> Option<(NodeName, SocketAddr, String)>,
+    ) -> ProbeResult {
         let mut relays = JoinSet::new();
         let mut names = Vec::new();
         for address in asked(&mut relayed.probe) {
-            let jumped = self.nodes.jumped(address.ip());
-            let Some(jumped) = jumped.filter(|own| !(own.is_published && has_route(*address)))
-            else {
+            let Some((node, held, name)) = route(*address) else {
                 continue;
             };
-            let held = SocketAddr::new(jumped.held, address.port());
-            let name = format!("{held}, asked on {} itself", jumped.node);
-            match self.relay(jumped, held, &mut relays).await {
+            match self.relay(&node, held, &mut relays).await {
                 Ok(local) => *address = local,
                 Err(why) => {
                     let seen = format!("{why} ({name})");
@@ -67,11 +79,11 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     /// The local port that leads to `held`.
     async fn relay(
         &self,
-        jumped: &JumpedAddress,
+        node: &NodeName,
         held: SocketAddr,
         relays: &mut JoinSet<()>,
     ) -> Result<SocketAddr, String> {
-        let stream = timeout(CONNECT_TIMEOUT, self.nodes.connect(&jumped.node, held))
+        let stream = timeout(CONNECT_TIMEOUT, self.nodes.connect(node, held))
             .await
             .map_err(|_| format!("{NO_ANSWER} within {} s", CONNECT_TIMEOUT.as_secs()))?
             .map_err(|why| why.replace("Connection refused", REFUSED))?;

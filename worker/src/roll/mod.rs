@@ -16,6 +16,7 @@ pub mod live_status;
 pub mod observe;
 mod observer;
 pub mod permit;
+mod remote_gates;
 mod run;
 mod signals;
 mod survey;

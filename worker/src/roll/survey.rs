@@ -10,6 +10,7 @@ use tokio::time::{Duration, Instant, sleep, timeout_at};
 use windlass_core::gate::{Gate, Probe, ProbeResult};
 use windlass_core::ids::NodeName;
 use windlass_core::reason::CommandEnd;
+use windlass_core::release::RemoteProbe;
 use windlass_core::roll::{RollEvent, Survey};
 
 use super::executor::StepExecutor;
@@ -80,6 +81,9 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
 
     /// `None` if the command takes longer than a survey may wait.
     async fn probe_once(&self, node: &NodeName, gate: &Gate) -> Option<ProbeResult> {
+        if let Some(remote) = RemoteProbe::of(&gate.probe) {
+            return Some(self.probes().probe_remote(gate, remote).await);
+        }
         let Probe::Command { run, timeout } = &gate.probe else {
             return Some(self.probes().probe_network(gate).await);
         };

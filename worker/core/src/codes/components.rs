@@ -28,7 +28,7 @@ super::codes! {
     TOO_LARGE = "WL213", "a rendered file is too large",
         "A template wrote more than a configuration file can sensibly hold, so it probably loops.";
     GATE_UNRESOLVED = "WL214", "a gate cannot be resolved",
-        "The gate names a site, certificate, zone or network that does not exist, or the node has no address in the network to probe.";
+        "The gate names a site, certificate, zone, node or network that does not exist, a template gives a value that its key does not take, or the node has no address in the network to probe.";
     COMPONENT_TEST_FAILED = "WL215", "a component's own test failed",
         "A test in `components/<name>/tests/` expects something of a rendered file that it does not have.";
     COMPONENT_TEST_BROKEN = "WL216", "a component's own test cannot be run",

@@ -50,7 +50,7 @@ super::codes! {
     HOST_KEYS = "WL130", "a node's host key is missing or malformed",
         "The worker gives root's commands only to machines it can identify. The key is the content of `/etc/ssh/ssh_host_ed25519_key.pub` on the node: read it at the console, not over a connection that is not yet trusted.";
     SSH = "WL131", "it is not clear how to reach a node",
-        "`ssh` has exactly one of `network` (the node's address in it is used) and `address`. `jump` names another node, which the worker reaches directly: there is one jump at most.";
+        "`ssh` has exactly one of `network` (the node's address in it is used) and `address`. `jump` names another node, or a list of them, which the worker reaches directly: there is one jump at most.";
     DEADLINES = "WL132", "deadlines that no node can meet",
         "A node counts as healthy after its gates held for `min_healthy_time`; `healthy_deadline` must leave time for that, and `progress_deadline` for the whole turn.";
     EMPTY_FREEZE = "WL133", "a freeze that ends before it begins",

@@ -63,4 +63,6 @@ super::codes! {
         "The commit takes a component with `members` from nodes that serve it now, and those that stay could not carry it until the new ones are in. First give the new nodes the role and roll that, then take it from the old ones. To end the system altogether, leave one member, roll that, and take the last one away. Its data stays on the disks. `windlass help members` has the steps.";
     MEMBER_REMOVED = "WL431", "a member is removed from a clustered service",
         "The commit takes a clustered service from a node that is a member now. Once all remaining members are healthy, the node leaves and the service is stopped there. Its data stays on its disk. If that is not intended, look for a misspelt or missing role in the node's file. `windlass help members` has the steps.";
+    NOT_PROBED = "WL432", "gates are not probed, because the node that asks them is skipped",
+        "A gate with `from` is probed from another node. While that node is unreachable the roll goes on, and the gate neither passes nor fails. It is probed again in the next turn of its own node. With `unreachable: refuse` in the policy, nothing is rolled instead.";
 }

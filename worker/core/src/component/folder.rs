@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::format::Component;
+use super::gate_templates::GateTemplates;
 use super::roll_keys::RollKeys;
 use super::secret_entry::SecretEntry;
 use super::tasks::ComponentTasks;
@@ -25,6 +26,8 @@ pub struct Folder {
     /// Of everything that rendering takes from the folder.
     pub(crate) digest: Digest,
     pub(crate) tasks: ComponentTasks,
+    /// The gates in `definition` have placeholders for these.
+    pub(crate) gate_templates: GateTemplates,
     /// The defaults in `definition` have the normal form of these.
     pub(crate) var_types: VarTypes,
     /// The secrets with `make: password`, for which `KeyKind` has only `Random`.

@@ -10,7 +10,7 @@ use super::definition_vars::DefinitionVars;
 use super::members::MembersEntry;
 use super::offers::Offers;
 use super::secret_entry::SecretEntry;
-use crate::gates::GateEntry;
+use crate::gates::{GateEntry, WrittenGate};
 use crate::ids::ComponentName;
 use crate::model::clauses::{self, WrittenClauses};
 use crate::yaml::At;
@@ -78,12 +78,15 @@ pub struct Component {
     pub remove: Vec<Action>,
     /// Conditions that must hold before a node's turn begins.
     #[serde(default)]
+    #[schemars(with = "Vec<WrittenGate>")]
     pub before: Vec<GateEntry>,
     /// Conditions that must hold after a node's turn.
     #[serde(default)]
+    #[schemars(with = "Vec<WrittenGate>")]
     pub gates: Vec<GateEntry>,
     /// Conditions that are asked between rolls. One that does not hold is reported, and takes nothing back.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<WrittenGate>")]
     pub watch: Vec<GateEntry>,
     /// Makes it one system on all its nodes, which is founded once.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -166,7 +166,7 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
     }
     let var_types = variables::declare(&file, bytes, &mut definition, &var_types)?;
     let passwords = secret_entry::passwords(&definition.secrets, &file, bytes);
-    let tasks = parsed.extra.declare(&file, bytes, &mut definition)?;
+    let (tasks, gate_templates) = parsed.extra.declare(&file, bytes, &mut definition)?;
     let parts = files
         .iter()
         .flat_map(|(name, bytes)| [name.as_bytes(), bytes.as_ref()]);
@@ -178,6 +178,7 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
         roll_keys,
         digest,
         tasks,
+        gate_templates,
         var_types,
         passwords,
     })

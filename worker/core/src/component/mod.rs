@@ -8,6 +8,7 @@ pub(crate) mod extended;
 mod file;
 mod folder;
 pub mod format;
+mod gate_templates;
 mod load;
 pub mod members;
 pub mod offers;

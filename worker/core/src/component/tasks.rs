@@ -1,4 +1,4 @@
-//! The keys `tasks` and `watch[].application` of component.yaml.
+//! The key `tasks` of component.yaml, and its lists of gates, of which `watch` has `application`.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +9,11 @@ use serde_json::{Map, Value};
 
 use super::extended::{Extended, ExtraKeys};
 use super::format::Component;
+use super::gate_templates::GateTemplates;
 use super::variables::{argument_mistakes, has_required_argument};
 use crate::codes::components::{BAD_APPLICATION, BAD_COMPONENT_VALUE, BAD_TASK};
 use crate::finding::{Finding, Findings};
-use crate::gates::GateEntry;
+use crate::gates::WrittenGate;
 use crate::ids::ComponentName;
 use crate::model::scalars::Seconds;
 use crate::release::{TASKS_COMPONENT, TIMERS_COMPONENT};
@@ -53,15 +54,19 @@ pub(crate) struct TaskEntry {
 #[derive(Debug, Default, JsonSchema)]
 #[schemars(rename = "Component")]
 pub(crate) struct TaskKeys {
+    #[schemars(skip)]
+    before: Vec<WrittenGate>,
+    #[schemars(skip)]
+    gates: Vec<WrittenGate>,
     /// Conditions that are asked between rolls. One that does not hold is reported, and takes nothing back.
-    watch: Vec<Extended<GateEntry, ApplicationKey>>,
+    watch: Vec<Extended<WrittenGate, ApplicationKey>>,
     /// Commands for `windlass run` and for timers, by name.
     tasks: BTreeMap<String, TaskEntry>,
 }
 
 impl ExtraKeys for TaskKeys {
     const NAME: &'static str = "Component";
-    const KEYS: &'static [&'static str] = &["tasks", "watch"];
+    const KEYS: &'static [&'static str] = &["tasks", "before", "gates", "watch"];
 
     fn read<'de, A: MapAccess<'de>>(
         &mut self,
@@ -70,6 +75,8 @@ impl ExtraKeys for TaskKeys {
     ) -> Result<(), A::Error> {
         match key {
             "tasks" => self.tasks = map.next_value()?,
+            "before" => self.before = map.next_value()?,
+            "gates" => self.gates = map.next_value()?,
             _ => self.watch = map.next_value()?,
         }
         Ok(())
@@ -108,23 +115,34 @@ pub(crate) struct ComponentTasks {
 type Mistake = (Vec<String>, Finding);
 
 impl TaskKeys {
-    /// Gives the component its `watch`, and checks the rest.
+    /// Gives the component its gates, and checks the rest.
     pub(super) fn declare(
         self,
         file: &str,
         bytes: &[u8],
         component: &mut Component,
-    ) -> Result<ComponentTasks, Findings> {
+    ) -> Result<(ComponentTasks, GateTemplates), Findings> {
+        let mut templates = GateTemplates::default();
+        let (watch, keys): (Vec<_>, Vec<_>) =
+            self.watch.into_iter().map(|it| (it.base, it.extra)).unzip();
+        for (list, written, entries) in [
+            ("before", self.before, &mut component.before),
+            ("gates", self.gates, &mut component.gates),
+            ("watch", watch, &mut component.watch),
+        ] {
+            *entries = templates
+                .add(file, list, written)
+                .map_err(|wrong| Findings::from_iter([wrong.in_component(&component.name)]))?;
+        }
         let mut mistakes = Vec::from_iter(reserved(&component.name));
         let mut applications = BTreeMap::new();
-        for (index, Extended { base, extra }) in self.watch.into_iter().enumerate() {
-            if extra.application.is_some() && base.command.is_none() {
+        for (index, (gate, extra)) in component.watch.iter().zip(keys).enumerate() {
+            if extra.application.is_some() && gate.command.is_none() {
                 let finding = Finding::error(BAD_APPLICATION, "`application` needs `command`");
                 let finding = finding.hint("write a command that prints the version");
                 mistakes.push((path(&["watch", &index.to_string(), "application"]), finding));
             }
             applications.extend(extra.application.map(|name| (index, name)));
-            component.watch.push(base);
         }
         for (name, task) in &self.tasks {
             let found = task.mistakes(name).into_iter();
@@ -132,10 +150,11 @@ impl TaskKeys {
             mistakes.extend(found.map(|(below, it)| ([above.clone(), below].concat(), it)));
         }
         if mistakes.is_empty() {
-            return Ok(ComponentTasks {
+            let tasks = ComponentTasks {
                 entries: self.tasks,
                 applications,
-            });
+            };
+            return Ok((tasks, templates));
         }
         let places = FilePlaces::new(file, bytes);
         let mistakes = mistakes.into_iter().take(MOST_FINDINGS);

@@ -11,7 +11,7 @@ use crate::finding::{Finding, Location};
 use crate::gate::{DnsExpect, Probe};
 use crate::model::names::Label;
 use crate::model::scalars::Port;
-use crate::model::{RecordType, Zone, address_in, spelling};
+use crate::model::{RecordType, Zone, spelling};
 use crate::yaml::At;
 
 /// Either `zone` with `expect`, or `name`, `type` and `answer`.
@@ -117,16 +117,30 @@ impl DnsGate {
             let finding = node.unresolved(at, format!("{name:?} is not a name"));
             return Err(finding.hint("write the full name, such as www.example.org"));
         }
-        let answers = self.answer.iter().enumerate();
-        let answers = answers.map(|(index, it)| node.rendering.expectation(&answer_key(index), it));
         let label = format!("{kind} of {name}");
         let probe = Probe::Dns {
             server: node.socket(self.on.as_ref(), at, self.port.get())?,
             name,
             rtype: kind.value.clone(),
-            expect: DnsExpect::Answer(answers.collect::<Result<_, _>>()?),
+            expect: DnsExpect::Answer(self.answers(node, at)?),
         };
         Ok(ResolvedProbe::new(label, probe))
+    }
+
+    /// An item's template may give a whole list, as JSON.
+    fn answers(&self, node: &GateNode<'_>, at: &At<String>) -> Result<Vec<String>, Finding> {
+        let mut answers = Vec::new();
+        for (index, written) in self.answer.iter().enumerate() {
+            let text = node.rendering.expectation(&answer_key(index), written)?;
+            let list = serde_json::from_str::<Vec<String>>(&text).ok();
+            let list = list.filter(|_| text != *written);
+            answers.extend(list.unwrap_or_else(|| vec![text]));
+        }
+        if answers.is_empty() {
+            let finding = node.unresolved(at, "`answer` is an empty list here".to_owned());
+            return Err(finding.hint("give the gate a `when:`"));
+        }
+        Ok(answers)
     }
 
     /// The probe for a zone that this node serves; `None` where it does not.
@@ -149,7 +163,7 @@ impl DnsGate {
             // The zone for challenges changes with every order, so its secondaries lag behind for a
             // moment.
             (ZoneExpect::Serial, Some(primary)) if !is_primary && !is_dynamic => {
-                let address = address_in(model, primary, network.map(|network| &network.value));
+                let address = node.address_of(primary, network.map(|network| &network.value));
                 let address = address.ok_or_else(|| {
                     node.unresolved(at, format!("the primary {primary} has no address to ask"))
                 })?;

@@ -10,9 +10,12 @@ mod kind;
 mod node;
 mod site_probes;
 mod tcp;
+mod templated;
 mod tls;
 pub(crate) mod url;
+mod written;
 
 pub use entry::GateEntry;
 pub(crate) use kind::ResolvedProbe;
 pub(crate) use node::{GateNode, Rendering};
+pub(crate) use written::{FilledGate, WrittenGate};

@@ -8,9 +8,12 @@ use crate::finding::Finding;
 use crate::gate::USUAL_DAYS;
 use crate::ids::NodeName;
 use crate::model::names::{HostName, Label};
-use crate::model::{Model, Site, address_in};
+use crate::model::{Model, Site, address_in, held_address, peer_address};
 use crate::secrets::CertificateFacts;
 use crate::yaml::{At, nearest};
+
+/// In `from`, unless a node has this name.
+pub(super) const WORKER: &str = "worker";
 
 /// What only rendering knows.
 pub(crate) trait Rendering {
@@ -29,6 +32,8 @@ pub(crate) trait Rendering {
 
 pub(crate) struct GateNode<'a> {
     pub(crate) name: &'a NodeName,
+    /// The node that makes the connection; `None`: the worker.
+    pub(crate) from: Option<&'a NodeName>,
     pub(crate) model: &'a Model,
     /// Where the gate is written.
     pub(crate) file: &'a str,
@@ -36,6 +41,35 @@ pub(crate) struct GateNode<'a> {
 }
 
 impl GateNode<'_> {
+    /// The same, asked from the node with this name.
+    pub(crate) fn asked_from(self, name: &At<String>) -> Result<Self, Finding> {
+        let nodes = &self.model.nodes;
+        let from = nodes.get_key_value(name.as_str()).map(|(name, _)| name);
+        if from.is_none() && name.as_str() != WORKER {
+            let hint = match nearest(name, nodes.keys().map(NodeName::as_str)) {
+                Some(near) => format!("did you mean `{near}`?"),
+                None => format!("name a node, or `{WORKER}`"),
+            };
+            let finding = self.unresolved(name, format!("there is no node `{name}`"));
+            return Err(finding.hint(hint));
+        }
+        Ok(Self { from, ..self })
+    }
+
+    /// Where the prober reaches a node. A node asks itself at its address before NAT.
+    pub(super) fn address_of(&self, name: &NodeName, network: Option<&Label>) -> Option<IpAddr> {
+        let dialled = match (self.from, network) {
+            (Some(from), None) => peer_address(self.model, from, name),
+            _ => address_in(self.model, name, network),
+        }?;
+        if self.from != Some(name) {
+            return Some(dialled);
+        }
+        let node = self.model.nodes.get(name)?;
+        let (network, _) = node.addresses.iter().find(|(_, it)| it.value == dialled)?;
+        held_address(node, network)
+    }
+
     pub(super) fn unresolved<T>(&self, at: &At<T>, message: String) -> Finding {
         Finding::error(codes::GATE_UNRESOLVED, message).at(at.location(self.file))
     }
@@ -47,7 +81,7 @@ impl GateNode<'_> {
         at: &At<T>,
     ) -> Result<IpAddr, Finding> {
         let network = network.map(|network| &network.value);
-        address_in(self.model, self.name, network).ok_or_else(|| {
+        self.address_of(self.name, network).ok_or_else(|| {
             let network = network.unwrap_or(&self.model.cluster.edge.network);
             let message = format!("{} has no address in the network `{network}`", self.name);
             self.unresolved(at, message)

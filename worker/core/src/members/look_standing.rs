@@ -8,15 +8,22 @@ use super::look::ComponentLook;
 use super::standing::{MachineStanding, Standing, Watched};
 use crate::gate::Gate;
 use crate::ids::NodeName;
+use crate::release::RemoteProbe;
 
 impl<'a> ComponentLook<'a> {
-    /// The entries of `watch`, without those of members that are not in.
+    /// The entries of `watch`, without those of members that are not in, and those to be asked from
+    /// a node that is unreachable or in its turn.
     fn all_watched(&self) -> Vec<(&'a NodeName, &'a Gate)> {
         let asked = self.heard.iter().filter(|(node, own)| {
             (own.members().is_none() || self.is_in(node)) && !own.state.is_changing()
         });
+        let can_ask = |node: NodeName| {
+            let heard = self.heard.get(&node);
+            heard.is_some_and(|it| it.state.current.is_some() && !it.state.is_changing())
+        };
         let held = asked.filter_map(|(node, own)| Some((*node, own.held?)));
         held.flat_map(|(node, held)| held.watch.iter().map(move |gate| (node, gate)))
+            .filter(|(_, gate)| RemoteProbe::origin(&gate.probe).is_none_or(can_ask))
             .collect()
     }
 

@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use crate::gate::{DnsExpect, Gate, Probe};
 use crate::ids::{ClusterName, NodeName};
 use crate::model::Model;
+use crate::release::RemoteProbe;
 
 /// The machines of a repository, as a look needs them.
 #[derive(Debug, Clone, Default)]
@@ -53,7 +54,18 @@ impl Machines {
     /// Whether a gate asks what a rendered one can: its own node, and a zone's primary. A gate that was
     /// read from a node could otherwise send the worker anywhere in its network.
     pub fn may_probe(&self, node: &NodeName, gate: &Gate) -> bool {
-        match &gate.probe {
+        match RemoteProbe::of(&gate.probe) {
+            None => self.asks_only(node, &gate.probe),
+            // A node may ask itself at an address before NAT.
+            Some(RemoteProbe::From { node: from, probe }) => {
+                from == *node || self.asks_only(node, &probe)
+            }
+            Some(RemoteProbe::Login { .. }) => false,
+        }
+    }
+
+    fn asks_only(&self, node: &NodeName, probe: &Probe) -> bool {
+        match probe {
             Probe::Command { .. } => true,
             Probe::Http(http) => self.has(node, http.connect.ip()),
             Probe::Tls { connect, .. } | Probe::Tcp { connect } | Probe::Closed { connect } => {

@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 
 use super::cache::{ModelCache, ParsedFiles};
 use super::references::References;
-use super::{Cluster, Defined, Model, Node, compose, conflicts, crosscheck, custom_kinds, files};
+use super::{Cluster, Defined, Model, Node, compose, conflicts, crosscheck, custom_kinds, files, jumps};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::ClusterName;
@@ -71,7 +71,11 @@ pub fn cluster_name(snapshot: &Snapshot) -> Option<ClusterName> {
 
 fn model(snapshot: &Snapshot, cache: &ModelCache, findings: &mut Findings) -> Option<Model> {
     let cluster = cluster(snapshot, cache, findings);
-    let nodes = kind(snapshot, "nodes", &cache.nodes, findings);
+    let mut nodes = kind(snapshot, "nodes", &cache.nodes, findings);
+    for node in nodes.values_mut().filter(|node| node.ssh.jump.is_some()) {
+        let bytes = snapshot.file(&node.file).unwrap_or_default();
+        node.further_jumps = jumps::further(&node.file, bytes);
+    }
     let sites = kind(snapshot, "sites", &cache.sites, findings);
     let zones = kind(snapshot, "zones", &cache.zones, findings);
     let forwards = kind(snapshot, "forwards", &cache.forwards, findings);

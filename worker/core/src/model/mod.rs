@@ -26,6 +26,7 @@ mod files;
 pub mod freeze;
 mod holders;
 pub mod http_routing;
+mod jumps;
 #[cfg_attr(not(feature = "json-schema"), path = "no_kind_schema.rs")]
 mod kind_schema;
 #[cfg(feature = "json-schema")]
@@ -82,6 +83,8 @@ pub struct Defined<T> {
     pub(crate) beside: Vec<Arc<str>>,
     /// Only those of the repository's own kinds have any.
     secrets: Vec<definition_secrets::NamedSecret>,
+    /// Of a node: its jump nodes after the first.
+    further_jumps: Vec<At<NodeName>>,
 }
 
 impl<T> Deref for Defined<T> {
@@ -99,6 +102,7 @@ impl<T> Defined<T> {
             value,
             secrets,
             beside: Vec::new(),
+            further_jumps: Vec::new(),
         }
     }
 
@@ -118,6 +122,14 @@ impl<T> Defined<T> {
     /// The file as a whole.
     pub fn whole(&self) -> Location {
         Location::file(&*self.file)
+    }
+}
+
+impl Defined<Node> {
+    /// The nodes through which the worker reaches it, in the order in which they are tried.
+    #[doc(hidden)]
+    pub fn jumps(&self) -> impl Iterator<Item = &At<NodeName>> + Clone {
+        self.ssh.jump.iter().chain(&self.further_jumps)
     }
 }
 

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use serde_json::Value;
 
 use super::instance_probe::HealthRequest;
+use super::outline::Outline;
 use crate::component::Components;
 use crate::ids::{ComponentName, NodeName};
 use crate::model::{Model, Node, Site, held_address, peer_address};
@@ -25,6 +26,8 @@ pub struct PlanningContext {
     pub(super) local: BTreeMap<NodeName, IpAddr>,
     /// The fence of the roll that brought each node its release.
     pub(super) release_fences: BTreeMap<NodeName, u64>,
+    /// Node → its jump nodes after the first.
+    further_jumps: BTreeMap<NodeName, Vec<NodeName>>,
     /// That of the commit which the nodes hold.
     base: Option<Box<Self>>,
 }
@@ -56,6 +59,8 @@ impl PlanningContext {
             } else {
                 routes.first().map(|(_, dialled)| held(node, *dialled))
             };
+            let jumps = node.jumps().skip(1).map(|jump| jump.value.clone());
+            context.further_jumps.insert(name.clone(), jumps.collect());
             context.local.extend(local.map(|ip| (name.clone(), ip)));
             let pair = |(edge, ip): (&NodeName, IpAddr)| ((edge.clone(), name.clone()), ip);
             context.routes.extend(routes.into_iter().map(pair));
@@ -79,6 +84,16 @@ impl PlanningContext {
     pub fn with_base(mut self, base: Option<&Model>, components: Option<&Components>) -> Self {
         self.base = base.map(|model| Box::new(Self::new(model, components)));
         self
+    }
+
+    /// Node → the nodes through which the worker reaches it; none for one that it reaches directly.
+    pub(super) fn jumps(&self, outline: &Outline) -> BTreeMap<NodeName, Vec<NodeName>> {
+        let all = outline.jumps.iter().map(|(node, first)| {
+            let further = self.further_jumps.get(node).into_iter().flatten();
+            let jumps = std::iter::once(first).chain(further);
+            (node.clone(), jumps.cloned().collect())
+        });
+        all.collect()
     }
 
     /// Whether `from` asks the instance on `node` at another address or for another answer than

@@ -202,6 +202,7 @@ pub(crate) struct PlanFixture {
     pub(crate) retry: bool,
     pub(crate) adopt: Adopt,
     pub(crate) retired: BTreeSet<NodeName>,
+    pub(crate) jumps: BTreeMap<NodeName, NodeName>,
 }
 
 impl PlanFixture {
@@ -224,6 +225,7 @@ impl PlanFixture {
             retry: false,
             adopt: Adopt::default(),
             retired: BTreeSet::new(),
+            jumps: BTreeMap::new(),
         }
     }
 
@@ -247,7 +249,7 @@ impl PlanFixture {
             roles: order.iter().map(edge).collect(),
             order,
             retired: self.retired.clone(),
-            jumps: BTreeMap::new(),
+            jumps: self.jumps.clone(),
             addresses: BTreeMap::new(),
             policy: self.policy.clone(),
             inventory: self.target.clone(),

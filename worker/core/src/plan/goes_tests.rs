@@ -188,10 +188,12 @@ fn without_asking_a_machine_is_left_where_its_address_is_gone_too() {
 #[test]
 fn a_counted_wave_is_split_between_a_node_and_its_jump_node() {
     let snapshot = example::edited("nodes/homelab.yaml", "ssh:", "ssh:\n  jump: vps1");
-    let mut outline = super::Outline::from_model(&load(&snapshot).model.unwrap());
+    let model = load(&snapshot).model.unwrap();
+    let mut outline = super::Outline::from_model(&model);
+    let context = super::PlanningContext::new(&model, None);
     outline.policy.serial = vec![At::nowhere(Wave::Count(3))];
     assert_eq!(
-        super::departing_nodes::waves(&outline, &outline.order),
+        super::departing_nodes::waves(&outline, &context, &outline.order),
         [["homelab", "vps2"].map(node).to_vec(), vec![node("vps1")]]
     );
 }

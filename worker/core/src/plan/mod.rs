@@ -27,7 +27,9 @@ mod once_first;
 mod once_tests;
 mod outline;
 mod planner;
+mod port_probe;
 mod quarantine;
+mod remote_gates;
 mod renaming;
 mod retry;
 mod review;
@@ -59,4 +61,4 @@ pub use review::{Merge, ReviewState};
 pub use rollback::{TakingBack, taken_back};
 pub use value::{ChangeKind, FileChange, KnownGates, Plan, Skipped, Timing, Turn};
 #[doc(hidden)]
-pub use {context::PlanningContext, instance_probe::InstanceProbe, planner::make_with};
+pub use {context::PlanningContext, instance_probe::InstanceProbe, port_probe::PortProbe, planner::make_with};

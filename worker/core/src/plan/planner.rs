@@ -10,7 +10,7 @@ use super::members::System;
 use super::shared_ports::shared_ports;
 use super::{
     FileChange, KnownGates, Plan, Skipped, Timing, Turn, cluster_wide, departing_nodes, guards,
-    limits, member_gates, members, quarantine, retry, site_gates, takeover,
+    limits, member_gates, members, quarantine, remote_gates, retry, site_gates, takeover,
 };
 use crate::codes::plan as codes;
 use crate::fence::next_generation;
@@ -39,6 +39,7 @@ pub fn make_with(input: &Input<'_>, context: &PlanningContext) -> Plan {
     if !plan.turns.is_empty() {
         site_gates::fit(input, context, &mut plan);
         member_gates::fit(input, &systems, &mut plan);
+        remote_gates::fit(input, context, &mut plan);
         plan.sources.append(&mut sources(input, &plan));
     }
     plan
@@ -76,7 +77,7 @@ fn with_turns(input: &Input<'_>, context: &PlanningContext, systems: &[System<'_
             skipped.push(held);
         }
     }
-    let waves = departing_nodes::waves(outline, &in_order(&outline.order, turns.keys()));
+    let waves = departing_nodes::waves(outline, context, &in_order(&outline.order, turns.keys()));
     let waves = cluster_wide::fit(input, context, systems, &mut turns, waves);
     if !turns.is_empty() {
         let held = quarantine::quarantined(input, combination);

@@ -35,25 +35,25 @@ pub(super) fn waves(nodes: &[NodeName], serial: &[At<Wave>]) -> Vec<Vec<NodeName
 }
 
 /// Splits each wave that has a node together with its jump node, whose turn could cut the connection
-/// that must confirm the other's. Two parts are enough, because a jump node has no jump node.
+/// that must confirm the other's. Each node joins the first part that has room for it.
 pub(super) fn apart_from_jumps(
     waves: Vec<Vec<NodeName>>,
-    jumps: &BTreeMap<NodeName, NodeName>,
+    jumps: &BTreeMap<NodeName, Vec<NodeName>>,
 ) -> Vec<Vec<NodeName>> {
+    let is_behind =
+        |node: &NodeName, jump: &NodeName| jumps.get(node).is_some_and(|all| all.contains(jump));
     let parts = waves.into_iter().flat_map(|wave| {
-        let (mut first, mut second): (Vec<NodeName>, _) = (Vec::new(), Vec::new());
+        let mut parts: Vec<Vec<NodeName>> = Vec::new();
         for node in wave {
-            let is_tied =
-                |other| jumps.get(&node) == Some(other) || jumps.get(other) == Some(&node);
-            if first.iter().any(is_tied) {
-                second.push(node);
-            } else {
-                first.push(node);
+            let is_tied = |other: &NodeName| is_behind(&node, other) || is_behind(other, &node);
+            match parts.iter_mut().find(|part| !part.iter().any(is_tied)) {
+                Some(part) => part.push(node),
+                None => parts.push(vec![node]),
             }
         }
-        [first, second]
+        parts
     });
-    parts.filter(|part| !part.is_empty()).collect()
+    parts.collect()
 }
 
 fn named_in(wave: &At<Wave>) -> impl Iterator<Item = &NodeName> {
@@ -123,9 +123,9 @@ mod tests {
 
     #[test]
     fn a_node_never_shares_a_wave_with_its_jump_node() {
-        let jumps = names("home nas cam")
+        let jumps = names("home nas cam both")
             .into_iter()
-            .zip(names("a a b"))
+            .zip(["a", "a", "b", "a b"].map(names))
             .collect();
         let split = |wave| apart_from_jumps(vec![names(wave)], &jumps);
         assert_eq!(
@@ -134,6 +134,10 @@ mod tests {
         );
         assert_eq!(split("a home c nas"), [names("a c"), names("home nas")]);
         assert_eq!(split("home nas b"), [names("home nas b")]);
+        assert_eq!(
+            split("home b a both"),
+            [names("home b"), names("a"), names("both")]
+        );
     }
 
     #[test]

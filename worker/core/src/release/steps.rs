@@ -2,11 +2,13 @@
 //! and still run different commands as root, so a review shows these steps, and its digest covers
 //! them.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::remote_probe::RemoteProbe;
 use super::{Check, Command, Members, ReleaseComponent, ReleaseMeta, ReleaseTask, STATE_SECONDS};
 use crate::gate::{Gate, Probe, USUAL_DAYS};
 use crate::ids::{ComponentName, Digest};
@@ -164,8 +166,15 @@ impl ReleaseStep {
             ("needs", needs.join(" ")),
             ("before", gate.before.to_string()),
         ];
+        let probe = match RemoteProbe::of(&gate.probe) {
+            Some(RemoteProbe::From { node, probe }) => {
+                settings.push(("from", node.to_string()));
+                Cow::Owned(probe)
+            }
+            _ => Cow::Borrowed(&gate.probe),
+        };
         let mut varying = Vec::new();
-        match &gate.probe {
+        match probe.as_ref() {
             Probe::Command { timeout, .. } => settings.push(("timeout", seconds(*timeout))),
             // A person set more than the usual days.
             Probe::Tls { days_left, .. } if *days_left > USUAL_DAYS => {
@@ -178,8 +187,8 @@ impl ReleaseStep {
             component: gate.component.clone(),
             part: Part::Gate,
             label: gate.label.clone(),
-            runs: matches!(gate.probe, Probe::Command { .. }),
-            text: gate.probe.text(),
+            runs: matches!(*probe, Probe::Command { .. }),
+            text: probe.text(),
             scripts: BTreeMap::new(),
             settings,
             varying,

@@ -131,7 +131,7 @@ impl Engine {
                 &mut sources,
             );
         }
-        let items = inline_templates::items(&folder.definition);
+        let items = inline_templates::items(folder);
         let (expected, literal) = gate_texts::expectations(folder, |name, word| {
             NAMES.contains(&word) || items.get(name).is_some_and(|items| items.contains(word))
         });
@@ -240,7 +240,7 @@ impl Engine {
     }
 
     fn look_up_names(&mut self, folder: &Folder, findings: &mut Findings) {
-        let items = inline_templates::items(&folder.definition);
+        let items = inline_templates::items(folder);
         let names: Vec<String> = self.texts.keys().cloned().collect();
         for name in names {
             let Ok(used) = self.tera.get_template_variables(&name) else {

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::values::{Named, from_json};
 use crate::gate::Gate;
 use crate::ids::NodeName;
+use crate::release::RemoteProbe;
 
 /// A gate or an entry of `watch`, with the file that defines it.
 pub(super) struct Promise<'a> {
@@ -17,7 +18,10 @@ pub(super) struct Promise<'a> {
 }
 
 pub(super) fn gates(promises: &[Promise<'_>]) -> Arc<Named> {
-    let lasting = promises.iter().filter(|own| !own.gate.before);
+    // Monitoring would probe a gate with `from` in the wrong place.
+    let lasting = promises
+        .iter()
+        .filter(|own| !own.gate.before && RemoteProbe::of(&own.gate.probe).is_none());
     let all = lasting.map(|own| {
         let mut value = json!({
             "component": own.gate.component,

@@ -15,13 +15,14 @@ use crate::codes::components::BAD_APPLICATION;
 use crate::component::Folder;
 use crate::finding::{Finding, Findings, Location};
 use crate::gate::{Gate, Probe};
-use crate::gates::{GateEntry, GateNode, Rendering, ResolvedProbe};
+use crate::gates::{FilledGate, GateEntry, GateNode, Rendering, ResolvedProbe};
 use crate::ids::NodeName;
 use crate::model::Site;
 use crate::model::clauses::clauses;
 use crate::model::names::HostName;
-use crate::release::ApplicationProbe;
+use crate::release::{ApplicationProbe, RemoteProbe};
 use crate::secrets::CertificateFacts;
+use crate::yaml::At;
 
 const LONGEST_LABEL: usize = 120;
 
@@ -75,20 +76,12 @@ impl<'a> Gates<'a> {
                 let found = self.of_entry(node, &format!("{list}[{index}]"), entry);
                 let found = found.map_err(|wrong| findings.push(wrong.in_component(&own.name)));
                 let place = entry.place(&self.folder.file);
-                for found in found.into_iter().flatten() {
-                    let Some(label) = labels.of(entry, &found) else {
+                for mut gate in found.into_iter().flatten() {
+                    let Some(label) = labels.of(entry, &gate) else {
                         continue;
                     };
-                    let gate = Gate {
-                        label: format!("{}: {label} on {node}", own.name),
-                        component: own.name.value.clone(),
-                        probe: found.probe,
-                        hold: entry.hold.map_or(0, |hold| hold.get()).max(found.hold),
-                        deadline: entry.deadline.map(|deadline| deadline.get()),
-                        scope: entry.scope,
-                        needs: found.needs,
-                        before: *list == "before",
-                    };
+                    gate.label = format!("{}: {label} on {node}", own.name);
+                    gate.before = *list == "before";
                     gates.push((gate, place.clone()));
                 }
             }
@@ -99,14 +92,15 @@ impl<'a> Gates<'a> {
         }
     }
 
+    /// Their labels lack the component and the node.
     fn of_entry(
         &self,
         node: &NodeName,
         prefix: &str,
         entry: &GateEntry,
-    ) -> Result<Vec<ResolvedProbe>, Finding> {
+    ) -> Result<Vec<Gate>, Finding> {
         let Some(each) = &entry.each else {
-            return self.resolve(node, prefix, entry, self.context);
+            return self.resolve(node, prefix, self.context);
         };
         let each_loop = EachLoop {
             scope: self.scope,
@@ -124,7 +118,7 @@ impl<'a> Gates<'a> {
                 .collect();
             let mut context = self.context.clone();
             item.add_to(&mut context);
-            let probes = self.resolve(node, prefix, entry, &context);
+            let probes = self.resolve(node, prefix, &context);
             for mut found in probes.map_err(|wrong| item.blame(self.inputs.snapshot, wrong))? {
                 found.needs.extend(others.iter().cloned());
                 all.push(found);
@@ -137,26 +131,36 @@ impl<'a> Gates<'a> {
         &self,
         node: &NodeName,
         prefix: &str,
-        entry: &GateEntry,
         context: &Context,
-    ) -> Result<Vec<ResolvedProbe>, Finding> {
-        if !self.engine.holds(&format!("{prefix}.when"), context)? {
+    ) -> Result<Vec<Gate>, Finding> {
+        let is_wanted = self.engine.holds(&format!("{prefix}.when"), context)?;
+        let written = self.folder.gate_templates.written.get(prefix);
+        let Some(written) = written.filter(|_| is_wanted) else {
             return Ok(Vec::new());
-        }
+        };
         let rendering = GateRendering {
             gates: self,
             prefix,
             context,
         };
-        let mut found = entry.resolve(&GateNode {
+        let mut render = |key: &str, _: &At<String>| rendering.text(key).map(Some);
+        let FilledGate { entry, from } = written.fill(&self.folder.file, &mut render)?;
+        let mut target = GateNode {
             name: node,
+            from: None,
             model: self.inputs.model,
             file: &self.folder.file,
             rendering: &rendering,
-        })?;
+        };
+        if let Some(from) = &from {
+            target = target.asked_from(from)?;
+        }
+        let mut found = entry.resolve(&target)?;
         for own in &mut found {
             if let Probe::Command { run, .. } = &mut own.probe {
                 *run = scripts::brought(self.folder, std::mem::take(run));
+            } else if let Some(from) = target.from {
+                ask_from(own, from, node);
             }
         }
         if self.engine.has(&format!("{prefix}.application")) {
@@ -176,7 +180,32 @@ impl<'a> Gates<'a> {
                 }
             }
         }
-        Ok(found)
+        Ok(found.into_iter().map(|it| self.gate(&entry, it)).collect())
+    }
+
+    fn gate(&self, entry: &GateEntry, found: ResolvedProbe) -> Gate {
+        Gate {
+            label: found.label,
+            component: self.folder.name().clone(),
+            probe: found.probe,
+            hold: entry.hold.map_or(0, |hold| hold.get()).max(found.hold),
+            deadline: entry.deadline.map(|deadline| deadline.get()),
+            scope: entry.scope,
+            needs: found.needs,
+            before: false,
+        }
+    }
+}
+
+fn ask_from(found: &mut ResolvedProbe, from: &NodeName, node: &NodeName) {
+    let remote = RemoteProbe::From {
+        node: from.clone(),
+        probe: found.probe.clone(),
+    };
+    found.probe = remote.stored();
+    found.label = format!("{} from {from}", found.label);
+    if from != node {
+        found.needs.push(from.clone());
     }
 }
 
@@ -219,7 +248,7 @@ struct Labels {
 
 impl Labels {
     /// `None` where an earlier gate asks the same.
-    fn of(&mut self, entry: &GateEntry, found: &ResolvedProbe) -> Option<String> {
+    fn of(&mut self, entry: &GateEntry, found: &Gate) -> Option<String> {
         let mut label = found.label.clone();
         if entry.command.is_none() && entry.label.is_none() && entry.each.is_none() {
             return self.taken.insert(label.clone()).then_some(label);

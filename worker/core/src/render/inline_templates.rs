@@ -14,7 +14,7 @@ use crate::yaml::At;
 /// Name, text, and whether it is a condition rather than a text.
 type Entry<'a> = (String, &'a At<String>, bool);
 
-/// The templates of tasks and of applications' names, in the form of `texts`.
+/// The templates of tasks, of applications' names and of gates' values, in the form of `texts`.
 pub(super) fn task_texts(folder: &Folder) -> Vec<Entry<'_>> {
     let mut texts = Vec::new();
     for (name, entry) in &folder.tasks.entries {
@@ -30,6 +30,9 @@ pub(super) fn task_texts(folder: &Folder) -> Vec<Entry<'_>> {
     }
     for (index, name) in &folder.tasks.applications {
         texts.push((format!("watch[{index}].application"), name, false));
+    }
+    for value in &folder.gate_templates.values {
+        texts.push((value.name.clone(), &value.text, false));
     }
     texts
 }
@@ -178,7 +181,8 @@ pub(super) fn offers(offers: &Offers) -> Vec<OfferTexts<'_>> {
 }
 
 /// By the template's name: the names of the items with which `each` renders it.
-pub(super) fn items(component: &Component) -> BTreeMap<String, BTreeSet<String>> {
+pub(super) fn items(folder: &Folder) -> BTreeMap<String, BTreeSet<String>> {
+    let component = &folder.definition;
     let mut items: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     let mut add = |template: String, each: Option<&At<String>>, depth: usize| {
         for clause in each.into_iter().flat_map(|each| clauses(each)).take(depth) {
@@ -206,6 +210,9 @@ pub(super) fn items(component: &Component) -> BTreeMap<String, BTreeSet<String>>
                 add(name, gate.each.as_ref(), usize::MAX);
             }
         }
+    }
+    for value in &folder.gate_templates.values {
+        add(value.name.clone(), value.each.as_ref(), usize::MAX);
     }
     for entry in offers(&component.offers) {
         for (name, ..) in entry.texts {

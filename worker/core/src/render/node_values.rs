@@ -67,6 +67,7 @@ pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {
         ),
         ("user", text(&node.ssh.user)),
         ("sudo", Value::from(node.ssh.sudo)),
+        ("jumps", texts(node.jumps())),
     ]);
     let own = node.ssh.network.as_ref();
     let address = match &node.ssh.address {

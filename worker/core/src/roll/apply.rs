@@ -13,6 +13,7 @@ use crate::ids::NodeName;
 use crate::outcome::RollFailure;
 use crate::plan::Plan;
 use crate::reason::{NotYet, RollbackReason, StuckReason};
+use crate::release::RemoteProbe;
 
 impl RollState {
     pub fn apply(&mut self, plan: &Plan, entry: &JournalEntry) -> Result<(), IllegalEvent> {
@@ -187,6 +188,40 @@ impl RollState {
         if act == TurnAction::Activate && turn.is_some_and(|turn| !turn.company.is_empty()) {
             self.progress_at = at;
         }
+        if act == TurnAction::Rollback {
+            self.retry_lost_nodes(plan, name, at);
+        }
+    }
+
+    /// A node that was given up may have been cut off by a jump node. It is queried again once the
+    /// last node whose turn could have done that has rolled back.
+    fn retry_lost_nodes(&mut self, plan: &Plan, back: &NodeName, at: Timestamp) {
+        let leads_to = |node: &NodeName, lost: &NodeName| {
+            let login = RemoteProbe::Login { node: lost.clone() }.stored();
+            let turn = plan.turns.get(node);
+            turn.is_some_and(|turn| turn.gates.iter().any(|gate| gate.probe == login))
+        };
+        let lost = self.nodes.iter();
+        let lost: Vec<(NodeName, TurnPhase)> = lost
+            .filter_map(|(name, node)| Some((name.clone(), node.lost_in?)))
+            .collect();
+        for (name, phase) in lost {
+            let mut to_go = plan.turns.keys().filter(|it| must_go_back(plan, self, it));
+            if leads_to(back, &name) && !to_go.any(|node| leads_to(node, &name)) {
+                // It may turn out not to be stuck after all.
+                let why = self.nodes.get(&name).and_then(|node| node.stuck.as_ref());
+                if let Some(failure) = self.failure.as_mut().filter(|it| Some(&it.message) == why) {
+                    "contact was lost".clone_into(&mut failure.what);
+                }
+                self.change(&name, |node| {
+                    (node.phase, node.stuck, node.lost_in) = (phase, None, None);
+                    node.doubt = Some(Doubt {
+                        is_last_try: true,
+                        ..Doubt::new(at, "no answer after its jump node rolled back")
+                    });
+                });
+            }
+        }
     }
 
     fn record_done(&mut self, name: &NodeName, act: TurnAction, at: Timestamp) {
@@ -332,6 +367,7 @@ impl RollState {
         failure.causes = blame::of_turn(plan, name);
         failure.attempts = attempts;
         self.failure.get_or_insert(failure);
+        self.change(name, |node| node.lost_in = Some(node.phase));
         self.stuck(name, &message);
     }
 

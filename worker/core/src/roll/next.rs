@@ -13,6 +13,7 @@ use crate::gate::{Gate, Probe};
 use crate::ids::NodeName;
 use crate::plan::{InstanceProbe, OnFailure, Plan, Turn};
 use crate::reason::RollbackReason;
+use crate::release::RemoteProbe;
 
 /// For how long a gate of a confirmed node may fail during the other nodes' turns. A service that
 /// restarts now and then must not undo the roll; one that stays down must.
@@ -192,7 +193,11 @@ fn in_doubt(
 ) -> Option<RollStep> {
     let doubt = node.doubt.as_ref().filter(|doubt| doubt.open)?;
     let reached = node.phase >= TurnPhase::Reached;
-    let deadline = turn_deadline(turn, &plan.timing, reached);
+    let deadline = if doubt.is_last_try {
+        plan.timing.reconnect_deadline
+    } else {
+        turn_deadline(turn, &plan.timing, reached)
+    };
     if now.duration_since(doubt.since).as_secs() >= i64::from(deadline) {
         let node = name.clone();
         return Some(RollStep::Record(RollEvent::GivenUp { node }));
@@ -314,7 +319,9 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
     let changed = changed.flat_map(|(name, other)| {
         let is_confirmed = state.place(name) == TurnPhase::Confirmed;
         let gates = other.gates.iter();
+        // The turns that could cut a node off have a gate of their own for it.
         gates
+            .filter(|gate| !RemoteProbe::is_login(&gate.probe))
             .filter(move |gate| is_confirmed || gate.needs.contains(&turn.node))
             .map(move |gate| (name, gate))
     });
@@ -353,13 +360,15 @@ fn purpose_elsewhere(
 ) -> HoldPurpose {
     let is_changing =
         |node| (TurnPhase::Reached..TurnPhase::Confirmed).contains(&state.place(node));
-    let is_site = matches!(gate.probe, Probe::Http(_)) || InstanceProbe::of(&gate.probe).is_some();
+    let crosses_nodes = matches!(gate.probe, Probe::Http(_))
+        || InstanceProbe::of(&gate.probe).is_some()
+        || RemoteProbe::origin(&gate.probe).is_some();
     match must {
         // It could not hold before that node's turn.
         _ if gate.needs.iter().any(is_changing) => must,
-        // Any turn may interrupt a site for a while, such as a gateway's or a database's.
+        // Any turn may interrupt a site or a route for a while, such as a gateway's or a database's.
         HoldPurpose::Must { deadline, .. }
-            if is_site && !gate.needs.is_empty() && act == TurnAction::Gates =>
+            if crosses_nodes && !gate.needs.is_empty() && act == TurnAction::Gates =>
         {
             HoldPurpose::Must { hold: 0, deadline }
         }

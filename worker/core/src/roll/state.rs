@@ -51,6 +51,8 @@ pub(super) struct Doubt {
     pub(super) open: bool,
     pub(super) message: String,
     pub(super) attempts: Vec<ConnectAttempts>,
+    /// The node was given up, and the nodes on the way to it have rolled back since.
+    pub(super) is_last_try: bool,
 }
 
 /// How many different errors are kept of a node that cannot be reached.
@@ -64,6 +66,7 @@ impl Doubt {
             open: true,
             message: message.to_owned(),
             attempts: Vec::new(),
+            is_last_try: false,
         }
     }
 
@@ -95,6 +98,8 @@ pub struct NodeRoll {
     pub touched: bool,
     pub(super) doubt: Option<Doubt>,
     pub(super) stuck: Option<String>,
+    /// Where its turn was when it was given up as unreachable.
+    pub(super) lost_in: Option<TurnPhase>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,6 +1,7 @@
 //! Checks what a random search would miss: which node is blamed, which gates count, in which order
 //! nodes go back, and that events which cannot have happened are errors.
 
+mod behind;
 mod blamed;
 mod exhaustive;
 mod message;

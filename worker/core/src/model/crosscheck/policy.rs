@@ -57,8 +57,9 @@ fn with_their_jumps(model: &Model, wave: &[At<NodeName>]) -> Vec<Finding> {
     let names: BTreeSet<&NodeName> = wave.iter().map(|name| &name.value).collect();
     let together = wave.iter().filter_map(|name| {
         let node = model.nodes.get(&name.value)?;
-        let jump = node.ssh.jump.as_ref()?;
-        (jump.value != name.value && names.contains(&jump.value)).then(|| {
+        let mut jumps = node.jumps();
+        let jump = jumps.find(|jump| *jump != name && names.contains(&jump.value));
+        jump.map(|jump| {
             let message =
                 format!("`{name}` is reached through `{jump}`, so they cannot be in one wave");
             Finding::error(codes::WAVES, message)

@@ -65,8 +65,13 @@ pub(super) fn ways_in(view: &View<'_>, findings: &mut Findings) {
 pub(super) fn jumps(view: &View<'_>, findings: &mut Findings) {
     let model = view.model;
     for (name, node) in &model.nodes {
-        if let Some(jump) = &node.ssh.jump {
-            let finding = bad_jump(model, name, node, jump);
+        for (index, jump) in node.jumps().enumerate() {
+            let finding = if node.jumps().take(index).any(|earlier| earlier == jump) {
+                let message = format!("`{jump}` is listed twice as a jump node");
+                Some(Finding::error(codes::SSH, message).hint("remove one of them"))
+            } else {
+                bad_jump(model, name, node, jump)
+            };
             findings.extend(finding.map(|finding| finding.at(node.place(jump))));
         }
     }

@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::ids::NodeName;
+use crate::model::jumps;
 use crate::model::names::{Host, Label, UserName};
 use crate::model::retired::Retired;
-use crate::model::scalars::{OneOrMany, Port};
+use crate::model::scalars::{OneOrMany, Port, Several};
 use crate::yaml::At;
 
 /// A machine of the cluster; its name is the file's.
@@ -62,7 +63,10 @@ pub struct Ssh {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listen: Option<At<OneOrMany<Port>>>,
     /// Another node through which the worker connects, as with `ssh -J`. That node dials the address and port.
+    /// Several are tried in order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "jumps::first")]
+    #[schemars(with = "Option<Several<NodeName>>")]
     pub jump: Option<At<NodeName>>,
     #[serde(default = "ssh_user")]
     pub user: UserName,

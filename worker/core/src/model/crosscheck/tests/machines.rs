@@ -161,6 +161,29 @@ fn a_jump_node_is_another_node_that_the_worker_reaches_directly() {
 }
 
 #[test]
+fn each_of_several_jump_nodes_is_checked() {
+    let both = jumping(&[(HOME, "[vps2, vps1]")]);
+    finds(&both, &[]);
+    let model = load(&both).model.unwrap();
+    let home = &model.nodes["homelab"];
+    let jumps: Vec<&str> = home.jumps().map(|jump| jump.as_str()).collect();
+    assert_eq!(jumps, ["vps2", "vps1"]);
+    assert_eq!(home.ssh.jump.as_ref(), home.jumps().next());
+    for (list, code, line) in [
+        ("\n    - vps1\n    - vps7", "WL122", 6),
+        ("[vps1, vps1]", "WL131", 4),
+        ("[vps1, homelab]", "WL131", 4),
+    ] {
+        finds(&jumping(&[(HOME, list)]), &[(code, HOME, line)]);
+    }
+    let second_hop = jumping(&[(HOME, "[vps1, vps2]"), (VPS2, "vps1")]);
+    finds(&second_hop, &[("WL131", HOME, 4)]);
+    for wrong in ["[]", "[vps1, Not a name]", "[vps1, [vps2]]"] {
+        assert!(load(&jumping(&[(HOME, wrong)])).model.is_none(), "{wrong}");
+    }
+}
+
+#[test]
 fn a_named_wave_does_not_hold_a_node_and_its_jump_node() {
     let mut snapshot = jumping(&[(HOME, "vps1")]);
     replace(&mut snapshot, CLUSTER, "[homelab]]", "[homelab, vps2]]");

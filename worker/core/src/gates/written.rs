@@ -1,0 +1,260 @@
+//! A gate as component.yaml has it, where every value may be a template. The public structs have
+//! fixed fields and types, so they hold what these become on a node.
+
+use schemars::JsonSchema;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
+
+use super::closed::ClosedGate;
+use super::dns::{DnsGate, ZoneExpect};
+use super::entry::GateEntry;
+use super::http::{self, HttpGate};
+use super::node::WORKER;
+use super::tcp::TcpGate;
+use super::templated::{GateFiller, Render, Templated};
+use super::tls::TlsGate;
+use crate::codes::components::ONE_OF;
+use crate::finding::Finding;
+use crate::gate::GateScope;
+use crate::model::clauses::{self, WrittenClauses};
+use crate::model::names::Label;
+use crate::model::scalars::{Port, Seconds};
+use crate::yaml::At;
+
+type Setting<T> = At<Templated<T>>;
+
+/// A condition that must hold. Exactly one of `http`, `tls`, `tcp`, `closed`, `dns` and `command`. Every value may be a template.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename = "GateEntry")]
+pub(crate) struct WrittenGate {
+    /// A request to this node, whatever DNS says.
+    http: Option<WrittenHttp>,
+    /// The certificate that this node serves.
+    tls: Option<WrittenTls>,
+    /// A TCP port that is open.
+    tcp: Option<WrittenTcp>,
+    /// A TCP port that must not be reachable from the worker, or from the node in `from`.
+    closed: Option<WrittenClosed>,
+    /// An answer of this node's name server.
+    dns: Option<WrittenDns>,
+    /// A command on the node that succeeds.
+    command: Option<At<String>>,
+    /// The node that makes the connection; absent: the worker. The gate counts once that node had its turn.
+    from: Option<At<String>>,
+    /// How long it must hold without a break.
+    hold: Option<Setting<Seconds>>,
+    /// When it must have begun to hold; absent: the policy's `healthy_deadline`.
+    deadline: Option<Setting<Seconds>>,
+    /// Whose turns it watches.
+    #[serde(default = "own_node")]
+    scope: Setting<GateScope>,
+    /// A template condition; where it is false there is no such gate.
+    when: Option<At<String>>,
+    /// `other in members`: one gate an item. One about another node counts once that node had its turn.
+    /// A list of such clauses nests them.
+    #[serde(
+        default,
+        deserialize_with = "clauses::read",
+        skip_serializing_if = "Option::is_none"
+    )]
+    #[schemars(with = "Option<WrittenClauses>")]
+    each: Option<At<String>>,
+    /// Its name in reports. Absent: what it asks.
+    label: Option<At<String>>,
+}
+
+/// Exactly one of `site` and `url`.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename = "HttpGate")]
+struct WrittenHttp {
+    /// `every`, or the name of a site: each of its hosts at its health path, with its scheme and status.
+    site: Option<At<String>>,
+    /// An address of the web.
+    url: Option<At<String>>,
+    /// Accepted status codes; absent: the site's, or 200.
+    status: Option<Vec<Setting<u16>>>,
+    /// Something that the body contains.
+    body: Option<String>,
+    /// The certificate must be one that the worker trusts.
+    #[serde(default = "verified")]
+    verify: Setting<bool>,
+    /// Has no effect. To ask from a node, write `from` beside `http`.
+    #[serde(default, deserialize_with = "worker_only")]
+    #[schemars(with = "http::From")]
+    from: http::From,
+    /// The network whose address is asked; absent: the one where sites are published.
+    on: Option<Setting<Label>>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename = "TlsGate")]
+struct WrittenTls {
+    /// `every`, or the name of a certificate: served for each host of the sites that use it.
+    certificate: At<String>,
+    #[serde(default = "port::<443>")]
+    port: Setting<Port>,
+    /// It must not expire within this many days; absent: 7, or a quarter of a shorter life; 0 where the worker orders it.
+    days_left: Option<Setting<u32>>,
+    /// The network whose address is asked; absent: the one where sites are published.
+    on: Option<Setting<Label>>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename = "TcpGate")]
+struct WrittenTcp {
+    port: Setting<Port>,
+    /// The network whose address is asked; absent: the one where sites are published.
+    on: Option<Setting<Label>>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename = "ClosedGate")]
+struct WrittenClosed {
+    /// The port.
+    tcp: Setting<Port>,
+    /// The network whose address is tried; absent: the one where sites are published.
+    on: Option<Setting<Label>>,
+}
+
+/// Either `zone` with `expect`, or `name`, `type` and `answer`.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename = "DnsGate")]
+struct WrittenDns {
+    /// `every` zone that this node serves, or the name of one.
+    zone: Option<At<String>>,
+    expect: Option<Setting<ZoneExpect>>,
+    name: Option<At<String>>,
+    #[serde(rename = "type")]
+    kind: Option<At<String>>,
+    /// Records that the answer holds, as zone files write them.
+    #[serde(default)]
+    answer: Vec<String>,
+    #[serde(default = "port::<53>")]
+    port: Setting<Port>,
+    /// The network whose address is asked; absent: the one where sites are published.
+    on: Option<Setting<Label>>,
+}
+
+/// A gate whose values have their types. The texts of `GateEntry::templates` and
+/// `GateEntry::expectations` are still templates.
+pub(crate) struct FilledGate {
+    pub(crate) entry: GateEntry,
+    pub(crate) from: Option<At<String>>,
+}
+
+impl WrittenGate {
+    /// `file`: where it is written.
+    pub(crate) fn fill<'a>(
+        &self,
+        file: &'a str,
+        render: &'a mut Render<'a>,
+    ) -> Result<FilledGate, Finding> {
+        // Entries of `watch` are read back from the nodes. One that could run a command elsewhere
+        // would give a compromised node root on all others.
+        if let (Some(from), Some(_)) = (&self.from, &self.command) {
+            let finding = Finding::error(ONE_OF, "a `command` gate runs on its own node");
+            let hint = "remove `from`, or give the gate to a component of that node";
+            return Err(finding.at(from.location(file)).hint(hint));
+        }
+        let filler = &mut GateFiller { file, render };
+        let entry = GateEntry {
+            http: self.http.as_ref().map(|it| it.fill(filler)).transpose()?,
+            tls: self.tls.as_ref().map(|it| it.fill(filler)).transpose()?,
+            tcp: self.tcp.as_ref().map(|it| it.fill(filler)).transpose()?,
+            closed: self.closed.as_ref().map(|it| it.fill(filler)).transpose()?,
+            dns: self.dns.as_ref().map(|it| it.fill(filler)).transpose()?,
+            command: self.command.clone(),
+            hold: filler.optional("hold", self.hold.as_ref())?,
+            deadline: filler.optional("deadline", self.deadline.as_ref())?,
+            scope: filler.value("scope", &self.scope)?.value,
+            when: self.when.clone(),
+            each: self.each.clone(),
+            label: self.label.clone(),
+        };
+        let from = filler.optional_text("from", self.from.as_ref())?;
+        Ok(FilledGate { entry, from })
+    }
+}
+
+impl WrittenHttp {
+    fn fill(&self, filler: &mut GateFiller<'_>) -> Result<HttpGate, Finding> {
+        let status = self.status.as_ref();
+        Ok(HttpGate {
+            site: filler.optional_text("http.site", self.site.as_ref())?,
+            url: self.url.clone(),
+            status: status
+                .map(|items| filler.list("http.status", items))
+                .transpose()?,
+            body: self.body.clone(),
+            verify: filler.value("http.verify", &self.verify)?.value,
+            from: self.from,
+            on: filler.optional("http.on", self.on.as_ref())?,
+        })
+    }
+}
+
+impl WrittenTls {
+    fn fill(&self, filler: &mut GateFiller<'_>) -> Result<TlsGate, Finding> {
+        let days_left = filler.optional("tls.days_left", self.days_left.as_ref())?;
+        Ok(TlsGate {
+            certificate: filler.text("tls.certificate", &self.certificate)?,
+            port: filler.value("tls.port", &self.port)?,
+            days_left: days_left.map(|days| days.value),
+            on: filler.optional("tls.on", self.on.as_ref())?,
+        })
+    }
+}
+
+impl WrittenTcp {
+    fn fill(&self, filler: &mut GateFiller<'_>) -> Result<TcpGate, Finding> {
+        Ok(TcpGate {
+            port: filler.value("tcp.port", &self.port)?,
+            on: filler.optional("tcp.on", self.on.as_ref())?,
+        })
+    }
+}
+
+impl WrittenClosed {
+    fn fill(&self, filler: &mut GateFiller<'_>) -> Result<ClosedGate, Finding> {
+        Ok(ClosedGate {
+            tcp: filler.value("closed.tcp", &self.tcp)?,
+            on: filler.optional("closed.on", self.on.as_ref())?,
+        })
+    }
+}
+
+impl WrittenDns {
+    fn fill(&self, filler: &mut GateFiller<'_>) -> Result<DnsGate, Finding> {
+        let expect = filler.optional("dns.expect", self.expect.as_ref())?;
+        Ok(DnsGate {
+            zone: filler.optional_text("dns.zone", self.zone.as_ref())?,
+            expect: expect.map(|expect| expect.value),
+            name: self.name.clone(),
+            kind: filler.optional_text("dns.type", self.kind.as_ref())?,
+            answer: self.answer.clone(),
+            port: filler.value("dns.port", &self.port)?,
+            on: filler.optional("dns.on", self.on.as_ref())?,
+        })
+    }
+}
+
+fn own_node() -> Setting<GateScope> {
+    At::nowhere(Templated::Value(GateScope::Node))
+}
+
+fn verified() -> Setting<bool> {
+    At::nowhere(Templated::Value(true))
+}
+
+fn port<const NUMBER: u16>() -> Setting<Port> {
+    At::nowhere(Templated::Value(Port::new(NUMBER)))
+}
+
+fn worker_only<'de, D: Deserializer<'de>>(deserializer: D) -> Result<http::From, D::Error> {
+    match String::deserialize(deserializer)?.as_str() {
+        WORKER => Ok(http::From::Worker),
+        _ => Err(D::Error::custom(
+            "to ask from a node, write `from` beside `http`, not inside it",
+        )),
+    }
+}
