@@ -83,11 +83,16 @@ fn the_next_jump_node_takes_over_and_the_last_must_not_cut_the_way() -> Result<(
     let jumps = (HOME, "user: root,", "jump: [vps1, vps2], user: root,");
     change(&cluster, "Reach homelab through both", &[jumps])?;
     let worker = lab.host_ip();
-    home.sh(&format!("iptables -t raw -A PREROUTING -s {worker} -j DROP"))?;
+    home.sh(&format!(
+        "iptables -t raw -A PREROUTING -s {worker} -j DROP"
+    ))?;
     roll(&cluster)?;
 
     // Only new connections fail, so the one that the worker has open proves nothing.
-    let cut = format!("-s {} -p tcp --sport 22 --tcp-flags SYN SYN -j DROP", home.ip());
+    let cut = format!(
+        "-s {} -p tcp --sport 22 --tcp-flags SYN SYN -j DROP",
+        home.ip()
+    );
     set_rule(&cluster, "vps1", &cut)?;
     roll(&cluster)?;
     set_rule(&cluster, "vps2", &cut)?;

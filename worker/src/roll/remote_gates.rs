@@ -47,7 +47,11 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         let mut results = Vec::new();
         for batch in probes.chunks(PortProbe::BATCH) {
             let script = PortProbe::script(batch);
-            match self.nodes.run(from, &script, PortProbe::BATCH_SECONDS).await {
+            match self
+                .nodes
+                .run(from, &script, PortProbe::BATCH_SECONDS)
+                .await
+            {
                 Ok((_, output)) => results.extend(PortProbe::results(batch, &output)),
                 Err(error) => {
                     let seen = error.to_string();

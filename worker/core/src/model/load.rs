@@ -13,7 +13,9 @@ use serde::de::DeserializeOwned;
 
 use super::cache::{ModelCache, ParsedFiles};
 use super::references::References;
-use super::{Cluster, Defined, Model, Node, compose, conflicts, crosscheck, custom_kinds, files, jumps};
+use super::{
+    Cluster, Defined, Model, Node, compose, conflicts, crosscheck, custom_kinds, files, jumps,
+};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::ClusterName;

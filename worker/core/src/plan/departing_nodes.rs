@@ -107,7 +107,11 @@ pub(super) fn backends_lost(input: &Input<'_>, base: &Inventory) -> usize {
 }
 
 /// The policy's waves, then the retired machines one by one: by then no node sends requests there.
-pub(super) fn waves(outline: &Outline, context: &PlanningContext, in_order: &[NodeName]) -> Vec<Vec<NodeName>> {
+pub(super) fn waves(
+    outline: &Outline,
+    context: &PlanningContext,
+    in_order: &[NodeName],
+) -> Vec<Vec<NodeName>> {
     let goes = |node: &NodeName| outline.retired.contains(node);
     let (going, staying): (Vec<NodeName>, Vec<NodeName>) = in_order.iter().cloned().partition(goes);
     let waves = batches::waves(&staying, &outline.policy.serial);

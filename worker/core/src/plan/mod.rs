@@ -61,4 +61,7 @@ pub use review::{Merge, ReviewState};
 pub use rollback::{TakingBack, taken_back};
 pub use value::{ChangeKind, FileChange, KnownGates, Plan, Skipped, Timing, Turn};
 #[doc(hidden)]
-pub use {context::PlanningContext, instance_probe::InstanceProbe, port_probe::PortProbe, planner::make_with};
+pub use {
+    context::PlanningContext, instance_probe::InstanceProbe, planner::make_with,
+    port_probe::PortProbe,
+};

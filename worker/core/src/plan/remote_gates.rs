@@ -72,7 +72,9 @@ fn not_probed(plan: &Plan) -> Vec<Finding> {
         let first = &gates.first()?.label;
         let message = match gates.len() {
             1 => format!("{origin} is skipped, so a gate is not probed: {first}"),
-            count => format!("{origin} is skipped, so {count} gates are not probed, such as {first}"),
+            count => {
+                format!("{origin} is skipped, so {count} gates are not probed, such as {first}")
+            }
         };
         let hint = format!("if this change depends on them, roll it when {origin} answers again");
         Some(Finding::warning(NOT_PROBED, message).hint(hint))

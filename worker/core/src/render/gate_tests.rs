@@ -133,8 +133,16 @@ fn a_gate_from_another_node_waits_for_that_node() {
     assert_eq!(
         shown.collect::<Vec<_>>(),
         [
-            ("edge: 10.80.0.11:24 is closed from vps1 on vps1", from("vps1"), 0),
-            ("edge: 10.80.0.11:24 is closed from vps2 on vps1", from("vps2"), 1),
+            (
+                "edge: 10.80.0.11:24 is closed from vps1 on vps1",
+                from("vps1"),
+                0
+            ),
+            (
+                "edge: 10.80.0.11:24 is closed from vps2 on vps1",
+                from("vps2"),
+                1
+            ),
             ("edge: 10.80.0.11:24 is closed on vps1", None, 0),
         ]
     );

@@ -33,7 +33,8 @@ pub fn message(facts: &ClusterFacts) -> Message {
     if let Some(site) = facts.sites.down.first() {
         let text = Text::fill("See whether the application behind {} runs.", [&site.url]);
         // A node that is down or stuck is the likelier cause, so its steps come first.
-        let is_out = |stand: &NodeStand<'_>| matches!(stand, NodeStand::Away(_) | NodeStand::Stuck(_));
+        let is_out =
+            |stand: &NodeStand<'_>| matches!(stand, NodeStand::Away(_) | NodeStand::Stuck(_));
         let is_node_out = stands.iter().any(|(_, stand)| is_out(stand));
         steps.insert(if is_node_out { steps.len() } else { 0 }, Step::new(text));
     }

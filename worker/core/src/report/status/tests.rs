@@ -196,6 +196,20 @@ fn a_cluster_that_needs_a_person() {
 }
 
 #[test]
+fn a_dead_node_comes_before_the_site_that_is_down_with_it() {
+    let facts = with(|facts| {
+        silent(facts, "homelab", TIMED_OUT);
+        facts.sites.down.push(DownSite {
+            url: "http://wiki.example.org/".to_owned(),
+            seen: "503 Service Unavailable".to_owned(),
+        });
+    });
+    let text = shown(&[("both", facts)]);
+    assert!(text.contains("1. homelab does not answer"), "{text}");
+    assert!(text.contains("2. See whether the application"), "{text}");
+}
+
+#[test]
 fn a_cluster_at_its_beginning() {
     let empty = with(|facts| {
         for name in NAMES {

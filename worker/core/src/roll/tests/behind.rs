@@ -39,7 +39,12 @@ fn counted(plan: Plan) -> Vec<Vec<String>> {
     let of_turn = |name: NodeName| {
         roll.turn_until(name.as_str(), TurnAction::Gates);
         let gates = roll.hold().gates.into_iter();
-        for act in [TurnAction::Gates, TurnAction::Undrain, TurnAction::Soak, TurnAction::Confirm] {
+        for act in [
+            TurnAction::Gates,
+            TurnAction::Undrain,
+            TurnAction::Soak,
+            TurnAction::Confirm,
+        ] {
             roll.act(name.as_str(), act);
         }
         gates.map(|watched| watched.gate.label).collect()
@@ -134,7 +139,12 @@ fn lost_behind_a() -> Roll {
     let (act, message) = (TurnAction::Activate, "timed out".to_owned());
     let b = || node("b");
     roll.note(RollEvent::Begun { node: b(), act }).unwrap();
-    roll.note(RollEvent::Lost { node: b(), act, message }).unwrap();
+    roll.note(RollEvent::Lost {
+        node: b(),
+        act,
+        message,
+    })
+    .unwrap();
     roll.note(RollEvent::GivenUp { node: b() }).unwrap();
     assert_eq!(roll.acts(), [("a".into(), Some(TurnAction::Rollback))]);
     roll.act("a", TurnAction::Rollback);
@@ -152,7 +162,10 @@ fn a_lost_node_is_queried_again_after_its_jump_node_rolled_back() {
     let [RollStep::Finish(Outcome::RolledBack { nodes, failure, .. })] = &steps[..] else {
         panic!("{steps:?}");
     };
-    assert_eq!((nodes.len(), failure.what.as_str()), (2, "contact was lost"));
+    assert_eq!(
+        (nodes.len(), failure.what.as_str()),
+        (2, "contact was lost")
+    );
 }
 
 #[test]
@@ -163,5 +176,8 @@ fn the_second_wait_for_a_lost_node_is_short_and_the_last() {
     assert_eq!(roll.next(), [RollStep::Record(given_up.clone())]);
     roll.note(given_up).unwrap();
     let steps = roll.next();
-    assert!(matches!(steps[..], [RollStep::Finish(Outcome::Stuck { .. })]));
+    assert!(matches!(
+        steps[..],
+        [RollStep::Finish(Outcome::Stuck { .. })]
+    ));
 }
