@@ -99,6 +99,7 @@ pub(super) fn derive_zone(model: &mut Model) {
         }
     }
     let zone = Defined {
+        further_jumps: Vec::new(),
         file: Arc::clone(&parent.file),
         secrets: Vec::new(),
         beside: Vec::new(),

@@ -59,6 +59,7 @@ pub(super) fn derive_certificates(model: &mut Model) -> Vec<NameClash> {
             .flat_map(|host| names_for(model, group, host))
             .collect();
         let certificate = derived.entry(own.clone()).or_insert_with(|| Defined {
+            further_jumps: Vec::new(),
             file: Arc::clone(&site.file),
             secrets: Vec::new(),
             beside: Vec::new(),

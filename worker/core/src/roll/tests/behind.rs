@@ -112,7 +112,11 @@ fn a_gate_counts_from_the_turn_of_its_origin_and_is_reported_if_that_is_skipped(
     fixture.jumps.clear();
     let counts = |plan| counted(plan).iter().map(Vec::len).collect::<Vec<_>>();
     assert_eq!(counts(fixture.plan()), [0, 0, 0, 4]);
-    let is_reported = |plan: &Plan| plan.findings.iter().any(|it| it.code.0 == "WL432");
+    let is_reported = |plan: &Plan| {
+        plan.findings
+            .iter()
+            .any(|it| it.code == crate::codes::plan::NOT_PROBED)
+    };
     assert!(!is_reported(&fixture.plan()));
     take_offline(&mut fixture, "d");
     let plan = fixture.plan();
