@@ -109,11 +109,11 @@ fn a_template_gives_the_same_gate_as_its_result_written_out() {
 #[test]
 fn a_template_may_give_a_whole_list_and_sees_the_items_of_each() {
     let templates = r#"  - http: { url: "http://a.example/", status: ["{{ [200, 302] }}"] }
-  - dns: { name: a.example, type: A, answer: ["{{ ['10.0.0.1', '10.0.0.2'] | json }}"] }
+  - dns: { name: a.example, type: A, answer: ["{{ [node.addresses.public, '10.0.0.2'] | json }}"] }
   - { each: "port in [23, 24, 0]", when: port > 0, closed: { tcp: "{{ port }}" } }
 "#;
     let plain = r#"  - http: { url: "http://a.example/", status: [200, 302] }
-  - dns: { name: a.example, type: A, answer: [10.0.0.1, 10.0.0.2] }
+  - dns: { name: a.example, type: A, answer: [10.80.0.11, 10.0.0.2] }
   - closed: { tcp: 23 }
   - closed: { tcp: "24" }
 "#;
