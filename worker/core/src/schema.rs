@@ -92,10 +92,13 @@ pub fn add_variables(
             let has_signs = matches!(*file, "cluster.json" | "node.json");
             let keys = variables(folder, &names, has_signs, &mut schema["definitions"]);
             let vars = json!({ "properties": keys, "additionalProperties": !are_all });
+            let on = schema
+                .pointer("/definitions/ComponentOverride/properties/on")
+                .cloned();
             let (key, value) = match *file {
                 "cluster.json" => (
                     "components",
-                    json!({ "properties": { "vars": vars }, "additionalProperties": false }),
+                    json!({ "properties": { "vars": vars, "on": on }, "additionalProperties": false }),
                 ),
                 _ => ("vars", vars),
             };

@@ -4,6 +4,8 @@
 #[cfg(test)]
 mod caa;
 #[cfg(test)]
+mod carriers;
+#[cfg(test)]
 mod component_rules;
 #[cfg(test)]
 mod compose;
@@ -30,9 +32,13 @@ mod kinds;
 #[cfg(test)]
 mod mistakes;
 #[cfg(test)]
+mod networks;
+#[cfg(test)]
 mod once_first;
 #[cfg(test)]
 mod recipes;
+#[cfg(test)]
+mod repeated_steps;
 #[cfg(test)]
 mod tasks;
 #[cfg(test)]

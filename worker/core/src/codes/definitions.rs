@@ -167,4 +167,12 @@ super::codes! {
         "A tag keeps the digest that it had when it was first deployed, so that all nodes and every rollback run the same image. `latest` therefore never upgrades. Name a version, and change it to upgrade.";
     SITE_STACK = "WL193", "a site that cannot reach its stack",
         "`on: { stack: NAME }` leads to the TCP port that the stack publishes with `ports`, on the nodes of that service. If the stack publishes several, the site's `port` names one: the left number of `9001:80`.";
+    WRONG_CARRIER = "WL194", "a forward's `by` cannot carry it",
+        "`by` names the component that passes the forward's traffic on. It must be in the repository, be on every node of the forward's `on`, and have each protocol of `listen` in its `carries`.";
+    SEVERAL_CARRIERS = "WL195", "several components could carry a forward",
+        "A forward without `by` goes to the node's ordinary carrier of its protocol, which for TCP is `haproxy`. Where there is none, it goes to the component with `fallback: true`. This node has several of those, so the forward must name one in `by`.";
+    NO_SHARED_NETWORK = "WL196", "a node is asked at a private address from outside its network",
+        "The node has no address where sites are published, and shares no network with a node that needs it for a site, zone or forward. Connect the two by a mesh or VPN and list its network in `internal`. If a router connects them already, put both ranges into one entry of `networks`.";
+    EDGE_WITHOUT_PROXY = "WL197", "an edge node would lose its proxy",
+        "`components.NAME.on` in cluster.yaml replaces the `on` of the component. DNS still sends visitors to every node with the edge's role, and without the component no gate would notice that nothing answers there. Include the edge's role, or take that role from the node.";
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::format::Component;
+use super::format::{Component, Selector};
 use super::roll_keys::RollKeys;
 use super::secret_entry::SecretEntry;
 use super::tasks::ComponentTasks;
@@ -79,8 +79,14 @@ impl Folder {
         format!("components/{}/{name}", self.name())
     }
 
-    pub(crate) fn is_on(&self, name: &NodeName, node: &Node) -> bool {
-        self.definition.on.covers(name, node)
+    /// Its nodes: as cluster.yaml says, else as it says itself.
+    pub(crate) fn selector<'a>(&'a self, model: &'a Model) -> &'a Selector {
+        let overridden = model.cluster.further.placements.get(self.name());
+        overridden.map_or(&self.definition.on, |on| &on.value)
+    }
+
+    pub(crate) fn is_on(&self, model: &Model, name: &NodeName, node: &Node) -> bool {
+        self.selector(model).covers(name, node)
     }
 
     /// Whether any of its files has this text.
@@ -95,14 +101,14 @@ impl Folder {
         model: &'a Model,
     ) -> impl Iterator<Item = (&'a NodeName, &'a Defined<Node>)> {
         let nodes = model.nodes.iter();
-        nodes.filter(|(name, node)| self.is_on(name, node))
+        nodes.filter(|(name, node)| self.is_on(model, name, node))
     }
 
     /// The names of these, in the cluster's order.
     pub fn nodes(&self, model: &Model) -> Vec<NodeName> {
         let own = model
             .in_order()
-            .filter(|(name, node)| self.is_on(name, node));
+            .filter(|(name, node)| self.is_on(model, name, node));
         own.map(|(name, _)| name.clone()).collect()
     }
 

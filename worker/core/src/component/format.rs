@@ -15,7 +15,7 @@ use crate::ids::ComponentName;
 use crate::model::clauses::{self, WrittenClauses};
 use crate::yaml::At;
 
-pub use super::selector::Selector;
+pub use crate::model::selector::Selector;
 
 /// One system on the nodes: its files, checks, actions and gates.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -100,6 +100,17 @@ impl Component {
             ("before", &self.before),
             ("gates", &self.gates),
             ("watch", &self.watch),
+        ]
+    }
+
+    /// Its lists of actions, with their keys.
+    pub(crate) fn action_lists(&self) -> [(&'static str, &[Action]); 5] {
+        [
+            ("apply", &self.apply),
+            ("drain", &self.drain),
+            ("undrain", &self.undrain),
+            ("remove", &self.remove),
+            ("members.bootstrap", self.bootstrap()),
         ]
     }
 

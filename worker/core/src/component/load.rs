@@ -8,13 +8,15 @@ use rayon::prelude::*;
 use super::extended::Extended;
 use super::file::ComponentFile;
 use super::folder::Folder;
+use super::format::Carried;
 use super::roll_keys::WrittenComponent;
 use super::tasks::TaskKeys;
 use super::{order, secret_entry, validate, variables};
 use crate::codes::components as codes;
 use crate::codes::definitions::NOT_TEXT;
 use crate::finding::{Finding, Findings, Location};
-use crate::ids::{ComponentName, Digest};
+use crate::ids::{ComponentName, Digest, NodeName};
+use crate::model::Model;
 use crate::snapshot::{Snapshot, SnapshotEntry, not_text};
 use crate::yaml;
 
@@ -40,6 +42,19 @@ impl Components {
     /// False where a test left some out.
     pub(crate) fn is_complete(&self) -> bool {
         self.ordered.len() == self.names.len()
+    }
+
+    /// The nodes that ask the instances of sites, in the cluster's order: the edge, and shims.
+    pub(crate) fn proxies<'a>(&self, model: &'a Model) -> Vec<&'a NodeName> {
+        let is_proxy = |folder: &&Folder| folder.definition.carries.contains(&Carried::Http);
+        let nodes = model.in_order().filter(|(name, node)| {
+            node.has_role(model.cluster.edge.role.as_str())
+                || self
+                    .iter()
+                    .filter(is_proxy)
+                    .any(|folder| folder.is_on(model, name, node))
+        });
+        nodes.map(|(name, _)| name).collect()
     }
 
     pub fn get(&self, name: &str) -> Option<&Folder> {

@@ -16,12 +16,12 @@ pub mod placed_value;
 pub(crate) mod roll_keys;
 pub mod secret_entry;
 pub(crate) mod secret_sources;
-mod selector;
 pub(crate) mod tasks;
 pub mod test_case;
 #[cfg(test)]
 mod tests;
-mod validate;
+pub(crate) mod units;
+pub(crate) mod validate;
 pub(crate) mod variables;
 
 pub use folder::Folder;

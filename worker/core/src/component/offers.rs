@@ -10,12 +10,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::placed_value::PlacedValue;
-use super::selector::Selector;
 use crate::codes::definitions as codes;
 use crate::finding::Finding;
 use crate::ids::NodeName;
 use crate::model::clauses::{self, WrittenClauses};
 use crate::model::names::Label;
+use crate::model::selector::Selector;
 use crate::release::PortRange;
 use crate::yaml::At;
 

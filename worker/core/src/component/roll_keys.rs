@@ -1,5 +1,5 @@
-//! The keys `wants`, `once: first`, `finding` and `members.reapply`, for which the public structs of
-//! the format have no fields.
+//! The keys `wants`, `once: first`, `finding`, `fallback`, `members.reapply`, and `each` of actions
+//! and units, for which the public structs of the format have no fields.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,9 @@ use super::actions::Action;
 use super::extended::{Extended, ExtraKeys};
 use super::file::ComponentFile;
 use super::members::MembersEntry;
+use super::units::{self, UnitEntry, WrittenUnit};
 use crate::ids::ComponentName;
+use crate::model::clauses;
 use crate::yaml::At;
 
 const FIRST: &str = "first";
@@ -26,6 +28,8 @@ pub(super) type WrittenComponent = Extended<ComponentFile, ComponentKeys>;
 #[derive(Debug, Default)]
 pub(crate) struct RollKeys {
     pub(crate) reapply: bool,
+    pub(crate) fallback: At<bool>,
+    pub(crate) units: Vec<UnitEntry>,
     /// By the list, such as `apply` or `members.bootstrap`, in its order.
     actions: BTreeMap<&'static str, Vec<ActionKeys>>,
 }
@@ -34,7 +38,16 @@ pub(crate) struct RollKeys {
 pub(crate) struct ActionKeys {
     once: At<OnceKey>,
     pub(crate) finding: Option<At<String>>,
+    pub(crate) each: Option<At<String>>,
+    /// Only with `each`, where it is a template.
+    pub(crate) label: Option<At<String>>,
+    /// Those of `when`, each with the place that a template needs.
+    pub(crate) globs: Vec<At<String>>,
 }
+
+#[derive(Deserialize)]
+#[serde(transparent)]
+struct EachKey(#[serde(deserialize_with = "clauses::read")] Option<At<String>>);
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum OnceKey {
@@ -47,6 +60,8 @@ enum OnceKey {
 #[derive(Default)]
 pub(super) struct ComponentKeys {
     wants: Vec<At<ComponentName>>,
+    fallback: At<bool>,
+    units: Vec<At<WrittenUnit>>,
     lists: BTreeMap<&'static str, WrittenActions>,
     members: Option<Extended<MembersEntry, MembersKeys>>,
 }
@@ -68,9 +83,21 @@ impl RollKeys {
     }
 
     fn take(&mut self, list: &'static str, written: WrittenActions) -> Vec<Action> {
-        let split = |Extended { base, extra }: Extended<Action, ActionKeys>| {
+        let split = |Extended { base, mut extra }: Extended<Action, ActionKeys>| {
             let once = extra.once.with(extra.once.value != OnceKey::No);
-            (Action { once, ..base }, extra)
+            let label = extra.label.as_ref().map(|label| label.value.clone());
+            extra.label = extra.label.filter(|_| extra.each.is_some());
+            if let Some(when) = &base.when {
+                extra.globs = when.iter().map(|glob| when.with(glob.clone())).collect();
+            }
+            (
+                Action {
+                    once,
+                    label,
+                    ..base
+                },
+                extra,
+            )
         };
         let (actions, keys) = written.into_iter().map(split).unzip();
         self.actions.insert(list, keys);
@@ -94,6 +121,9 @@ impl WrittenComponent {
                 component.after.push(name);
             }
         }
+        keys.fallback = written.fallback;
+        keys.units = written.units.into_iter().map(UnitEntry::from).collect();
+        component.units = keys.units.iter().map(|unit| unit.name.clone()).collect();
         let mut list = |name| keys.take(name, written.lists.remove(name).unwrap_or_default());
         component.apply = list("apply");
         component.drain = list("drain");
@@ -110,8 +140,9 @@ impl WrittenComponent {
 
 impl ExtraKeys for ComponentKeys {
     const NAME: &'static str = "Component";
-    const KEYS: &'static [&'static str] =
-        &["wants", "members", "apply", "drain", "undrain", "remove"];
+    const KEYS: &'static [&'static str] = &[
+        "wants", "fallback", "units", "members", "apply", "drain", "undrain", "remove",
+    ];
 
     fn read<'de, A: MapAccess<'de>>(
         &mut self,
@@ -120,6 +151,8 @@ impl ExtraKeys for ComponentKeys {
     ) -> Result<(), A::Error> {
         match key {
             "wants" => self.wants = map.next_value()?,
+            "fallback" => self.fallback = map.next_value()?,
+            "units" => self.units = map.next_value()?,
             "members" => self.members = map.next_value()?,
             list => drop(self.lists.insert(list, map.next_value()?)),
         }
@@ -146,7 +179,7 @@ impl ExtraKeys for MembersKeys {
 
 impl ExtraKeys for ActionKeys {
     const NAME: &'static str = "Action";
-    const KEYS: &'static [&'static str] = &["once", "finding"];
+    const KEYS: &'static [&'static str] = &["once", "finding", "each", "label"];
 
     fn read<'de, A: MapAccess<'de>>(
         &mut self,
@@ -155,6 +188,8 @@ impl ExtraKeys for ActionKeys {
     ) -> Result<(), A::Error> {
         match key {
             "once" => self.once = map.next_value()?,
+            "each" => self.each = map.next_value::<EachKey>()?.0,
+            "label" => self.label = map.next_value()?,
             _ => self.finding = map.next_value()?,
         }
         Ok(())
@@ -199,7 +234,7 @@ impl JsonSchema for WrittenComponent {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let mut schema = ComponentFile::json_schema(generator);
         if let Some(properties) = schema.get_mut("properties") {
-            describe_wants(properties);
+            describe_top(properties);
         }
         describe_nested(generator.definitions_mut());
         schema
@@ -208,16 +243,22 @@ impl JsonSchema for WrittenComponent {
 
 /// Adds these keys to the published schema of a component.
 pub(crate) fn describe(schema: &mut Value) {
-    describe_wants(&mut schema["properties"]);
+    describe_top(&mut schema["properties"]);
     if let Some(definitions) = schema["definitions"].as_object_mut() {
         describe_nested(definitions);
     }
 }
 
-fn describe_wants(properties: &mut Value) {
+fn describe_top(properties: &mut Value) {
     let mut wants = properties["after"].clone();
     wants["description"] = json!("Like `after`, for components that the repository may lack.");
     properties["wants"] = wants;
+    properties["fallback"] = json!({
+        "description": "It carries a forward without `by` only where the node has no other carrier of the protocol.",
+        "type": "boolean",
+        "default": false,
+    });
+    properties["units"]["items"] = units::entry_schema();
 }
 
 fn describe_nested(definitions: &mut Map<String, Value>) {
@@ -227,6 +268,7 @@ fn describe_nested(definitions: &mut Map<String, Value>) {
             "anyOf": [{ "type": "boolean" }, { "type": "string", "const": FIRST }],
             "default": false,
         });
+        action["properties"]["each"] = units::each_schema("`peer in members`: one action an item.");
         action["properties"]["finding"] = json!({
             "description": "A regular expression with the group `message`. Its last match in the output says why the action failed.",
             "type": ["string", "null"],

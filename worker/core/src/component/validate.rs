@@ -10,9 +10,10 @@ use regex::Regex;
 
 use super::actions::{Action, CheckEntry};
 use super::folder::Folder;
-use super::format::FileEntry;
+use super::format::{Carried, FileEntry};
 use super::offers::{CAUTIONS, OfferEntry, Offers, PORTS, SHOWS, port_range};
 use super::placed_value::PlacedValue;
+use super::roll_keys::ActionKeys;
 use super::secret_entry::SecretEntry;
 use super::secret_sources::is_source;
 use crate::codes::components as codes;
@@ -37,15 +38,44 @@ static MODE: LazyLock<Option<Regex>> = LazyLock::new(|| pattern(r"\A0[0-7]{3}\z"
 static OWNER: LazyLock<Option<Regex>> =
     LazyLock::new(|| pattern(r"\A[A-Za-z_][A-Za-z0-9_.-]{0,31}:[A-Za-z_][A-Za-z0-9_.-]{0,31}\z"));
 
+pub(crate) fn is_template(text: &str) -> bool {
+    text.contains("{{") || text.contains("{%")
+}
+
+/// The name goes into shell commands as it is.
+pub(crate) fn bad_unit(name: &str) -> Option<Finding> {
+    UNIT.as_ref().filter(|regex| !regex.is_match(name))?;
+    let shown: String = name.chars().take(80).collect();
+    let message = format!("{shown:?} is not the name of a systemd unit");
+    Some(Finding::error(codes::BAD_COMPONENT_VALUE, message).hint("correct the value"))
+}
+
+pub(crate) fn bad_glob(glob: &str) -> Option<Finding> {
+    let (message, hint) = match GlobBuilder::new(glob).literal_separator(true).build() {
+        Err(error) => (
+            format!("{glob:?} is not a glob: {}", error.kind()),
+            "correct the pattern: `*` stays within a folder, `**` crosses slashes",
+        ),
+        Ok(_) if glob.starts_with('/') => return None,
+        Ok(_) => (
+            format!("{glob:?} can match no path on a node"),
+            "begin it with `/`",
+        ),
+    };
+    Some(Finding::error(codes::BAD_COMPONENT_VALUE, message).hint(hint))
+}
+
 pub(super) fn folder(folder: &Folder) -> Findings {
     let mut view = View {
         folder,
         findings: Findings::default(),
     };
     let own = &folder.definition;
-    for unit in &own.units {
-        view.matches(unit, &UNIT, "the name of a systemd unit");
+    for unit in &folder.roll_keys.units {
+        view.unit(&unit.name);
+        view.each(unit.each.as_ref());
     }
+    view.fallback();
     for package in &own.packages {
         view.matches(package, &PACKAGE, "the name of a Debian package");
     }
@@ -69,17 +99,18 @@ pub(super) fn folder(folder: &Folder) -> Findings {
     own.files.iter().for_each(|file| view.file(file));
     own.checks.iter().for_each(|check| view.check(check));
     let patterns = own.takeover.iter().filter_map(|it| it.when.as_ref());
-    patterns.for_each(|when| view.globs(when));
-    own.apply.iter().for_each(|action| view.action(action));
+    patterns.for_each(|when| view.globs(when, when.iter()));
     for finding in folder.roll_keys.findings() {
         view.patterns(None, Some(finding));
     }
-    let others = [&own.drain, &own.undrain, &own.remove]
-        .into_iter()
-        .flatten();
-    for action in others.chain(own.bootstrap()) {
-        view.action(action);
-        view.outside_apply(action);
+    for (list, actions) in own.action_lists() {
+        for (index, action) in actions.iter().enumerate() {
+            view.action(action);
+            view.repeated(action, folder.roll_keys.of_action(list, index));
+            if list != "apply" {
+                view.outside_apply(action);
+            }
+        }
     }
     let gates = own.gate_lists().into_iter().flat_map(|(_, gates)| gates);
     gates.for_each(|gate| view.gate(gate));
@@ -305,7 +336,7 @@ impl View<'_> {
     fn action(&mut self, action: &Action) {
         let units = [&action.reload, &action.restart, &action.start, &action.stop];
         for unit in units.into_iter().flatten() {
-            self.matches(unit, &UNIT, "the name of a systemd unit");
+            self.unit(unit);
         }
         let choices = [
             action.reload.is_some(),
@@ -332,19 +363,47 @@ impl View<'_> {
             let message = "an action is `alone` or `once`, not both".to_owned();
             self.bad(&action.once, message, "remove one of them");
         }
-        action.when.iter().for_each(|when| self.globs(when));
+        if let Some(when) = &action.when {
+            self.globs(when, when.iter().filter(|glob| !is_template(glob)));
+        }
     }
 
-    fn globs(&mut self, when: &At<OneOrMany<String>>) {
-        for glob in &when.value {
-            if let Err(error) = GlobBuilder::new(glob).literal_separator(true).build() {
-                let message = format!("{glob:?} is not a glob: {}", error.kind());
-                let hint = "correct the pattern: `*` stays within a folder, `**` crosses slashes";
-                self.bad(when, message, hint);
-            } else if !glob.starts_with('/') {
-                let message = format!("{glob:?} can match no path on a node");
-                self.bad(when, message, "begin it with `/`");
-            }
+    fn repeated(&mut self, action: &Action, keys: Option<&ActionKeys>) {
+        let Some(each) = keys.and_then(|keys| keys.each.as_ref()) else {
+            return;
+        };
+        self.each(Some(each));
+        if action.once.value || action.alone.value {
+            let message = "`each` does not go with `once` or `alone`".to_owned();
+            self.bad(each, message, "write the loop into one `run`");
+        }
+    }
+
+    /// Templates are checked when they are rendered.
+    fn unit(&mut self, name: &At<String>) {
+        if let Some(finding) = bad_unit(name).filter(|_| !is_template(name)) {
+            self.push(name, finding);
+        }
+    }
+
+    fn fallback(&mut self) {
+        let (fallback, carries) = (
+            &self.folder.roll_keys.fallback,
+            &self.folder.definition.carries,
+        );
+        if fallback.value && carries.iter().all(|it| *it == Carried::Http) {
+            let message = "`fallback` has a meaning only for a carrier of forwards".to_owned();
+            self.bad(
+                fallback,
+                message,
+                "add `tcp` or `udp` to `carries`, or remove it",
+            );
+        }
+    }
+
+    fn globs<'g>(&mut self, when: &At<OneOrMany<String>>, globs: impl Iterator<Item = &'g String>) {
+        for finding in globs.filter_map(|glob| bad_glob(glob)) {
+            self.push(when, finding);
         }
     }
 

@@ -57,16 +57,39 @@ pub(crate) fn has_family(node: &Node, address: IpAddr) -> bool {
     own.any(|own| own.is_ipv4() == address.is_ipv4())
 }
 
-/// The address at which one node asks another: in the internal network if both are in it, else the
-/// published one. Where the asking node has no way to that, one in a network or family of both.
+/// The networks in which nodes ask each other, the preferred one first.
+pub(crate) fn internal_networks(model: &Model) -> impl Iterator<Item = &Label> {
+    let all = model.cluster.further.internals.iter();
+    all.map(|network| &network.value)
+}
+
+/// The network of the address at which one node asks another.
+pub(crate) fn peer_network<'a>(
+    model: &'a Model,
+    to: &'a Node,
+    address: IpAddr,
+) -> Option<&'a Label> {
+    internal_networks(model)
+        .chain(edge_networks(model))
+        .chain(to.addresses.keys())
+        .find(|network| address_of(to, network) == Some(address))
+}
+
+/// The address at which one node asks another: in the first internal network that both are in, else
+/// the published one. Where the asking node has no way to that, one in a network or family of both.
 pub fn peer_address(model: &Model, from: &NodeName, to: &NodeName) -> Option<IpAddr> {
     let published = published_address(model, to)?;
     let (Some(from), Some(to)) = (model.nodes.get(from), model.nodes.get(to)) else {
         return Some(published);
     };
     let shared = |network: &Label| address_of(from, network).and_then(|_| address_of(to, network));
-    if let Some(internal) = model.cluster.internal.as_deref().and_then(shared) {
+    if let Some(internal) = internal_networks(model).find_map(shared) {
         return Some(internal);
+    }
+    if !edge_networks(model).any(|network| to.addresses.contains_key(network))
+        && let Some(address) = to.addresses.keys().find_map(shared)
+    {
+        return Some(address);
     }
     let is_mixed = second_only(model, from).is_some() || second_only(model, to).is_some();
     if has_family(from, published) && !is_mixed {

@@ -98,12 +98,7 @@ pub(super) fn derive_zone(model: &mut Model) {
             zone.secondaries.key = None;
         }
     }
-    let zone = Defined {
-        file: Arc::clone(&parent.file),
-        secrets: Vec::new(),
-        beside: Vec::new(),
-        value: Arc::new(zone),
-    };
+    let zone = Defined::new(Arc::clone(&parent.file), Arc::new(zone));
     model.zones.insert(name, zone);
 }
 

@@ -14,7 +14,8 @@ use super::acme::Acme;
 use super::freeze::Freeze;
 use super::names::{DomainName, Label};
 use super::recipient::Recipient;
-use super::scalars::{OneOrMany, Percent, Seconds};
+use super::scalars::{OneOrMany, Percent, Seconds, Several};
+use super::selector::Selector;
 use crate::ids::{ClusterName, ComponentName, NodeName};
 use crate::yaml::At;
 
@@ -37,7 +38,10 @@ pub struct Cluster {
     /// Where sites are published.
     pub edge: Edge,
     /// The network in which nodes ask each other, where both are in it: instances of sites, zone transfers, forwards.
+    /// Of a list, two nodes use the first that both are in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "first_internal")]
+    #[schemars(with = "Option<Several<Label>>")]
     pub internal: Option<At<Label>>,
     #[serde(default)]
     pub policy: Policy,
@@ -47,8 +51,9 @@ pub struct Cluster {
     /// Who can read the encrypted secrets of `secrets/`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<Secrets>,
-    /// Overrides of components' variables for the whole cluster.
-    #[serde(default)]
+    /// Overrides of components' variables and nodes for the whole cluster.
+    #[serde(default, deserialize_with = "variables_only")]
+    #[schemars(with = "BTreeMap<ComponentName, WrittenOverride>")]
     pub components: BTreeMap<ComponentName, ComponentOverride>,
 }
 
@@ -81,6 +86,30 @@ pub struct Edge {
 pub struct ComponentOverride {
     #[serde(default)]
     pub vars: Map<String, Value>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename = "ComponentOverride", deny_unknown_fields)]
+pub(super) struct WrittenOverride {
+    #[serde(default)]
+    vars: Map<String, Value>,
+    /// The nodes that have the component, instead of those that its component.yaml names.
+    pub(super) on: Option<At<Selector>>,
+}
+
+/// `further_keys` reads the other networks.
+fn first_internal<'de, D: Deserializer<'de>>(from: D) -> Result<Option<At<Label>>, D::Error> {
+    let all = Option::<Several<Label>>::deserialize(from)?;
+    Ok(all.and_then(|all| all.first().cloned()))
+}
+
+/// `further_keys` reads `on`.
+fn variables_only<'de, D: Deserializer<'de>>(
+    from: D,
+) -> Result<BTreeMap<ComponentName, ComponentOverride>, D::Error> {
+    let written = BTreeMap::<ComponentName, WrittenOverride>::deserialize(from)?;
+    let plain = |(name, WrittenOverride { vars, .. })| (name, ComponentOverride { vars });
+    Ok(written.into_iter().map(plain).collect())
 }
 
 /// How a roll goes, and what stops it.

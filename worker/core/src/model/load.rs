@@ -13,7 +13,10 @@ use serde::de::DeserializeOwned;
 
 use super::cache::{ModelCache, ParsedFiles};
 use super::references::References;
-use super::{Cluster, Defined, Model, Node, compose, conflicts, crosscheck, custom_kinds, files};
+use super::{
+    Cluster, Defined, Model, Node, compose, conflicts, crosscheck, custom_kinds, files,
+    further_keys,
+};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::ClusterName;
@@ -49,6 +52,7 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
     findings.extend(conflicts::unresolved(snapshot));
     let mut model = model(snapshot, cache, &mut findings);
     if let Some(model) = &mut model {
+        further_keys::add(snapshot, model, &mut findings);
         compose::load(snapshot, model, &mut findings);
         findings.extend(crosscheck::taken(model));
         let complete = !findings.has_errors();

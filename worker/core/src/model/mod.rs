@@ -24,6 +24,7 @@ pub mod derive;
 pub(crate) mod example;
 mod files;
 pub mod freeze;
+mod further_keys;
 mod holders;
 pub mod http_routing;
 #[cfg_attr(not(feature = "json-schema"), path = "no_kind_schema.rs")]
@@ -44,6 +45,7 @@ mod references;
 mod renamed;
 pub mod retired;
 pub mod scalars;
+pub(crate) mod selector;
 mod site_certificates;
 pub(crate) mod spelling;
 pub mod zone;
@@ -69,9 +71,10 @@ pub use retired::Retired;
 pub use zone::{Record, RecordType, Zone};
 
 use crate::finding::Location;
-use crate::ids::NodeName;
+use crate::ids::{ComponentName, NodeName};
 use crate::yaml::At;
 use names::{DomainName, HostName, Label};
+use selector::Selector;
 
 /// A definition with the file it came from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -82,6 +85,20 @@ pub struct Defined<T> {
     pub(crate) beside: Vec<Arc<str>>,
     /// Only those of the repository's own kinds have any.
     secrets: Vec<definition_secrets::NamedSecret>,
+    pub(crate) further: FurtherKeys,
+}
+
+/// What a file says beyond the fields of its public struct.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct FurtherKeys {
+    /// Of cluster.yaml: all networks of `internal`, the preferred one first.
+    pub(crate) internals: Vec<At<Label>>,
+    /// Of cluster.yaml: `components.NAME.on`.
+    pub(crate) placements: BTreeMap<ComponentName, At<Selector>>,
+    /// Of a site, forward or zone: the `roles` from which its list of nodes was made.
+    pub(crate) roles: Vec<At<Label>>,
+    /// Of a forward.
+    pub(crate) by: Option<At<ComponentName>>,
 }
 
 impl<T> Deref for Defined<T> {
@@ -99,6 +116,7 @@ impl<T> Defined<T> {
             value,
             secrets,
             beside: Vec::new(),
+            further: FurtherKeys::default(),
         }
     }
 

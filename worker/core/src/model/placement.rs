@@ -1,8 +1,10 @@
 //! Finds the nodes that a placement names, and puts nodes into the cluster's order.
 
 use super::definitions::{Node, Placement, Site};
+use super::names::Label;
 use super::{Defined, Model};
 use crate::ids::NodeName;
+use crate::yaml::At;
 
 impl Model {
     /// The nodes of a placement in the cluster's order, each once.
@@ -23,6 +25,20 @@ impl Model {
         site.placement()
             .map(|own| self.nodes_of(&own))
             .unwrap_or_default()
+    }
+
+    /// The roles in all `roles` and in `components.NAME.on`, each with its file.
+    pub(crate) fn listed_roles(&self) -> impl Iterator<Item = (&str, &At<Label>)> {
+        fn of<T>(definition: &Defined<T>) -> impl Iterator<Item = (&str, &At<Label>)> {
+            let further = &definition.further;
+            let overrides = further.placements.values().flat_map(|on| on.roles());
+            let roles = further.roles.iter().chain(overrides);
+            roles.map(|role| (&*definition.file, role))
+        }
+        of(&self.cluster)
+            .chain(self.sites.values().flat_map(of))
+            .chain(self.forwards.values().flat_map(of))
+            .chain(self.zones.values().flat_map(of))
     }
 
     /// The retired nodes that a placement would contain if they were not retired.

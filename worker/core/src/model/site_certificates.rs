@@ -58,15 +58,13 @@ pub(super) fn derive_certificates(model: &mut Model) -> Vec<NameClash> {
         let names: Vec<CertName> = hosts
             .flat_map(|host| names_for(model, group, host))
             .collect();
-        let certificate = derived.entry(own.clone()).or_insert_with(|| Defined {
-            file: Arc::clone(&site.file),
-            secrets: Vec::new(),
-            beside: Vec::new(),
-            value: Arc::new(Certificate {
+        let certificate = derived.entry(own.clone()).or_insert_with(|| {
+            let certificate = Certificate {
                 names: Vec::new(),
                 acme: Some(Ordered::default()),
                 secret: None,
-            }),
+            };
+            Defined::new(Arc::clone(&site.file), Arc::new(certificate))
         });
         let value = Arc::make_mut(&mut certificate.value);
         for name in names {

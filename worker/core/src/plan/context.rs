@@ -38,20 +38,19 @@ pub(super) struct SiteCheck {
 }
 
 impl PlanningContext {
-    /// Without `components`, their variables' defaults are not known.
+    /// Without `components`, their variables' defaults are not known, and neither are shims.
     pub fn new(model: &Model, components: Option<&Components>) -> Self {
-        let is_edge = |node: &Node| node.has_role(model.cluster.edge.role.as_str());
-        let edges: Vec<&NodeName> = model
-            .in_order()
-            .filter_map(|(name, node)| is_edge(node).then_some(name))
-            .collect();
+        let edges = components.map_or_else(
+            || Components::default().proxies(model),
+            |components| components.proxies(model),
+        );
         let mut context = Self::default();
         for (name, node) in &model.nodes {
             let routes: Vec<(&NodeName, IpAddr)> = edges
                 .iter()
                 .filter_map(|edge| Some((*edge, peer_address(model, edge, name)?)))
                 .collect();
-            let local = if is_edge(node) {
+            let local = if edges.contains(&name) {
                 local_address(model, node, components)
             } else {
                 routes.first().map(|(_, dialled)| held(node, *dialled))

@@ -102,7 +102,7 @@ fn silent<'a>(inputs: &Inputs<'a>) -> Option<(&'a str, Vec<&'a str>)> {
         let edge = model.cluster.edge.role.as_str();
         let own = model.in_order().filter(|(name, node)| {
             let value = var(model, folder, node, ANSWERS);
-            value.is_none_or(is_unset) && node.has_role(edge) && folder.is_on(name, node)
+            value.is_none_or(is_unset) && node.has_role(edge) && folder.is_on(model, name, node)
         });
         let nodes: Vec<&str> = own.map(|(name, _)| name.as_str()).collect();
         (!nodes.is_empty()).then(|| (folder.name().as_str(), nodes))

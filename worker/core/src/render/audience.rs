@@ -12,17 +12,19 @@ use crate::component::format::Selector;
 use crate::component::offers::PortEntry;
 use crate::finding::Finding;
 use crate::ids::NodeName;
+use crate::model::Model;
 use crate::release::Audience;
 use crate::yaml::{At, did_you_mean};
 
 /// The audience, and the same for templates.
 pub(super) fn audience(
+    model: &Model,
     folder: &Folder,
     entry: &PortEntry,
     nodes: &[NodeScope<'_>],
 ) -> Result<(Audience, Value), Finding> {
     let selector = match &entry.to {
-        None => folder.definition.on.clone(),
+        None => folder.selector(model).clone(),
         Some(to) => match to.selector() {
             None => return Ok((Audience::Everyone, text("everyone"))),
             Some(selector) => known(folder, selector, nodes)?,

@@ -13,12 +13,14 @@ use super::certificates::{missing, pending, pending_hosts};
 use super::context::{NodeScope, SharedContext};
 use super::engine::Engine;
 use super::files::RenderedFile;
+use super::forward_carriers::unclear;
 use super::inputs::Inputs;
 use super::keys::malformed;
 use super::member_rules::at_risk;
 use super::node_values::unread_listen;
 use super::offered::Offered;
 use super::own_lines::own_lines;
+use super::placement_rules::{bare_edges, unread_internals};
 use super::release::NodeRelease;
 use super::roles::unused_roles;
 use super::secret_exposure::exposed;
@@ -112,10 +114,13 @@ fn before_rendering(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Findings {
     findings.extend(unread(inputs));
     findings.extend(zone_values::unread::unread(inputs, how_to_update));
     findings.extend(unread_listen(inputs, how_to_update));
+    findings.extend(unread_internals(inputs));
     // A component's test renders it alone, and what the others carry or use is not its business.
     if inputs.components.is_complete() {
         findings.extend(at_risk(inputs));
         findings.extend(uncarried(inputs, engines));
+        findings.extend(unclear(inputs));
+        findings.extend(bare_edges(inputs));
         findings.extend(unused_roles(inputs));
     }
     findings.extend(unusable_users(inputs));

@@ -2,6 +2,7 @@
 //! Components are the owner's copies, and may be older than a key.
 
 use super::cache::Engines;
+use super::forward_carriers::carries;
 use super::inputs::Inputs;
 use super::route_values::{beyond_forwards, beyond_sites};
 use super::unread::how_to_update;
@@ -57,12 +58,25 @@ pub(super) fn uncarried(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Vec<Findi
 impl<'a> Carriers<'a> {
     fn of_forward(&self, forward: &Defined<Forward>) -> Vec<Finding> {
         let listening = self.inputs.model.nodes_of(&forward.on);
+        // `forward_carriers` judges the component that `by` names.
+        let by = forward.further.by.as_ref();
+        let is_served = |protocol| {
+            let named = by.and_then(|by| self.inputs.components.get(by.as_str()));
+            named.is_some_and(|folder| {
+                let is_there =
+                    |node: &&NodeName| self.on(node).any(|it| it.name() == folder.name());
+                carries(folder, protocol) && listening.iter().all(is_there)
+            })
+        };
         let newer = beyond_forwards(forward);
         let mut findings = Vec::new();
         for (protocol, carried) in [(Protocol::Tcp, Carried::Tcp), (Protocol::Udp, Carried::Udp)] {
             let Some(ports) = forward.listen.iter().find(|own| own.protocol == protocol) else {
                 continue;
             };
+            if by.is_some() && !is_served(protocol) {
+                continue;
+            }
             let Some(key) = newer else {
                 findings.extend(self.idle(&listening, forward.place(ports)));
                 continue;
@@ -129,7 +143,7 @@ impl<'a> Carriers<'a> {
         let (message, hint) = match newer.protocol {
             Carried::Udp => (
                 format!("no component on {node} forwards UDP"),
-                "write one with `carries: [udp]` that reads `routes`: the starter has none"
+                "give the node a component with `carries: [udp]`; `windlass component list` shows those of Windlass"
                     .to_owned(),
             ),
             _ if older.is_empty() => (
@@ -151,9 +165,10 @@ impl<'a> Carriers<'a> {
     }
 
     fn on(&self, node: &NodeName) -> impl Iterator<Item = &'a Folder> + use<'a> {
-        let node = self.inputs.model.nodes.get_key_value(node);
+        let model = self.inputs.model;
+        let node = model.nodes.get_key_value(node);
         let all = self.inputs.components.iter();
-        all.filter(move |folder| node.is_some_and(|(name, node)| folder.is_on(name, node)))
+        all.filter(move |folder| node.is_some_and(|(name, node)| folder.is_on(model, name, node)))
     }
 
     fn is_older(&self, folder: &Folder, list: &str) -> bool {

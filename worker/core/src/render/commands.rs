@@ -5,41 +5,57 @@ use std::collections::BTreeMap;
 
 use tera::Context;
 
+use super::context::Scope;
+use super::each::EachLoop;
 use super::engine::Engine;
 use super::filters::shell_quote;
 use super::inputs::Inputs;
 use super::{fetched, scripts};
+use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::component::actions::{Action, CheckEntry, QuestionEntry};
 use crate::component::members::MembersEntry;
+use crate::component::roll_keys::ActionKeys;
+use crate::component::validate::{bad_glob, bad_unit};
 use crate::finding::{Finding, Findings};
 use crate::ids::ComponentName;
 use crate::release::{Apply, Check, Command, Directives, Members, Question, ReleaseComponent};
 use crate::yaml::At;
 
+type UnitScript = fn(&str) -> String;
+
 pub(super) struct Commands<'a> {
     folder: &'a Folder,
     engine: &'a Engine,
+    scope: &'a Scope,
     context: &'a Context,
     inputs: &'a Inputs<'a>,
+}
+
+/// The units that a component names on one node, each at the place of its template.
+pub(super) struct NamedUnits {
+    pub(super) own: Vec<At<String>>,
+    /// Those that its actions restart or stop.
+    pub(super) interrupted: Vec<At<String>>,
 }
 
 impl<'a> Commands<'a> {
     pub(super) fn new(
         folder: &'a Folder,
         engine: &'a Engine,
-        context: &'a Context,
+        (scope, context): (&'a Scope, &'a Context),
         inputs: &'a Inputs<'a>,
     ) -> Self {
         Self {
             folder,
             engine,
+            scope,
             context,
             inputs,
         }
     }
 
-    pub(super) fn component(&self) -> Result<ReleaseComponent, Findings> {
+    pub(super) fn component(&self) -> Result<(ReleaseComponent, NamedUnits), Findings> {
         let own = &self.folder.definition;
         let plain = |values: &[At<String>]| values.iter().map(|at| at.value.clone()).collect();
         let mut findings = Findings::default();
@@ -51,18 +67,21 @@ impl<'a> Commands<'a> {
         let takeover = takeover
             .filter_map(|(index, it)| kept(self.question(index, it), &mut findings))
             .collect();
-        let mut all = |list: &str, actions: &[Action]| {
-            let commands = actions.iter().enumerate();
-            let commands = commands.map(|(index, action)| self.action(list, index, action));
-            commands
-                .filter_map(|result| kept(result, &mut findings))
-                .collect::<Vec<Command>>()
+        let mut units = NamedUnits {
+            own: kept(self.units(), &mut findings).unwrap_or_default(),
+            interrupted: Vec::new(),
         };
-        let drain = all("drain", &own.drain);
-        let undrain = all("undrain", &own.undrain);
-        let remove = all("remove", &own.remove);
-        let commands = all("apply", &own.apply);
-        let bootstrap = all("members.bootstrap", own.bootstrap());
+        let [apply, drain, undrain, remove, bootstrap] =
+            own.action_lists().map(|(list, actions)| {
+                let mut all = Vec::new();
+                for (index, action) in actions.iter().enumerate() {
+                    let rendered = self.repeated(list, index, action, &mut units.interrupted);
+                    all.extend(kept(rendered, &mut findings).into_iter().flatten());
+                }
+                all
+            });
+        let commands = |all: Vec<Apply>| all.into_iter().map(|it| it.command).collect();
+        let bootstrap = commands(bootstrap);
         let members = own.members.as_ref();
         let members = members.and_then(|it| kept(self.members(it, bootstrap), &mut findings));
         if findings.has_errors() {
@@ -71,23 +90,23 @@ impl<'a> Commands<'a> {
                 .map(|found| found.in_component(self.folder.name()))
                 .collect());
         }
-        let apply = own.apply.iter().zip(commands);
         let mut packages: Vec<String> = plain(&own.packages);
         packages.extend(fetched::packages(&own.files).into_iter().map(str::to_owned));
-        Ok(ReleaseComponent {
+        let component = ReleaseComponent {
             name: own.name.value.clone(),
             packages,
             checks,
-            apply: apply.map(|(action, own)| applied(action, own)).collect(),
-            drain,
-            undrain,
-            remove,
-            units: plain(&own.units),
+            apply,
+            drain: commands(drain),
+            undrain: commands(undrain),
+            remove: commands(remove),
+            units: plain(&units.own),
             takeover,
             members,
             needs: Vec::new(),
             watch: Vec::new(),
-        })
+        };
+        Ok((component, units))
     }
 
     fn members(&self, entry: &MembersEntry, bootstrap: Vec<Command>) -> Result<Members, Finding> {
@@ -171,21 +190,136 @@ impl<'a> Commands<'a> {
         }))
     }
 
-    fn action(&self, list: &str, index: usize, action: &Action) -> Result<Command, Finding> {
-        let (words, mut run) = match (&action.reload, &action.restart, &action.start, &action.stop)
-        {
-            (Some(unit), ..) => (format!("reload {unit}"), reload(unit)),
-            (_, Some(unit), ..) => (format!("restart {unit}"), restart(unit)),
-            (_, _, Some(unit), _) => (format!("start {unit}"), start(unit)),
-            (_, _, _, Some(unit)) => (format!("stop {unit}"), stop(unit)),
-            _ => {
-                let run = self.render(&format!("{list}[{index}].run"))?;
-                (first_line(&run), scripts::brought(self.folder, run))
-            }
+    /// Calls `make` once for each item, with commands that see it; without `each`, once.
+    fn for_each<T>(
+        &self,
+        entry: &str,
+        each: Option<&At<String>>,
+        mut make: impl FnMut(&Commands<'_>) -> Result<T, Finding>,
+    ) -> Result<Vec<T>, Finding> {
+        let Some(each) = each else {
+            return Ok(vec![make(self)?]);
         };
-        let label = action.label.clone().unwrap_or(words);
+        let snapshot = self.inputs.snapshot;
+        let each_loop = EachLoop {
+            scope: self.scope,
+            folder: self.folder,
+            engine: self.engine,
+            snapshot,
+        };
+        let items = each_loop.items(entry, each)?.into_iter();
+        items
+            .map(|item| {
+                let mut context = self.context.clone();
+                item.add_to(&mut context);
+                let commands = Commands {
+                    context: &context,
+                    ..*self
+                };
+                make(&commands).map_err(|finding| item.blame(snapshot, finding))
+            })
+            .collect()
+    }
+
+    fn units(&self) -> Result<Vec<At<String>>, Finding> {
+        let mut units = Vec::new();
+        for (index, unit) in self.folder.roll_keys.units.iter().enumerate() {
+            let entry = format!("units[{index}]");
+            let named = self.for_each(&entry, unit.each.as_ref(), |of| {
+                let holds = of.engine.holds(&format!("{entry}.when"), of.context)?;
+                let name = || of.checked(&format!("{entry}.name"), &unit.name, bad_unit);
+                holds.then(name).transpose()
+            })?;
+            for name in named.into_iter().flatten() {
+                if unit.each.is_none() || !units.contains(&name) {
+                    units.push(name);
+                }
+            }
+        }
+        match &self.folder.definition.members {
+            Some(members) if units.is_empty() => {
+                let message = "`units` names no unit on this member";
+                Err(Finding::error(codes::BAD_COMPONENT_VALUE, message)
+                    .at(self.folder.place(&members.state))
+                    .hint("name its service there: a member that does not come in is stopped"))
+            }
+            _ => Ok(units),
+        }
+    }
+
+    /// Renders a text that must have a certain form.
+    fn checked(
+        &self,
+        name: &str,
+        written: &At<String>,
+        problem: fn(&str) -> Option<Finding>,
+    ) -> Result<At<String>, Finding> {
+        let text = self.render(name)?;
+        match problem(&text) {
+            Some(finding) => Err(finding.at(self.folder.place(written))),
+            None => Ok(written.with(text)),
+        }
+    }
+
+    fn repeated(
+        &self,
+        list: &str,
+        index: usize,
+        action: &Action,
+        interrupted: &mut Vec<At<String>>,
+    ) -> Result<Vec<Apply>, Finding> {
+        let (entry, none) = (format!("{list}[{index}]"), ActionKeys::default());
+        let keys = self
+            .folder
+            .roll_keys
+            .of_action(list, index)
+            .unwrap_or(&none);
+        self.for_each(&entry, keys.each.as_ref(), |of| {
+            let globs = keys.globs.iter().enumerate().map(|(number, glob)| {
+                Ok(of
+                    .checked(&format!("{entry}.when[{number}]"), glob, bad_glob)?
+                    .value)
+            });
+            Ok(Apply {
+                when: globs.collect::<Result<_, Finding>>()?,
+                alone: action.alone.value,
+                once: action.once.value,
+                command: of.action(&entry, action, keys, interrupted)?,
+            })
+        })
+    }
+
+    fn action(
+        &self,
+        entry: &str,
+        action: &Action,
+        keys: &ActionKeys,
+        interrupted: &mut Vec<At<String>>,
+    ) -> Result<Command, Finding> {
+        let verbs: [(_, _, UnitScript); 4] = [
+            ("reload", &action.reload, reload),
+            ("restart", &action.restart, restart),
+            ("start", &action.start, start),
+            ("stop", &action.stop, stop),
+        ];
+        let mut verbs = verbs.into_iter();
+        let verb = verbs.find_map(|(verb, unit, script)| Some((verb, unit.as_ref()?, script)));
+        let (words, mut run) = if let Some((verb, unit, script)) = verb {
+            let unit = self.checked(&format!("{entry}.{verb}"), unit, bad_unit)?;
+            if action.restart.is_some() || action.stop.is_some() {
+                interrupted.push(unit.clone());
+            }
+            (format!("{verb} {unit}"), script(&unit))
+        } else {
+            let run = self.render(&format!("{entry}.run"))?;
+            (first_line(&run), scripts::brought(self.folder, run))
+        };
+        let label = match keys.label {
+            Some(_) => first_line(&self.render(&format!("{entry}.label"))?),
+            None => action.label.clone().unwrap_or(words),
+        };
         if action.verify.is_some() {
-            let verify = self.render(&format!("{list}[{index}].verify"))?;
+            let verify = self.render(&format!("{entry}.verify"))?;
             let verify = scripts::brought(self.folder, verify);
             let (verify, label) = (shell_quote(&verify), shell_quote(&label));
             // A shell of its own: `set -e` has no effect in a command whose failure is handled.
@@ -194,10 +328,9 @@ impl<'a> Commands<'a> {
                 shell_quote(&run)
             );
         }
-        let keys = self.folder.roll_keys.of_action(list, index);
         let directives = Directives {
-            first: keys.is_some_and(|keys| keys.is_first()),
-            finding: keys.and_then(|keys| Some(keys.finding.as_ref()?.value.clone())),
+            first: keys.is_first(),
+            finding: keys.finding.as_ref().map(|at| at.value.clone()),
             ..Directives::default()
         };
         Ok(self.command(label, directives.before(&run), action.timeout.get()))
@@ -208,16 +341,6 @@ impl<'a> Commands<'a> {
             let message = self.inputs.materials.scrub(&finding.message);
             Finding { message, ..finding }
         })
-    }
-}
-
-fn applied(action: &Action, command: Command) -> Apply {
-    let globs = action.when.iter().flat_map(|at| at.value.iter().cloned());
-    Apply {
-        when: globs.collect(),
-        alone: action.alone.value,
-        once: action.once.value,
-        command,
     }
 }
 

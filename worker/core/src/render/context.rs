@@ -17,7 +17,7 @@ use super::values::{Named, object, text};
 use super::vars::vars;
 use super::zone_values::ZoneValues;
 use crate::component::Folder;
-use crate::ids::{Digest, NodeName};
+use crate::ids::{ComponentName, Digest, NodeName};
 use crate::model::{Defined, Model, Node};
 use crate::snapshot::{Snapshot, SnapshotEntry};
 
@@ -39,12 +39,20 @@ pub(super) struct NodeScope<'a> {
     pub(super) name: &'a NodeName,
     pub(super) node: &'a Defined<Node>,
     pub(super) scope: Scope,
+    /// `routes` and `forwards` for the carriers that leave some forward to another.
+    of_carriers: BTreeMap<&'a ComponentName, Scope>,
 }
 
 impl NodeScope<'_> {
     /// The same with a component's values, without its secrets.
     pub(super) fn with(&self, model: &Model, folder: &Folder) -> Scope {
         let mut scope = self.scope.clone();
+        scope.extend(
+            self.of_carriers
+                .get(folder.name())
+                .cloned()
+                .unwrap_or_default(),
+        );
         let (vars, files) = vars(model, folder, self.node);
         scope.insert("vars", Named::new(vars, files));
         let component = object([("name", text(folder.name()))]);
@@ -57,7 +65,6 @@ impl NodeScope<'_> {
 pub(super) struct SharedContext<'a> {
     pub(super) inputs: Inputs<'a>,
     cluster: Arc<Named>,
-    nodes: Arc<Named>,
     definitions: Arc<Named>,
     challenges: Arc<Named>,
     certificates: Arc<Named>,
@@ -86,8 +93,7 @@ impl<'a> SharedContext<'a> {
         );
         Self {
             inputs,
-            cluster: cluster(model),
-            nodes: nodes(model),
+            cluster: cluster(&inputs),
             definitions: definitions(model),
             challenges: challenges(model),
             certificates: certificates(&inputs, true),
@@ -111,23 +117,44 @@ impl<'a> SharedContext<'a> {
             name,
             node,
             scope: self.of_node(name, node),
+            of_carriers: self.of_carriers(name, node),
         });
         scopes.collect()
     }
 
     fn of_node(&self, name: &NodeName, node: &Defined<Node>) -> Scope {
-        let own = node_value(name, node);
+        let model = self.inputs.model;
+        let own = node_value(model, name, name, node);
         let mut scope = BTreeMap::from([
             ("cluster", Arc::clone(&self.cluster)),
             ("node", Named::new(own, vec![Arc::clone(&node.file)])),
-            ("nodes", Arc::clone(&self.nodes)),
+            ("nodes", nodes(model, name)),
             ("zones", self.zones.on(name)),
             ("certificates", Arc::clone(&self.certificates)),
             ("challenges", Arc::clone(&self.challenges)),
             ("definitions", Arc::clone(&self.definitions)),
         ]);
-        scope.extend(self.routes.iter().map(|(list, own)| (*list, own.on(name))));
+        scope.extend(
+            self.routes
+                .iter()
+                .map(|(list, own)| (*list, own.on(name, None))),
+        );
         scope
+    }
+
+    fn of_carriers(&self, name: &NodeName, node: &Node) -> BTreeMap<&'a ComponentName, Scope> {
+        let folders = self.inputs.components.iter();
+        folders
+            .filter(|folder| !folder.definition.carries.is_empty())
+            .filter(|folder| folder.is_on(self.inputs.model, name, node))
+            .map(|folder| {
+                let lists = self.routes.iter();
+                let lists = lists
+                    .filter(|(_, values)| values.differs_for(name, folder))
+                    .map(|(list, values)| (*list, values.on(name, Some(folder))));
+                (folder.name(), lists.collect())
+            })
+            .collect()
     }
 
     /// The same without secrets, for commands: process lists show these.

@@ -118,11 +118,11 @@ impl Engine {
             let frame = condition.then_some(CONDITION);
             engine.gather_text(folder, name, at, frame, &mut sources);
         }
-        for (name, each, clause) in inline_templates::expressions(&folder.definition) {
+        for (name, each, clause) in inline_templates::expressions(folder) {
             let list = folder.clause(each, clause);
             engine.gather_text(folder, name, &list, Some(LIST), &mut sources);
         }
-        for (name, at, condition) in inline_templates::task_texts(folder) {
+        for (name, at, condition) in inline_templates::step_texts(folder) {
             engine.gather_text(
                 folder,
                 name,
@@ -131,7 +131,7 @@ impl Engine {
                 &mut sources,
             );
         }
-        let items = inline_templates::items(&folder.definition);
+        let items = inline_templates::items(folder);
         let (expected, literal) = gate_texts::expectations(folder, |name, word| {
             NAMES.contains(&word) || items.get(name).is_some_and(|items| items.contains(word))
         });
@@ -144,7 +144,7 @@ impl Engine {
         engine.look_up_kinds(&texts);
         findings.extend(literal);
         let used = engine.texts.values().flat_map(|text| &text.uses);
-        let listed = inline_templates::paths(&folder.definition).map(Clause::root);
+        let listed = inline_templates::paths(folder).map(Clause::root);
         engine.reads = used
             .map(String::as_str)
             .chain(listed)
@@ -240,7 +240,7 @@ impl Engine {
     }
 
     fn look_up_names(&mut self, folder: &Folder, findings: &mut Findings) {
-        let items = inline_templates::items(&folder.definition);
+        let items = inline_templates::items(folder);
         let names: Vec<String> = self.texts.keys().cloned().collect();
         for name in names {
             let Ok(used) = self.tera.get_template_variables(&name) else {

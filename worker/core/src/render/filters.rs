@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use serde_json::json;
 use tera::{Kwargs, State, Tera, Value};
 
+use super::network_filters;
 use super::values::{lines_of, texts};
 use crate::release::{PortRange, SERIAL_TOKEN};
 
@@ -28,6 +29,8 @@ pub(super) fn register(tera: &mut Tera) {
         matches!(text.parse(), Ok(IpAddr::V6(_)))
     });
     tera.register_test("port", is_port);
+    tera.register_test("within", network_filters::within);
+    tera.register_filter("host", network_filters::host);
 }
 
 /// The lines of a variable that a definition sets: a text, a number or a list of them.

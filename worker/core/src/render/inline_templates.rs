@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::Folder;
-use crate::component::actions::Action;
 use crate::component::format::{Component, FileEntry};
 use crate::component::offers::{Offers, PORTS};
 use crate::gates::GateEntry;
@@ -14,9 +13,12 @@ use crate::yaml::At;
 /// Name, text, and whether it is a condition rather than a text.
 type Entry<'a> = (String, &'a At<String>, bool);
 
-/// The templates of tasks and of applications' names, in the form of `texts`.
-pub(super) fn task_texts(folder: &Folder) -> Vec<Entry<'_>> {
-    let mut texts = Vec::new();
+/// The templates of actions, units, tasks and applications' names, in the form of `texts`.
+pub(super) fn step_texts(folder: &Folder) -> Vec<Entry<'_>> {
+    let mut texts: Vec<Entry<'_>> = steps(folder)
+        .into_iter()
+        .flat_map(|step| step.texts)
+        .collect();
     for (name, entry) in &folder.tasks.entries {
         let keys = [
             ("run", Some(&entry.run)),
@@ -57,11 +59,6 @@ pub(super) fn texts(component: &Component) -> Vec<Entry<'_>> {
         all.push((format!("takeover[{index}].run"), &question.run, false));
         all.extend(given.map(|at| (format!("takeover[{index}].given"), at, false)));
     }
-    all.extend(actions("apply", &component.apply));
-    all.extend(actions("drain", &component.drain));
-    all.extend(actions("undrain", &component.undrain));
-    all.extend(actions("remove", &component.remove));
-    all.extend(actions("members.bootstrap", component.bootstrap()));
     let members = component.members.iter().flat_map(|own| own.texts());
     all.extend(members.map(|(key, at)| (format!("members.{key}"), at, false)));
     for (list, entries) in component.gate_lists() {
@@ -72,14 +69,53 @@ pub(super) fn texts(component: &Component) -> Vec<Entry<'_>> {
     all
 }
 
-fn actions<'a>(list: &str, actions: &'a [Action]) -> Vec<Entry<'a>> {
-    let mut all = Vec::new();
-    for (index, action) in actions.iter().enumerate() {
-        let name = |key| format!("{list}[{index}].{key}");
-        all.extend(action.run.iter().map(|at| (name("run"), at, false)));
-        all.extend(action.verify.iter().map(|at| (name("verify"), at, false)));
+/// An action, or an entry of `units`.
+struct StepTexts<'a> {
+    /// How the names of its texts begin.
+    name: String,
+    each: Option<&'a At<String>>,
+    texts: Vec<Entry<'a>>,
+}
+
+fn steps(folder: &Folder) -> Vec<StepTexts<'_>> {
+    let mut steps = Vec::new();
+    for (index, unit) in folder.roll_keys.units.iter().enumerate() {
+        let name = format!("units[{index}]");
+        let mut texts = vec![(format!("{name}.name"), &unit.name, false)];
+        texts.extend(
+            unit.when
+                .iter()
+                .map(|at| (format!("{name}.when"), at, true)),
+        );
+        let each = unit.each.as_ref();
+        steps.push(StepTexts { name, each, texts });
     }
-    all
+    for (list, actions) in folder.definition.action_lists() {
+        for (index, action) in actions.iter().enumerate() {
+            let Some(keys) = folder.roll_keys.of_action(list, index) else {
+                continue;
+            };
+            let name = format!("{list}[{index}]");
+            let written = [
+                ("reload", &action.reload),
+                ("restart", &action.restart),
+                ("start", &action.start),
+                ("stop", &action.stop),
+                ("run", &action.run),
+                ("verify", &action.verify),
+                ("label", &keys.label),
+            ];
+            let globs = keys.globs.iter().enumerate();
+            let texts = written
+                .into_iter()
+                .filter_map(|(key, at)| Some((format!("{name}.{key}"), at.as_ref()?, false)))
+                .chain(globs.map(|(number, at)| (format!("{name}.when[{number}]"), at, false)))
+                .collect();
+            let each = keys.each.as_ref();
+            steps.push(StepTexts { name, each, texts });
+        }
+    }
+    steps
 }
 
 fn gates<'a>(list: &str, gates: &'a [GateEntry]) -> Vec<Entry<'a>> {
@@ -178,7 +214,8 @@ pub(super) fn offers(offers: &Offers) -> Vec<OfferTexts<'_>> {
 }
 
 /// By the template's name: the names of the items with which `each` renders it.
-pub(super) fn items(component: &Component) -> BTreeMap<String, BTreeSet<String>> {
+pub(super) fn items(folder: &Folder) -> BTreeMap<String, BTreeSet<String>> {
+    let component = &folder.definition;
     let mut items: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     let mut add = |template: String, each: Option<&At<String>>, depth: usize| {
         for clause in each.into_iter().flat_map(|each| clauses(each)).take(depth) {
@@ -212,7 +249,12 @@ pub(super) fn items(component: &Component) -> BTreeMap<String, BTreeSet<String>>
             add(name, entry.each, usize::MAX);
         }
     }
-    for (entry, each) in loops(component) {
+    for step in steps(folder) {
+        for (name, ..) in step.texts {
+            add(name, step.each, usize::MAX);
+        }
+    }
+    for (entry, each) in loops(folder) {
         for (depth, _) in clauses(each).enumerate() {
             add(clause_name(&entry, depth), Some(each), depth);
         }
@@ -232,8 +274,9 @@ pub(super) fn body(index: usize, file: &FileEntry) -> Option<String> {
 }
 
 /// Every `each`, with how the names of its entry's templates begin.
-fn loops(component: &Component) -> Vec<(String, &At<String>)> {
-    let mut entries = Vec::new();
+fn loops(folder: &Folder) -> Vec<(String, &At<String>)> {
+    let component = &folder.definition;
+    let mut entries = Vec::from_iter(steps(folder).into_iter().map(|step| (step.name, step.each)));
     for (index, file) in component.files.iter().enumerate() {
         entries.push((format!("files[{index}]"), file.each.as_ref()));
     }
@@ -256,9 +299,9 @@ pub(super) fn clause_name(entry: &str, depth: usize) -> String {
 }
 
 /// The clauses that are more than a path: the template's name, the `each`, the clause.
-pub(super) fn expressions(component: &Component) -> Vec<(String, &At<String>, Clause<'_>)> {
+pub(super) fn expressions(folder: &Folder) -> Vec<(String, &At<String>, Clause<'_>)> {
     let mut found = Vec::new();
-    for (entry, each) in loops(component) {
+    for (entry, each) in loops(folder) {
         for (depth, clause) in clauses(each).enumerate() {
             if !clause.is_path() {
                 found.push((clause_name(&entry, depth), each, clause));
@@ -269,8 +312,8 @@ pub(super) fn expressions(component: &Component) -> Vec<(String, &At<String>, Cl
 }
 
 /// The clauses of all `each` that only name a value.
-pub(super) fn paths(component: &Component) -> impl Iterator<Item = Clause<'_>> {
-    let written = loops(component).into_iter();
+pub(super) fn paths(folder: &Folder) -> impl Iterator<Item = Clause<'_>> {
+    let written = loops(folder).into_iter();
     written
         .flat_map(|(_, each)| clauses(each))
         .filter(|clause| clause.is_path())

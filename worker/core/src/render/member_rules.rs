@@ -6,6 +6,7 @@ use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::component::actions::Action;
 use crate::component::format::Selector;
+use crate::component::validate::is_template;
 use crate::finding::{Finding, Location};
 use crate::model::{Defined, Model, Node};
 use crate::yaml::At;
@@ -18,7 +19,7 @@ pub(super) fn at_risk(inputs: &Inputs<'_>) -> Vec<Finding> {
         for other in inputs.components.iter() {
             let mut members = clustered.members(inputs.model);
             if other.name() != clustered.name()
-                && members.any(|(name, node)| other.is_on(name, node))
+                && members.any(|(name, node)| other.is_on(inputs.model, name, node))
             {
                 findings.extend(interruptions(clustered, other));
             }
@@ -44,24 +45,25 @@ fn too_few(model: &Model, folder: &Folder) -> Option<Finding> {
         ),
         _ => return None,
     };
-    let finding = Finding::warning(codes::FEW_MEMBERS, message).at(membership(folder, node));
+    let finding = Finding::warning(codes::FEW_MEMBERS, message).at(membership(model, folder, node));
     let hint = format!("give {name} to three nodes or more: then one may fail");
     Some(finding.in_component(name).hint(hint))
 }
 
 /// The line that makes the node a member.
-fn membership(folder: &Folder, node: &Defined<Node>) -> Location {
-    let roles = match &folder.definition.on {
-        Selector::Role(role) => std::slice::from_ref(role),
-        Selector::Roles(roles) => roles.as_slice(),
-        Selector::Nodes(_) | Selector::All => &[],
-    };
+fn membership(model: &Model, folder: &Folder, node: &Defined<Node>) -> Location {
+    let on = folder.selector(model);
     let mut given = node.roles.iter();
-    let role = given.find(|given| roles.iter().any(|role| role.as_str() == given.as_str()));
-    match (role, &folder.definition.on) {
-        (Some(role), _) => node.place(role),
-        (None, Selector::Nodes(nodes)) if !nodes.is_empty() => folder.place(&nodes[0]),
-        (None, _) => folder.place(&folder.definition.name),
+    let role = given.find(|given| on.roles().contains(given));
+    match (
+        role,
+        model.cluster.further.placements.get(folder.name()),
+        on,
+    ) {
+        (Some(role), ..) => node.place(role),
+        (None, Some(overridden), _) => model.cluster.place(overridden),
+        (None, None, Selector::Nodes(nodes)) if !nodes.is_empty() => folder.place(&nodes[0]),
+        (None, None, _) => folder.place(&folder.definition.name),
     }
 }
 
@@ -69,24 +71,49 @@ fn interruptions(clustered: &Folder, other: &Folder) -> Vec<Finding> {
     let steps = &other.definition;
     let actions = [&steps.apply, &steps.drain, &steps.undrain, &steps.remove];
     let findings = actions.into_iter().flatten().filter_map(|action| {
-        let mut units = clustered.definition.units.iter();
+        let mut units = clustered
+            .definition
+            .units
+            .iter()
+            .filter(|unit| !is_template(unit));
         let (unit, at) = units.find_map(|unit| Some((unit, interrupts(action, unit)?)))?;
-        let name = clustered.name();
-        let message = format!("this interrupts {unit} without regard to the majority of {name}");
-        let hint = format!(
-            "move the files that need this into {name}, whose restarts wait for a majority"
-        );
-        let finding = Finding::warning(codes::MEMBER_INTERRUPTED, message)
-            .at(other.place(at))
-            .related(clustered.place(unit), format!("the unit belongs to {name}"));
-        Some(finding.in_component(other.name()).hint(hint))
+        Some(interruption(clustered, unit, other, at))
     });
     findings.collect()
 }
 
+/// The same for one node, once templates have named the units. `units`: those of `clustered`;
+/// `stopped`: those that `other` restarts or stops.
+pub(super) fn rendered_interruptions(
+    (clustered, units): (&Folder, &[At<String>]),
+    (other, stopped): (&Folder, &[At<String>]),
+) -> Vec<Finding> {
+    let findings = stopped.iter().filter_map(|at| {
+        let unit = units.iter().find(|unit| is_same_unit(unit, at))?;
+        Some(interruption(clustered, unit, other, at))
+    });
+    findings.collect()
+}
+
+fn interruption(clustered: &Folder, unit: &At<String>, other: &Folder, at: &At<String>) -> Finding {
+    let name = clustered.name();
+    let message = format!("this interrupts {unit} without regard to the majority of {name}");
+    let hint =
+        format!("move the files that need this into {name}, whose restarts wait for a majority");
+    Finding::warning(codes::MEMBER_INTERRUPTED, message)
+        .at(other.place(at))
+        .related(clustered.place(unit), format!("the unit belongs to {name}"))
+        .in_component(other.name())
+        .hint(hint)
+}
+
+fn is_same_unit(one: &str, other: &str) -> bool {
+    one.trim_end_matches(".service") == other.trim_end_matches(".service")
+}
+
 /// The key by which an action restarts or stops the unit.
 fn interrupts<'a>(action: &'a Action, unit: &str) -> Option<&'a At<String>> {
-    let is_it = |word: &str| word.trim_end_matches(".service") == unit.trim_end_matches(".service");
+    let is_it = |word: &str| is_same_unit(word, unit);
     let is_interruption = |command: &str| {
         let words = || {
             command

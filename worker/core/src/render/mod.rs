@@ -23,6 +23,7 @@ mod example;
 mod fetched;
 mod files;
 mod filters;
+mod forward_carriers;
 #[cfg(test)]
 mod fuzz_tests;
 #[cfg(test)]
@@ -38,6 +39,7 @@ mod member_rules;
 #[cfg(test)]
 mod members_tests;
 mod mesh_devices;
+mod network_filters;
 mod node_values;
 mod offer_rules;
 mod offered;
@@ -49,6 +51,7 @@ mod offers_tests;
 mod ordered_tests;
 mod own_lines;
 mod owner_lines;
+mod placement_rules;
 mod port_collisions;
 mod release;
 mod remarks;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tera::Value;
+use tera::{Map, Value};
 
 use super::inputs::Inputs;
 use super::values::{Files, Named, from_json, named, object, text, texts};
@@ -10,9 +10,12 @@ use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::finding::Finding;
 use crate::ids::NodeName;
-use crate::model::{Defined, Model, Node, address_of};
+use crate::model::{
+    Defined, Model, Node, address_of, internal_networks, peer_address, peer_network,
+};
 
-pub(super) fn cluster(model: &Model) -> Arc<Named> {
+pub(super) fn cluster(inputs: &Inputs<'_>) -> Arc<Named> {
+    let model = inputs.model;
     let cluster = &model.cluster;
     let mut edge = object([
         ("role", text(&cluster.edge.role)),
@@ -34,6 +37,8 @@ pub(super) fn cluster(model: &Model) -> Arc<Named> {
         ),
         ("order", texts(&cluster.order)),
         ("edge", Value::from(edge)),
+        ("internals", texts(internal_networks(model))),
+        ("proxies", texts(inputs.components.proxies(model))),
     ]);
     if let Some(network) = &cluster.internal {
         value.insert("internal".into(), text(network));
@@ -41,23 +46,43 @@ pub(super) fn cluster(model: &Model) -> Arc<Named> {
     Named::new(Value::from(value), vec![Arc::clone(&cluster.file)])
 }
 
-pub(super) fn nodes(model: &Model) -> Arc<Named> {
-    list(model.in_order())
+/// `viewer`: the node whose templates see it.
+pub(super) fn nodes(model: &Model, viewer: &NodeName) -> Arc<Named> {
+    list(model, viewer, model.in_order())
 }
 
 /// By name, so that another `order` changes no file.
-pub(super) fn members(model: &Model, folder: &Folder) -> Arc<Named> {
-    list(folder.members(model))
+pub(super) fn members(model: &Model, viewer: &NodeName, folder: &Folder) -> Arc<Named> {
+    list(model, viewer, folder.members(model))
 }
 
-fn list<'a>(nodes: impl Iterator<Item = (&'a NodeName, &'a Defined<Node>)>) -> Arc<Named> {
+fn list<'a>(
+    model: &Model,
+    viewer: &NodeName,
+    nodes: impl Iterator<Item = (&'a NodeName, &'a Defined<Node>)>,
+) -> Arc<Named> {
     let files = |node: &Defined<Node>| Files::from([Arc::clone(&node.file)]);
-    let all = nodes.map(|(name, node)| (node_value(name, node), files(node)));
+    let all = nodes.map(|(name, node)| (node_value(model, viewer, name, node), files(node)));
     let (values, files) = all.unzip();
     Named::list(values, files)
 }
 
-pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {
+pub(super) fn node_value(
+    model: &Model,
+    viewer: &NodeName,
+    name: &NodeName,
+    node: &Defined<Node>,
+) -> Value {
+    let mut value = as_defined(name, node);
+    if let Some(address) = peer_address(model, viewer, name) {
+        value.insert("address".into(), text(address));
+        let network = peer_network(model, node, address);
+        value.extend(network.map(|network| ("network".into(), text(network))));
+    }
+    Value::from(value)
+}
+
+fn as_defined(name: &NodeName, node: &Defined<Node>) -> Map {
     let listens = node.ssh.listens().into_iter();
     let mut ssh = object([
         ("port", Value::from(node.ssh.port.get())),
@@ -67,6 +92,10 @@ pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {
         ),
         ("user", text(&node.ssh.user)),
         ("sudo", Value::from(node.ssh.sudo)),
+        (
+            "host_keys",
+            texts(node.ssh.host_keys.iter().map(|key| without_comment(key))),
+        ),
     ]);
     let own = node.ssh.network.as_ref();
     let address = match &node.ssh.address {
@@ -111,7 +140,11 @@ pub(super) fn node_value(name: &NodeName, node: &Defined<Node>) -> Value {
     if node.is_leaving() {
         value.insert("leaving".into(), Value::from(true));
     }
-    Value::from(value)
+    value
+}
+
+fn without_comment(key: &str) -> String {
+    key.split_whitespace().take(2).collect::<Vec<_>>().join(" ")
 }
 
 /// Warns of components that read `node.addresses` and not `node.listen`, where the two differ. It
@@ -132,7 +165,8 @@ pub(super) fn unread_listen(
             continue;
         };
         let all = inputs.components.iter();
-        for folder in all.filter(|folder| folder.is_on(name, node) && is_old(folder)) {
+        for folder in all.filter(|folder| folder.is_on(inputs.model, name, node) && is_old(folder))
+        {
             let component = folder.name().as_str();
             let message = format!(
                 "the component `{component}` ignores `listen`: it uses {dialled}, and {name} holds {held}"

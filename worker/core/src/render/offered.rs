@@ -144,7 +144,11 @@ fn offering<'a>(
     let mut all = Vec::new();
     for folder in inputs.components.iter() {
         let own = &folder.definition.offers;
-        let is_used = || nodes.iter().any(|node| folder.is_on(node.name, node.node));
+        let is_used = || {
+            nodes
+                .iter()
+                .any(|node| folder.is_on(inputs.model, node.name, node.node))
+        };
         if own.is_empty() || !is_used() {
             continue;
         }
@@ -153,7 +157,7 @@ fn offering<'a>(
         };
         let mut audiences = Vec::new();
         for entry in &own.ports {
-            match audience(folder, entry, nodes) {
+            match audience(inputs.model, folder, entry, nodes) {
                 Ok(audience) => audiences.push(audience),
                 Err(finding) => findings.push(finding.in_component(folder.name())),
             }
@@ -178,7 +182,7 @@ fn on_node<'a>(
 ) -> (Vec<Offer<'a>>, Vec<Finding>) {
     let (mut offers, mut findings) = (Vec::new(), Vec::new());
     for own in offering {
-        if !own.folder.is_on(node.name, node.node) {
+        if !own.folder.is_on(inputs.model, node.name, node.node) {
             continue;
         }
         for offer in OfferMaker::new(inputs, own, node).offers() {

@@ -11,7 +11,7 @@ pub(super) fn named<'t>(
     folder: &'t Folder,
     templates: impl Iterator<Item = &'t str>,
 ) -> Option<BTreeSet<String>> {
-    let each = paths(&folder.definition).map(|clause| clause.list);
+    let each = paths(folder).map(|clause| clause.list);
     templates.chain(each).flat_map(lists).collect()
 }
 

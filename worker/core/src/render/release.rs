@@ -7,13 +7,14 @@ use std::sync::Arc;
 use rayon::prelude::*;
 
 use super::cache::{Engines, RenderCache};
-use super::commands::Commands;
+use super::commands::{Commands, NamedUnits};
 use super::context::{NodeScope, Scope, SharedContext, context_of};
 use super::engine::Engine;
 use super::files::{self, RenderedFile};
 use super::gate_values::Promise;
 use super::gates::Gates;
 use super::keys::keys;
+use super::member_rules::rendered_interruptions;
 use super::node_values::members;
 use super::offered::Offered;
 use super::shared_context;
@@ -44,7 +45,7 @@ pub(super) struct NodeRelease<'a> {
 struct ComponentOutput<'a> {
     folder: &'a Folder,
     files: Vec<(&'a FileEntry, Vec<Result<RenderedFile, Finding>>)>,
-    commands: Result<ReleaseComponent, Findings>,
+    commands: Result<(ReleaseComponent, NamedUnits), Findings>,
     gates: Result<Vec<(Gate, Location)>, Findings>,
     tasks: Result<Vec<RenderedTask<'a>>, Findings>,
 }
@@ -90,9 +91,13 @@ impl<'a> NodeRelease<'a> {
         all
     }
 
+    fn has(&self, folder: &Folder) -> bool {
+        folder.is_on(self.shared.inputs.model, self.node.name, self.node.node)
+    }
+
     fn folders(&self) -> Vec<(&'a Folder, &'a Engine)> {
         let folders = self.shared.inputs.components.iter();
-        let folders = folders.filter(|folder| folder.is_on(self.node.name, self.node.node));
+        let folders = folders.filter(|folder| self.has(folder));
         let engine = |folder: &Folder| self.engines.get(folder.name().as_str());
         let folders = folders.filter_map(|folder| Some((folder, &engine(folder)?.engine)));
         folders.collect()
@@ -102,9 +107,7 @@ impl<'a> NodeRelease<'a> {
     fn needs(&self, folder: &Folder) -> Vec<ComponentName> {
         let after = folder.definition.after.iter();
         let after = after.filter_map(|name| self.shared.inputs.components.get(name.as_str()));
-        let needed = after.filter(|other| {
-            other.definition.members.is_some() && other.is_on(self.node.name, self.node.node)
-        });
+        let needed = after.filter(|other| other.definition.members.is_some() && self.has(other));
         needed.map(|other| other.name().clone()).collect()
     }
 
@@ -114,11 +117,12 @@ impl<'a> NodeRelease<'a> {
         let folders = self.folders().into_par_iter();
         let outputs = folders.map(|(folder, engine)| self.render(folder, engine));
         let outputs: Vec<ComponentOutput<'a>> = outputs.collect();
+        self.findings.extend(interruptions(&outputs));
         for output in outputs {
             for (entry, results) in output.files {
                 self.add_files(output.folder, entry, results);
             }
-            components.extend(self.keep(output.commands));
+            components.extend(self.keep(output.commands).map(|(component, _)| component));
             tasks.extend(self.keep(output.tasks).into_iter().flatten());
             let found = self.keep(output.gates);
             for (gate, place) in found.into_iter().flatten() {
@@ -170,7 +174,7 @@ impl<'a> NodeRelease<'a> {
         let secrets = shared_context::secrets(inputs, folder, self.node.name, offered);
         scope.insert("secrets", secrets);
         if engine.reads("members") {
-            scope.insert("members", members(inputs.model, folder));
+            scope.insert("members", members(inputs.model, self.node.name, folder));
         }
         if engine.reads("keys") {
             scope.insert("keys", keys(inputs, folder));
@@ -186,13 +190,14 @@ impl<'a> NodeRelease<'a> {
         let public = self.shared.public(&scope);
         let context = context_of(&public);
         let gates = Gates::new(folder, engine, (&public, &context), inputs);
-        let commands = Commands::new(folder, engine, &context, &inputs).component();
-        let commands = commands.and_then(|own| {
-            Ok(ReleaseComponent {
+        let commands = Commands::new(folder, engine, (&public, &context), &inputs).component();
+        let commands = commands.and_then(|(own, units)| {
+            let component = ReleaseComponent {
                 needs: self.needs(folder),
                 watch: gates.watched(self.node.name)?,
                 ..own
-            })
+            };
+            Ok((component, units))
         });
         ComponentOutput {
             folder,
@@ -275,4 +280,22 @@ impl<'a> NodeRelease<'a> {
             }
         }
     }
+}
+
+/// Actions that restart or stop the unit of another component, which has `members`.
+fn interruptions(outputs: &[ComponentOutput<'_>]) -> Vec<Finding> {
+    let named = || {
+        let outputs = outputs.iter();
+        outputs.filter_map(|output| Some((output.folder, &output.commands.as_ref().ok()?.1)))
+    };
+    let mut findings = Vec::new();
+    for (clustered, units) in named().filter(|(folder, _)| folder.definition.members.is_some()) {
+        for (other, its) in named().filter(|(other, _)| other.name() != clustered.name()) {
+            findings.extend(rendered_interruptions(
+                (clustered, &units.own),
+                (other, &its.interrupted),
+            ));
+        }
+    }
+    findings
 }

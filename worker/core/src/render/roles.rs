@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use super::inputs::Inputs;
 use crate::codes::components as codes;
-use crate::component::format::Selector;
 use crate::component::offers::AudienceEntry;
 use crate::finding::Finding;
 use crate::model::Placement;
@@ -65,14 +64,11 @@ fn selected_roles(inputs: &Inputs<'_>) -> BTreeSet<String> {
     for folder in inputs.components.iter() {
         let ports = folder.definition.offers.ports.iter();
         let audiences = ports.filter_map(|port| port.to.as_ref().and_then(AudienceEntry::selector));
-        for selector in audiences.chain([folder.definition.on.clone()]) {
-            match selector {
-                Selector::Role(role) => roles.push(role.value),
-                Selector::Roles(some) => roles.extend(some.into_iter().map(|role| role.value)),
-                Selector::All | Selector::Nodes(_) => {}
-            }
+        for selector in audiences.chain([folder.selector(model).clone()]) {
+            roles.extend(selector.roles().iter().map(|role| role.value.clone()));
         }
     }
+    roles.extend(model.listed_roles().map(|(_, role)| role.value.clone()));
     let quorum = model.cluster.policy.quorum.keys().map(ToString::to_string);
     roles
         .iter()

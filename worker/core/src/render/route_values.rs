@@ -9,12 +9,14 @@ use std::sync::Arc;
 use rayon::prelude::*;
 use tera::{Map, Value};
 
+use super::forward_carriers::{carries, chosen};
 use super::inputs::Inputs;
-use super::values::{Files, Named, digest, object, own_vars, text, texts};
-use crate::ids::{Digest, NodeName};
+use super::values::{Files, Named, digest, named, object, own_vars, text, texts};
+use crate::component::Folder;
+use crate::ids::{ComponentName, Digest, NodeName};
 use crate::model::definitions::{Client, Redirect};
 use crate::model::names::{Host, HostPattern, Label};
-use crate::model::ports::PortRange;
+use crate::model::ports::{PortRange, Protocol};
 use crate::model::scalars::Several;
 use crate::model::{Backend, Defined, Forward, Maintenance, Model, Site, address_of, peer_address};
 use crate::yaml::At;
@@ -37,6 +39,36 @@ struct Entry<'a> {
     /// The nodes on which `here` is true.
     on: Vec<&'a NodeName>,
     servers: Servers<'a>,
+    /// Only of a forward.
+    carriage: Option<Carriage<'a>>,
+}
+
+/// The components that carry one protocol of a forward, by the node that listens.
+struct Carriage<'a> {
+    protocol: Protocol,
+    carriers: Vec<(&'a NodeName, Vec<&'a ComponentName>)>,
+}
+
+impl<'a> Carriage<'a> {
+    fn new(inputs: &Inputs<'a>, forward: &'a Defined<Forward>, protocol: Protocol) -> Self {
+        let listening = inputs.model.nodes_of(&forward.on).into_iter();
+        let carriers = listening.map(|node| (node, chosen(inputs, forward, protocol, node)));
+        Self {
+            protocol,
+            carriers: carriers.collect(),
+        }
+    }
+}
+
+impl Entry<'_> {
+    /// Whether the component could carry it on this node, and another does.
+    fn is_ceded(&self, node: &NodeName, folder: &Folder) -> bool {
+        self.carriage.as_ref().is_some_and(|carriage| {
+            let mut all = carriage.carriers.iter();
+            carries(folder, carriage.protocol)
+                && all.any(|(name, chosen)| *name == node && !chosen.contains(&folder.name()))
+        })
+    }
 }
 
 enum Servers<'a> {
@@ -78,7 +110,7 @@ impl<'a> RouteValues<'a> {
         }
         for (name, forward) in &model.forwards {
             let ports = forward.listen.iter();
-            entries.extend(ports.map(|ports| forward_route(model, name, forward, ports.value)));
+            entries.extend(ports.map(|ports| forward_route(inputs, name, forward, ports.value)));
         }
         Self::new(model, entries)
     }
@@ -96,6 +128,7 @@ impl<'a> RouteValues<'a> {
                 files,
                 on,
                 servers: Servers::OfSite(site),
+                carriage: None,
             }
         });
         Self::new(model, entries.collect())
@@ -119,6 +152,7 @@ impl<'a> RouteValues<'a> {
                 files: Arc::from([Arc::clone(&forward.file)]),
                 on: model.nodes_of(&forward.on),
                 servers: Servers::Target(forward),
+                carriage: Some(Carriage::new(inputs, forward, Protocol::Tcp)),
             })
         });
         Self::new(model, entries.collect())
@@ -142,7 +176,14 @@ impl<'a> RouteValues<'a> {
         }
     }
 
-    pub(super) fn on(&self, node: &NodeName) -> Arc<Named> {
+    pub(super) fn differs_for(&self, node: &NodeName, carrier: &Folder) -> bool {
+        self.entries
+            .iter()
+            .any(|entry| entry.is_ceded(node, carrier))
+    }
+
+    /// With a `carrier`, `here` is false for the forwards that it leaves to another.
+    pub(super) fn on(&self, node: &NodeName, carrier: Option<&Folder>) -> Arc<Named> {
         let model = self.model;
         let peer = |name| {
             (
@@ -171,7 +212,8 @@ impl<'a> RouteValues<'a> {
                         self.target_address(forward, node).map(text),
                     ),
                 };
-                let here = entry.on.contains(&node);
+                let here = entry.on.contains(&node)
+                    && !carrier.is_some_and(|folder| entry.is_ceded(node, folder));
                 // A site's servers follow from what `shared` and `view` stand for.
                 let whole = match entry.servers {
                     Servers::OfSite(_) => view,
@@ -285,7 +327,7 @@ pub(super) fn beyond_sites(site: &Defined<Site>) -> Option<At<&'static str>> {
 }
 
 /// The same for `forwards`, which has one TCP port and an IP address.
-pub(super) fn beyond_forwards(forward: &Forward) -> Option<At<&'static str>> {
+pub(super) fn beyond_forwards(forward: &Defined<Forward>) -> Option<At<&'static str>> {
     let to = &forward.to;
     let mut listen = forward.listen.iter().enumerate();
     let unusual = listen.find(|(index, own)| *index > 0 || own.value != PortRange::tcp(own.first));
@@ -299,6 +341,7 @@ pub(super) fn beyond_forwards(forward: &Forward) -> Option<At<&'static str>> {
         to.proxy_protocol.map(|at| at.with("proxy_protocol")),
         unusual.map(|(_, at)| at.with("listen")),
         name.map(|at| at.with("address")),
+        forward.further.by.as_ref().map(|at| at.with("by")),
     ];
     keys.into_iter().flatten().next()
 }
@@ -440,6 +483,7 @@ fn site_route<'a>(
         files,
         on,
         servers: Servers::OfSite(site),
+        carriage: None,
     }
 }
 
@@ -481,6 +525,7 @@ fn redirect_route<'a>(
         files,
         on: Vec::new(),
         servers: Servers::None,
+        carriage: None,
     })
 }
 
@@ -492,11 +537,12 @@ fn location(url: impl ToString, keeps_path: bool) -> Value {
 }
 
 fn forward_route<'a>(
-    model: &'a Model,
+    inputs: &Inputs<'a>,
     name: &Label,
     forward: &'a Defined<Forward>,
     ports: PortRange,
 ) -> Entry<'a> {
+    let model = inputs.model;
     // No name of a file has a dot.
     let id = match forward.listen.len() {
         1 => format!("forward-{name}"),
@@ -527,14 +573,19 @@ fn forward_route<'a>(
     if !forward.vars.is_empty() {
         value.insert("vars".into(), own_vars(&forward.vars));
     }
-    let (files, on) = (
-        files(model, &forward.file, allow),
-        model.nodes_of(&forward.on),
-    );
+    let by = forward.further.by.as_ref();
+    value.extend(by.map(|name| ("by".into(), text(name))));
+    let on = model.nodes_of(&forward.on);
+    value.insert("on_nodes".into(), texts(&on));
+    let carriage = Carriage::new(inputs, forward, ports.protocol);
+    let carriers = carriage.carriers.iter();
+    let carriers = carriers.filter_map(|(node, chosen)| Some((node, text(chosen.first()?))));
+    value.insert("carriers".into(), named(carriers));
     Entry {
         value,
-        files,
+        files: files(model, &forward.file, allow),
         on,
+        carriage: Some(carriage),
         servers: Servers::OfForward(forward),
     }
 }

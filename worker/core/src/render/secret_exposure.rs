@@ -27,7 +27,7 @@ pub(super) fn exposed(folder: &Folder, engine: &Engine) -> Findings {
     let texts = inline_templates::texts(&folder.definition);
     for (name, at, _) in texts
         .into_iter()
-        .chain(inline_templates::task_texts(folder))
+        .chain(inline_templates::step_texts(folder))
     {
         let is_fetch = [".url", ".sha256", ".inside"];
         let is_fetch = is_fetch.iter().any(|key| name.ends_with(key));
@@ -40,7 +40,7 @@ pub(super) fn exposed(folder: &Folder, engine: &Engine) -> Findings {
             findings.push(finding.in_component(folder.name()).hint(hint));
         }
     }
-    for (name, each, _) in inline_templates::expressions(&folder.definition) {
+    for (name, each, _) in inline_templates::expressions(folder) {
         if uses_secrets(&name) && !inline_templates::is_offer(&name) {
             let message = "an expression in `each` cannot use secrets: paths and labels show items";
             let finding = Finding::error(codes::SECRET_SHOWN, message).at(folder.place(each));

@@ -20,7 +20,7 @@ pub(super) fn unread(inputs: &Inputs<'_>) -> Vec<Finding> {
         }
         let on_node = inputs.components.iter();
         let old = on_node.filter(|folder| {
-            folder.is_on(name, node) && folder.mentions(OLD) && !folder.mentions(NEW)
+            folder.is_on(inputs.model, name, node) && folder.mentions(OLD) && !folder.mentions(NEW)
         });
         findings.extend(old.map(|folder| {
             let component = folder.name();

@@ -329,19 +329,20 @@ impl<'a> Adviser<'a> {
 fn of_component(spot: &Spot<'_>) -> Option<String> {
     let what = match spot.key() {
         _ if spot.above != "components.*" => return None,
-        "on" | "role" | "roles" | "nodes" | "hosts" | "enabled" | "disabled" => {
-            "give its role to the nodes that should have it, or change `on`".to_owned()
+        "role" | "roles" | "nodes" | "hosts" | "enabled" | "disabled" => {
+            let hint = "choose its nodes with `on`: `on: { roles: [edge, shim] }`, or `on: { nodes: [] }` for none";
+            return Some(hint.to_owned());
         }
-        key @ ("after" | "precedes" | "carries" | "offers" | "units" | "files" | "checks"
-        | "takeover" | "apply" | "drain" | "undrain" | "remove" | "before" | "gates"
-        | "watch" | "tasks" | "members" | "secrets" | "definition_vars") => {
+        key @ ("after" | "precedes" | "carries" | "fallback" | "offers" | "units" | "files"
+        | "checks" | "takeover" | "apply" | "drain" | "undrain" | "remove" | "before"
+        | "gates" | "watch" | "tasks" | "members" | "secrets" | "definition_vars") => {
             format!("write `{key}`")
         }
         _ => return None,
     };
     let name: String = spot.parent.escape_debug().take(80).collect();
     Some(format!(
-        "only `vars` is set here: {what} in components/{name}/component.yaml"
+        "only `vars` and `on` are set here: {what} in components/{name}/component.yaml"
     ))
 }
 

@@ -214,3 +214,11 @@ fn a_component_sees_the_secrets_of_its_stacks() {
     let repository = repository.with_secret("shop_key", "s3same");
     assert_eq!(repository.file("vps1", "/etc/key").trim(), "s3same");
 }
+
+#[test]
+fn stacks_run_where_cluster_yaml_puts_their_component() {
+    let on = "\ncomponents:\n  apps: { on: { nodes: [vps3, vps1] } }\n";
+    let repository = web("user: nobody").edited("cluster.yaml", "\ncomponents:\n", on);
+    let nodes = &rendered(&repository)["services"]["web"]["nodes"];
+    assert_eq!(*nodes, serde_json::json!(["vps1", "vps3"]));
+}

@@ -9,6 +9,7 @@ use super::stack::{Constraint, Service, ServiceKind};
 use crate::codes::definitions as codes;
 use crate::ids::NodeName;
 use crate::model::Model;
+use crate::model::selector::Selector;
 use crate::snapshot::Snapshot;
 use crate::yaml::as_tree;
 
@@ -26,6 +27,12 @@ pub(super) fn component_nodes(model: &Model, snapshot: &Snapshot, schema: &str) 
     let folder = schema
         .rsplit_once("/kinds/")
         .map_or(schema, |(folder, _)| folder);
+    if let Some(on) = overridden(model, folder.trim_start_matches("components/")) {
+        let covered = model
+            .in_order()
+            .filter(|(name, node)| !node.is_retired() && on.covers(name, node));
+        return covered.map(|(name, _)| name.clone()).collect();
+    }
     let file = format!("{folder}/component.yaml");
     let document = snapshot
         .file(&file)
@@ -42,6 +49,11 @@ pub(super) fn component_nodes(model: &Model, snapshot: &Snapshot, schema: &str) 
                 .any(|role| node.has_role(role))
     });
     covered.map(|(name, _)| name.clone()).collect()
+}
+
+fn overridden<'a>(model: &'a Model, component: &str) -> Option<&'a Selector> {
+    let on = model.cluster.further.placements.get(component)?;
+    Some(&on.value)
 }
 
 pub(super) fn place(
@@ -210,10 +222,11 @@ fn check_shared(reader: &mut StackReader<'_>, model: &Model, service: &Service) 
         return;
     };
     let has_gluster = |name: &&NodeName| {
-        model
-            .nodes
-            .get(*name)
-            .is_some_and(|it| it.has_role("gluster"))
+        let node = model.nodes.get(*name);
+        node.is_some_and(|node| match overridden(model, "gluster") {
+            Some(on) => on.covers(name, node),
+            None => node.has_role("gluster"),
+        })
     };
     let without = service.nodes.iter().filter(|name| !has_gluster(name));
     let without: Vec<&str> = without.map(NodeName::as_str).collect();

@@ -1,14 +1,14 @@
 //! Checks networks and the nodes' addresses in them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::unknown::unknown;
+use super::unreachable::{self, family};
 use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
-use crate::ids::NodeName;
-use crate::model::{Defined, Model, Node, as_yaml, edge_networks, has_family, peer_address};
+use crate::model::{Defined, Node, as_yaml, edge_networks};
 
 /// Every address is in a network that exists; every network that is named exists.
 pub(super) fn networks(view: &View<'_>, findings: &mut Findings) {
@@ -38,13 +38,11 @@ pub(super) fn networks(view: &View<'_>, findings: &mut Findings) {
         }
     }
     let edge = &cluster.edge;
-    for network in [
-        Some(&edge.network),
-        edge.network6.as_ref(),
-        cluster.internal.as_ref(),
-    ]
-    .into_iter()
-    .flatten()
+    let published = [Some(&edge.network), edge.network6.as_ref()];
+    for network in published
+        .into_iter()
+        .flatten()
+        .chain(&cluster.further.internals)
     {
         if !cluster.networks.contains_key(&network.value) {
             findings.push(
@@ -88,10 +86,6 @@ fn listens(node: &Defined<Node>) -> impl Iterator<Item = Finding> {
         };
         Some(finding.at(node.place(held)))
     })
-}
-
-pub(super) fn family(address: IpAddr) -> &'static str {
-    if address.is_ipv4() { "IPv4" } else { "IPv6" }
 }
 
 /// No two nodes have the same address.
@@ -161,95 +155,6 @@ pub(super) fn edge_is_published(view: &View<'_>, findings: &mut Findings) {
     }
     // A missing address would be reported again for each peer.
     if findings.len() == before {
-        families(model, findings);
+        unreachable::peers(view, findings);
     }
-}
-
-/// Nodes that ask each other have an address family in common. A warning, because a machine may
-/// have a way out that its file does not list.
-fn families<'a>(model: &'a Model, findings: &mut Findings) {
-    let mut apart = apart(model);
-    if apart.is_empty() {
-        return;
-    }
-    let mut tell = |from: &[&'a NodeName], to: &[&'a NodeName], what: &str, place: Location| {
-        for (from, to) in from
-            .iter()
-            .flat_map(|from| to.iter().map(move |to| (*from, *to)))
-        {
-            let Some(address) = apart.remove(&(from, to)) else {
-                continue;
-            };
-            findings.push(no_way(from, to, what, address).at(place.clone()));
-        }
-    };
-    let role = model.cluster.edge.role.as_str();
-    let edge = model.in_order().filter(|(_, node)| node.has_role(role));
-    let edge: Vec<&NodeName> = edge.map(|(name, _)| name).collect();
-    let mut seen = BTreeSet::new();
-    for (name, site) in &model.sites {
-        let instances = model.instances(site);
-        if seen.insert(instances.clone()) {
-            tell(
-                &edge,
-                &instances,
-                &format!("the site `{name}`"),
-                site.whole(),
-            );
-        }
-    }
-    for (name, zone) in &model.zones {
-        let (primary, secondaries) = (
-            model.nodes_of(&zone.primary),
-            model.nodes_of(&zone.secondaries),
-        );
-        tell(
-            &secondaries,
-            &primary,
-            &format!("the zone {name}"),
-            zone.whole(),
-        );
-    }
-    for (name, forward) in &model.forwards {
-        if let Some(to) = &forward.to.node {
-            let what = format!("the forward `{name}`");
-            tell(
-                &model.nodes_of(&forward.on),
-                &[&to.value],
-                &what,
-                forward.place(to),
-            );
-        }
-    }
-}
-
-fn no_way(from: &NodeName, to: &NodeName, what: &str, address: IpAddr) -> Finding {
-    let family = family(address);
-    let message = format!(
-        "`{from}` asks `{to}` for {what}, but `{to}` has only {family} addresses and `{from}` has none"
-    );
-    Finding::warning(codes::EDGE_ADDRESS, message).hint(format!(
-        "give `{from}` an {family} address, or put both into a VPN and name its network as `internal` in cluster.yaml"
-    ))
-}
-
-/// The pairs of nodes without a family in common, with the address that the first would dial.
-fn apart(model: &Model) -> BTreeMap<(&NodeName, &NodeName), IpAddr> {
-    let all = || {
-        model
-            .nodes
-            .values()
-            .flat_map(|node| node.addresses.values())
-    };
-    let mut apart = BTreeMap::new();
-    for (from, node) in model.nodes.iter().filter(|(_, n)| !n.addresses.is_empty()) {
-        if all().all(|address| has_family(node, address.value)) {
-            continue;
-        }
-        for to in model.nodes.keys() {
-            let address = peer_address(model, from, to).filter(|to| !has_family(node, *to));
-            apart.extend(address.map(|address| ((from, to), address)));
-        }
-    }
-    apart
 }

@@ -6,7 +6,7 @@ use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
-use crate::model::{Model, Target};
+use crate::model::{Model, Target, internal_networks};
 
 /// A forward leads either to a node in a network or to an address.
 pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
@@ -69,9 +69,9 @@ pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
     }
 }
 
-/// Whether the node is in the cluster's internal network. One that does not exist has its own finding.
+/// Whether the node is in an internal network. One that does not exist has its own finding.
 fn is_internal(model: &Model, node: &NodeName) -> bool {
-    let internal = model.cluster.internal.as_ref();
     let node = model.nodes.get(node);
-    internal.is_some_and(|own| node.is_none_or(|node| node.addresses.contains_key(&own.value)))
+    internal_networks(model)
+        .any(|network| node.is_none_or(|node| node.addresses.contains_key(network)))
 }

@@ -35,6 +35,7 @@ mod spf;
 mod ssh;
 mod targets;
 mod unknown;
+mod unreachable;
 mod unusual_hosts;
 mod view;
 mod zones;

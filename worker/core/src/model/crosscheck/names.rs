@@ -7,6 +7,7 @@ use super::unknown::unknown;
 use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Findings, Location};
+use crate::model::selector::Selector;
 use crate::model::{Placement, Wave};
 use crate::yaml::nearest;
 
@@ -46,6 +47,15 @@ pub(super) fn nodes_exist(view: &View<'_>, findings: &mut Findings) {
                 nodes
                     .iter()
                     .map(|node| (node.as_str(), node.location(file))),
+            );
+        }
+    }
+    for on in cluster.further.placements.values() {
+        if let Selector::Nodes(nodes) = &on.value {
+            named.extend(
+                nodes
+                    .iter()
+                    .map(|node| (node.as_str(), cluster.place(node))),
             );
         }
     }
@@ -114,6 +124,9 @@ pub(super) fn roles_exist(view: &View<'_>, findings: &mut Findings) {
         if let Placement::Role(role) = placement {
             named.push((role.as_str(), role.location(file)));
         }
+    }
+    for (file, role) in model.listed_roles() {
+        named.push((role.as_str(), role.location(file)));
     }
     for (role, count) in &cluster.policy.quorum {
         named.push((role.as_str(), cluster.place(count)));

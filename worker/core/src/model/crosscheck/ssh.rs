@@ -1,7 +1,7 @@
 //! Checks how the worker reaches the nodes, and how it identifies them.
 
-use super::addresses::family;
 use super::unknown::unknown;
+use super::unreachable::family;
 use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::access::{Client, not_empty};
 use super::own_vars::OwnVars;
-use super::placement::Placement;
-use crate::ids::NodeName;
+use super::placement::{Placement, PlacementForm};
+use crate::ids::{ComponentName, NodeName};
 use crate::model::names::{Host, Label};
 use crate::model::ports::PortRange;
 use crate::model::scalars::{Port, Several};
@@ -14,7 +14,7 @@ use crate::yaml::At;
 
 /// Ports of some nodes that lead elsewhere.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "WrittenForward")]
 pub struct Forward {
     /// `25`, `6000-6010`, `27015/udp`, or a list of them.
     pub listen: Several<PortRange>,
@@ -22,15 +22,47 @@ pub struct Forward {
     pub on: Placement,
     pub to: At<Target>,
     /// Who may connect: addresses, CIDRs and names of `networks`. Absent: everyone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub allow: Option<Several<Client>>,
+    /// Lines of your own, below the name of the component that writes them.
+    #[serde(skip_serializing_if = "OwnVars::is_empty")]
+    pub vars: OwnVars,
+}
+
+/// Ports of some nodes that lead elsewhere.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename = "Forward", deny_unknown_fields)]
+#[schemars(inline)]
+pub(in crate::model) struct WrittenForward {
+    /// `25`, `6000-6010`, `27015/udp`, or a list of them.
+    listen: Several<PortRange>,
+    /// The nodes that listen.
+    pub(in crate::model) on: PlacementForm,
+    to: At<Target>,
+    /// Who may connect: addresses, CIDRs and names of `networks`. Absent: everyone.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
         deserialize_with = "not_empty"
     )]
-    pub allow: Option<Several<Client>>,
+    allow: Option<Several<Client>>,
     /// Lines of your own, below the name of the component that writes them.
     #[serde(default, skip_serializing_if = "OwnVars::is_empty")]
-    pub vars: OwnVars,
+    vars: OwnVars,
+    /// The component that carries it. Absent: the node's usual one for the protocol.
+    pub(in crate::model) by: Option<At<ComponentName>>,
+}
+
+impl From<WrittenForward> for Forward {
+    fn from(written: WrittenForward) -> Self {
+        Self {
+            listen: written.listen,
+            on: written.on.into(),
+            to: written.to,
+            allow: written.allow,
+            vars: written.vars,
+        }
+    }
 }
 
 /// A node's address in a network, or an address outside the cluster.
@@ -39,7 +71,7 @@ pub struct Forward {
 pub struct Target {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<At<NodeName>>,
-    /// May be left out where the node is in the cluster's `internal` network.
+    /// May be left out where the node is in one of the cluster's `internal` networks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<At<Label>>,
     /// An address, or a name that is looked up while the forward runs.

@@ -18,6 +18,29 @@ pub enum Placement {
     Nodes(Vec<At<NodeName>>),
 }
 
+/// Which nodes: those of some roles, or these.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename = "Placement", rename_all = "lowercase")]
+pub(in crate::model) enum PlacementForm {
+    /// Every node with this role.
+    Role(At<Label>),
+    /// Exactly these nodes.
+    Nodes(Vec<At<NodeName>>),
+    /// Every node with at least one of these roles.
+    Roles(Vec<At<Label>>),
+}
+
+/// The nodes of `roles` are filled in once the nodes are read.
+impl From<PlacementForm> for Placement {
+    fn from(form: PlacementForm) -> Self {
+        match form {
+            PlacementForm::Role(role) => Self::Role(role),
+            PlacementForm::Nodes(nodes) => Self::Nodes(nodes),
+            PlacementForm::Roles(_) => Self::Nodes(Vec::new()),
+        }
+    }
+}
+
 /// Where an application runs: on nodes, or on machines that are none.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
@@ -33,7 +56,7 @@ pub enum Upstream {
 /// Where an application runs: on nodes, or on machines that are none.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename = "Upstream", rename_all = "lowercase")]
-pub(super) enum UpstreamForm {
+pub(in crate::model) enum UpstreamForm {
     /// Every node with this role.
     Role(At<Label>),
     /// Exactly these nodes.
@@ -42,15 +65,17 @@ pub(super) enum UpstreamForm {
     Address(Several<Host>),
     /// The nodes on which this stack publishes its port.
     Stack(#[expect(dead_code, reason = "checked here, read with the stacks")] At<Label>),
+    /// Every node with at least one of these roles.
+    Roles(Vec<At<Label>>),
 }
 
-/// The nodes of a stack are filled in once the stacks are read.
+/// The nodes of a stack or of `roles` are filled in once all files are read.
 pub(super) fn upstream<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Upstream>, D::Error> {
     Ok(Option::deserialize(from)?.map(|form| match form {
         UpstreamForm::Role(role) => Upstream::Role(role),
         UpstreamForm::Nodes(nodes) => Upstream::Nodes(nodes),
         UpstreamForm::Address(addresses) => Upstream::Address(addresses),
-        UpstreamForm::Stack(_) => Upstream::Nodes(Vec::new()),
+        UpstreamForm::Stack(_) | UpstreamForm::Roles(_) => Upstream::Nodes(Vec::new()),
     }))
 }
 

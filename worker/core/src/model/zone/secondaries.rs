@@ -19,19 +19,22 @@ use crate::yaml::At;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Written", into = "Written")]
 pub struct Secondaries {
-    /// `None` where neither `role` nor `nodes` is written.
+    /// `None` where none of `role`, `roles` and `nodes` is written.
     pub placement: Option<Placement>,
     pub address: Vec<At<SecondaryAddress>>,
     pub key: Option<At<String>>,
 }
 
-/// Nodes by `role` or `nodes`, servers of others by `address`, or both.
+/// Nodes by `role`, `roles` or `nodes`, servers of others by `address`, or both.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Written {
     /// Every node with this role.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     role: Option<At<Label>>,
+    /// Every node with at least one of these roles.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    roles: Option<Vec<At<Label>>>,
     /// Exactly these nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     nodes: Option<Vec<At<NodeName>>>,
@@ -63,7 +66,12 @@ impl TryFrom<Written> for Secondaries {
         if written.role.is_some() && written.nodes.is_some() {
             return Err("`secondaries` has both `role` and `nodes`: keep one of them");
         }
-        let nodes = written.nodes.map(Placement::Nodes);
+        if written.roles.is_some() && (written.role.is_some() || written.nodes.is_some()) {
+            return Err("`secondaries` has `roles` beside `role` or `nodes`: keep one of them");
+        }
+        // The nodes of `roles` are filled in once the nodes are read.
+        let nodes = written.nodes.or(written.roles.map(|_| Vec::new()));
+        let nodes = nodes.map(Placement::Nodes);
         Ok(Self {
             placement: written.role.map(Placement::Role).or(nodes),
             address: written.address,
@@ -81,6 +89,7 @@ impl From<Secondaries> for Written {
         };
         Self {
             role,
+            roles: None,
             nodes,
             address: secondaries.address,
             key: secondaries.key,

@@ -90,7 +90,8 @@ fn too_old<'a>(inputs: &Inputs<'a>, said: &Said<'_>) -> Option<&'a Folder> {
     model.nodes_of(said.on).into_iter().find_map(|name| {
         let node = model.nodes.get(name)?;
         let folders = inputs.components.iter();
-        let serving = folders.filter(|folder| folder.is_on(name, node) && names(folder, said.part));
+        let serving =
+            folders.filter(|folder| folder.is_on(model, name, node) && names(folder, said.part));
         let serving: Vec<&Folder> = serving.collect();
         let is_read = serving.iter().any(|folder| names(folder, said.value));
         serving.first().copied().filter(|_| !is_read)

@@ -3,9 +3,9 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::definitions::Node;
+use super::names::Label;
 use crate::ids::NodeName;
-use crate::model::Node;
-use crate::model::names::Label;
 use crate::yaml::At;
 
 /// Which nodes have a component.
@@ -23,6 +23,14 @@ pub enum Selector {
 }
 
 impl Selector {
+    pub(crate) fn roles(&self) -> &[At<Label>] {
+        match self {
+            Self::Role(role) => std::slice::from_ref(role),
+            Self::Roles(roles) => roles,
+            Self::All | Self::Nodes(_) => &[],
+        }
+    }
+
     pub(crate) fn covers(&self, name: &NodeName, node: &Node) -> bool {
         match self {
             Self::All => true,
