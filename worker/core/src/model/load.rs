@@ -14,7 +14,8 @@ use serde::de::DeserializeOwned;
 use super::cache::{ModelCache, ParsedFiles};
 use super::references::References;
 use super::{
-    Cluster, Defined, Model, Node, compose, conflicts, crosscheck, custom_kinds, files, jumps,
+    Cluster, Defined, Model, Node, compose, conflicts, crosscheck, custom_kinds, files,
+    further_keys, jumps,
 };
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
@@ -51,6 +52,7 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
     findings.extend(conflicts::unresolved(snapshot));
     let mut model = model(snapshot, cache, &mut findings);
     if let Some(model) = &mut model {
+        further_keys::add(snapshot, model, &mut findings);
         compose::load(snapshot, model, &mut findings);
         findings.extend(crosscheck::taken(model));
         let complete = !findings.has_errors();
@@ -76,7 +78,7 @@ fn model(snapshot: &Snapshot, cache: &ModelCache, findings: &mut Findings) -> Op
     let mut nodes = kind(snapshot, "nodes", &cache.nodes, findings);
     for node in nodes.values_mut().filter(|node| node.ssh.jump.is_some()) {
         let bytes = snapshot.file(&node.file).unwrap_or_default();
-        node.further_jumps = jumps::further(&node.file, bytes);
+        node.further.jumps = jumps::further(&node.file, bytes);
     }
     let sites = kind(snapshot, "sites", &cache.sites, findings);
     let zones = kind(snapshot, "zones", &cache.zones, findings);

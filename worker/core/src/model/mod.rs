@@ -24,6 +24,7 @@ pub mod derive;
 pub(crate) mod example;
 mod files;
 pub mod freeze;
+mod further_keys;
 mod holders;
 pub mod http_routing;
 mod jumps;
@@ -45,6 +46,7 @@ mod references;
 mod renamed;
 pub mod retired;
 pub mod scalars;
+pub(crate) mod selector;
 mod site_certificates;
 pub(crate) mod spelling;
 pub mod zone;
@@ -70,9 +72,10 @@ pub use retired::Retired;
 pub use zone::{Record, RecordType, Zone};
 
 use crate::finding::Location;
-use crate::ids::NodeName;
+use crate::ids::{ComponentName, NodeName};
 use crate::yaml::At;
 use names::{DomainName, HostName, Label};
+use selector::Selector;
 
 /// A definition with the file it came from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -83,8 +86,22 @@ pub struct Defined<T> {
     pub(crate) beside: Vec<Arc<str>>,
     /// Only those of the repository's own kinds have any.
     secrets: Vec<definition_secrets::NamedSecret>,
+    pub(crate) further: FurtherKeys,
+}
+
+/// What a file says beyond the fields of its public struct.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct FurtherKeys {
+    /// Of cluster.yaml: all networks of `internal`, the preferred one first.
+    pub(crate) internals: Vec<At<Label>>,
+    /// Of cluster.yaml: `components.NAME.on`.
+    pub(crate) placements: BTreeMap<ComponentName, At<Selector>>,
+    /// Of a site, forward or zone: the `roles` from which its list of nodes was made.
+    pub(crate) roles: Vec<At<Label>>,
     /// Of a node: its jump nodes after the first.
-    further_jumps: Vec<At<NodeName>>,
+    jumps: Vec<At<NodeName>>,
+    /// Of a forward.
+    pub(crate) by: Option<At<ComponentName>>,
 }
 
 impl<T> Deref for Defined<T> {
@@ -102,7 +119,7 @@ impl<T> Defined<T> {
             value,
             secrets,
             beside: Vec::new(),
-            further_jumps: Vec::new(),
+            further: FurtherKeys::default(),
         }
     }
 
@@ -129,7 +146,7 @@ impl Defined<Node> {
     /// The nodes through which the worker reaches it, in the order in which they are tried.
     #[doc(hidden)]
     pub fn jumps(&self) -> impl Iterator<Item = &At<NodeName>> + Clone {
-        self.ssh.jump.iter().chain(&self.further_jumps)
+        self.ssh.jump.iter().chain(&self.further.jumps)
     }
 }
 
