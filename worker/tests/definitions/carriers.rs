@@ -96,3 +96,13 @@ fn an_unclear_carrier_is_refused_at_the_forward() {
         "",
     );
 }
+
+#[test]
+fn a_carrier_refuses_a_forward_at_its_file() {
+    let picky = "name: picky\non: all\nfiles:\n  - each: route in routes\n    when: route.protocol == 'tcp'\n    \
+        path: /etc/picky\n    content: \"{{ throw(message='not this one') }}\"\n";
+    let repository =
+        forward("listen: 7777", &[]).with(&[("components/picky/component.yaml", picky)]);
+    let expected = ["error…forwards/game.yaml…not this one"];
+    assert_lines(&lines(&repository.render().1), &expected, "");
+}

@@ -143,7 +143,7 @@ impl<'a> Carriers<'a> {
         let (message, hint) = match newer.protocol {
             Carried::Udp => (
                 format!("no component on {node} forwards UDP"),
-                "give the node a component with `carries: [udp]`; `windlass component list` shows those of Windlass"
+                "for edge nodes, run `windlass component add nat`; others need a component with `carries: [udp]`"
                     .to_owned(),
             ),
             _ if older.is_empty() => (

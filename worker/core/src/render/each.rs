@@ -28,6 +28,8 @@ pub(super) struct Item<'a> {
     pub(super) files: Vec<Arc<str>>,
     /// The definition of one of the repository's own kinds that it is, or is a part of.
     pub(super) definition: Option<Arc<str>>,
+    /// The file of the forward that it is a route of.
+    forward: Option<Arc<str>>,
 }
 
 impl Item<'_> {
@@ -39,7 +41,10 @@ impl Item<'_> {
 
     /// A template's `throw` refuses the definition. Any other failure is the template's.
     pub(super) fn blame(&self, snapshot: &Snapshot, finding: Finding) -> Finding {
-        let (Some(definition), Some(at)) = (&self.definition, finding.at.clone()) else {
+        let (Some(definition), Some(at)) = (
+            self.definition.as_ref().or(self.forward.as_ref()),
+            finding.at.clone(),
+        ) else {
             return finding;
         };
         let definition = Location::file(&**definition);
@@ -85,6 +90,7 @@ impl EachLoop<'_> {
             digest: Digest::of(&[]),
             files: Vec::new(),
             definition: None,
+            forward: None,
         }];
         for (depth, clause) in clauses(each).enumerate() {
             let template = clause_name(entry, depth);
@@ -158,7 +164,13 @@ impl EachLoop<'_> {
             let items = values.iter().enumerate().map(|(index, value)| {
                 let digest = known.and_then(|root| root.item_digests().get(index).copied());
                 let files = known.and_then(|root| root.items.get(index));
-                item(value.clone(), digest, files.map_or(whole, |files| files))
+                let mut item = item(value.clone(), digest, files.map_or(whole, |files| files));
+                if let Some(file) = files.and_then(|files| files.first())
+                    && file.starts_with("forwards/")
+                {
+                    item.forward = Some(Arc::clone(file));
+                }
+                item
             });
             return Some(items.collect());
         }

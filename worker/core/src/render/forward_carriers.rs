@@ -96,9 +96,13 @@ fn unfit(inputs: &Inputs<'_>, forward: &Forward, by: &At<ComponentName>) -> Opti
     if lacking.is_empty() {
         return None;
     }
+    let hint = match folder.selector(inputs.model).roles() {
+        [role, ..] => format!("give the role `{role}` to every node that listens, or narrow `on`"),
+        [] => format!("add these nodes to `components.{by}.on` in cluster.yaml, or narrow `on`"),
+    };
     refuse(
         format!("the component `{by}` is not on {}", lacking.join(", ")),
-        "give it to every node that listens, or narrow `on`".to_owned(),
+        hint,
     )
 }
 

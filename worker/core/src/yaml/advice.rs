@@ -239,7 +239,9 @@ impl<'a> Adviser<'a> {
             let same = allowed.iter().find(|own| plain(own) == plain(key));
             let moved = paths.find(|path| *path == key || plain(split(path).1) == plain(key));
             let near = nearest(key, allowed.iter().copied()).filter(|_| moved.is_none());
-            if let ([only], None) = (allowed, near.or_else(|| same.copied()))
+            // A component's `on` holds no words of the owner's.
+            let holders = Vec::from_iter(allowed.iter().filter(|own| **own != "on"));
+            if let ([only], None) = (holders.as_slice(), near.or_else(|| same.copied()))
                 && spot.above.ends_with('*')
             {
                 return Some(format!("move `{key}` below `{only}:`, indented"));
