@@ -470,7 +470,8 @@ suites:
     image: core
     debian_13: true
     tests:
-      - windlass-tests::systems systems::firewall
+      - "windlass-tests::systems systems::firewall::"
+      - "windlass-tests::systems systems::firewall_before::"
       - "windlass-tests::systems systems::mesh::"
       - "windlass-tests::systems systems::router::"
     inputs:
@@ -479,6 +480,25 @@ suites:
       - repo-template/components/netfilter/
       - repo-template/components/tinc/
       - repo-template/components/wireguard/
+
+  - name: firewall
+    image: core
+    debian_13: true
+    tests:
+      - "windlass-tests::systems systems::firewall_private::"
+    inputs:
+      - tests/tests/systems/firewall_private.rs
+      - repo-template/components/firewall/
+
+  - name: fail2ban
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::systems systems::fail2ban::"
+    inputs:
+      - tests/tests/systems/fail2ban.rs
+      - repo-template/components/fail2ban/
+      - repo-template/components/tinc/
 
   - name: members
     image: members

@@ -3,8 +3,10 @@
 
 mod systems {
     mod edge;
+    mod fail2ban;
     mod firewall;
     mod firewall_before;
+    mod firewall_private;
     mod fixture;
     mod manual;
     mod mesh;

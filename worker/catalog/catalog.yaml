@@ -84,6 +84,12 @@ fixes:
     after: "0.2.0-post1"
     kind: security
     problem: users stay in groups that were removed from their definition
+  - id: private-networks
+    components: [firewall]
+    after: "0.2.0-post1"
+    kind: security
+    problem: every port is open to meshes, VPNs and LANs
+    action: "Private networks reach only offered ports now. Offer or `allow` the others, or set the firewall's `private: open`."
   - id: variable-types
     components:
       [base, bind-primary, bind-secondary, consul, consul-dns, firewall, galera, haproxy, hello, netfilter, sshd, tinc, wireguard]

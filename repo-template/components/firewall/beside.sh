@@ -2,7 +2,9 @@
 # Other firewalls of this machine are asked as well as ours. Only what they load at boot can be seen: what is not certain is not told.
 #   beside.sh check [PORT…]  whether one of them lets nobody in where ours does, but for these TCP ports
 #   beside.sh takeover       which there are, and what listens here for everyone and would be closed by ours. On stdin, a line each:
-#                            "address ADDRESS" for those that it closes, "port PORT/PROTOCOL" for what it opens. Changes nothing
+#                            "address ADDRESS" for those that it closes, "port PORT/PROTOCOL" for what it opens. Changes nothing.
+#                            If it filters private networks: "filters TRUSTED-INTERFACE…", "holds ADDRESS" for each of the node's
+#                            addresses, "admits SOURCE" for those that may reach every port
 set -u
 mode=$1
 shift
@@ -167,11 +169,50 @@ open() { # open PORT/PROTOCOL: whether ours lets everyone in
         END { exit !found }'
 }
 
+private_ranges='(10|192[.]168|172[.](1[6-9]|2[0-9]|3[01])|100[.](6[4-9]|[7-9][0-9]|1[01][0-9]|12[0-7]))[.]|f[cd][0-9a-f][0-9a-f]:'
+
 global_addresses() { # those of IPv4 on the interface of the default route that are not behind a router
     device=$(ip -4 route show default | sed -n '1s/.* dev \([^ ]*\).*/\1/p')
-    [ -z "$device" ] || ip -o -4 address show dev "$device" scope global | awk '{ sub("/.*", "", $4) }
-        $4 !~ /^(10|192[.]168|172[.](1[6-9]|2[0-9]|3[01])|100[.](6[4-9]|[7-9][0-9]|1[01][0-9]|12[0-7]))[.]/ { print "address " $4 }'
+    [ -z "$device" ] || ip -o -4 address show dev "$device" scope global |
+        awk -v ranges="^($private_ranges)" '{ sub("/.*", "", $4) } $4 !~ ranges { print "address " $4 }'
 }
+
+# The machine's addresses that WINDLASS-PRIVATE would judge.
+private_addresses() {
+    { printf '%s\n' "$given" && ip -o address show scope global; } | awk -v ranges="^($private_ranges)" '
+        $1 == "filters" { filters = 1; for (i = 2; i <= NF; i++) trusted[$i] = 1 }
+        $1 == "address" { is_public[$2] = 1 }
+        $1 == "holds" { is_defined[$2] = 1 }
+        # Whoever opens everything to a private network has decided.
+        $1 == "admits" && $2 ~ ranges && $2 ~ "/" { filters = 0 }
+        $3 ~ /^inet/ && $2 != "lo" { sub("/.*", "", $4); if (is_public[$4]) outside[$2] = 1; else device[$4] = $2 }
+        END {
+            if (filters) for (address in device) {
+                name = device[address]
+                is_judged = address ~ ranges && !outside[name]
+                for (one in trusted) if (one == name || one ~ /[+]$/ && substr(name, 1, length(one) - 1) "+" == one) is_judged = 0
+                if (is_judged || is_defined[address]) print address
+            }
+        }'
+}
+
+# unoffered PUBLIC: what listens in private networks and would be closed there, but for the ports that PUBLIC ends already.
+unoffered() {
+    private=$(private_addresses)
+    [ -n "$private" ] || return 0
+    listening | while read -r entry address program; do
+        case $address in
+        0.0.0.0 | '*' | ::) ;;
+        *) printf '%s\n' "$private" | grep -qxF "$address" || continue ;;
+        esac
+        case $1 in *"ends port $entry:"*) continue ;; esac
+        if open "$entry" || is_closed_already "$entry"; then continue; fi
+        echo "ends port $entry in private networks: $program listens there, and no component offers it" \
+            "(components.firewall.vars.allow in cluster.yaml opens it; \`private: open\` there opens all)"
+    done | sort -u
+}
+
+is_closed_already() { [ -n "$(closes "$1" any)" ] || { [ -n "$is_dropping" ] && ! accepts "$1" any '^INPUT$' "$live"; }; }
 
 takeover() {
     given=$(cat)
@@ -184,20 +225,25 @@ takeover() {
     trap 'rm -f "$live"' EXIT
     iptables-save -t filter >"$live" 2>/dev/null
     is_dropping=$(grep -E '^:INPUT (DROP|REJECT)|^-A INPUT -j (DROP|REJECT)' "$live")
+    if [ -e /etc/windlass/firewall.v4 ]; then
+        unoffered ''
+        exit 0
+    fi
     # Behind a router nobody from outside comes to a port that it does not lead here.
     mine=$(ip -o address show | awk '{ sub("/.*", "", $4); print "address " $4 }')
     if printf '%s\n' "$given" | grep -qxF "$mine"; then ends=ends; else ends=; fi
     if nft list chains 2>/dev/null | grep -q 'hook input.*policy drop' && [ -z "$is_dropping" ]; then ends=; fi
-    listening | while read -r entry address program; do
+    public=$(listening | while read -r entry address program; do
         case $address in
         0.0.0.0 | '*' | ::) ;;
         *) printf '%s\n' "$given" | grep -qxF "address $address" || continue ;;
         esac
-        if open "$entry" || [ -n "$(closes "$entry" any)" ]; then continue; fi
-        if [ -n "$is_dropping" ] && ! accepts "$entry" any '^INPUT$' "$live"; then continue; fi
+        if open "$entry" || is_closed_already "$entry"; then continue; fi
         echo "${ends:+$ends }port $entry: $program listens there, and the new firewall lets nobody in from outside" \
             "(components.firewall.vars.open in cluster.yaml opens it)"
-    done | sort -u
+    done | sort -u)
+    [ -z "$public" ] || printf '%s\n' "$public"
+    unoffered "$public"
     beside='is asked as well: a port must be open in both'
     if ufw; then echo "ufw $beside"; fi
     if enabled firewalld; then echo "firewalld $beside"; fi

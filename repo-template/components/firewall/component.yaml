@@ -1,5 +1,5 @@
 name: firewall
-description: Lets in what components offer and the definitions call for, and nothing else that is new, to containers neither. Works in chains of its own.
+description: Lets in what components offer and the definitions call for, on every interface, and nothing else that is new, to containers neither. Works in chains of its own.
 on: all
 after: [base, netfilter]
 
@@ -7,6 +7,8 @@ vars:
   open: []
   allow: []
   deny: []
+  private: filter
+  trusted: [docker0, docker_gwbridge, br-+, veth+, podman+, cni+, virbr+, lxcbr+, lxdbr+, incusbr+]
   networks: []
   interfaces: []
   ssh_port: null
@@ -32,6 +34,9 @@ var_types:
               description: The sources.
               list: { type: network, hint: 'every source is `[0.0.0.0/0, "::/0"]`' }
               required: true
+            to: &to
+              description: Other machines, reached from a VPN or mesh through this node. Without it the rule is about the node itself.
+              list: network
             port:
               description: The ports.
               required: true
@@ -45,6 +50,7 @@ var_types:
               default: tcp
         - keys:
             from: *from
+            to: *to
             protocol:
               description: Without `port`. `all` opens everything to the sources.
               required: true
@@ -52,12 +58,18 @@ var_types:
   deny:
     description: Sources whose new connections are dropped. Denying the worker fails the roll, and the node rolls back.
     list: network
+  private:
+    description: "`filter`: meshes, VPNs and LANs reach only what is offered or allowed. `open`: they reach every port."
+    choice: [filter, open]
+  trusted:
+    description: Interfaces that are not filtered, unless they are public or have an address of the node's file. A `+` stands for any end.
+    list: &interface { type: text, pattern: '[A-Za-z0-9_][A-Za-z0-9_.@-]{0,14}\+?|\+', example: eth0 }
   networks:
     description: "The interfaces with the node's addresses in these networks are public. Empty: the networks where sites are published."
     list: network_name
   interfaces:
     description: Interfaces that are public instead, with all their addresses and for all their neighbours.
-    list: { type: text, pattern: '[A-Za-z0-9_][A-Za-z0-9_.@-]{0,14}\+?|\+', example: eth0 }
+    list: *interface
   ssh_port: { description: "Leave it unset: sshd's port is `ssh.listen` in the node's file. A port here wins.", type: port }
   families:
     description: 'Leave it: the rules are written once for each of these, and both files are loaded.'
@@ -77,6 +89,10 @@ files:
     mode: "0600"
   - path: /etc/windlass/firewall.interfaces
     template: interfaces.tera
+  - path: /etc/windlass/firewall.private
+    when: vars.private == "filter"
+    content: |
+      # Written by Windlass (component firewall). Private networks are filtered: iptables -t mangle -S WINDLASS-PRIVATE
   - path: /usr/local/sbin/windlass-firewall
     source: windlass-firewall
     mode: "0755"
@@ -110,7 +126,20 @@ checks:
 takeover:
   - label: open ports and other firewalls
     run: sh beside.sh takeover
+    # Also before a firewall that is there begins to filter private networks.
+    when: /etc/windlass/firewall.private
     given: |
+      {% if vars.private == "filter" -%}
+      filters {{ vars.trusted | join(sep=" ") }}
+      {% for network, address in node.listen -%}
+      holds {{ address }}
+      {% endfor -%}
+      {% for rule in [rule for rule in vars.allow if "all" in rule.protocol and rule.to is undefined] -%}
+      {% for source in rule.from -%}
+      admits {{ source }}
+      {% endfor -%}
+      {% endfor -%}
+      {% endif -%}
       {% for network, address in node.listen -%}
       {% if vars.networks | length == 0 and (network == cluster.edge.network or network == cluster.edge.network6 | default(value="")) or network in vars.networks -%}
       address {{ address }}
@@ -137,12 +166,17 @@ takeover:
       {% for port in [r.port for r in routes if r.port and r.here] -%}
       port {{ port }}/tcp
       {% endfor -%}
+      {% for route in [r for r in routes if r.listen] -%}
+      {% for server in [s for s in route.servers if s.node | default(value="") == node.name] -%}
+      port {{ server.port | default(value=route.listen) }}/{{ route.protocol }}
+      {% endfor -%}
+      {% endfor -%}
       {% for offer in offers.ports -%}
       {% if offer.node == node.name and offer.on | default(value="") != "local" -%}
       port {{ offer.port }}/{{ offer.protocol }}
       {% endif -%}
       {% endfor -%}
-      {% for rule in vars.allow -%}
+      {% for rule in [rule for rule in vars.allow if rule.to is undefined] -%}
       {% for protocol in rule.protocol -%}
       {% for port in rule.port | default(value=[]) -%}
       port {{ port }}/{{ protocol }}
@@ -159,14 +193,6 @@ gates:
   - closed: { tcp: 3306 }
 
 remove:
-  # The script is already gone.
-  - run: |
-      systemctl stop windlass-firewall 2>/dev/null || true
-      for filter in 'iptables -w 10' 'ip6tables -w 10'; do
-          while $filter -t mangle -D PREROUTING -j WINDLASS-PUBLIC 2>/dev/null; do :; done
-          for chain in 'mangle WINDLASS-PUBLIC' 'mangle WINDLASS-IN' 'filter WINDLASS-IN'; do
-              $filter -t "${chain% *}" -F "${chain#* }" 2>/dev/null || true
-              $filter -t "${chain% *}" -X "${chain#* }" 2>/dev/null || true
-          done
-      done
-    label: remove the chains WINDLASS-PUBLIC and WINDLASS-IN
+  # The installed script is already gone.
+  - run: sh remove.sh
+    label: remove the firewall's chains

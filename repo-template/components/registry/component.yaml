@@ -50,7 +50,8 @@ secrets:
 
 offers:
   ports:
-    - { port: "{{ vars.port }}", on: "{{ vars.network }}", for: all }
+    # It asks for a password, and people push from machines that are no nodes.
+    - { port: "{{ vars.port }}", on: "{{ vars.network }}", for: everyone }
     - { when: vars.mirror.enabled, port: "{{ vars.mirror.port }}", on: "{{ vars.network }}", for: all }
   registries:
     - when: vars.network in node.addresses

@@ -29,6 +29,13 @@ offers:
   # A node at home comes from an address that nobody knows.
   ports: [{ port: ["{{ vars.port }}", "{{ vars.port }}/udp"], for: everyone }]
   meshes: [{ network: "{{ vars.network }}", interface: tinc-mesh }]
+  # Only clients that give no name: a node that is new, or has a new key, fails under its own until the roll ends.
+  jails:
+    - name: tinc
+      ports: "{{ vars.port }} {{ vars.port }}/udp"
+      unit: windlass-tinc
+      failure: '(?:Bogus data received|(?:Unauthorized|Unknown) request|Error while processing \w+) from .unknown. \(<ADDR> port \d+\)'
+      success: 'Connection with \w+ \(<ADDR> port \d+\) activated'
 
 packages: [tinc, iproute2, iputils-ping]
 units: [windlass-tinc]

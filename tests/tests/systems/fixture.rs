@@ -16,6 +16,24 @@ pub fn rolled_out(lab: &Lab) -> Result<Cluster> {
     Ok(cluster)
 }
 
+/// A cluster without sites and zones, whose rolls are short.
+pub fn without_services(lab: &Lab) -> Result<Cluster> {
+    let cluster = Cluster::make(lab)?;
+    let components = [
+        "haproxy",
+        "hello",
+        "bind-primary",
+        "bind-secondary",
+        "consul-dns",
+    ];
+    let components = components.map(|name| format!("components/{name}"));
+    let definitions = ["zones", "sites", "certificates"].map(String::from);
+    for folder in components.iter().chain(&definitions) {
+        std::fs::remove_dir_all(cluster.checkout().join(folder))?;
+    }
+    Ok(cluster)
+}
+
 pub fn roll(cluster: &Cluster) -> Result<()> {
     let said = cluster.says(&["roll", "--yes"])?;
     said.ended(0).names(&["Rolled out"]);

@@ -12,6 +12,7 @@ const FIRST: [&str; 3] = ["homelab", "vps1", "vps2"];
 const BOUND: &str = "name: bound
 on: { nodes: [vps2] }
 after: [firewall]
+offers: { ports: [{ port: 7000, on: mesh, for: all }] }
 files:
   - path: /etc/systemd/system/bound.service
     content: |

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::{Lab, LabSpec, wait_until};
 
-use super::fixture::{SOON, answers, roll, set};
+use super::fixture::{SOON, answers, set};
 
 /// A client on the internet. The lab's own addresses are private, as neighbours' are.
 const STRANGER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 7);
@@ -40,6 +40,14 @@ fn is_reachable(lab: &Lab, ip: Ipv4Addr, port: u16) -> Result<bool> {
     Ok(said.stdout == b"hello\n")
 }
 
+/// Neighbours reach this port until the firewall comes.
+fn roll_and_end_6001(cluster: &Cluster) -> Result<()> {
+    let port = "port 6001/tcp in private networks";
+    let said = cluster.says(&["adopt", "homelab", "--end", port, "--yes"])?;
+    said.ended(0).names(&["Rolled out"]);
+    Ok(())
+}
+
 #[test]
 #[ignore = "lab: needs root"]
 fn a_name_server_at_home_listens_on_the_address_that_it_has() -> Result<()> {
@@ -50,8 +58,6 @@ fn a_name_server_at_home_listens_on_the_address_that_it_has() -> Result<()> {
     let [a, b, c, _] = home.octets();
     let router = Ipv4Addr::new(a, b, c, 99);
     forward(&lab, router, home)?;
-    homelab.sh("for port in 6000 6001; do systemd-run --quiet socat TCP-LISTEN:$port,fork,reuseaddr EXEC:'echo hello'; done")?;
-    wait_until(SOON, || is_reachable(&lab, home, 6001).unwrap_or(false)).context("before")?;
     cluster.replace("nodes/homelab.yaml", &home.to_string(), &router.to_string())?;
     cluster.commit("The machine at home is behind a router")?;
 
@@ -64,6 +70,9 @@ fn a_name_server_at_home_listens_on_the_address_that_it_has() -> Result<()> {
         "1"
     );
 
+    homelab.sh("for port in 6000 6001; do systemd-run --quiet socat TCP-LISTEN:$port,fork,reuseaddr EXEC:'echo hello'; done")?;
+    wait_until(SOON, || is_reachable(&lab, home, 6001).unwrap_or(false)).context("before")?;
+
     // The component's own variable does as well. People also write the address that it has there.
     let both = format!("lan: {home}, public: {router}");
     cluster.replace("nodes/homelab.yaml", &format!("public: {router}"), &both)?;
@@ -71,7 +80,7 @@ fn a_name_server_at_home_listens_on_the_address_that_it_has() -> Result<()> {
     cluster.replace("cluster.yaml", "networks: {", &lan)?;
     let vars = format!("{{ bind-primary: {{ listen: [{home}] }}, firewall: {{ open: [6000] }} }}");
     set(&cluster, "homelab", &vars)?;
-    roll(&cluster)?;
+    roll_and_end_6001(&cluster)?;
     let listens = homelab.sh("ss -Hltn 'sport = :53'")?;
     assert!(listens.contains(&format!("{home}:53")), "{listens}");
 
@@ -79,7 +88,8 @@ fn a_name_server_at_home_listens_on_the_address_that_it_has() -> Result<()> {
     // either.
     assert!(is_reachable(&lab, home, 6000)?, "6000 is open");
     assert!(!is_reachable(&lab, home, 6001)?, "6001 is open to everyone");
-    assert_eq!(answers(&lab, home, 6001)?, "hello\n", "a neighbour");
+    assert_eq!(answers(&lab, home, 6000)?, "hello\n", "a neighbour");
+    assert_eq!(answers(&lab, home, 6001)?, "", "a neighbour");
     Ok(())
 }
 
@@ -133,12 +143,12 @@ fn a_node_without_a_public_address_judges_the_interface_that_leads_out() -> Resu
     )?;
     cluster.write("components/shared/component.yaml", OFFERS)?;
     set(&cluster, "homelab", "{ firewall: { open: [6000] } }")?;
-    roll(&cluster)?;
+    roll_and_end_6001(&cluster)?;
 
     assert!(as_stranger(6000) && over_ipv6(6000), "6000 is open");
     assert!(!as_stranger(6001), "6001 is open to everyone");
     assert!(!over_ipv6(6001), "6001 is open over IPv6");
-    assert_eq!(answers(&lab, home, 6001)?, "hello\n", "a neighbour");
+    assert_eq!(answers(&lab, home, 6001)?, "", "a neighbour");
     assert!(as_node(6002) && !as_stranger(6002), "offered to nodes");
     assert!(
         as_stranger(6003) && !over_ipv6(6003),

@@ -1,4 +1,4 @@
-name: a node's addresses in other networks stay open, also on the public interface
+name: a node's addresses in other networks are private, also on the public interface
 given:
   node: homelab
   definitions:
@@ -18,7 +18,7 @@ expect:
   - file: /etc/windlass/firewall.v4
     contains:
       - -A WINDLASS-PUBLIC -d 10.0.0.3 -m addrtype --dst-type LOCAL --limit-iface-in -g WINDLASS-IN
-      - -A WINDLASS-PUBLIC -d 10.9.0.3 -m addrtype --dst-type LOCAL --limit-iface-in -j RETURN
+      - -A WINDLASS-PUBLIC -d 10.9.0.3 -m addrtype --dst-type LOCAL --limit-iface-in -g WINDLASS-PRIVATE
   - file: /etc/windlass/firewall.interfaces
     contains: [address 10.0.0.3]
     not_contains: [address 10.9.0.3]

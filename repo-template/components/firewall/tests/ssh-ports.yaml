@@ -17,5 +17,4 @@ expect:
         -A WINDLASS-IN -p icmp -j ACCEPT
         -A WINDLASS-IN -p tcp --dport 22 -j ACCEPT
         -A WINDLASS-IN -p tcp --dport 2222 -j ACCEPT
-        -A WINDLASS-IN
     not_contains: [--dport 2200]
