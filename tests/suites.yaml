@@ -408,6 +408,25 @@ suites:
       - "windlass-tests::https wildcard::"
     inputs: [repo-template/components/bind-, tests/tests/https, worker/src/acme/, worker/src/dns_client.rs]
 
+  - name: dnssec
+    image: stack
+    debian_13: true
+    needs: [authority]
+    tests:
+      - windlass-tests::dnssec
+    inputs: [repo-template/components/bind-, repo-template/components/dnssec/, tests/tests/dnssec]
+
+  - name: split-dns
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::home home::split_dns::"
+    inputs:
+      - repo-template/components/bind-
+      - repo-template/components/home-dns/
+      - tests/tests/home/fixture.rs
+      - tests/tests/home/split_dns.rs
+
   - name: https-losses
     image: core
     needs: [authority]

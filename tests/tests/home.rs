@@ -2,5 +2,6 @@
 
 mod home {
     mod fixture;
+    mod split_dns;
     mod vpn;
 }

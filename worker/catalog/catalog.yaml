@@ -20,6 +20,7 @@ init:
 needs:
   consul-dns: [consul]
   databases: [db-proxy]
+  dnssec: [bind-primary]
 
 # `update` of one of these also updates the others that the repository has.
 together:
@@ -79,6 +80,21 @@ fixes:
     after: "0.2.0-post1"
     kind: other
     problem: of several jump nodes, only the first is set up to forward
+  - id: shim-ports
+    components: [haproxy]
+    after: "0.2.0-post1"
+    kind: other
+    problem: a proxy that is no edge node does not offer ports 80 and 443 in its private networks
+  - id: signed-zones
+    components: [bind-primary]
+    after: "0.2.0-post1"
+    kind: other
+    problem: zones that the component dnssec signs are served unsigned
+  - id: lost-notify
+    components: [bind-secondary]
+    after: "0.2.0-post1"
+    kind: other
+    problem: after an outage of the line to a primary at home, zones stay outdated until their refresh
   - id: revoked-groups
     components: [base]
     after: "0.2.0-post1"

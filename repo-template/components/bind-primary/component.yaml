@@ -2,6 +2,8 @@ name: bind-primary
 description: The primary. Holds the zone files and hands them to the secondaries; the world asks it only for a zone that has none.
 on: { role: dns-primary }
 after: [base, firewall]
+# Zones may travel through its tunnels.
+wants: [openvpn]
 
 vars:
   unsigned: []
@@ -38,7 +40,7 @@ offers:
   ports:
     - { port: [53/udp, 53], for: everyone, when: vars.networks | length == 0 }
     - each: address in node.addresses
-      when: vars.networks | length > 0 and (address.key in vars.networks or address.key == cluster.internal | default(value=""))
+      when: vars.networks | length > 0 and (address.key in vars.networks or address.key in cluster.internals)
       port: [53/udp, 53]
       on: "{{ address.key }}"
       for: everyone
@@ -112,7 +114,14 @@ checks:
           fi
       done
       mkdir -p /var/cache/bind
-      named-checkconf -z /etc/bind/named.conf
+      if ! grep -qF '"/var/lib/bind/signed/' /etc/bind/named.conf; then exec named-checkconf -z /etc/bind/named.conf; fi
+      # Signed copies are made in the turn: their sources stand in for them.
+      trial=$(mktemp)
+      sed 's|"/var/lib/bind/signed/|"/etc/bind/zones/|' /etc/bind/named.conf >"$trial"
+      said=$(named-checkconf -z "$trial" 2>&1) && status=0 || status=$?
+      rm -f "$trial"
+      printf '%s\n' "$said" | sed "s|$trial|/etc/bind/named.conf|"
+      exit "$status"
     finding: '(?<file>/etc/bind/[^:\s]+):(?<line>\d+): (?<message>.+)'
     # What it says and lets pass.
     fail_on: 'ignoring out-of-zone data|has no REQUIRED GLUE|not loaded due to errors|has no address records|is a CNAME \(illegal\)|: bad '
@@ -146,7 +155,7 @@ takeover:
     run: sh takeover.sh
     given: |
       {% for network, address in node.listen -%}
-      {% if vars.networks | length == 0 or network in vars.networks or network == cluster.internal | default(value="") -%}
+      {% if vars.networks | length == 0 or network in vars.networks or network in cluster.internals -%}
       listen {{ address }}
       {% endif -%}
       {% endfor -%}
@@ -164,7 +173,7 @@ takeover:
     given: |
       {% for zone in zones -%}
       {% if zone.is_primary and not zone.name in vars.unsigned -%}
-      {{ zone.name }}
+      {{ zone.name }}{% if zone.vars?.dnssec?.keys %} signed{% endif %}
       {% endif -%}
       {% endfor -%}
 
@@ -213,11 +222,13 @@ apply:
           systemctl reset-failed named || true
           systemctl start named
       fi
-      wanted() { awk '$2 == ";" && $3 == "serial" { print $1; exit }' "$1"; }
+      wanted() { awk '$2 == ";" && $3 == "serial" { print $1; exit } $4 == "SOA" && $7 ~ /^[0-9]+$/ { print $7; exit }' "$1"; }
       served() { dig +norec +short +time=1 +tries=1 @127.0.0.1 "$1" SOA | awk '{ print $3 }'; }
       for file in /etc/bind/zones/*.db; do
           if [ ! -e "$file" ]; then continue; fi
           zone=$(basename "$file" .db | tr + /)
+          signed=/var/lib/bind/signed/$(basename "$file")
+          if grep -qF "\"$signed\"" /etc/bind/named.conf; then file=$signed; fi
           if [ "$(served "$zone" || true)" != "$(wanted "$file")" ]; then rndc reload "$zone" || true; fi
           tries=0
           until [ "$(served "$zone" || true)" = "$(wanted "$file")" ]; do
@@ -237,7 +248,7 @@ before:
   - label: the machine has an address that named listens on
     command: |
       held=$(ip -o address show | awk '{ sub("/.*", "", $4); print $4 }')
-      for address in{% for network, a in node.listen %}{% if vars.networks | length == 0 or network in vars.networks or network == cluster.internal | default(value="") %} {{ a }}{% endif %}{% endfor %}{% for a in vars.listen %} {{ a | shell_quote }}{% endfor %}; do
+      for address in{% for network, a in node.listen %}{% if vars.networks | length == 0 or network in vars.networks or network in cluster.internals %} {{ a }}{% endif %}{% endfor %}{% for a in vars.listen %} {{ a | shell_quote }}{% endfor %}; do
           # No single address: BIND knows which it means.
           case $address in */* | *[!0-9a-f.:]*) exit 0 ;; esac
           if printf '%s\n' "$held" | grep -qxF "$address"; then exit 0; fi

@@ -1,5 +1,6 @@
-# signed.pl: whether the zones above expect signatures (DS records) for those on stdin that are new here. Ours are not signed, so every
-# resolver that looks would refuse them. In Perl, which every Debian has; dig comes with BIND. Changes nothing.
+# signed.pl: whether the zones above expect signatures (DS records) for those on stdin that are new here. Resolvers would refuse
+# one that we do not sign. For a line "ZONE signed" the look-up only has to work: the component dnssec compares the keys.
+# In Perl, which every Debian has; dig comes with BIND. Changes nothing.
 use strict;
 use warnings;
 use Socket;
@@ -56,16 +57,16 @@ sub ds_records {
     return undef;
 }
 
-while (my $zone = <STDIN>) {
-    chomp $zone;
-    next unless $new{$zone};
+while (<STDIN>) {
+    my ($zone, $signed) = split;
+    next unless $zone && $new{$zone};
     my $records = ds_records($zone, \my %trouble);
     if (!defined $records) {
         my $answers = join(', ', map { "$_ $trouble{$_}" } @servers);
         print "blocks: cannot look up DS records for $zone: the resolver $answers. Mend it first (/etc/resolv.conf). "
             . "If you know that there are none, list the zone in the variable `unsigned` of bind-primary\n";
-    } elsif ($records) {
+    } elsif ($records && !$signed) {
         print "ends signatures of $zone: the zone above has DS records for it, and ours is not signed, so resolvers would refuse every name "
-            . "in it. Have the registrar take them away, and wait until they are forgotten (a day or two)\n";
+            . "in it. Have the registrar take them away, and wait until they are forgotten (a day or two). Or keep its key: `windlass help dnssec`\n";
     }
 }

@@ -2,6 +2,8 @@ name: bind-secondary
 description: A name server that the world asks. Fetches every zone from the hidden primary.
 on: { role: dns-secondary }
 after: [base, firewall]
+# Zones may travel through its tunnels.
+wants: [openvpn]
 
 vars:
   networks: []
@@ -34,7 +36,7 @@ offers:
   ports:
     - { port: [53/udp, 53], for: everyone, when: vars.networks | length == 0 }
     - each: address in node.addresses
-      when: vars.networks | length > 0 and (address.key in vars.networks or address.key == cluster.internal | default(value=""))
+      when: vars.networks | length > 0 and (address.key in vars.networks or address.key in cluster.internals)
       port: [53/udp, 53]
       on: "{{ address.key }}"
       for: everyone
@@ -82,7 +84,7 @@ takeover:
     run: sh takeover.sh
     given: |
       {% for network, address in node.listen -%}
-      {% if vars.networks | length == 0 or network in vars.networks or network == cluster.internal | default(value="") -%}
+      {% if vars.networks | length == 0 or network in vars.networks or network in cluster.internals -%}
       listen {{ address }}
       {% endif -%}
       {% endfor -%}
@@ -131,7 +133,7 @@ before:
   - label: the machine has an address that named listens on
     command: |
       held=$(ip -o address show | awk '{ sub("/.*", "", $4); print $4 }')
-      for address in{% for network, a in node.listen %}{% if vars.networks | length == 0 or network in vars.networks or network == cluster.internal | default(value="") %} {{ a }}{% endif %}{% endfor %}{% for a in vars.listen %} {{ a | shell_quote }}{% endfor %}; do
+      for address in{% for network, a in node.listen %}{% if vars.networks | length == 0 or network in vars.networks or network in cluster.internals %} {{ a }}{% endif %}{% endfor %}{% for a in vars.listen %} {{ a | shell_quote }}{% endfor %}; do
           # No single address: BIND knows which it means.
           case $address in */* | *[!0-9a-f.:]*) exit 0 ;; esac
           if printf '%s\n' "$held" | grep -qxF "$address"; then exit 0; fi

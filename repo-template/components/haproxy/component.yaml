@@ -109,6 +109,17 @@ offers:
     - port: 443
       for: everyone
       when: cluster.edge.role in node.roles and [r for r in routes if r.tls] | length > 0
+    # Any other proxy, such as the shim at home, serves its private networks.
+    - each: &private network in [n for n, a in node.addresses if not n in [cluster.edge.network, cluster.edge.network6 | default(value="")]]
+      when: not cluster.edge.role in node.roles
+      port: 80
+      on: "{{ network }}"
+      for: everyone
+    - each: *private
+      when: not cluster.edge.role in node.roles and [r for r in routes if r.tls] | length > 0
+      port: 443
+      on: "{{ network }}"
+      for: everyone
     - { each: route in routes, when: route.protocol == "tcp" and route.here, port: "{{ route.listen }}", for: everyone }
     - { port: 8404, on: local }
   # Its statistics name every site and server.
