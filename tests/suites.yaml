@@ -420,11 +420,13 @@ suites:
     image: stack
     debian_13: true
     tests:
+      - "windlass-tests::home home::hidden_primary::"
       - "windlass-tests::home home::split_dns::"
     inputs:
       - repo-template/components/bind-
       - repo-template/components/home-dns/
       - tests/tests/home/fixture.rs
+      - tests/tests/home/hidden_primary.rs
       - tests/tests/home/split_dns.rs
 
   - name: https-losses

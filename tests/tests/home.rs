@@ -2,6 +2,7 @@
 
 mod home {
     mod fixture;
+    mod hidden_primary;
     mod split_dns;
     mod vpn;
 }

@@ -40,6 +40,9 @@ fn undo(place: &DnssecFixture) -> Result<()> {
 fn a_gate_catches_short_signatures(place: &DnssecFixture) -> Result<()> {
     let (template, before) = ("components/dnssec/zones.tera", place.serial()?);
     place.cluster.replace(template, "+ 7 * day", "- 9 * day")?;
+    // The component's own test would refuse this sooner.
+    let tests = ["rm", "-rq", "components/dnssec/tests"];
+    place.cluster.git(&tests)?;
     let record = "records: [{ name: new, type: TXT, value: new }]\n";
     place.cluster.append(ZONE_FILE, record)?;
     let said = place.roll("Sign for five days")?;
