@@ -193,3 +193,44 @@ fn filtering_private_networks_ends_nothing_unannounced() -> Result<()> {
     assert_eq!(reached()?, "6001 6004");
     Ok(())
 }
+
+#[test]
+#[ignore = "lab: needs root"]
+fn gates_catch_a_port_that_opens_and_a_worker_that_is_cut_off() -> Result<()> {
+    let (lab, cluster) = boot()?;
+    let (vps, homelab) = (lab.node("vps1"), lab.node("homelab"));
+    cluster.append("cluster.yaml", "internal: home\n")?;
+    let roll_with = |vars: &str| {
+        let closed = "closed: [6004, { port: 6000, from: vps1 }]";
+        set(
+            &cluster,
+            "homelab",
+            &format!("{{ firewall: {{ {closed}, {vars} }} }}"),
+        )?;
+        cluster.says(&["roll", "--yes"])
+    };
+    roll_with("open: []")?.ended(0);
+    homelab.sh(&format!("PORTS='6000 6002 6003 6004'; {LISTEN}"))?;
+    let is_as_defined = || open(vps, HOMELAB, "6000 6002 6003 6004").is_ok_and(|it| it == "6003");
+    wait_until(SOON, is_as_defined)?;
+
+    let accepted = "a connection was accepted";
+    let said = roll_with("open: [6004]")?.ended(1);
+    said.names(&["Rolled back", "6004", accepted]);
+    let said = roll_with(&format!("allow: [{{ port: 6000, from: {VPS} }}]"))?.ended(1);
+    said.names(&["Rolled back", "6000", "from vps1", accepted]);
+    let said = roll_with(&format!("deny: [{}]", lab.host_ip()))?.ended(1);
+    said.names(&["Rolled back"]);
+    assert!(homelab.ssh("true")?.status.success());
+
+    // Nobody has listed 6002: its gate follows from the offer to the gateway.
+    let careless = "name: careless
+on: { nodes: [homelab] }
+offers: { rules: [{ rule: -p tcp --dport 6002 -j ACCEPT }] }
+";
+    cluster.write("components/careless/component.yaml", careless)?;
+    let said = roll_with("open: []")?.ended(1);
+    said.names(&["Rolled back", "6002", "from vps1", accepted]);
+    assert!(is_as_defined());
+    Ok(())
+}
