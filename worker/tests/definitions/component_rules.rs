@@ -164,7 +164,7 @@ fn two_carriers_of_a_forward_are_both_shown() {
 
 #[test]
 fn a_key_of_the_component_is_sent_to_its_file() {
-    for key in ["on: { role: web }", "after: [base]"] {
+    for key in ["units: [haproxy]", "after: [base]"] {
         let written = format!("  haproxy:\n    {key}\n");
         let repository = Repository::starter().edited("cluster.yaml", "  haproxy:\n", &written);
         let expected = "WL102…in components/haproxy/component.yaml";

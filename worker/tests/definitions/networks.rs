@@ -11,7 +11,7 @@ const WIKI: (&str, &str) = (
     "hosts: [wiki.example.org]\non: { nodes: [homelab] }\nport: 8090\n",
 );
 
-/// homelab has only an address in `home`. BIND is left out, so that findings are about the test.
+/// homelab has only an address in `home`.
 fn home_lab(internal: &str) -> Repository {
     let networks = "networks:\n  backup: 172.30.0.0/24\n  mesh: 10.83.0.0/24\n  home: [10.84.0.0/16, 192.168.50.0/24]\n";
     let mut repository = Repository::starter()
@@ -26,8 +26,6 @@ fn home_lab(internal: &str) -> Repository {
         let addresses = format!("\naddresses:\n  mesh: 10.83.0.{n}\n  home: 10.84.{n}.1\n");
         repository = repository.edited(&format!("nodes/vps{n}.yaml"), "\naddresses:\n", &addresses);
     }
-    let entries = &mut repository.snapshot.entries;
-    entries.retain(|path, _| !path.starts_with("components/bind-"));
     repository
 }
 
@@ -42,7 +40,10 @@ fn shown(repository: &Repository, node: &str, template: &str) -> String {
 
 #[track_caller]
 fn assert_findings(repository: &Repository, expected: &[&str]) {
-    assert_lines(&lines(&repository.render().1), expected, "");
+    let found = lines(&repository.render().1);
+    let found = found.split_inclusive('\n');
+    let found: String = found.filter(|line| !line.contains("`bind-")).collect();
+    assert_lines(&found, expected, "");
 }
 
 fn haproxy_on(repository: Repository, on: &str) -> Repository {

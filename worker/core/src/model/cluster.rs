@@ -41,7 +41,7 @@ pub struct Cluster {
     /// Of a list, two nodes use the first that both are in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "first_internal")]
-    #[schemars(with = "Option<Several<Label>>")]
+    #[schemars(schema_with = "internal_schema")]
     pub internal: Option<At<Label>>,
     #[serde(default)]
     pub policy: Policy,
@@ -101,6 +101,12 @@ pub(super) struct WrittenOverride {
 fn first_internal<'de, D: Deserializer<'de>>(from: D) -> Result<Option<At<Label>>, D::Error> {
     let all = Option::<Several<Label>>::deserialize(from)?;
     Ok(all.and_then(|all| all.first().cloned()))
+}
+
+fn internal_schema(generator: &mut SchemaGenerator) -> Schema {
+    let one = generator.subschema_for::<Option<Label>>();
+    let several = generator.subschema_for::<Vec<Label>>();
+    json_schema!({ "anyOf": [one, several] })
 }
 
 /// `further_keys` reads `on`.
