@@ -109,7 +109,7 @@ fn what_a_gate_asks_and_expects_is_rendered() {
             "error WL203",
         ),
         (
-            "{ dns: { name: a.example, type: '{{ vars.kind }}', answer: [x] } }",
+            "{ dns: { name: a.example, type: '{{ vars.words }}', answer: [x] } }",
             "error WL214",
         ),
     ] {

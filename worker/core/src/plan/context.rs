@@ -162,3 +162,28 @@ fn site_check(model: &Model, site: &Site) -> Option<SiteCheck> {
         is_custom: !site.vars.is_empty(),
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::example;
+
+    #[test]
+    fn a_shim_asks_instances_like_an_edge_node() {
+        let on = "components: { proxy: { on: all } }\norder:";
+        let mut snapshot = example::edited("cluster.yaml", "order:", on);
+        let proxy = "name: proxy\non: { role: edge }\ncarries: [http]\n";
+        example::put(&mut snapshot, "components/proxy/component.yaml", proxy);
+        let model = crate::model::load(&snapshot).model.unwrap();
+        let components = crate::component::load(&snapshot).0;
+        let pair: (NodeName, NodeName) = ("homelab".parse().unwrap(), "vps1".parse().unwrap());
+        let context = PlanningContext::new(&model, Some(&components));
+        assert!(context.routes.contains_key(&pair));
+        assert!(context.local[&pair.0].is_loopback());
+        assert!(
+            !PlanningContext::new(&model, None)
+                .routes
+                .contains_key(&pair)
+        );
+    }
+}
