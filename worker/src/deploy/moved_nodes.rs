@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::timeout;
-use windlass_core::component::{Components, format::Selector};
+use windlass_core::component::Components;
 use windlass_core::ids::NodeName;
 use windlass_core::model::{Defined, Model, Node, address_of};
 use windlass_core::observed::{NodeObservation, Observed};
@@ -92,7 +92,7 @@ pub async fn query_old_addresses<N: NodeReader + 'static>(
                 let why = NodeObservation::Refused(not_there(called, was, is, listens));
                 observed.nodes.insert(called.clone(), why);
             }
-            _ if serves(&current, &now.components) => drop(left.insert(name)),
+            _ if serves(&current, before, &now.components) => drop(left.insert(name)),
             _ => {}
         }
     }
@@ -144,10 +144,10 @@ fn only_gets_a_jump(was: Option<&Defined<Node>>, is: Option<&Defined<Node>>) -> 
 }
 
 /// Whether the release has a component beyond those that every node has.
-fn serves(current: &ReleaseMeta, components: &Components) -> bool {
+fn serves(current: &ReleaseMeta, model: &Model, components: &Components) -> bool {
     current.components.iter().any(|own| {
         let known = components.get(own.name.as_str());
-        known.is_none_or(|folder| folder.definition.on != Selector::All)
+        known.is_none_or(|folder| !folder.is_on_all(model))
     })
 }
 

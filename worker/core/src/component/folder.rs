@@ -88,6 +88,12 @@ impl Folder {
         overridden.map_or(&self.definition.on, |on| &on.value)
     }
 
+    /// Whether every node has it, retired ones too.
+    #[doc(hidden)]
+    pub fn is_on_all(&self, model: &Model) -> bool {
+        *self.selector(model) == Selector::All
+    }
+
     pub(crate) fn is_on(&self, model: &Model, name: &NodeName, node: &Node) -> bool {
         self.selector(model).covers(name, node)
     }
