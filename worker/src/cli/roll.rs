@@ -313,8 +313,8 @@ struct Rolled {
     subject: String,
     begun: Begun,
     nodes: usize,
-    /// Whether all gates hold.
-    gates: Option<Text>,
+    /// Whether all gates hold, and which were not probed.
+    gates: Vec<Text>,
     prober: Arc<NetProber>,
 }
 
@@ -335,17 +335,21 @@ async fn carry_out_plan(
     let of = ReportSubject::plan(&plan, begun.command, begun.at);
     let nodes = plan.turns.len() + plan.unchanged.len() + plan.skipped.len();
     let (commit, subject) = (plan.commit.clone(), plan.subject.clone());
-    let gates = count_gates(&plan);
+    let count = count_gates(&plan);
+    let not_probed: Vec<Text> = plan.not_probed().map(|it| Text::told(it).ended()).collect();
     let outcome = driver.drive(permit, plan, bundle, &holder()).await?;
     history::store_report(session, store, of, outcome.clone()).await;
     let is_out = matches!(outcome, Outcome::RolledOut { .. });
+    let gates = describe_gates(count, progress.excused())
+        .into_iter()
+        .chain(not_probed);
     Ok(Rolled {
         outcome,
         commit,
         subject,
         begun,
         nodes,
-        gates: describe_gates(gates, progress.excused()).filter(|_| is_out),
+        gates: gates.filter(|_| is_out).collect(),
         prober: driver.prober,
     })
 }

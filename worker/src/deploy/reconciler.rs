@@ -150,6 +150,9 @@ impl<F: Fleet> Reconciler<F> {
             let ended = ReportDraft::of_plan(&plan, Outcome::Refused { findings });
             return Ok(PlanResult::Ended(Box::new(ended)));
         }
+        for warning in plan.not_probed() {
+            tracing::warn!(cluster = %plan.cluster, "{warning}");
+        }
         Ok(PlanResult::Planned(Box::new(PlannedRoll {
             bundle: Arc::clone(&rendered.bundle),
             plan,

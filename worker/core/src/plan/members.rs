@@ -12,7 +12,7 @@ use crate::ids::{ComponentName, NodeName};
 use crate::members::{AnswerWord, MembersNote, StoredNote, Witnesses, shell};
 use crate::observed::{DueMark, StateReply};
 use crate::reason::SkipReason;
-use crate::release::{Command, ReleaseComponent};
+use crate::release::{Command, ReleaseComponent, RemoteProbe};
 
 type Turns = BTreeMap<NodeName, Turn>;
 
@@ -280,7 +280,10 @@ impl<'a> System<'a> {
             return;
         };
         turn.gates.retain(|gate| {
-            !self.is(&gate.component) || gate.needs.iter().all(|other| self.is_in(other))
+            // The node that probes a gate need not be a member.
+            let origin = RemoteProbe::origin(&gate.probe);
+            let is_ready = |other: &NodeName| self.is_in(other) || origin.as_ref() == Some(other);
+            !self.is(&gate.component) || gate.needs.iter().all(is_ready)
         });
         if !self.is_in(&node) {
             return defer(

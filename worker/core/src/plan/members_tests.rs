@@ -4,7 +4,7 @@ use super::fixtures::{PlanFixture, bundle, component, gate, member, node, releas
 use super::{Plan, Turn};
 use crate::codes::plan::{MEMBER_REMOVED, MEMBERS_LEAVE};
 use crate::model::Wave;
-use crate::release::{Apply, Command, Release, ReleaseComponent};
+use crate::release::{Apply, Command, Release, ReleaseComponent, RemoteProbe};
 use crate::yaml::At;
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
@@ -63,6 +63,25 @@ fn members_restart_one_at_a_time_while_the_others_are_in() {
     assert_eq!(labels(&own.backward), labels(&own.forward));
     let company: Vec<&str> = own.company.iter().map(|(node, _)| node.as_str()).collect();
     assert_eq!(company, ["a", "c"]);
+}
+
+#[test]
+fn a_members_gate_may_be_probed_from_a_node_that_is_no_member() {
+    let mut fixture = fixture([Some("in"), Some("in"), None], |_| vec![member("db")]);
+    let mut remote = gate("from c", "db");
+    let (origin, probe) = (node("c"), remote.probe);
+    remote.needs = vec![origin.clone()];
+    remote.probe = RemoteProbe::From {
+        node: origin,
+        probe,
+    }
+    .stored();
+    let mut releases = NAMES.map(|name| with(name, "old", vec![member("db")]));
+    releases[0] = with("a", "old", vec![member("db"), component("app", &[])]);
+    releases[0].meta.gates.push(remote.clone());
+    releases[2] = with("c", "old", Vec::new());
+    fixture.bundle = bundle("d", releases.to_vec());
+    assert!(turn(&fixture.plan(), "a").gates.contains(&remote));
 }
 
 #[test]

@@ -61,22 +61,23 @@ fn login(turn_of: &NodeName, node: &NodeName, deadline: u32) -> Gate {
 
 fn not_probed(plan: &Plan) -> Vec<Finding> {
     let gates = plan.turns.values().flat_map(|turn| &turn.gates);
-    let mut by_origin: BTreeMap<NodeName, Vec<&Gate>> = BTreeMap::new();
+    let mut by_skipped: BTreeMap<&NodeName, Vec<&Gate>> = BTreeMap::new();
     for gate in gates.chain(plan.unchanged.values().flatten()) {
-        let origin = RemoteProbe::origin(&gate.probe);
-        if let Some(origin) = origin.filter(|node| plan.skipped.iter().any(|it| it.node == *node)) {
-            by_origin.entry(origin).or_default().push(gate);
+        if let Some(skipped) = gate.needs.iter().find(|node| plan.skips(node))
+            && RemoteProbe::origin(&gate.probe).is_some()
+        {
+            by_skipped.entry(skipped).or_default().push(gate);
         }
     }
-    let findings = by_origin.into_iter().filter_map(|(origin, gates)| {
+    let findings = by_skipped.into_iter().filter_map(|(node, gates)| {
         let first = &gates.first()?.label;
         let message = match gates.len() {
-            1 => format!("{origin} is skipped, so a gate is not probed: {first}"),
+            1 => format!("{node} is skipped, so a gate is not probed: {first}"),
             count => {
-                format!("{origin} is skipped, so {count} gates are not probed, such as {first}")
+                format!("{node} is skipped, so {count} gates are not probed, such as {first}")
             }
         };
-        let hint = format!("if this change depends on them, roll it when {origin} answers again");
+        let hint = format!("if this change depends on them, roll it when {node} answers again");
         Some(Finding::warning(NOT_PROBED, message).hint(hint))
     });
     findings.collect()

@@ -17,7 +17,7 @@ use crate::ids::{ComponentName, NodeName};
 use crate::members::shell;
 use crate::model::OnNewerCommit;
 use crate::observed::DueMark;
-use crate::release::Protocol;
+use crate::release::{Protocol, RemoteProbe};
 
 /// A site whose application runs on nodes.
 #[derive(Default)]
@@ -364,13 +364,16 @@ fn add(plan: &mut Plan, node: &NodeName, gate: Gate, site: &ServedSite<'_>, is_k
 }
 
 impl Turn {
-    /// The nodes whose turns its changed proxy waits for: until then a site's gate cannot judge it.
+    /// The nodes whose turns its changed components wait for: until then a site's gate, or one with
+    /// `from`, cannot judge them.
     pub(crate) fn awaited<'a>(&'a self, plan: &'a Plan) -> impl Iterator<Item = &'a NodeName> {
         let changed: BTreeSet<_> = self.changes.iter().map(|it| &it.component).collect();
         self.gates
             .iter()
             .filter(move |gate| {
-                matches!(gate.probe, Probe::Http(_)) && changed.contains(&gate.component)
+                changed.contains(&gate.component)
+                    && (matches!(gate.probe, Probe::Http(_))
+                        || RemoteProbe::origin(&gate.probe).is_some())
             })
             .flat_map(|gate| &gate.needs)
             .filter(|node| plan.turns.contains_key(*node))

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::codes::plan::NOT_PROBED;
 use crate::finding::Findings;
 use crate::gate::{Gate, Sources};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
@@ -60,6 +61,17 @@ impl Plan {
         }
         gates.push(gate);
         true
+    }
+
+    pub(crate) fn skips(&self, node: &NodeName) -> bool {
+        self.skipped.iter().any(|skipped| skipped.node == *node)
+    }
+
+    /// Says which gates cannot be probed, because a node that they need is skipped.
+    #[doc(hidden)]
+    pub fn not_probed(&self) -> impl Iterator<Item = &str> {
+        let findings = self.findings.iter().filter(|it| it.code == NOT_PROBED);
+        findings.map(|finding| finding.message.as_str())
     }
 
     /// A short secret could be guessed from the digest of its file, so these digests are for the

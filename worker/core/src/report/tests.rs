@@ -330,6 +330,15 @@ fn a_site_that_is_down_is_trouble_whatever_else_went_well() {
 }
 
 #[test]
+fn the_journal_does_not_push_out_what_a_failed_step_printed() {
+    let journal = (0..20).map(|n| format!("sshd: line {n}")).collect();
+    let log = roll::action_log(vec!["the cause".to_owned()], journal);
+    let shown = roll::service_log(&log);
+    assert_eq!(shown[0], "the cause");
+    assert_eq!(shown.last().unwrap(), "sshd: line 19");
+}
+
+#[test]
 fn a_services_log_is_shown_without_times_and_bounded() {
     let line = |n| format!("2026-12-18T17:20:17+0000 vps1 app[{n}]: line {n}");
     let mut log: Vec<String> = (0..20).map(line).collect();

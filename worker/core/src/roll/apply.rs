@@ -201,26 +201,27 @@ impl RollState {
             let turn = plan.turns.get(node);
             turn.is_some_and(|turn| turn.gates.iter().any(|gate| gate.probe == login))
         };
-        let lost = self.nodes.iter();
-        let lost: Vec<(NodeName, TurnPhase)> = lost
+        let is_due = |lost: &NodeName| {
+            let mut to_go = plan.turns.keys().filter(|it| must_go_back(plan, self, it));
+            leads_to(back, lost) && !to_go.any(|node| leads_to(node, lost))
+        };
+        let lost: Vec<(NodeName, TurnPhase)> = (self.nodes.iter())
             .filter_map(|(name, node)| Some((name.clone(), node.lost_in?)))
+            .filter(|(name, _)| is_due(name))
             .collect();
         for (name, phase) in lost {
-            let mut to_go = plan.turns.keys().filter(|it| must_go_back(plan, self, it));
-            if leads_to(back, &name) && !to_go.any(|node| leads_to(node, &name)) {
-                // It may turn out not to be stuck after all.
-                let why = self.nodes.get(&name).and_then(|node| node.stuck.as_ref());
-                if let Some(failure) = self.failure.as_mut().filter(|it| Some(&it.message) == why) {
-                    "contact was lost".clone_into(&mut failure.what);
-                }
-                self.change(&name, |node| {
-                    (node.phase, node.stuck, node.lost_in) = (phase, None, None);
-                    node.doubt = Some(Doubt {
-                        is_last_try: true,
-                        ..Doubt::new(at, "no answer after its jump node rolled back")
-                    });
-                });
+            // It may turn out not to be stuck after all.
+            let why = self.nodes.get(&name).and_then(|node| node.stuck.as_ref());
+            if let Some(failure) = self.failure.as_mut().filter(|it| Some(&it.message) == why) {
+                "contact was lost".clone_into(&mut failure.what);
             }
+            self.change(&name, |node| {
+                (node.phase, node.stuck, node.lost_in) = (phase, None, None);
+                node.doubt = Some(Doubt {
+                    is_last_try: true,
+                    ..Doubt::new(at, "no answer after its jump node rolled back")
+                });
+            });
         }
     }
 

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 
 use super::step::{Hold, HoldPurpose};
 use crate::gate::{Probe, ProbeResult};
+use crate::release::RemoteProbe;
 
 /// A gate counts as stalled after a quarter of its deadline. Most services that come up at all are
 /// up by then, so a slow start is not rolled back however often people push, and the fix for a
@@ -32,6 +33,8 @@ struct Record {
     /// The first bad result since the last good one.
     bad: Option<Timestamp>,
     has_failed: bool,
+    /// Of a login to a node behind a jump node.
+    is_login: bool,
     seen: String,
 }
 
@@ -48,7 +51,11 @@ pub enum GateVerdict {
 
 impl GateEvaluator {
     pub fn new(hold: Hold, now: Timestamp) -> Self {
-        let gates = vec![Record::default(); hold.gates.len()];
+        let gates = hold.gates.iter().map(|watched| Record {
+            is_login: RemoteProbe::is_login(&watched.gate.probe),
+            ..Record::default()
+        });
+        let gates = gates.collect();
         Self {
             hold,
             started: now,
@@ -67,6 +74,7 @@ impl GateEvaluator {
             return;
         };
         gate.seen.clone_from(&result.seen);
+        let reconnects = result.ok && gate.awaits_login();
         if result.ok {
             // A silent port was closed during the whole probe; any other gate may hold only since
             // now.
@@ -82,10 +90,18 @@ impl GateEvaluator {
             gate.good = None;
             gate.bad.get_or_insert(now);
         }
+        if reconnects {
+            for other in self.gates.iter_mut().filter(|it| !it.is_login) {
+                (other.bad, other.has_failed) = (None, false);
+            }
+        }
     }
 
     pub fn verdict(&self, now: Timestamp) -> GateVerdict {
         let mut all = seconds(self.started, now) >= i64::from(self.hold.at_least);
+        // Other gates may be probed through the node that is cut off. They must neither get the
+        // blame, nor end the time that a tunnel has to reconnect.
+        let is_cut_off = self.gates.iter().any(Record::awaits_login);
         for (index, (watched, record)) in self.hold.gates.iter().zip(&self.gates).enumerate() {
             let failed = match watched.purpose {
                 HoldPurpose::Must { hold, deadline } => {
@@ -97,7 +113,7 @@ impl GateEvaluator {
                     record.is_broken(tolerance, now)
                 }
             };
-            if failed {
+            if failed && (record.is_login || !is_cut_off) {
                 let seen = record.seen.clone();
                 return GateVerdict::Failed { index, seen };
             }
@@ -144,6 +160,10 @@ impl GateEvaluator {
 }
 
 impl Record {
+    fn awaits_login(&self) -> bool {
+        self.is_login && self.good.is_none()
+    }
+
     fn has_held(&self, hold: u32) -> bool {
         let held = self.good.map(|(first, last)| seconds(first, last));
         held.is_some_and(|held| held >= i64::from(hold))
@@ -217,6 +237,35 @@ mod tests {
             evaluator.verdict(at(121)),
             GateVerdict::Failed { index: 0, seen }
         );
+    }
+
+    #[test]
+    fn while_a_node_is_cut_off_only_its_login_can_fail() {
+        let at = |seconds| now() + SignedDuration::from_secs(seconds);
+        let result = |ok| ProbeResult {
+            ok,
+            seen: String::new(),
+        };
+        let mut both = hold(HoldPurpose::Keep { tolerance: 5 });
+        let mut login = hold(HoldPurpose::Must {
+            hold: 0,
+            deadline: 60,
+        });
+        login.gates[0].gate.probe = RemoteProbe::Login { node: node("b") }.stored();
+        both.gates.extend(login.gates);
+        let mut evaluator = GateEvaluator::new(both, at(0));
+        evaluator.note(0, &result(false), at(1), at(1));
+        evaluator.note(1, &result(false), at(1), at(1));
+        let failed = |evaluator: &GateEvaluator, seconds| match evaluator.verdict(at(seconds)) {
+            GateVerdict::Failed { index, .. } => Some(index),
+            _ => None,
+        };
+        assert_eq!(failed(&evaluator, 30), None);
+        assert_eq!(failed(&evaluator, 61), Some(1));
+        evaluator.note(1, &result(true), at(30), at(30));
+        evaluator.note(0, &result(false), at(31), at(31));
+        assert_eq!(failed(&evaluator, 36), None);
+        assert_eq!(failed(&evaluator, 37), Some(0));
     }
 
     #[test]

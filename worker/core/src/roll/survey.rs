@@ -15,6 +15,7 @@ use crate::finding::Finding;
 use crate::gate::{Gate, GateScope, Probe, ProbeResult};
 use crate::ids::NodeName;
 use crate::plan::{InstanceProbe, Plan};
+use crate::release::RemoteProbe;
 
 /// Gates to be probed once, all of them side by side.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,6 +75,11 @@ fn is_bystander(plan: &Plan, node: &NodeName, gate: &Gate) -> bool {
     is_unchanged || InstanceProbe::of(&gate.probe).is_some()
 }
 
+/// Such a gate does not count, and its probe would only wait for a timeout.
+fn has_skipped_origin(plan: &Plan, gate: &Gate) -> bool {
+    RemoteProbe::origin(&gate.probe).is_some_and(|origin| plan.skips(&origin))
+}
+
 fn blind(gate: &Gate, seen: &ProbeResult) -> Finding {
     let message = format!(
         "this worker gets no answer from most of what the cluster serves already, for example {}: {}",
@@ -104,7 +110,7 @@ impl RollState {
         let gates = turns.chain(&plan.unchanged);
         let gates = gates.flat_map(|(node, gates)| gates.iter().map(move |gate| (node, gate)));
         let asked = gates.filter(|(node, gate)| match is_first {
-            true => plan.known.has(node, gate),
+            true => plan.known.has(node, gate) && !has_skipped_origin(plan, gate),
             false => self.is_excused(node, gate),
         });
         let gates: Vec<_> = asked

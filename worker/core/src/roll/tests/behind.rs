@@ -5,7 +5,7 @@ use crate::gate::{Gate, Probe};
 use crate::members::Machines;
 use crate::model::{example, load};
 use crate::observed::NodeObservation;
-use crate::plan::PlanningContext;
+use crate::plan::{OnFailure, OnNewerCommit, PlanningContext};
 use crate::release::RemoteProbe;
 
 /// All of `a` to `d` have a turn, with these gates.
@@ -121,9 +121,23 @@ fn a_gate_counts_from_the_turn_of_its_origin_and_is_reported_if_that_is_skipped(
     take_offline(&mut fixture, "d");
     let plan = fixture.plan();
     assert!(is_reported(&plan) && !plan.findings.has_errors());
+    let steps = Roll::new(plan.clone()).next();
+    assert!(!steps.iter().any(|it| matches!(it, RollStep::Survey(_))));
     let mut roll = staged(plan);
     roll.turn_until("a", TurnAction::Gates);
     assert_eq!(roll.hold().gates, []);
+}
+
+#[test]
+fn no_policy_keeps_a_release_whose_gate_still_awaits_its_origin() {
+    let mut fixture = fixture(&[closed_from("d", "10.0.0.1:22")]);
+    fixture.policy.on_failure = OnFailure::Stop;
+    fixture.policy.on_newer_commit = OnNewerCommit::Stop;
+    let mut roll = staged(fixture.plan());
+    assert_eq!(roll.plan.on_newer_commit, OnNewerCommit::Wait);
+    roll.turn_until("a", TurnAction::Confirm);
+    roll.act("a", TurnAction::Confirm);
+    assert!(!roll.state.keeps_release(&roll.plan, &node("a")));
 }
 
 #[test]
