@@ -95,6 +95,11 @@ impl<'a> Reader<'a> {
         for (place, below) in list(&schema["items"]).enumerate() {
             self.take(below, &format!("{at}[{place}]"), within, true, all);
         }
+        // A key that gains a second form takes null as a form of its own, and no longer in `type`.
+        let is_written = WRITTEN.contains(&at.split('.').next().unwrap_or_default());
+        if is_written && list(&schema["anyOf"]).any(|form| form["type"] == "null") {
+            all.insert(format!("{at} null"));
+        }
         for key in ["oneOf", "anyOf", "allOf"] {
             let forms = || list(&schema[key]).filter(|form| form["type"] != "null");
             for form in forms() {
