@@ -40,10 +40,7 @@ fn shown(repository: &Repository, node: &str, template: &str) -> String {
 
 #[track_caller]
 fn assert_findings(repository: &Repository, expected: &[&str]) {
-    let found = lines(&repository.render().1);
-    let found = found.split_inclusive('\n');
-    let found: String = found.filter(|line| !line.contains("`bind-")).collect();
-    assert_lines(&found, expected, "");
+    assert_lines(&lines(&repository.render().1), expected, "");
 }
 
 fn haproxy_on(repository: Repository, on: &str) -> Repository {
