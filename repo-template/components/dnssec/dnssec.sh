@@ -180,13 +180,16 @@ keep() { # keep NAME: from $work to the zone's folder
 # ---- The parent's DS records
 
 # Prints their digests and TTL, or nothing if there are none. Only a resolver's answer counts, and a denial only from a
-# zone above: the zone's own servers deny its DS records too.
+# zone above: the zone's own servers deny its DS records too, and so does a forwarder that takes the name for local.
 query_parent() {
 	for resolver in ${resolvers:-$(awk '$1 == "nameserver" { print $2 }' /etc/resolv.conf 2>/dev/null)}; do
 		dig +dnssec +cdflag +nosplit +time=3 +tries=2 "@$resolver" -q "$zone." -t DS >"$work/answer" 2>&1 || continue
 		grep -Eq 'status: (NOERROR|NXDOMAIN)' "$work/answer" || continue
 		grep -Eq '^;; flags:[a-z ]* ra[ ;]' "$work/answer" || continue
-		awk -v zone="$zone." 'tolower($1) == zone && $4 == "SOA" { exit 1 }' "$work/answer" || continue
+		awk -v zone="$zone." '{ owner = tolower($1) }
+			$4 == "DS" && owner == zone { counts = 1 }
+			$4 == "SOA" && (owner == "." || substr(zone, length(zone) - length(owner)) == "." owner) { counts = 1 }
+			END { exit !counts }' "$work/answer" || continue
 		# A cache counts the TTL down; the signature has the original.
 		awk -v zone="$zone." 'tolower($1) != zone { next } $4 == "DS" { print toupper($8), $2 } $4 == "RRSIG" && $5 == "DS" { print "-", $8 }' "$work/answer" |
 			sort | awk '$1 != "-" { set = set "," $1 } $2 > ttl { ttl = $2 } END { if (set != "") print set ",", ttl + 0 }'
