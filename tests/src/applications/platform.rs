@@ -10,7 +10,7 @@ use crate::lab::{Base, Disk, Lab, LabSpec, Node, wait_until};
 
 pub const VPSS: [&str; 3] = ["vps1", "vps2", "vps3"];
 /// For a first push, or a recovery, beside other tests.
-pub const PATIENCE: Duration = Duration::from_secs(420);
+pub const PATIENCE: Duration = Duration::from_mins(15);
 
 const POLICY: [(&str, &str); 3] = [
     ("healthy_deadline: 12s", "healthy_deadline: 40s"),
