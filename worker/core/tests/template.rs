@@ -264,14 +264,18 @@ offers:
         added("firewall.v4"),
         [
             "-p tcp --dport 8090 -j ACCEPT",
-            "-p udp --dport 51820 -j ACCEPT"
+            "-p udp --dport 51820 -j ACCEPT",
+            "-A WINDLASS-PRIVATE -d 192.0.2.11 -p udp --dport 51820 -j ACCEPT",
+            "-A WINDLASS-PRIVATE -p tcp --dport 8090 -j ACCEPT"
         ]
     );
     assert_eq!(
         added("firewall.v6"),
         [
             "-p tcp --dport 8090 -j ACCEPT",
-            "-s 2001:db8:12::12 -p tcp --dport 6000:6010 -m comment --comment \"status for vps2\" -j ACCEPT"
+            "-s 2001:db8:12::12 -p tcp --dport 6000:6010 -m comment --comment \"status for vps2\" -j ACCEPT",
+            "-A WINDLASS-PRIVATE -p tcp --dport 8090 -j ACCEPT",
+            "-A WINDLASS-PRIVATE -s 2001:db8:12::12 -d 2001:db8:11::11 -p tcp --dport 6000:6010 -m comment --comment \"status for vps2\" -j ACCEPT"
         ]
     );
 }
