@@ -142,6 +142,9 @@ fn docker_reloads_and_waits_for_the_firewall_and_the_mesh() -> Result<()> {
     cluster.write("components/cache/component.yaml", MIRROR)?;
     let label = "settings: { labels: [disk=ssd] }";
     cluster.replace(COMPONENT, "settings: {}", label)?;
+    // No stack offers the port of `PUBLISH`.
+    let allow = "vars: { firewall: { allow: [{ port: 9001, from: 10.8.0.0/24 }] } }\n";
+    cluster.append("nodes/vps2.yaml", allow)?;
     roll(&cluster, "Add a label and a mirror")?.ended(0);
     assert_eq!(runs(&lab, "docker")?, before);
     let vps2 = lab.node("vps2");
