@@ -47,26 +47,31 @@ fn with_networks(repository: Repository) -> Repository {
         .edited("cluster.yaml", "\nnetworks:\n", networks)
         .edited("cluster.yaml", "components:\n", &variables);
     for (number, node) in (1..).zip(NODES) {
-        let path = format!("nodes/{node}.yaml");
-        let (mesh, second) = (
-            format!("mesh: 10.83.0.{number}"),
-            format!("second: 10.84.0.{number}"),
-        );
-        repository = if repository.text(&path).contains("addresses: {") {
-            repository.edited(
-                &path,
-                "addresses: {",
-                &format!("addresses: {{ {mesh}, {second},"),
-            )
-        } else {
-            repository.edited(
-                &path,
-                "addresses:\n",
-                &format!("addresses:\n  {mesh}\n  {second}\n"),
-            )
-        };
+        repository = with_address(repository, node, &format!("mesh: 10.83.0.{number}"));
+        repository = with_address(repository, node, &format!("second: 10.84.0.{number}"));
     }
     repository
+}
+
+fn with_address(repository: Repository, node: &str, address: &str) -> Repository {
+    let path = format!("nodes/{node}.yaml");
+    if repository.text(&path).contains("addresses: {") {
+        repository.edited(&path, "addresses: {", &format!("addresses: {{ {address},"))
+    } else {
+        repository.edited(&path, "addresses:\n", &format!("addresses:\n  {address}\n"))
+    }
+}
+
+/// The two ends of a tunnel have different roles.
+fn with_home_lab(repository: Repository) -> Repository {
+    let networks = "\nnetworks:\n  home: 10.85.0.0/16\n";
+    let mut repository = repository
+        .edited("cluster.yaml", "\nnetworks:\n", networks)
+        .edited("nodes/homelab.yaml", "roles: [", "roles: [interconnect, ");
+    for (number, node) in (1..).zip(NODES.into_iter().chain(["homelab"])) {
+        repository = with_address(repository, node, &format!("home: 10.85.{number}.1"));
+    }
+    with_roles(repository, "vpn-server")
 }
 
 fn with_roles(repository: Repository, roles: &str) -> Repository {
@@ -105,7 +110,7 @@ fn errors(findings: Findings) -> String {
 async fn all_components_and_all_recipes_pass_the_check_together() {
     let dir = tempfile::tempdir().unwrap();
     let recipes = crate::recipes::all(&crate::edge::self_signed(dir.path(), "office"));
-    let repository = with_networks(with_documented_components(recipes));
+    let repository = with_home_lab(with_networks(with_documented_components(recipes)));
     let delegation = "records:\n  - { name: cluster, type: NS, values: [vps1.example.org., vps2.example.org., vps3.example.org.] }\n";
     let repository = repository.edited("zones/example.org.yaml", "records:\n", delegation);
     let roles = missing_roles(&repository);

@@ -155,9 +155,8 @@ impl Machines<'_> {
         let is_denied = rules
             .clone()
             .any(|rule| rule.contains(&format!("-s {network}.8/29 -j DROP")));
-        let is_allowed = network == "10.8.0"
-            || rules
-                .any(|rule| rule.contains(&source) && rule.contains(&format!(" {} ", to.port())));
+        let is_allowed =
+            rules.any(|rule| rule.contains(&source) && rule.contains(&format!(" {} ", to.port())));
         let listens = self
             .file(&target, "/etc/hello/hello.cfg")
             .contains(&format!("bind {to}\n"));
