@@ -33,7 +33,7 @@ var_types:
         - { pattern: '^\s*(<|(--)?(ca|cert|key|secret|tls-auth|tls-crypt|tls-crypt-v2)(\s|$))', hint: '`windlass secret make` makes the keys' }
         - { pattern: '^\s*(--)?(daemon|log|log-append|syslog)(\s|$)', hint: systemd runs OpenVPN and keeps its log }
   handover:
-    description: How long a tunnel may keep its previous keys and port while the other end lacks the new ones. Use 0 after a key was stolen.
+    description: How long a tunnel may keep its previous keys and port while the other end lacks the new ones. Shorten it after a key was stolen.
     type: duration
     unit: s
 
@@ -116,10 +116,10 @@ takeover:
       {% endif -%}
 
 apply:
-  - reload: windlass-openvpn
   - when: /etc/systemd/system/windlass-openvpn@.service
-    label: restart the tunnels
+    label: restart the tunnels that run
     run: systemctl daemon-reload && systemctl try-restart 'windlass-openvpn@*'
+  - reload: windlass-openvpn
   - label: wait for tunnels that change their keys or port
     run: windlass-openvpn settle
 

@@ -1,8 +1,8 @@
 //! The tunnels: outages, new keys, and changes that must not get through.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
-use super::fixture::Home;
+use super::fixture::{Home, LINE, address};
 
 /// A site at home, so that every roll needs the tunnels.
 fn with_wiki(names: &[&str]) -> Result<Home> {
@@ -42,6 +42,62 @@ fn renew(home: &Home, secrets: &[&str]) -> Result<()> {
         home.cluster.says(&["secret", "renew", secret])?.ended(0);
     }
     home.cluster.commit("Renew the keys").map(drop)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn tunnels_return_after_an_outage_a_new_address_and_a_crash() -> Result<()> {
+    let home = with_wiki(&["gateway", "homelab", "vps1", "vps2"])?;
+    let (vps1, gateway) = (home.lab.node("vps1"), home.interconnect());
+    let ping = |name| format!("ping -c 1 -W 1 {}", address(name));
+    ensure!(vps1.sh(&ping("homelab")).is_err(), "no NAT");
+    home.add_mesh()?;
+    home.rolled_out("Connect the home lab")?;
+    serves_wiki(&home)?;
+    home.says(&["roll", "--yes"])?.ended(0).hides("Rolled out");
+
+    // Each pair uses its own network, and the VPSs do not meet at home.
+    let proxy = vps1.sh("cat /etc/haproxy/haproxy.cfg")?;
+    assert!(proxy.contains("10.83.0.2:8081") && proxy.contains("192.168.50.20:8090"));
+    home.at_desk(&ping("vps2"))?;
+    assert!(vps1.sh(&ping("vps2")).is_err());
+
+    let log = || {
+        vps1.sh("journalctl -u windlass-openvpn@home -o cat")
+            .unwrap_or_default()
+    };
+    assert!(log().contains(LINE), "{}", log());
+    home.set_line(false)?;
+    home.until("vps1 gives up", || log().contains("Inactivity timeout"))?;
+    assert!(vps1.sh(&ping("homelab")).is_err());
+    home.set_line(true)?;
+    serves_wiki(&home)?;
+
+    home.renumber_line("198.51.100.20")?;
+    home.until("vps1 sees the address", || log().contains("198.51.100.20"))?;
+    serves_wiki(&home)?;
+
+    for node in [vps1, gateway] {
+        node.sh("systemctl kill --signal KILL 'windlass-openvpn@*'")?;
+        is_settled(&home)?;
+        node.kill()?;
+        node.start()?;
+        serves_wiki(&home)?;
+    }
+
+    home.cluster.replace(
+        "nodes/vps2.yaml",
+        "vpn-server, edge, web, dns-secondary",
+        "",
+    )?;
+    home.cluster
+        .replace("nodes/vps2.yaml", "home: 10.84.2.1, ", "")?;
+    home.rolled_out("Take vps2 out")?;
+    let left = "ls -d /sys/class/net/ovpn* /var/lib/windlass-openvpn/* 2>/dev/null; pgrep -c openvpn; true";
+    assert_eq!(home.lab.node("vps2").sh(left)?, "0");
+    let one = "/sys/class/net/ovpn-vps1\n/var/lib/windlass-openvpn/vps1\n1";
+    assert_eq!(gateway.sh(left)?, one);
+    Ok(())
 }
 
 /// Rolled out from the desk. From then on the only way to homelab is the tunnel of vps1.
@@ -90,5 +146,55 @@ fn keys_rotate_through_the_only_tunnel_in_either_order() -> Result<()> {
     let said = home.says_outside(&["roll", "--yes"])?;
     said.ended(0).names(&["Rolled out"]);
     is_settled(&home)?;
+    serves_wiki(&home)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn home_gets_keys_that_were_renewed_while_it_was_offline() -> Result<()> {
+    let home = behind_one_tunnel()?;
+    home.set_line(false)?;
+    renew(&home, &["openvpn.homelab", "openvpn_crypt"])?;
+    home.says_outside(&["roll", "--yes"])?
+        .names(&["Rolled out", "homelab"]);
+    home.lab.node("vps1").restart()?;
+    home.set_line(true)?;
+    serves_wiki(&home)?;
+    let said = home.says_outside(&["roll", "--yes"])?;
+    said.ended(0).names(&["Rolled out"]);
+    is_settled(&home)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn changes_that_break_the_tunnel_are_refused_or_rolled_back() -> Result<()> {
+    let home = behind_one_tunnel()?;
+    let attempt = |message: &str| {
+        home.cluster.commit(message)?;
+        let said = home.says_outside(&["roll", "--yes"])?;
+        home.cluster.git(&["revert", "--no-edit", "HEAD"])?;
+        is_settled(&home)?;
+        let again = home.says_outside(&["roll", "--yes"])?;
+        again.ended(0).hides("Rolled out");
+        anyhow::Ok(said)
+    };
+
+    for (option, complaint) in [("pnig 5", "pnig"), ("data-ciphers ROT13", "ROT13")] {
+        let vars = format!("{{ openvpn: {{ options: [{option}] }} }}");
+        home.set_vars("vps1", &vars)?;
+        let said = attempt("Mistype an option")?;
+        said.ended(1).names(&[complaint]).hides("Rolled back");
+    }
+
+    // homelab is confirmed before the port is first tried, and must be reached again to roll back.
+    home.on_router("iptables -I FORWARD -p udp --dport 53000 -j DROP")?;
+    home.configure("openvpn", "{ vars: { port: 53000 } }")?;
+    let said = attempt("Move to a port that the provider blocks")?;
+    said.names(&["Rolled back"]);
+
+    home.cluster
+        .replace("nodes/vps1.yaml", "vpn-server, ", "")?;
+    let said = attempt("Remove the tunnel that the worker needs")?;
+    said.names(&["Rolled back"]);
     serves_wiki(&home)
 }
