@@ -63,6 +63,8 @@ offers:
       name: openvpn
       ports: "{{ vars.port }}/udp"
       unit: windlass-openvpn@home
+      # In a handover the interconnect itself sends about ten packets with the other key.
+      tries: 20
       failure: 'TLS Error: tls-crypt unwrapping failed from \[AF_INET6?\]<ADDR>:\d+'
       success: '(?:\[\S+\] )?Peer Connection Initiated with \[AF_INET6?\]<ADDR>:\d+'
   # What the other end must know of this node's variables.
@@ -72,14 +74,18 @@ offers:
       addresses: '{% include "dialled.tera" %}'
 
 packages: [openvpn, openssl, iproute2, iputils-ping]
-units: [windlass-openvpn]
+units:
+  - windlass-openvpn
+  - each: other in members
+    when: &is_peer "('interconnect' in node.roles) != ('interconnect' in other.roles)"
+    name: windlass-openvpn@{{ "home" if "interconnect" in other.roles else other.name }}
 
 files:
   - { path: /etc/windlass/openvpn/own.pem, content: "{{ secrets.openvpn }}\n", secret: true }
   - { path: /etc/windlass/openvpn/crypt, content: "{{ secrets.openvpn_crypt }}\n", secret: true }
   - { path: /etc/windlass/openvpn/links, template: links.tera }
   - each: other in members
-    when: &is_peer "('interconnect' in node.roles) != ('interconnect' in other.roles)"
+    when: *is_peer
     path: /etc/windlass/openvpn/{{ "home" if "interconnect" in other.roles else other.name }}.conf
     template: tunnel.conf.tera
   - each: other in members

@@ -80,6 +80,8 @@ fn tunnels_return_after_an_outage_a_new_address_and_a_crash() -> Result<()> {
     for node in [vps1, gateway] {
         node.sh("systemctl kill --signal KILL 'windlass-openvpn@*'")?;
         is_settled(&home)?;
+        node.sh("cd /sys/class/net; for dev in ovpn*; do ip link delete $dev; done")?;
+        is_settled(&home)?;
         node.kill()?;
         node.start()?;
         serves_wiki(&home)?;
@@ -159,7 +161,7 @@ fn home_gets_keys_that_were_renewed_while_it_was_offline() -> Result<()> {
         .names(&["Rolled out", "homelab"]);
     home.lab.node("vps1").restart()?;
     home.set_line(true)?;
-    serves_wiki(&home)?;
+    home.wait_for_tunnels()?;
     let said = home.says_outside(&["roll", "--yes"])?;
     said.ended(0).names(&["Rolled out"]);
     is_settled(&home)
