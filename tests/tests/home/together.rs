@@ -211,7 +211,10 @@ fn everything_works(home: &Home) -> Result<()> {
     }
     let vps1 = home.lab.node("vps1");
     vps1.sh("ping -c 1 -W 1 10.83.0.2 && ping -c 1 -W 1 10.83.0.3")?;
-    let primary = format!("dig +time=2 +tries=1 @{} example.org SOA", address("homelab"));
+    let primary = format!(
+        "dig +time=2 +tries=1 @{} example.org SOA",
+        address("homelab")
+    );
     vps1.sh(&primary).map(drop)
 }
 
@@ -221,7 +224,8 @@ fn eventually(after: &str, mut check: impl FnMut() -> Result<()>) -> Result<()> 
         last = check();
         last.is_ok()
     });
-    last.and(waited).with_context(|| format!("after: {after}"))?;
+    last.and(waited)
+        .with_context(|| format!("after: {after}"))?;
     eprintln!("{after}: {} s", start.elapsed().as_secs());
     Ok(())
 }
@@ -247,7 +251,9 @@ fn git_works_through_each_vps(home: &Home) -> Result<()> {
             url(name)
         ))?;
         let ip = home.lab.node(name).ip();
-        let seen = git(&format!("$GIT_SSH_COMMAND -p 2222 root@{ip} 'echo $SSH_CLIENT'"))?;
+        let seen = git(&format!(
+            "$GIT_SSH_COMMAND -p 2222 root@{ip} 'echo $SSH_CLIENT'"
+        ))?;
         ensure!(seen.starts_with(STRANGER), "homelab sees {seen}");
     }
     let clone = format!("git clone --quiet {} {dir}-2", url("vps1"));
