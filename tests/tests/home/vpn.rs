@@ -59,7 +59,7 @@ fn tunnels_return_after_an_outage_a_new_address_and_a_crash() -> Result<()> {
     // Each pair uses its own network, and the VPSs do not meet at home.
     let proxy = vps1.sh("cat /etc/haproxy/haproxy.cfg")?;
     assert!(proxy.contains("10.83.0.2:8081") && proxy.contains("192.168.50.20:8090"));
-    home.at_desk(&ping("vps2"))?;
+    home.at_desk(&format!("curl -sS -m 5 http://{}/", address("vps2")))?;
     assert!(vps1.sh(&ping("vps2")).is_err());
 
     let log = || {
@@ -72,6 +72,12 @@ fn tunnels_return_after_an_outage_a_new_address_and_a_crash() -> Result<()> {
     assert!(vps1.sh(&ping("homelab")).is_err());
     home.set_line(true)?;
     serves_wiki(&home)?;
+
+    let unfiltered = "the firewall keeps the VPSs out of the LAN";
+    home.says(&["status"])?.hides(unfiltered);
+    gateway.sh("iptables -t mangle -D WINDLASS-THROUGH -j DROP")?;
+    home.says(&["status"])?.names(&[unfiltered]);
+    gateway.sh("systemctl reload windlass-firewall")?;
 
     home.renumber_line("198.51.100.20")?;
     home.until("vps1 sees the address", || log().contains("198.51.100.20"))?;
@@ -86,7 +92,10 @@ fn tunnels_return_after_an_outage_a_new_address_and_a_crash() -> Result<()> {
         node.start()?;
         serves_wiki(&home)?;
     }
+    takes_out_vps2(&home)
+}
 
+fn takes_out_vps2(home: &Home) -> Result<()> {
     home.cluster.replace(
         "nodes/vps2.yaml",
         "vpn-server, edge, web, dns-secondary",
@@ -98,7 +107,7 @@ fn tunnels_return_after_an_outage_a_new_address_and_a_crash() -> Result<()> {
     let left = "ls -d /sys/class/net/ovpn* /var/lib/windlass-openvpn/* 2>/dev/null; pgrep -c openvpn; true";
     assert_eq!(home.lab.node("vps2").sh(left)?, "0");
     let one = "/sys/class/net/ovpn-vps1\n/var/lib/windlass-openvpn/vps1\n1";
-    assert_eq!(gateway.sh(left)?, one);
+    assert_eq!(home.interconnect().sh(left)?, one);
     Ok(())
 }
 
