@@ -1,0 +1,8 @@
+//! Forwards on real machines, as a client on the internet sees them.
+
+mod forwards {
+    mod fixture;
+    mod gre;
+    mod nat;
+    mod xinetd;
+}
