@@ -1,7 +1,7 @@
 #!/bin/sh
 # Run on a lab node: from then on `ip link add NAME type gre local A remote B` works without the kernel's GRE, which the
 # host may lack. socat relays between a TUN device and IP protocol 47; the four bytes that TUN puts before a packet are
-# a valid GRE header. The suite real-kernel-gre tests the kernel's own.
+# a valid GRE header. The suite real-kernel tests the kernel's own.
 set -eu
 cat >/usr/local/sbin/ip <<'IP'
 #!/bin/sh
