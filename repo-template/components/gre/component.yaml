@@ -24,7 +24,7 @@ offers:
   ports:
     - each: route in routes
       when: &is_carried route.listen and route.here
-      port: '{% include "refusals.tera" %}{{ route.listen }}/{{ route.protocol }}'
+      port: "{{ route.listen }}/{{ route.protocol }}"
       for: everyone
   rules:
     # Both ends of a tunnel.
@@ -80,6 +80,12 @@ offers:
       rule: >-
         -m conntrack --ctproto {{ route.protocol }} --ctorigdstport {{ route.listen }} --ctdir ORIGINAL
         -m addrtype --dst-type LOCAL -j MARK --set-mark {% include "mark.tera" %}
+    # The target as its own client: it would drop a packet that arrives with one of its addresses as the source.
+    - each: [*carried, *peers, 'own in [a for network, a in peer.listen if not ":" in a]']
+      when: peer.name == route.servers[0].node and peer.name != node.name
+      table: nat
+      chain: POSTROUTING
+      rule: '-s {{ own }} -o {% include "device.tera" %} -m conntrack --ctstate DNAT -j SNAT --to-source {% include "near.tera" %}'
     - each: [*carried, &ways 'way in ["-o", "-i"]']
       table: filter
       chain: FORWARD
@@ -97,12 +103,13 @@ files:
     when: *is_peer
     path: /etc/windlass/gre/tunnels/{{ peer.name }}
     content: |
-      {% include "device.tera" %} {{ node.listen[peer.network] }} {{ peer.address }} {% include "mark.tera" %} {{ vars.mtu }}
+      {% include "device.tera" %} {% include "near.tera" %} {{ peer.address }} {% include "mark.tera" %} {{ vars.mtu }}
   # When one of these changes, the UDP flows of its ports begin anew.
   - each: route in routes
     when: *is_carried
     path: /etc/windlass/gre/ports/{{ route.protocol }}-{{ route.listen | str | replace(from=":", to="-") }}
     content: |
+      {% include "refusals.tera" -%}
       to {{ route.servers[0].address }} port {{ route.servers[0].port or route.listen }} from {{ route.allow | default(value=["everyone"]) | join(sep=" ") }}
   - { path: /usr/local/sbin/windlass-gre, source: windlass-gre, mode: "0755" }
   - { path: /etc/systemd/system/windlass-gre.service, source: windlass-gre.service }
@@ -140,14 +147,14 @@ gates:
   - each: *peers
     when: *is_peer
     label: "{{ peer.name }} answers a full-size packet through GRE"
-    command: ping -q -c 1 -W 2 -M do -s {{ vars.mtu - 28 }} -I {% include "device.tera" %} -I {{ node.listen[peer.network] }} {{ peer.address }}
+    command: ping -q -c 1 -W 2 -M do -s {{ vars.mtu - 28 }} -I {% include "device.tera" %} -I {% include "near.tera" %} {{ peer.address }}
   - each: [&probed 'route in [r for r in routes if r.listen and r.here and not ":" in (r.listen | str) and r.vars?.gre?.probe != false]', *peers]
     when: *is_target
     label: "{{ peer.name }} serves port {{ route.servers[0].port or route.listen }}/{{ route.protocol }}"
     command: >-
       {% if route.protocol == "tcp" %}socat -u /dev/null TCP4{% else %}echo | socat -t 1 - UDP4{% endif -%}
       :{% include "address.tera" %}:{{ route.servers[0].port or route.listen }},connect-timeout=3
-      {%- if peer.name != node.name %},so-bindtodevice={% include "device.tera" %},bind={{ node.listen[peer.network] }}{% endif %}
+      {%- if peer.name != node.name %},so-bindtodevice={% include "device.tera" %},bind={% include "near.tera" %}{% endif %}
   # As a client. Not to an sshd, which would block the worker's address for so many connections without a login.
   - each: [*probed, *peers]
     when: >-

@@ -84,14 +84,16 @@ fn the_target_sees_the_client_through_every_edge_whatever_happens_to_the_routing
     trial.roll()?;
     the_client_is_seen(&trial, "vps1")?;
     the_client_is_seen(&trial, "vps2")?;
+    let vps1 = trial.node("vps1").ip();
+    let to_itself = format!("echo | socat -t 5 - TCP4:{vps1}:700,connect-timeout=5");
+    assert_eq!(trial.node("homelab").sh(&to_itself)?, format!("7001 {vps1}"));
     let again = trial.cluster.says(&["roll", "--yes"])?;
     again.ended(0).hides("Rolled out");
 
     // Without ICMP, only the clamped MSS keeps segments small enough.
     let bulk = format!(
         "iptables -A INPUT -p icmp -j DROP
-         head -c 300000 /dev/zero | timeout 30 socat -t 20 - TCP4:{}:703,bind={CLIENT} | wc -c",
-        trial.node("vps1").ip()
+         head -c 300000 /dev/zero | timeout 30 socat -t 20 - TCP4:{vps1}:703,bind={CLIENT} | wc -c"
     );
     assert_eq!(trial.outside(&bulk)?.out.trim(), "300000");
 
