@@ -132,7 +132,9 @@ fn services_and_containers_see_the_client_through_both_edges(trial: &GreTrial) -
     let kind = "ip -brief link show type gre | grep -o '^wgre-vps.' | sort";
     assert_eq!(trial.machine.sh(kind)?, "wgre-vps1\nwgre-vps2");
     // The gate's command, which a roll leaves out for nodes that it skips.
-    trial.machine.sh("ping -q -c 1 -w 20 -M do -s 1348 -I wgre-vps1 -I 192.168.50.20 10.84.1.1")?;
+    trial
+        .machine
+        .sh("ping -q -c 1 -w 20 -M do -s 1348 -I wgre-vps1 -I 192.168.50.20 10.84.1.1")?;
     for edge in [1, 2] {
         for (kind, port) in [("TCP4", 701), ("UDP4", 701), ("TCP4", 702)] {
             let to = format!("{kind}:198.18.{edge}.2:{port},bind={CLIENT},connect-timeout=20");

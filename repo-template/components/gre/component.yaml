@@ -115,8 +115,9 @@ files:
   - { path: /etc/systemd/system/windlass-gre.service, source: windlass-gre.service }
 
 checks:
+  # Twice: the second run meets what the first has made.
   - label: set the tunnels up in a network of their own
-    run: windlass-gre apply
+    run: windlass-gre apply && windlass-gre apply
     on: node
     finding: '(?<message>cannot make the tunnel .+)'
 

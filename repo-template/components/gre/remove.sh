@@ -8,5 +8,5 @@ iptables -w -t nat -S | sed -n '/--comment windlass-gre /s/^-A //p' | while read
     echo "$rule" | sed -n 's/.*-p udp .*--dport \([0-9:]*\).*/\1/p'
 done
 ip -o link show | sed -n 's/^[0-9]*: \(wgre-[^:@]*\).*/\1/p' | xargs -r -n 1 ip link delete
-ip -4 rule show priority 4700 | sed -n 's/.* fwmark .* lookup \([0-9]*\) proto kernel.*/\1/p' |
+ip -4 -details rule show priority 4700 | sed -n 's/.* fwmark .* lookup \([0-9]*\) proto kernel.*/\1/p' |
     xargs -r -n 1 ip -4 rule delete priority 4700 table

@@ -37,7 +37,10 @@ fn routing_survives_networkd_and_the_firewall(trial: &Trial) -> Result<()> {
             ip rule add priority 100 from 192.0.2.1 table 100
             systemctl restart systemd-networkd
             systemctl reload windlass-firewall")?;
-        let is_gone = || node.sh("ip rule show priority 100").is_ok_and(|it| it.is_empty());
+        let is_gone = || {
+            node.sh("ip rule show priority 100")
+                .is_ok_and(|it| it.is_empty())
+        };
         wait_until(SOON, is_gone).context("networkd deletes an ordinary rule")?;
     }
     the_client_is_seen(trial, "vps1")?;
@@ -68,8 +71,12 @@ fn damage_is_repaired(trial: &Trial) -> Result<()> {
 fn a_tunnel_leads_only_to_the_forwards_ports(trial: &Trial) -> Result<()> {
     let (vps1, home) = (trial.node("vps1"), trial.node("homelab").ip());
     let connects = |port: u16| {
-        let to = format!("TCP4:{home}:{port},so-bindtodevice=wgre-homelab,bind={}", vps1.ip());
-        vps1.sh(&format!("socat -u /dev/null {to},connect-timeout=2")).is_ok()
+        let to = format!(
+            "TCP4:{home}:{port},so-bindtodevice=wgre-homelab,bind={}",
+            vps1.ip()
+        );
+        vps1.sh(&format!("socat -u /dev/null {to},connect-timeout=2"))
+            .is_ok()
     };
     assert!(connects(7001));
     assert!(!connects(22), "sshd is open to everyone, but not in here");
@@ -86,7 +93,10 @@ fn the_target_sees_the_client_through_every_edge_whatever_happens_to_the_routing
     the_client_is_seen(&trial, "vps2")?;
     let vps1 = trial.node("vps1").ip();
     let to_itself = format!("echo | socat -t 5 - TCP4:{vps1}:700,connect-timeout=5");
-    assert_eq!(trial.node("homelab").sh(&to_itself)?, format!("7001 {vps1}"));
+    assert_eq!(
+        trial.node("homelab").sh(&to_itself)?,
+        format!("7001 {vps1}")
+    );
     let again = trial.cluster.says(&["roll", "--yes"])?;
     again.ended(0).hides("Rolled out");
 
@@ -135,7 +145,8 @@ fn bad_changes_are_stopped_and_a_forward_moves_between_carriers() -> Result<()> 
     trial.expect("vps1", "700", &proxied)?;
     trial.expect("vps1", "700/udp", &proxied)?;
     for node in trial.lab.nodes() {
-        let left = "{ ip link; ip rule; iptables-save; } | grep -E 'wgre|fwmark|windlass-gre' || true";
+        let left =
+            "{ ip link; ip rule; iptables-save; } | grep -E 'wgre|fwmark|windlass-gre' || true";
         assert_eq!(node.sh(left)?, "", "{}", node.name());
     }
     Ok(())

@@ -66,7 +66,8 @@ fn udp_over_ipv6_is_refused_until_the_owner_turns_forwarding_on() -> Result<()> 
     let refused = trial.try_roll()?.ended(1).hides("Rolled back");
     refused.names(&["needs `net.ipv6.conf.all.forwarding: 1`"]);
 
-    let sysctl = "components: { base: { vars: { sysctl+: { net.ipv6.conf.all.forwarding: 1 } } } }\n";
+    let sysctl =
+        "components: { base: { vars: { sysctl+: { net.ipv6.conf.all.forwarding: 1 } } } }\n";
     trial.cluster.append("cluster.yaml", sysctl)?;
     trial.roll()?;
     let said = trial.outside(
