@@ -27,7 +27,7 @@ offers:
       port: "{{ route.listen }}/{{ route.protocol }}"
       for: everyone
   rules:
-    # Both ends of a tunnel.
+    # Both ends of a tunnel. An ACCEPT ends the chain, so marks come before it.
     - each: &peers peer in nodes
       when: &is_peer >-
         peer.name != node.name and [r for r in routes if r.listen and ((r.here and r.servers[0].node == peer.name) or
@@ -35,22 +35,22 @@ offers:
       rule: '-s {{ peer.address }} -p 47 -m comment --comment windlass-gre -j ACCEPT'
     - each: *peers
       when: *is_peer
-      rule: '-i {% include "device.tera" %} -p icmp --icmp-type echo-request -m addrtype --dst-type LOCAL -j ACCEPT'
-    - each: *peers
-      when: *is_peer
       table: mangle
       chain: PREROUTING
       rule: '-i {% include "device.tera" %} -p icmp --icmp-type echo-request -j CONNMARK --set-mark {% include "mark.tera" %}'
+    - each: *peers
+      when: *is_peer
+      rule: '-i {% include "device.tera" %} -p icmp --icmp-type echo-request -m addrtype --dst-type LOCAL -j ACCEPT'
 
     # A target. Every packet renews the mark, so a UDP client that moves to another listening node is answered there.
     - each: &arriving
         - "route in [r for r in routes if r.listen and r.servers[0].node == node.name]"
         - "peer in [p for p in nodes if p.name != node.name and p.name in route.on_nodes and route.carriers[p.name] == component.name]"
-      rule: '{% include "arriving.tera" %} -j ACCEPT'
-    - each: *arriving
       table: mangle
       chain: PREROUTING
       rule: '{% include "arriving.tera" %} -j CONNMARK --set-mark {% include "mark.tera" %}'
+    - each: *arriving
+      rule: '{% include "arriving.tera" %} -j ACCEPT'
     # Inside a tunnel, the other end can forge any source.
     - rule: -i wgre-+ -m conntrack --ctstate NEW -j DROP
     # The answers of containers pass PREROUTING, those of the node's own services OUTPUT.
