@@ -13,20 +13,30 @@ pub const CLIENT: &str = "203.0.113.7";
 pub const OTHER_CLIENT: &str = "203.0.113.8";
 
 /// Ports 7001 and 7002 answer with their number and the client's address, and 7003 echoes.
-const SERVICES: &str = r#"
-cat >/root/who <<'WHO'
-read -r _
-echo "$1 $SOCAT_PEERADDR"
-WHO
-cat >/root/services <<'SERVICES'
-for port in 7001 7002; do
-    socat TCP4-LISTEN:$port,fork,reuseaddr "EXEC:sh /root/who $port" &
-    socat UDP4-RECVFROM:$port,fork "EXEC:sh /root/who $port" &
-done
-socat -t 20 TCP4-LISTEN:7003,fork,reuseaddr EXEC:cat
-SERVICES
-printf '[Service]\nExecStart=/bin/sh /root/services\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/services.service
-systemctl --quiet enable --now services"#;
+const SERVICES: &str = r#"name: services
+on: { nodes: [homelab] }
+after: [firewall]
+files:
+  - path: /etc/services.d/who
+    content: |
+      read -r _
+      echo "$1 $SOCAT_PEERADDR"
+  - path: /etc/services.d/start
+    content: |
+      for port in 7001 7002; do
+          socat -t 5 TCP4-LISTEN:$port,fork,reuseaddr "EXEC:sh /etc/services.d/who $port" &
+          socat -t 2 UDP4-RECVFROM:$port,fork "EXEC:sh /etc/services.d/who $port" &
+      done
+      socat -t 20 TCP4-LISTEN:7003,fork,reuseaddr EXEC:cat
+  - path: /etc/systemd/system/services.service
+    content: |
+      [Service]
+      ExecStart=/bin/sh /etc/services.d/start
+      [Install]
+      WantedBy=multi-user.target
+apply:
+  - restart: services
+"#;
 
 pub struct Trial {
     pub cluster: Cluster,
@@ -46,7 +56,7 @@ impl Trial {
         }
         let add = [&["component", "add"], components].concat();
         cluster.says(&add)?.ended(0);
-        lab.node("homelab").sh(SERVICES)?;
+        cluster.write("components/services/component.yaml", SERVICES)?;
         let trial = Self { cluster, lab };
         trial.set_roles("homelab", "")?;
         for edge in edges {
