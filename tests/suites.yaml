@@ -306,7 +306,32 @@ suites:
     on_demand: true
     tests:
       - windlass-tests::real_kernel
-    inputs: [tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel.rs, worker/node/]
+      - windlass-tests::real_kernel_gre
+    inputs: [repo-template/components/gre/, tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel, worker/node/]
+
+  - name: forwards
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::forwards forwards::nat::"
+      - "windlass-tests::forwards forwards::xinetd::"
+    inputs:
+      - repo-template/components/nat/
+      - repo-template/components/xinetd/
+      - repo-template/components/firewall/
+      - tests/tests/forwards
+
+  - name: forwards-gre
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::forwards forwards::gre::"
+    inputs:
+      - repo-template/components/gre/
+      - repo-template/components/firewall/
+      - tests/lab/gre-stand-in.sh
+      - tests/tests/forwards/fixture.rs
+      - tests/tests/forwards/gre.rs
 
   - name: recorder
     image: core
@@ -731,3 +756,32 @@ suites:
       - tests/tests/home.rs
       - tests/tests/home/fixture.rs
       - tests/tests/home/vpn.rs
+
+  - name: openvpn-changes
+    image: stack
+    tests:
+      - windlass-tests::home home::vpn::changes_
+      - windlass-tests::home home::vpn::home_gets_
+    inputs:
+      - repo-template/components/openvpn/
+      - tests/tests/home/fixture.rs
+      - tests/tests/home/vpn.rs
+
+  - name: home-lab
+    image: stack
+    tests:
+      - "windlass-tests::home home::together::"
+    inputs:
+      - repo-template/components/bind-
+      - repo-template/components/dnssec/
+      - repo-template/components/fail2ban/
+      - repo-template/components/firewall/
+      - repo-template/components/gre/
+      - repo-template/components/haproxy/
+      - repo-template/components/home-dns/
+      - repo-template/components/nat/
+      - repo-template/components/openvpn/
+      - repo-template/components/xinetd/
+      - tests/lab/gre-stand-in.sh
+      - tests/tests/home/fixture.rs
+      - tests/tests/home/together.rs
