@@ -1,5 +1,8 @@
 //! Forwards by GRE on Debian's own kernel. The virtual machine is the target, and is rolled to. The two
 //! edge nodes are network namespaces in it, which load the files that are rendered for them.
+//!
+//! The nodes' addresses exist only inside that machine, so the worker must not probe them: the
+//! firewall's gates are removed, and `allow` turns off those of the forwards.
 
 use std::fs;
 use std::process::Command;
@@ -48,6 +51,7 @@ impl GreTrial {
              mkdir -p cluster/components cluster/nodes cluster/forwards
              for name in {}; do mv starter/components/$name cluster/components; done
              rm -rf cluster/components/*/tests
+             sed -i '/^gates:/,/^remove:/{{/^remove:/!d}}' cluster/components/firewall/component.yaml
              git init --quiet --initial-branch=main cluster",
             COMPONENTS.join(" ")
         ))?;
@@ -61,7 +65,8 @@ impl GreTrial {
         }
         for (name, listen, port) in FORWARDS {
             let text = format!(
-                "listen: {listen}\non: {{ role: edge }}\nto: {{ node: homelab, port: {port} }}\nby: gre\n"
+                "listen: {listen}\non: {{ role: edge }}\nto: {{ node: homelab, port: {port} }}\n\
+                 by: gre\nallow: [{CLIENT}, {GUESSER}]\n"
             );
             trial.write(&format!("forwards/{name}.yaml"), &text)?;
         }
