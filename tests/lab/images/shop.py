@@ -38,6 +38,8 @@ class Shop(BaseHTTPRequestHandler):
             status, body = 500, repr(error)
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
+        if status != 200:
+            self.send_header("X-Error", body)
         self.end_headers()
         self.wfile.write(body.encode())
 
@@ -62,8 +64,13 @@ class Shop(BaseHTTPRequestHandler):
 
 signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
 if sys.argv[1:] == ["migrate"]:
-    is_broken = VERSION == "bad-migration"
-    sql("ALTER TABLE absent ADD price INT" if is_broken else "CREATE TABLE IF NOT EXISTS visits (name VARCHAR(64) PRIMARY KEY)")
+    if VERSION == "bad-migration":
+        sql("ALTER TABLE absent ADD price INT")
+    # Not IF NOT EXISTS: in Galera, any DDL on a table can fail a transaction that writes to it.
+    try:
+        sql("SELECT 1 FROM visits LIMIT 1")
+    except pymysql.ProgrammingError:
+        sql("CREATE TABLE visits (name VARCHAR(64) PRIMARY KEY)")
     sql("CREATE TABLE IF NOT EXISTS migrations (id SERIAL, version TEXT)")
     sql("INSERT INTO migrations (version) VALUES (%s)", VERSION)
 elif VERSION == "crash":

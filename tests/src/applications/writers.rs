@@ -27,7 +27,8 @@ impl Writers {
             let mut curl = platform.curl(edge, "shop");
             curl.args(["--rate", "3/s", "--data", "", "--output", "/dev/null"])
                 // curl buffers its standard output.
-                .args(["--write-out", "%{stderr}%{http_code} %{url} %{errormsg}\n"])
+                .arg("--write-out")
+                .arg("%{stderr}%{http_code} %{url} %{errormsg}%header{x-error}\n")
                 .arg(format!("https://shop.{DOMAIN}/{run}-{edge}-[1-1000000]"))
                 .stdin(Stdio::null())
                 .stdout(Stdio::null())
