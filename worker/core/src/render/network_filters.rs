@@ -21,7 +21,8 @@ pub(super) fn within(text: &str, kwargs: Kwargs, _: &State) -> TeraResult<bool> 
     let cidrs = kwargs.must_get::<Value>("cidrs")?;
     let inner = network(text);
     let mut is_within = false;
-    for cidr in cidrs.as_array().unwrap_or(std::slice::from_ref(&cidrs)) {
+    let single = std::slice::from_ref(&cidrs);
+    for cidr in cidrs.as_array().unwrap_or(single) {
         let outer = cidr.as_str().and_then(network);
         let outer = outer.ok_or_else(|| no_network(cidr))?;
         is_within |= inner.is_some_and(|inner| outer.contains(&inner));

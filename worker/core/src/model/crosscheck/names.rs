@@ -35,8 +35,8 @@ fn placements<'a>(view: &View<'a>) -> Vec<(&'a str, Placement)> {
     sites.chain(others).collect()
 }
 
-/// Every node that is named has a file, and is not retired.
-pub(super) fn nodes_exist(view: &View<'_>, findings: &mut Findings) {
+/// The nodes that placements, waves and forwards name, each with its place.
+fn named_nodes(view: &View<'_>) -> Vec<(String, Location)> {
     let model = view.model;
     let cluster = &model.cluster;
     let mut named: Vec<(&str, Location)> = Vec::new();
@@ -77,14 +77,22 @@ pub(super) fn nodes_exist(view: &View<'_>, findings: &mut Findings) {
                 .map(|node| (node.as_str(), forward.place(node))),
         );
     }
+    let owned = |(name, place): (&str, Location)| (name.to_owned(), place);
+    named.into_iter().map(owned).collect()
+}
+
+/// Every node that is named has a file, and is not retired.
+pub(super) fn nodes_exist(view: &View<'_>, findings: &mut Findings) {
+    let model = view.model;
+    let cluster = &model.cluster;
     let missing = |name: &str, place: Location| {
         let known = model.nodes.keys().map(|node| node.as_str());
         unknown(codes::UNKNOWN_NODE, "node", name, known).at(place)
     };
-    for (name, place) in named {
-        match model.nodes.get(name) {
-            None => findings.push(missing(name, place)),
-            Some(node) if node.is_retired() => findings.push(retired::named(name, place)),
+    for (name, place) in named_nodes(view) {
+        match model.nodes.get(name.as_str()) {
+            None => findings.push(missing(&name, place)),
+            Some(node) if node.is_retired() => findings.push(retired::named(&name, place)),
             Some(_) => {}
         }
     }

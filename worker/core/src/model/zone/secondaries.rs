@@ -70,7 +70,7 @@ impl TryFrom<Written> for Secondaries {
             return Err("`secondaries` has `roles` beside `role` or `nodes`: keep one of them");
         }
         // The nodes of `roles` are filled in once the nodes are read.
-        let nodes = written.nodes.or(written.roles.map(|_| Vec::new()));
+        let nodes = written.nodes.or_else(|| written.roles.map(|_| Vec::new()));
         let nodes = nodes.map(Placement::Nodes);
         Ok(Self {
             placement: written.role.map(Placement::Role).or(nodes),
