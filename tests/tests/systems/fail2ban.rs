@@ -130,6 +130,16 @@ fn strangers_are_banned_and_the_cluster_is_not() -> Result<()> {
     wait_for_ban(homelab, "sshd", FORWARDED)?;
     assert!(!connects(&lab, FORWARDED, vps1, 2222));
 
+    let worker = lab.host_ip();
+    vps1.sh(&format!("fail2ban-client set tinc banip {worker}"))?;
+    wait_for_ban(vps1, "tinc", &worker.to_string())?;
+    vps1.sh("windlass-bans check tinc")?;
+    assert_eq!(banned(vps1, "tinc")?, SCANNER, "the gate lifts such a ban");
+    assert!(
+        vps1.sh("sshd -T | grep '^persourcepenalties crash'")
+            .is_err()
+    );
+
     bans_survive(&lab, vps1)
 }
 

@@ -172,11 +172,19 @@ fn offered_rules_are_checked_restored_and_removed(cluster: &Cluster, node: &Node
 fn filtering_private_networks_ends_nothing_unannounced() -> Result<()> {
     let (lab, cluster) = boot()?;
     let (vps, homelab) = (lab.node("vps1"), lab.node("homelab"));
-    set(&cluster, "homelab", "{ firewall: { private: open } }")?;
+    for node in ["homelab", "gateway"] {
+        set(&cluster, node, "{ firewall: { private: open } }")?;
+    }
     roll(&cluster)?;
     homelab.sh(&format!("PORTS='6000 6001 6004'; {LISTEN}"))?;
     let reached = || open(vps, HOMELAB, "6000 6001 6004");
     wait_until(SOON, || reached().is_ok_and(|it| it == "6000 6001 6004"))?;
+
+    let ping = |to: &str| vps.sh(&format!("ping -c 1 -W 2 {to}")).is_ok();
+    assert!(
+        ping(HOMELAB) && !ping(NAS),
+        "the gateway still guards the LAN"
+    );
 
     let allow = format!("{{ firewall: {{ allow: [{{ port: 6004, from: {VPS} }}] }} }}");
     set(&cluster, "homelab", &allow)?;

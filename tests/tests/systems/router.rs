@@ -161,5 +161,9 @@ fn a_node_without_a_public_address_judges_the_interface_that_leads_out() -> Resu
     };
     assert_eq!(site("100.64.0.11")?, "www on homelab");
     assert!(site("100.64.0.99").is_err(), "the site's port is open");
+    // The node's own addresses are filtered on a trusted interface too.
+    homelab.sh(
+        "iptables -t mangle -S WINDLASS-PUBLIC | grep -e '-d 100.64.0.50/32 .*-g WINDLASS-PRIVATE'",
+    )?;
     Ok(())
 }
