@@ -28,7 +28,8 @@ fn the_client_is_seen(trial: &Trial, edge: &str) -> Result<()> {
     trial.expect(edge, "700/udp", SEEN)
 }
 
-/// With the service stopped, so that nothing is repaired.
+/// With the service stopped, so that nothing is repaired. Without udev, networkd configures the link
+/// before it has read the rules, so only `reconfigure` does what a restart does on a real machine.
 fn routing_survives_networkd_and_the_firewall(trial: &Trial) -> Result<()> {
     let nodes = ["vps1", "homelab"].map(|name| trial.node(name));
     for node in nodes {
@@ -36,6 +37,7 @@ fn routing_survives_networkd_and_the_firewall(trial: &Trial) -> Result<()> {
             systemctl stop windlass-gre
             ip rule add priority 100 from 192.0.2.1 table 100
             systemctl restart systemd-networkd
+            networkctl reconfigure host0
             systemctl reload windlass-firewall")?;
         let is_gone = || {
             node.sh("ip rule show priority 100")
