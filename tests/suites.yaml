@@ -731,3 +731,13 @@ suites:
       - tests/tests/home.rs
       - tests/tests/home/fixture.rs
       - tests/tests/home/vpn.rs
+
+  - name: openvpn-changes
+    image: stack
+    tests:
+      - windlass-tests::home home::vpn::changes_
+      - windlass-tests::home home::vpn::home_gets_
+    inputs:
+      - repo-template/components/openvpn/
+      - tests/tests/home/fixture.rs
+      - tests/tests/home/vpn.rs

@@ -11,7 +11,8 @@ vars:
   port: 1194
   mtu: 1400
   options: []
-  handover: 168h
+  handover: null
+  require_firewall: true
 
 var_types:
   network: { description: The IPv4 network with the VPSs' tunnel addresses and the home LAN., type: network_name }
@@ -33,9 +34,10 @@ var_types:
         - { pattern: '^\s*(<|(--)?(ca|cert|key|secret|tls-auth|tls-crypt|tls-crypt-v2)(\s|$))', hint: '`windlass secret make` makes the keys' }
         - { pattern: '^\s*(--)?(daemon|log|log-append|syslog)(\s|$)', hint: systemd runs OpenVPN and keeps its log }
   handover:
-    description: How long a tunnel may keep its previous keys and port while the other end lacks the new ones. Use 0 after a key was stolen.
+    description: How long a tunnel may keep its previous keys and port while the other end lacks the new ones. Unset, there is no limit; set it after a key was stolen.
     type: duration
     unit: s
+  require_firewall: { description: A gate requires that the component `firewall` filters what the VPSs send to the LAN., type: boolean }
 
 secrets:
   - { name: openvpn, make: x509, each: node }
@@ -55,6 +57,7 @@ offers:
       interface: '{% include "interface.tera" %}'
       from: "{{ other.addresses[vars.network] }} 240.0.0.0/4"
   rules:
+    - { table: mangle, chain: PREROUTING, rule: -i ovpn+ -s 240.0.0.0/4 ! -p icmp -j DROP }
     - { when: &at_home "'interconnect' in node.roles", table: filter, chain: FORWARD, rule: -i ovpn+ -o ovpn+ -j DROP }
     - { when: *at_home, table: filter, chain: FORWARD, rule: -i ovpn+ -j ACCEPT }
     - { when: *at_home, table: filter, chain: FORWARD, rule: -o ovpn+ -j ACCEPT }
@@ -63,6 +66,8 @@ offers:
       name: openvpn
       ports: "{{ vars.port }}/udp"
       unit: windlass-openvpn@home
+      # In a handover the interconnect itself sends about ten packets with the other key.
+      tries: 20
       failure: 'TLS Error: tls-crypt unwrapping failed from \[AF_INET6?\]<ADDR>:\d+'
       success: '(?:\[\S+\] )?Peer Connection Initiated with \[AF_INET6?\]<ADDR>:\d+'
   # What the other end must know of this node's variables.
@@ -72,14 +77,18 @@ offers:
       addresses: '{% include "dialled.tera" %}'
 
 packages: [openvpn, openssl, iproute2, iputils-ping]
-units: [windlass-openvpn]
+units:
+  - windlass-openvpn
+  - each: other in members
+    when: &is_peer "('interconnect' in node.roles) != ('interconnect' in other.roles)"
+    name: windlass-openvpn@{{ "home" if "interconnect" in other.roles else other.name }}
 
 files:
   - { path: /etc/windlass/openvpn/own.pem, content: "{{ secrets.openvpn }}\n", secret: true }
   - { path: /etc/windlass/openvpn/crypt, content: "{{ secrets.openvpn_crypt }}\n", secret: true }
   - { path: /etc/windlass/openvpn/links, template: links.tera }
   - each: other in members
-    when: &is_peer "('interconnect' in node.roles) != ('interconnect' in other.roles)"
+    when: *is_peer
     path: /etc/windlass/openvpn/{{ "home" if "interconnect" in other.roles else other.name }}.conf
     template: tunnel.conf.tera
   - each: other in members
@@ -116,10 +125,10 @@ takeover:
       {% endif -%}
 
 apply:
-  - reload: windlass-openvpn
   - when: /etc/systemd/system/windlass-openvpn@.service
-    label: restart the tunnels
+    label: restart the tunnels that run
     run: systemctl daemon-reload && systemctl try-restart 'windlass-openvpn@*'
+  - reload: windlass-openvpn
   - label: wait for tunnels that change their keys or port
     run: windlass-openvpn settle
 
@@ -136,12 +145,20 @@ gates:
     command: >-
       ping -q -c 1 -W 2 {{ other.addresses[vars.network] }} >/dev/null ||
       { echo "no answer: does the home router route {{ node.addresses[vars.network] | default(value='') }} to {{ gateway.name }}?"; exit 1; }
+  # The interconnect forwards whatever the firewall does not drop.
+  - &filtered
+    when: "vars.require_firewall and 'interconnect' in node.roles and members | length > 1"
+    label: the firewall keeps the VPSs out of the LAN
+    command: >-
+      { iptables -w -t mangle -C PREROUTING -j WINDLASS-PUBLIC && iptables -w -t mangle -C WINDLASS-THROUGH -j DROP; } 2>/dev/null ||
+      { echo 'the component firewall is missing, outdated or stopped here, or has private: open'; exit 1; }
 
 watch:
   - each: other in members
     when: "'vpn-server' in node.roles and 'interconnect' in other.roles"
     label: "the tunnel to {{ other.name }} is up"
     command: *status
+  - *filtered
 
 remove:
   - stop: windlass-openvpn

@@ -92,3 +92,53 @@ fn keys_rotate_through_the_only_tunnel_in_either_order() -> Result<()> {
     is_settled(&home)?;
     serves_wiki(&home)
 }
+
+#[test]
+#[ignore = "lab: needs root"]
+fn home_gets_keys_that_were_renewed_while_it_was_offline() -> Result<()> {
+    let home = behind_one_tunnel()?;
+    home.set_line(false)?;
+    renew(&home, &["openvpn.homelab", "openvpn_crypt"])?;
+    home.says_outside(&["roll", "--yes"])?
+        .names(&["Rolled out", "homelab"]);
+    home.lab.node("vps1").restart()?;
+    home.set_line(true)?;
+    home.wait_for_tunnels()?;
+    let said = home.says_outside(&["roll", "--yes"])?;
+    said.ended(0).names(&["Rolled out"]);
+    is_settled(&home)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn changes_that_break_the_tunnel_are_refused_or_rolled_back() -> Result<()> {
+    let home = behind_one_tunnel()?;
+    let attempt = |message: &str| {
+        home.cluster.commit(message)?;
+        let said = home.says_outside(&["roll", "--yes"])?;
+        home.cluster.git(&["revert", "--no-edit", "HEAD"])?;
+        is_settled(&home)?;
+        let again = home.says_outside(&["roll", "--yes"])?;
+        again.ended(0).hides("Rolled out");
+        anyhow::Ok(said)
+    };
+
+    for (option, complaint) in [("pnig 5", "pnig"), ("data-ciphers ROT13", "ROT13")] {
+        let vars = format!("{{ openvpn: {{ options: [{option}] }} }}");
+        home.set_vars("vps1", &vars)?;
+        let said = attempt("Mistype an option")?;
+        said.ended(1).names(&[complaint]).hides("Rolled back");
+    }
+
+    // homelab is confirmed before the port is first tried, and must be reached again to roll back.
+    home.on_router("iptables -I FORWARD -p udp --dport 53000 -j DROP")?;
+    home.configure("openvpn", "{ vars: { port: 53000 } }")?;
+    let said = attempt("Move to a port that the provider blocks")?;
+    said.names(&["Rolled back"]);
+
+    home.cluster
+        .replace("nodes/vps1.yaml", "vpn-server, ", "")?;
+    let said = attempt("Remove the tunnel that the worker needs")?;
+    said.names(&["Rolled back"]);
+    serves_wiki(&home)
+}
