@@ -87,6 +87,7 @@ fn tunnels_return_after_an_outage_a_new_address_and_a_crash() -> Result<()> {
         node.sh("systemctl kill --signal KILL 'windlass-openvpn@*'")?;
         is_settled(&home)?;
         node.sh("cd /sys/class/net; for dev in ovpn*; do ip link delete $dev; done")?;
+        node.sh("systemctl reload windlass-openvpn")?;
         is_settled(&home)?;
         node.kill()?;
         node.start()?;
