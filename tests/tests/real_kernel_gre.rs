@@ -66,7 +66,7 @@ impl GreTrial {
         for (name, listen, port) in FORWARDS {
             let text = format!(
                 "listen: {listen}\non: {{ role: edge }}\nto: {{ node: homelab, port: {port} }}\n\
-                 by: gre\nallow: [{CLIENT}, {GUESSER}]\n"
+                 by: gre\nallow: [{CLIENT}, {GUESSER}, home]\n"
             );
             trial.write(&format!("forwards/{name}.yaml"), &text)?;
         }
@@ -150,6 +150,24 @@ fn services_and_containers_see_the_client_through_both_edges(trial: &GreTrial) -
     Ok(())
 }
 
+fn a_private_address_never_arrives_through_a_tunnel(trial: &GreTrial) -> Result<()> {
+    let from_the_edge = |source: &str| {
+        trial.machine.sh(&format!(
+            "ip -n vps2 address add {source} dev lo
+             echo | ip netns exec vps2 socat -t 8 - \
+                 TCP4:192.168.50.20:7001,bind={source},so-bindtodevice=wgre-homelab,connect-timeout=5 || true"
+        ))
+    };
+    assert_eq!(from_the_edge("192.0.2.77")?, "192.0.2.77");
+    assert_eq!(from_the_edge("192.168.50.77")?, "");
+    // A client that really has such an address is served, in the edge's name.
+    trial.machine.sh("ip -n client address add 10.84.9.9 dev lo
+         ip -n net route add 10.84.9.9 via 203.0.113.7")?;
+    let seen = trial.at_client("echo | socat -t 8 - TCP4:198.18.1.2:701,bind=10.84.9.9")?;
+    assert_eq!(seen, "10.84.1.1");
+    Ok(())
+}
+
 fn large_transfers_need_the_clamp_where_icmp_is_lost(trial: &GreTrial) -> Result<()> {
     let echo = |seconds: u8| {
         trial.at_client(&format!(
@@ -199,6 +217,7 @@ fn through_the_kernels_gre_the_target_sees_and_bans_the_client() -> Result<()> {
     let trial = GreTrial::new()?;
     let cases = [
         services_and_containers_see_the_client_through_both_edges,
+        a_private_address_never_arrives_through_a_tunnel,
         large_transfers_need_the_clamp_where_icmp_is_lost,
         a_tunnel_that_is_deleted_returns,
         the_target_bans_the_client_and_not_the_edge,
