@@ -98,6 +98,7 @@ apply:
       systemctl restart fail2ban
     verify: until windlass-bans check sshd; do sleep 1; done
     timeout: 2m
+  - { label: switch sshd's own penalties off, run: sh penalties.sh off }
 
 gates: &jails
   - each: jail in offers.jails
@@ -109,3 +110,4 @@ watch: *jails
 remove:
   - stop: fail2ban
   - { label: lift the bans, run: sh remove.sh }
+  - { label: restore sshd's own penalties, run: sh penalties.sh restore }

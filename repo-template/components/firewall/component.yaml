@@ -7,6 +7,7 @@ vars:
   open: []
   allow: []
   deny: []
+  closed: [3306]
   private: filter
   trusted: [docker0, docker_gwbridge, br-+, veth+, podman+, cni+, virbr+, lxcbr+, lxdbr+, incusbr+]
   networks: []
@@ -58,6 +59,18 @@ var_types:
   deny:
     description: Sources whose new connections are dropped. Denying the worker fails the roll, and the node rolls back.
     list: network
+  closed:
+    description: TCP ports that must be unreachable, whatever opens them. Gates probe them, so list what would hurt most.
+    list:
+      example: { port: 22000, from: vps1 }
+      either:
+        - port
+        - keys:
+            port: { description: The ports., list: port, required: true }
+            from:
+              description: The nodes that probe them, or `worker`.
+              list: { type: text, pattern: '[a-z0-9][a-z0-9-]*', example: vps1 }
+              required: true
   private:
     description: "`filter`: meshes, VPNs and LANs reach only what is offered or allowed. `open`: they reach every port."
     choice: [filter, open]
@@ -189,8 +202,30 @@ apply:
     verify: iptables -t mangle -C PREROUTING -j WINDLASS-PUBLIC && iptables -t mangle -S WINDLASS-IN | grep -q '^-A'
 
 gates:
-  # What must not be reachable, whoever opens it: list here what would hurt most.
-  - closed: { tcp: 3306 }
+  - each: port in [entry for entry in vars.closed if entry is number]
+    closed: { tcp: "{{ port }}" }
+  - each: ["entry in [entry for entry in vars.closed if entry is map]", port in entry.port, prober in entry.from]
+    when: prober != node.name
+    closed: { tcp: "{{ port }}" }
+    from: "{{ prober }}"
+  # A port that is offered to some nodes is probed from the first of the others, unless something else may open it.
+  - each:
+      - >-
+        offer in [o for o in offers.ports if o.node == node.name and o.protocol == "tcp" and o.port is number
+        and o.for != "everyone" and o.on is defined and o.on != "local"]
+      - >-
+        prober in [n.name for n in nodes if n.name != node.name and not n.name in offer.for and not n.leaving
+        and n.network | default(value="") == offer.on][:1]
+    when: >-
+      vars.private == "filter" and not offer.port in [53, 80, 443, vars.ssh_port or 0, ...node.ssh.listen]
+      and [o for o in vars.open if not o is port] | length == 0
+      and [o for o in offers.ports if o.node == node.name and o.protocol == "tcp" and (o.for == "everyone" or prober in o.for)
+      and (o.port | str | split(pat=":") | first | int) <= offer.port and offer.port <= (o.port | str | split(pat=":") | last | int)] | length == 0
+      and [n for n in nodes if n.name == prober and [rule for rule in vars.allow if n.address is within(cidrs=rule.from)]] | length == 0
+      and [r for r in routes if r.port and r.here and r.port == offer.port or r.listen and (r.here or r.servers[0].node | default(value="") == node.name)
+      and (r.listen is string or offer.port in [r.listen, r.servers[0].port or 0])] | length == 0
+    closed: { tcp: "{{ offer.port }}", on: "{{ offer.on }}" }
+    from: "{{ prober }}"
 
 remove:
   # The installed script is already gone.
