@@ -178,7 +178,7 @@ fn large_transfers_need_the_clamp_where_icmp_is_lost(trial: &GreTrial) -> Result
     let unclamp = "ip netns exec vps1 iptables -t mangle -F WINDLASS-FORWARD";
     trial.machine.sh(unclamp)?;
     assert_eq!(echo(5)?, "0");
-    Ok(())
+    trial.start_edges()
 }
 
 fn a_tunnel_that_is_deleted_returns(trial: &GreTrial) -> Result<()> {
