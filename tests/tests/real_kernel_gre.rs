@@ -192,7 +192,7 @@ fn a_tunnel_that_is_deleted_returns(trial: &GreTrial) -> Result<()> {
 fn the_target_bans_the_client_and_not_the_edge(trial: &GreTrial) -> Result<()> {
     assert!(trial.has_ssh_banner(GUESSER, 1)?);
     trial.machine.wait_for(&format!(
-        "ip netns exec client ssh -n -b {GUESSER} -p 2222 -oBatchMode=yes -oStrictHostKeyChecking=no \
+        "timeout 30 ip netns exec client ssh -n -b {GUESSER} -p 2222 -oBatchMode=yes -oStrictHostKeyChecking=no \
          -oConnectTimeout=10 nosuchuser@198.18.1.2 2>&1 | grep 'timed out'"
     ))?;
     let banned = trial.machine.sh("fail2ban-client get sshd banip")?;
