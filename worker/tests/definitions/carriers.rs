@@ -9,7 +9,9 @@ const ROUTES: &str = "{% for r in routes %}{% if r.protocol != 'http' %}\
 /// Each of `others` is a name and its keys. It writes what it sees to `/etc/NAME`.
 fn forward(keys: &str, others: &[(&str, &str)]) -> Repository {
     let forward = format!("{keys}\non: {{ role: edge }}\nto: {{ address: 10.9.0.1 }}\n");
-    let repository = Repository::starter().with(&[("forwards/game.yaml", &forward)]);
+    let repository = Repository::starter()
+        .without_component("nat")
+        .with(&[("forwards/game.yaml", &forward)]);
     others.iter().fold(repository, |repository, (name, keys)| {
         let text = format!(
             "name: {name}\n{keys}\nfiles: [{{ path: /etc/{name}, content: \"{ROUTES}\" }}]\n"

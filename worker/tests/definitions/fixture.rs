@@ -49,6 +49,13 @@ impl Repository {
         self
     }
 
+    pub(crate) fn without_component(mut self, name: &str) -> Self {
+        let folder = format!("components/{name}/");
+        let entries = &mut self.snapshot.entries;
+        entries.retain(|path, _| !path.starts_with(&folder));
+        self
+    }
+
     pub(crate) fn text(&self, path: &str) -> String {
         String::from_utf8(self.snapshot.file(path).unwrap().to_vec()).unwrap()
     }

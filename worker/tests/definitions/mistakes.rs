@@ -129,7 +129,11 @@ fn mistakes_in_forwards_are_named_with_what_to_write() {
             "listen: 25\non: {{ role: edge }}\nto: {{ {to} }}\n"
         ));
     }
-    insta::assert_snapshot!(table(&Repository::starter(), "forwards/x.yaml", &texts));
+    insta::assert_snapshot!(table(
+        &Repository::starter().without_component("nat"),
+        "forwards/x.yaml",
+        &texts
+    ));
 }
 
 #[test]
