@@ -306,7 +306,19 @@ suites:
     on_demand: true
     tests:
       - windlass-tests::real_kernel
-    inputs: [tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel.rs, worker/node/]
+    inputs: [repo-template/components/gre/, tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel, worker/node/]
+
+  - name: forwards
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::forwards forwards::nat::"
+      - "windlass-tests::forwards forwards::xinetd::"
+    inputs:
+      - repo-template/components/nat/
+      - repo-template/components/xinetd/
+      - repo-template/components/firewall/
+      - tests/tests/forwards
 
   - name: recorder
     image: core

@@ -63,6 +63,7 @@ var_types:
   frontend: { description: 'In a site: lines of both frontends.', type: lines }
   server: { description: 'In a site or forward: options of each of its servers.', type: lines }
   crt_list: { description: 'In a site: options for its hosts in the crt-list.', type: lines }
+  probe: { description: 'In a forward: `true` adds a gate that connects to its target.', type: boolean }
 
 carries: [http, tcp]
 secrets: [sites.auth]
@@ -101,6 +102,7 @@ definition_vars:
   forwards:
     backend: *lines
     server: *options
+    probe: {}
 
 offers:
   ports:
@@ -229,6 +231,14 @@ gates:
   - tcp: { port: 80 }
   # The statistics are for the machine itself.
   - closed: { tcp: 8404 }
+  # HAProxy accepts a forward's client before it connects to the target. The clause over `nodes` waits for the target's turn.
+  - each: ['route in [r for r in routes if r.vars?.haproxy?.probe and r.here and not ":" in (r.listen | str)]', other in nodes]
+    when: other.name == (route.servers[0].node or node.name)
+    label: "{{ route.servers[0].node or route.servers[0].address }} serves port {{ route.servers[0].port or route.listen }}/tcp"
+    command: >-
+      socat -u /dev/null
+      TCP:{% if ":" in route.servers[0].address %}[{{ route.servers[0].address }}]{% else %}{{ route.servers[0].address }}{% endif -%}
+      :{{ route.servers[0].port or route.listen }},connect-timeout=3
 
 remove:
   - stop: haproxy
