@@ -320,6 +320,18 @@ suites:
       - repo-template/components/firewall/
       - tests/tests/forwards
 
+  - name: forwards-gre
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::forwards forwards::gre::"
+    inputs:
+      - repo-template/components/gre/
+      - repo-template/components/firewall/
+      - tests/lab/gre-stand-in.sh
+      - tests/tests/forwards/fixture.rs
+      - tests/tests/forwards/gre.rs
+
   - name: recorder
     image: core
     needs: [authority, broker]

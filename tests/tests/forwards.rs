@@ -2,6 +2,7 @@
 
 mod forwards {
     mod fixture;
+    mod gre;
     mod nat;
     mod xinetd;
 }

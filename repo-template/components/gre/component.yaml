@@ -27,32 +27,33 @@ offers:
       port: "{{ route.listen }}/{{ route.protocol }}"
       for: everyone
   rules:
-    # Both ends of a tunnel. An ACCEPT ends the chain, so marks come before it.
+    # Both ends of a tunnel.
     - each: &peers peer in nodes
       when: &is_peer >-
         peer.name != node.name and [r for r in routes if r.listen and ((r.here and r.servers[0].node == peer.name) or
         (r.servers[0].node == node.name and peer.name in r.on_nodes and r.carriers[peer.name] == component.name))] | length > 0
-      rule: '-s {{ peer.address }} -p 47 -m comment --comment windlass-gre -j ACCEPT'
+      rule: '-s {{ peer.address }} -d {% include "near.tera" %} -p 47 -m comment --comment windlass-gre -j ACCEPT'
+    # Inside a tunnel the other end can forge any source, so nothing is let in that claims to be from a private network.
+    - each:
+        - *peers
+        - &private network in [n for n in cluster.internals if n != cluster.edge.network]
+        - &ranges 'range in [r for r in cluster.networks[network] if not ":" in r]'
+      when: *is_peer
+      rule: '-i {% include "device.tera" %} -s {{ range }} -m conntrack --ctdir ORIGINAL ! --ctorigsrc {% include "far.tera" %} -j DROP'
+    # Connections that may come through a tunnel get its mark: the gate's ping, and those of the forwards.
     - each: *peers
       when: *is_peer
-      table: mangle
-      chain: PREROUTING
-      rule: '-i {% include "device.tera" %} -p icmp --icmp-type echo-request -j CONNMARK --set-mark {% include "mark.tera" %}'
-    - each: *peers
-      when: *is_peer
-      rule: '-i {% include "device.tera" %} -p icmp --icmp-type echo-request -m addrtype --dst-type LOCAL -j ACCEPT'
-
-    # A target. Every packet renews the mark, so a UDP client that moves to another listening node is answered there.
-    - each: &arriving
+      rule: >-
+        -i {% include "device.tera" %} -s {% include "far.tera" %} -d {% include "near.tera" %} -p icmp --icmp-type echo-request
+        -j CONNMARK --set-mark {% include "mark.tera" %}
+    # A UDP client that moves to another listening node is answered there. An open TCP connection cannot be drawn away.
+    - each:
         - "route in [r for r in routes if r.listen and r.servers[0].node == node.name]"
         - "peer in [p for p in nodes if p.name != node.name and p.name in route.on_nodes and route.carriers[p.name] == component.name]"
-      table: mangle
-      chain: PREROUTING
-      rule: '{% include "arriving.tera" %} -j CONNMARK --set-mark {% include "mark.tera" %}'
-    - each: *arriving
-      rule: '{% include "arriving.tera" %} -j ACCEPT'
-    # Inside a tunnel, the other end can forge any source.
-    - rule: -i wgre-+ -m conntrack --ctstate NEW -j DROP
+      rule: >-
+        -i {% include "device.tera" %} -p {{ route.protocol }} --dport {{ route.servers[0].port or route.listen }}
+        -m addrtype --dst-type LOCAL -m conntrack --ctdir ORIGINAL{% if route.protocol == "tcp" %} --ctstate NEW{% endif %}
+        -j CONNMARK --set-mark {% include "mark.tera" %}
     # The answers of containers pass PREROUTING, those of the node's own services OUTPUT.
     - each: [*peers, 'chain in ["PREROUTING", "OUTPUT"]']
       when: *is_peer
@@ -80,12 +81,17 @@ offers:
       rule: >-
         -m conntrack --ctproto {{ route.protocol }} --ctorigdstport {{ route.listen }} --ctdir ORIGINAL
         -m addrtype --dst-type LOCAL -j MARK --set-mark {% include "mark.tera" %}
-    # The target as its own client: it would drop a packet that arrives with one of its addresses as the source.
-    - each: [*carried, *peers, 'own in [a for network, a in peer.listen if not ":" in a]']
-      when: peer.name == route.servers[0].node and peer.name != node.name
+    # Clients in private networks, and the target itself, appear as this node: the target would drop their addresses.
+    - each: [*carried, *peers, &own 'own in [a for network, a in peer.listen if not ":" in a]']
+      when: &is_remote_target peer.name == route.servers[0].node and peer.name != node.name
       table: nat
       chain: POSTROUTING
       rule: '-s {{ own }} -o {% include "device.tera" %} -m conntrack --ctstate DNAT -j SNAT --to-source {% include "near.tera" %}'
+    - each: [*carried, *peers, *private, *ranges]
+      when: *is_remote_target
+      table: nat
+      chain: POSTROUTING
+      rule: '-s {{ range }} -o {% include "device.tera" %} -m conntrack --ctstate DNAT -j SNAT --to-source {% include "near.tera" %}'
     - each: [*carried, &ways 'way in ["-o", "-i"]']
       table: filter
       chain: FORWARD
@@ -94,6 +100,15 @@ offers:
       table: mangle
       chain: FORWARD
       rule: "{{ way }} wgre-+ -p tcp --tcp-flags SYN,RST SYN -j TCPMSS --set-mss {{ vars.mtu - 40 }}"
+
+    # Last, because ACCEPT ends the chain: a tunnel admits its marked connections, the other end's answers, and nothing else.
+    - each: *peers
+      when: *is_peer
+      rule: '-i {% include "device.tera" %} -m connmark --mark {% include "mark.tera" %} -m conntrack --ctdir ORIGINAL -j ACCEPT'
+    - each: [*peers, *own]
+      when: *is_peer
+      rule: '-i {% include "device.tera" %} -s {{ own }} -m conntrack --ctstate ESTABLISHED,RELATED --ctdir REPLY -j ACCEPT'
+    - rule: -i wgre-+ -j DROP
 
 packages: [conntrack, iproute2, iputils-ping, socat]
 units: [windlass-gre]
@@ -148,7 +163,7 @@ gates:
   - each: *peers
     when: *is_peer
     label: "{{ peer.name }} answers a full-size packet through GRE"
-    command: ping -q -c 1 -W 2 -M do -s {{ vars.mtu - 28 }} -I {% include "device.tera" %} -I {% include "near.tera" %} {{ peer.address }}
+    command: ping -q -c 1 -W 2 -M do -s {{ vars.mtu - 28 }} -I {% include "device.tera" %} -I {% include "near.tera" %} {% include "far.tera" %}
   - each: [&probed 'route in [r for r in routes if r.listen and r.here and not ":" in (r.listen | str) and r.vars?.gre?.probe != false]', *peers]
     when: *is_target
     label: "{{ peer.name }} serves port {{ route.servers[0].port or route.listen }}/{{ route.protocol }}"

@@ -139,7 +139,7 @@ impl Trial {
     /// Logs in to homelab through port 2222 of an edge node, and prints the address that it sees.
     pub fn ssh(&self, client: &str, edge: &str, user: &str) -> Result<Said> {
         self.outside(&format!(
-            "ssh -F none -i {} -oUserKnownHostsFile={} -oHostKeyAlias=homelab -oBatchMode=yes \
+            "timeout 15 ssh -F none -i {} -oUserKnownHostsFile={} -oHostKeyAlias=homelab -oBatchMode=yes \
              -oConnectTimeout=5 -b {client} -p 2222 {user}@{} 'printf %s ${{SSH_CLIENT%% *}}'",
             self.lab.ssh_key().display(),
             self.lab.known_hosts().display(),
