@@ -765,3 +765,22 @@ suites:
       - repo-template/components/openvpn/
       - tests/tests/home/fixture.rs
       - tests/tests/home/vpn.rs
+
+  - name: home-lab
+    image: stack
+    tests:
+      - "windlass-tests::home home::together::"
+    inputs:
+      - repo-template/components/bind-
+      - repo-template/components/dnssec/
+      - repo-template/components/fail2ban/
+      - repo-template/components/firewall/
+      - repo-template/components/gre/
+      - repo-template/components/haproxy/
+      - repo-template/components/home-dns/
+      - repo-template/components/nat/
+      - repo-template/components/openvpn/
+      - repo-template/components/xinetd/
+      - tests/lab/gre-stand-in.sh
+      - tests/tests/home/fixture.rs
+      - tests/tests/home/together.rs

@@ -4,5 +4,6 @@ mod home {
     mod fixture;
     mod hidden_primary;
     mod split_dns;
+    mod together;
     mod vpn;
 }

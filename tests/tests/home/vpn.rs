@@ -1,8 +1,8 @@
 //! The tunnels: outages, new keys, and changes that must not get through.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
-use super::fixture::Home;
+use super::fixture::{Home, LINE, address};
 
 /// A site at home, so that every roll needs the tunnels.
 fn with_wiki(names: &[&str]) -> Result<Home> {
@@ -42,6 +42,74 @@ fn renew(home: &Home, secrets: &[&str]) -> Result<()> {
         home.cluster.says(&["secret", "renew", secret])?.ended(0);
     }
     home.cluster.commit("Renew the keys").map(drop)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn tunnels_return_after_an_outage_a_new_address_and_a_crash() -> Result<()> {
+    let home = with_wiki(&["gateway", "homelab", "vps1", "vps2"])?;
+    let (vps1, gateway) = (home.lab.node("vps1"), home.interconnect());
+    let ping = |name| format!("ping -c 1 -W 1 {}", address(name));
+    ensure!(vps1.sh(&ping("homelab")).is_err(), "no NAT");
+    home.add_mesh()?;
+    home.rolled_out("Connect the home lab")?;
+    serves_wiki(&home)?;
+    home.says(&["roll", "--yes"])?.ended(0).hides("Rolled out");
+
+    // Each pair uses its own network, and the VPSs do not meet at home.
+    let proxy = vps1.sh("cat /etc/haproxy/haproxy.cfg")?;
+    assert!(proxy.contains("10.83.0.2:8081") && proxy.contains("192.168.50.20:8090"));
+    home.at_desk(&format!("curl -sS -m 5 http://{}/", address("vps2")))?;
+    assert!(vps1.sh(&ping("vps2")).is_err());
+
+    let log = || {
+        vps1.sh("journalctl -u windlass-openvpn@home -o cat")
+            .unwrap_or_default()
+    };
+    assert!(log().contains(LINE), "{}", log());
+    home.set_line(false)?;
+    home.until("vps1 gives up", || log().contains("Inactivity timeout"))?;
+    assert!(vps1.sh(&ping("homelab")).is_err());
+    home.set_line(true)?;
+    serves_wiki(&home)?;
+
+    let unfiltered = "the firewall keeps the VPSs out of the LAN";
+    home.says(&["status"])?.hides(unfiltered);
+    gateway.sh("iptables -t mangle -D WINDLASS-THROUGH -j DROP")?;
+    home.says(&["status"])?.names(&[unfiltered]);
+    gateway.sh("systemctl reload windlass-firewall")?;
+
+    home.renumber_line("198.51.100.20")?;
+    home.until("vps1 sees the address", || log().contains("198.51.100.20"))?;
+    serves_wiki(&home)?;
+
+    for node in [vps1, gateway] {
+        node.sh("systemctl kill --signal KILL 'windlass-openvpn@*'")?;
+        is_settled(&home)?;
+        node.sh("cd /sys/class/net; for dev in ovpn*; do ip link delete $dev; done")?;
+        node.sh("systemctl reload windlass-openvpn")?;
+        is_settled(&home)?;
+        node.kill()?;
+        node.start()?;
+        serves_wiki(&home)?;
+    }
+    takes_out_vps2(&home)
+}
+
+fn takes_out_vps2(home: &Home) -> Result<()> {
+    home.cluster.replace(
+        "nodes/vps2.yaml",
+        "vpn-server, edge, web, dns-secondary",
+        "",
+    )?;
+    home.cluster
+        .replace("nodes/vps2.yaml", "home: 10.84.2.1, ", "")?;
+    home.rolled_out("Take vps2 out")?;
+    let left = "ls -d /sys/class/net/ovpn* /var/lib/windlass-openvpn/* 2>/dev/null; pgrep -c openvpn; true";
+    assert_eq!(home.lab.node("vps2").sh(left)?, "0");
+    let one = "/sys/class/net/ovpn-vps1\n/var/lib/windlass-openvpn/vps1\n1";
+    assert_eq!(home.interconnect().sh(left)?, one);
+    Ok(())
 }
 
 /// Rolled out from the desk. From then on the only way to homelab is the tunnel of vps1.
