@@ -306,6 +306,7 @@ suites:
     on_demand: true
     tests:
       - windlass-tests::real_kernel
+      - windlass-tests::real_kernel_gre
     inputs: [repo-template/components/gre/, tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel, worker/node/]
 
   - name: forwards

@@ -49,6 +49,7 @@ chmod 755 "$out/qemu"
 
 packages=linux-image-cloud-amd64,tiny-initramfs,kmod,systemd-sysv,dbus,openssh-server
 packages+=,iproute2,iputils-ping,iptables,procps,wireguard-tools
+packages+=,ca-certificates,conntrack,curl,fail2ban,ipset,python3-systemd,socat,sudo
 bootstrap "$out/root" --variant=minbase --include="$packages" --customize-hook="$here/prepare.sh \"\$1\" $out"
 # Without dpkg's options from above: a power cut must meet the dpkg of a real machine.
 rm -rf "$out"/root/etc/dpkg/dpkg.cfg.d/99mmdebstrap "$out"/root/etc/apt/{sources.list,auth.conf*,apt.conf.d/99mmdebstrap}

@@ -24,6 +24,7 @@ ExecStart=ip link set eth0 up
 WantedBy=multi-user.target
 UNIT
 systemctl --root="$root" --quiet enable address
+systemctl --root="$root" --quiet disable fail2ban
 systemctl --root="$root" --quiet mask serial-getty@ttyS0 getty@tty1 getty-static systemd-logind e2scrub_reap \
     apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer
 
