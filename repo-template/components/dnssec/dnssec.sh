@@ -132,7 +132,7 @@ trial() {
 	grep -qF "\"$copy\"" /etc/bind/named.conf ||
 		fail "named would not serve the signed $zone: run \`windlass component update bind-primary\`"
 	unpack_keys
-	flat "$source" >"$work/flat" || fail "$zone cannot be signed, because named-checkzone refuses it"
+	flat "$source" >"$work/flat" || fail "$zone cannot be signed, because named-compilezone refuses it"
 	serial=1
 	make_copy
 }
@@ -153,7 +153,7 @@ sign() {
 	fi
 	inputs=$({ echo "$life" && cat "$source" "$work/own"; } | sha256sum | cut -d ' ' -f 1)
 	if is_fresh; then return; fi
-	flat "$source" >"$work/flat" || fail "$zone cannot be signed, because named-checkzone refuses it"
+	flat "$source" >"$work/flat" || fail "$zone cannot be signed, because named-compilezone refuses it"
 	next_serial
 	make_copy
 	mkdir -p "$state"

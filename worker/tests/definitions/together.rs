@@ -64,7 +64,7 @@ fn with_address(repository: Repository, node: &str, address: &str) -> Repository
 
 /// The two ends of a tunnel have different roles.
 fn with_home_lab(repository: Repository) -> Repository {
-    let networks = "\nnetworks:\n  home: 10.85.0.0/16\n";
+    let networks = "\nnetworks:\n  home: 10.70.0.0/16\n";
     // The resolver gets port 53 in the network `home`.
     let name_servers = "components:\n  bind-secondary: { vars: { networks: [public, public6] } }\n";
     let mut repository = repository
@@ -72,7 +72,7 @@ fn with_home_lab(repository: Repository) -> Repository {
         .edited("cluster.yaml", "components:\n", name_servers)
         .edited("nodes/homelab.yaml", "roles: [", "roles: [interconnect, ");
     for (number, node) in (1..).zip(NODES.into_iter().chain(["homelab"])) {
-        repository = with_address(repository, node, &format!("home: 10.85.{number}.1"));
+        repository = with_address(repository, node, &format!("home: 10.70.{number}.1"));
     }
     with_roles(repository, "vpn-server")
 }
