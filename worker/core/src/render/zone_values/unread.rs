@@ -98,7 +98,9 @@ fn too_old<'a>(inputs: &Inputs<'a>, said: &Said<'_>) -> Option<&'a Folder> {
     })
 }
 
+/// Reading only the value's `key`, as a signer beside the server does, serves nothing.
 fn names(folder: &Folder, word: &str) -> bool {
-    let mut texts = folder.files.values();
-    texts.any(|text| memmem::find(text, word.as_bytes()).is_some())
+    folder.files.values().any(|text| {
+        memmem::find_iter(text, word).any(|at| !text[at + word.len()..].starts_with(b".key"))
+    })
 }
