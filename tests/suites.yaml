@@ -301,6 +301,40 @@ suites:
       - worker/src/roll/applications.rs
       - worker/src/web/page/applications.rs
 
+  - name: rolling-tasks
+    image: core
+    tests:
+      - "windlass-tests::upgrades upgrades::schedule::"
+      - "windlass-tests::upgrades upgrades::turns::"
+    inputs:
+      - tests/tests/upgrades
+      - worker/core/src/plan/rolling_task/
+      - worker/core/src/render/rolling_task
+      - worker/node/rolling-task.sh
+      - worker/src/cli/task/rolling.rs
+      - worker/src/daemon/rolling_tasks.rs
+      - worker/src/roll/rolling_task/
+
+  - name: upgrades
+    image: stack
+    tests:
+      - "windlass-tests::upgrades upgrades::packages::"
+    inputs: [repo-template/components/upgrades/, tests/lab/mirror.sh, tests/tests/upgrades/packages.rs]
+
+  - name: upgrades-load
+    image: stack
+    needs: [authority]
+    tests:
+      - "windlass-tests::upgrades upgrades::load::"
+    inputs: [repo-template/components/upgrades/, tests/tests/upgrades/load.rs]
+
+  - name: upgrades-release
+    image: members
+    on_demand: true
+    tests:
+      - "windlass-tests::upgrades upgrades::release::"
+    inputs: [repo-template/components/upgrades/, tests/tests/upgrades/release.rs]
+
   - name: real-kernel
     image: vm
     on_demand: true

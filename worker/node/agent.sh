@@ -64,6 +64,7 @@
 #   components/NAME/        note; due-apply, due-once: what a turn left for later; awaited-gates: which sites judge
 #                           that; log: of the last job
 #   tasks/COMPONENT.TASK/   of a task with a timer: last (time, exit status, last line), success, installed
+#   rolling/                of tasks that run node by node, such as upgrades: see rolling-task.sh in the sources
 #   adopted/PATH            files that were not ours and were replaced on request
 #   dirs                    directories that this agent made, to be removed when they are empty
 #   held                    links by which installed packages enable their units: not before a release is activated
@@ -286,6 +287,13 @@ lock() { # lock [SECONDS]: one call at a time; children are not given the lock
 	restore_policy
 }
 
+in_rolling_task() { # sets $got to its name. One that nobody has driven for 15 minutes keeps no roll out
+	get "$root/rolling/run/phase"
+	case $got in '' | closed) return 1 ;; esac
+	get "$root/rolling/run/task"
+	[ -n "$(find "$root/rolling/run/holder" -mmin -15)" ] || systemctl -q is-active windlass-rolling-task
+}
+
 guard() { # the lock, the cluster and the fence, in this order, before anything else
 	case $fence in '' | *[!0-9]*) end refused "a fence is needed" ;; esac
 	lock "${WINDLASS_LOCK_WAIT:-60}"
@@ -299,6 +307,8 @@ guard() { # the lock, the cluster and the fence, in this order, before anything 
 	[ ! -f "$root/fence" ] || IFS=$tab read -r highest by <"$root/fence"
 	[ "$fence" -ge "$highest" ] || end fenced "fence $fence is behind $highest, held by $by"
 	if [ "$fence" -gt "$highest" ]; then
+		# Only a new roll is kept out: one that has begun must be able to go back.
+		[ $((fence / 1000)) = $((highest / 1000)) ] || ! in_rolling_task || end refused "the rolling task $got is under way"
 		put "$root/fence" "$fence$tab$holder" || unwritable
 	elif [ "$holder" != "$by" ]; then
 		end fenced "fence $fence is held by $by"
@@ -1135,6 +1145,7 @@ stopped() { # stopped UNIT…: when each one stopped that ran in this boot and h
 }
 
 roll_is_near() { # a release was staged lately and has not had its turn; one that was refused stays so for ever
+	! in_rolling_task || return 0
 	get "$root/attempt"
 	path=$root/attempts/$got/phase
 	get "$path"
@@ -1192,6 +1203,7 @@ verb_job() { # stdin: job, variables, input, script/; state and said, if it must
 	get "$root/attempt"
 	get "$root/attempts/$got/phase"
 	case $got in activating | activated | rolling-back) end refused "a turn is under way" ;; esac
+	! systemctl -q is-active windlass-rolling-task || end refused "a turn is under way"
 	pointed current
 	[ "$got" = "$(of_job release)" ] || end refused "this node holds another release by now"
 	refuse_other_note "$(of_job note)"
@@ -1396,6 +1408,7 @@ verb_status() { # verb_status [glance]
 		case ${1:-$phase} in glance | activating | activated | rolling-back) ;; *) drift "$got" ;; esac
 	fi
 	tell_components
+	! in_rolling_task || printf 'rolling-task\t%s\n' "$got"
 	end ok
 }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::gate::Probe;
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
-use crate::release::{ReleaseComponent, ReleaseMeta};
+use crate::release::{ReleaseComponent, ReleaseMeta, TASKS_COMPONENT};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeState {
@@ -109,6 +109,27 @@ impl NodeState {
         use AttemptPhase::{Activated, Activating, RollingBack};
         let phase = self.attempt.as_ref().map(|attempt| attempt.phase);
         matches!(phase, Some(Activating | Activated | RollingBack))
+    }
+
+    /// The rolling task that is under way in its cluster, as `COMPONENT.TASK`.
+    #[doc(hidden)]
+    pub fn rolling_task(&self) -> Option<&str> {
+        let reply = self.components.get(TASKS_COMPONENT)?.reply.as_ref()?;
+        reply.said.as_deref().ok()
+    }
+
+    /// This struct cannot get a new field, so it is kept under the name that is reserved for tasks.
+    #[doc(hidden)]
+    pub fn set_rolling_task(&mut self, task: &str) {
+        if let Ok(name) = TASKS_COMPONENT.parse() {
+            self.components.entry(name).or_default().reply = Some(StateReply {
+                said: Ok(task.to_owned()),
+                runs: true,
+                by_hand: false,
+                busy: false,
+                awaits_turn: false,
+            });
+        }
     }
 
     /// The hosts that its release serves over TLS, according to its gates.
@@ -236,6 +257,11 @@ impl Observed {
             NodeObservation::State(state) => Some(state),
             NodeObservation::Unreachable(_) | NodeObservation::Refused(_) => None,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn rolling_task(&self) -> Option<&str> {
+        self.states().find_map(NodeState::rolling_task)
     }
 
     pub fn highest_fence(&self) -> u64 {

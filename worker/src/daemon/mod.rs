@@ -15,6 +15,7 @@ mod pull_requests;
 pub mod queue_admin;
 mod queue_survey;
 mod queues;
+mod rolling_tasks;
 mod run;
 mod shutdown;
 mod surveyor;

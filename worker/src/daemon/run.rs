@@ -149,6 +149,11 @@ fn start_monitors(
     let sweep = Duration::from_secs(config.sweep.get().max(1).into());
     let surveyor = Surveyor::new(Arc::clone(deployer), sweep);
     tasks.spawn(end(surveyor.run(stop.clone())));
+    tasks.spawn(end(super::rolling_tasks::RollingTaskScheduler::new(
+        Arc::clone(deployer),
+        sweep,
+    )
+    .run(stop.clone())));
     // A worker that orders no certificates has no resolvers that are known to see public DNS.
     if config.acme.is_some() {
         let survey = DnsSurvey {

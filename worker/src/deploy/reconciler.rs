@@ -31,7 +31,7 @@ use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::{EventError, of_git};
 use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
 use crate::queue::{Event, EventKind};
-use crate::roll::{RollPermit, observe};
+use crate::roll::{RollPermit, observe, rolling_task};
 use crate::store::Store;
 
 pub use super::results::EventResult;
@@ -129,6 +129,10 @@ impl<F: Fleet> Reconciler<F> {
         };
         let nodes = self.roller.nodes(&rendered.model)?;
         let mut observed = observe::all(&nodes, rendered.model.nodes.keys().cloned()).await;
+        if let Some(task) = observed.rolling_task() {
+            let why = format!("the rolling task {task} is under way");
+            return Err(EventError::RetryAfter(rolling_task::ROLL_RETRY, why));
+        }
         let source = &self.pipeline.source;
         renamed_cluster::examine(source, &commit, &rendered.model, &mut observed).await?;
         let abandoned = self.sharing.forsaken(&observed)?;

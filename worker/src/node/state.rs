@@ -35,6 +35,9 @@ pub(super) fn parse(answer: &AgentResponse) -> Result<NodeState, String> {
             outbound: addresses(answer, "outbound"),
         },
     };
+    if let Some(task) = answer.one("rolling-task") {
+        state.set_rolling_task(task);
+    }
     for values in answer.all("drift") {
         let [path, kind] = values else {
             return Err(format!("a line `drift` is malformed: {values:?}"));

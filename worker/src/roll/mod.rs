@@ -17,6 +17,7 @@ pub mod observe;
 mod observer;
 pub mod permit;
 mod remote_gates;
+pub(crate) mod rolling_task;
 mod run;
 mod signals;
 mod survey;

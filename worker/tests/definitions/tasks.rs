@@ -25,6 +25,11 @@ fn mistakes_are_reported_at_their_line() {
     let cases = [
         ("Logs: { run: x }", "WL290…:4 …name"),
         ("a:\n    run: x\n    late: 1h", "WL290…:6 …needs `at`"),
+        ("a: { run: x, turn: true, on_each: true }", "WL290…`turn`"),
+        (
+            "a: { run: x }\napply: [{ run: x, always: true }]",
+            ":5 …`drain`",
+        ),
         ("a: { run: x, timeout: 0 }", "WL290…:4 …cannot be 0"),
         ("a: { run: x, at: daily, terminal: true }", "WL290…terminal"),
         ("a: { run: x, at: '0 4 * * 0' }", "WL290…:4 …calendar"),

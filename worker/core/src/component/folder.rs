@@ -43,7 +43,12 @@ impl Folder {
     #[doc(hidden)]
     pub fn needs_looks(&self) -> bool {
         let mut tasks = self.tasks.entries.values();
-        self.definition.needs_looks() || tasks.any(|task| task.at.is_some())
+        self.definition.needs_looks() || tasks.any(|task| task.at.is_some() || task.turn)
+    }
+
+    #[doc(hidden)]
+    pub fn has_rolling_tasks(&self) -> bool {
+        self.tasks.entries.values().any(|task| task.turn)
     }
 
     pub fn place<T>(&self, value: &At<T>) -> Location {

@@ -1,5 +1,5 @@
-//! The keys `wants`, `once: first`, `finding`, `fallback`, `members.reapply`, and `each` of actions
-//! and units, for which the public structs of the format have no fields.
+//! The keys `wants`, `once: first`, `always`, `finding`, `fallback`, `members.reapply`, and `each` of
+//! actions and units, for which the public structs of the format have no fields.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,6 +37,7 @@ pub(crate) struct RollKeys {
 #[derive(Debug, Default)]
 pub(crate) struct ActionKeys {
     once: At<OnceKey>,
+    pub(crate) always: At<bool>,
     pub(crate) finding: Option<At<String>>,
     pub(crate) each: Option<At<String>>,
     /// Only with `each`, where it is a template.
@@ -179,7 +180,7 @@ impl ExtraKeys for MembersKeys {
 
 impl ExtraKeys for ActionKeys {
     const NAME: &'static str = "Action";
-    const KEYS: &'static [&'static str] = &["once", "finding", "each", "label"];
+    const KEYS: &'static [&'static str] = &["once", "always", "finding", "each", "label"];
 
     fn read<'de, A: MapAccess<'de>>(
         &mut self,
@@ -188,6 +189,7 @@ impl ExtraKeys for ActionKeys {
     ) -> Result<(), A::Error> {
         match key {
             "once" => self.once = map.next_value()?,
+            "always" => self.always = map.next_value()?,
             "each" => self.each = map.next_value::<EachKey>()?.0,
             "label" => self.label = map.next_value()?,
             _ => self.finding = map.next_value()?,
@@ -266,6 +268,11 @@ fn describe_nested(definitions: &mut Map<String, Value>) {
         action["properties"]["once"] = json!({
             "description": "It runs on one node for all: `true` at the end of the last turn, `first` before the component's other actions in the first. Exit status 75 means \"not yet\". Only in `apply`.",
             "anyOf": [{ "type": "boolean" }, { "type": "string", "const": FIRST }],
+            "default": false,
+        });
+        action["properties"]["always"] = json!({
+            "description": "It runs in every turn of the node, also if its component has not changed. Only in `drain` and `undrain`.",
+            "type": "boolean",
             "default": false,
         });
         action["properties"]["each"] = units::each_schema("`peer in members`: one action an item.");

@@ -45,6 +45,9 @@ pub(crate) struct TaskEntry {
     /// It runs on every node that has it, one after the other.
     #[serde(default)]
     pub(crate) on_each: bool,
+    /// It runs on one node at a time, with quorum, `drain` and gates as in a roll. Exit status 194 reboots the node.
+    #[serde(default)]
+    pub(crate) turn: bool,
     /// A calendar event of systemd, at which each node runs it; may hold template expressions.
     pub(crate) at: Option<At<String>>,
     /// With `at`: `windlass status` reports it after so long without a success.
@@ -204,8 +207,23 @@ impl TaskEntry {
             .map(|(_, keys, message, hint)| {
                 (path(keys), Finding::error(BAD_TASK, message).hint(hint))
             })
+            .chain(self.conflicts_with_turn())
             .chain(argument_mistakes(&self.args))
             .collect()
+    }
+
+    fn conflicts_with_turn(&self) -> impl Iterator<Item = Mistake> {
+        let keys = [
+            ("terminal", self.terminal),
+            ("on_each", self.on_each),
+            ("late", self.late.is_some()),
+        ];
+        keys.into_iter()
+            .filter(|(_, is_set)| self.turn && *is_set)
+            .map(|(key, _)| {
+                let finding = Finding::error(BAD_TASK, format!("`{key}` does not go with `turn`"));
+                (path(&[key]), finding.hint("remove one of them"))
+            })
     }
 }
 

@@ -107,6 +107,7 @@ pub(super) fn folder(folder: &Folder) -> Findings {
         for (index, action) in actions.iter().enumerate() {
             view.action(action);
             view.repeated(action, folder.roll_keys.of_action(list, index));
+            view.always(list, folder.roll_keys.of_action(list, index));
             if list != "apply" {
                 view.outside_apply(action);
             }
@@ -210,6 +211,15 @@ impl View<'_> {
             let message = "`url` needs `sha256`: the same commit must give the same bytes";
             let hint = "add what `sha256sum` prints for the download";
             self.bad(url, message.to_owned(), hint);
+        }
+    }
+
+    fn always(&mut self, list: &str, keys: Option<&ActionKeys>) {
+        if let Some(keys) = keys.filter(|keys| keys.always.value)
+            && !["drain", "undrain"].contains(&list)
+        {
+            let message = "`always` has a meaning only in `drain` and `undrain`".to_owned();
+            self.bad(&keys.always, message, "remove it");
         }
     }
 

@@ -8,7 +8,7 @@ use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 
 use super::FileChange;
 use crate::ids::ComponentName;
-use crate::release::{Apply, Command, ReleaseComponent, ReleaseMeta};
+use crate::release::{Apply, Command, Directives, ReleaseComponent, ReleaseMeta};
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Actions {
@@ -46,14 +46,19 @@ pub(super) fn actions(
         .chain(actions.forward.iter().map(|command| &command.component))
         .collect();
     let busy: BTreeSet<ComponentName> = busy.into_iter().cloned().collect();
-    for before in old.iter().rev().filter(|c| busy.contains(&c.name)) {
+    let is_due = |it: &&Command| busy.contains(&it.component) || Directives::of(&it.run).always;
+    for before in old.iter().rev() {
         if find(new, &before.name).is_some() {
-            actions.drain.extend(before.drain.iter().cloned());
+            actions
+                .drain
+                .extend(before.drain.iter().filter(is_due).cloned());
         }
     }
-    for after in new.iter().filter(|c| busy.contains(&c.name)) {
+    for after in new {
         if find(old, &after.name).is_some() {
-            actions.undrain.extend(after.undrain.iter().cloned());
+            actions
+                .undrain
+                .extend(after.undrain.iter().filter(is_due).cloned());
         }
     }
     Ok(actions)

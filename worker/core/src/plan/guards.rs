@@ -29,6 +29,10 @@ pub(super) fn cluster(input: &Input<'_>) -> Findings {
         let hint = "remove `policy.lock` from cluster.yaml";
         findings.push(Finding::error(codes::LOCKED, message).hint(hint));
     }
+    if let Some(task) = input.observed.rolling_task() {
+        let message = format!("the rolling task {task} is under way");
+        findings.push(Finding::error(codes::UNFINISHED, message).hint("wait until it ends"));
+    }
     if input.incomplete {
         findings.push(crate::secrets::refusal(&input.bundle.incomplete));
     }

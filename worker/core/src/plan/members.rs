@@ -12,7 +12,7 @@ use crate::ids::{ComponentName, NodeName};
 use crate::members::{AnswerWord, MembersNote, StoredNote, Witnesses, shell};
 use crate::observed::{DueMark, StateReply};
 use crate::reason::SkipReason;
-use crate::release::{Command, ReleaseComponent, RemoteProbe};
+use crate::release::{Command, Directives, ReleaseComponent, RemoteProbe};
 
 type Turns = BTreeMap<NodeName, Turn>;
 
@@ -348,8 +348,9 @@ pub(super) fn defer(turn: &mut Turn, name: &ComponentName, is_new: bool, label: 
 }
 
 fn undrained(turn: &mut Turn, name: &ComponentName) {
-    turn.drain.retain(|own| own.component != *name);
-    turn.undrain.retain(|own| own.component != *name);
+    let stays = |it: &Command| it.component != *name || Directives::of(&it.run).always;
+    turn.drain.retain(stays);
+    turn.undrain.retain(stays);
 }
 
 /// After the last command of its component, so that those of later components find it in.

@@ -34,6 +34,8 @@ mod renaming;
 mod retry;
 mod review;
 mod rollback;
+#[doc(hidden)]
+pub mod rolling_task;
 mod shared_ports;
 mod site_gates;
 mod takeover;

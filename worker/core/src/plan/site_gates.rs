@@ -70,7 +70,7 @@ fn site_of<'a>(
     (is_web && !gate.before).then_some((&port.at, sources.as_slice()))
 }
 
-fn host_and_path(gate: &Gate) -> Option<(&str, &str)> {
+pub(super) fn host_and_path(gate: &Gate) -> Option<(&str, &str)> {
     match &gate.probe {
         Probe::Http(http) => Some((url::host(&http.url), url::path(&http.url))),
         _ => None,
@@ -343,7 +343,7 @@ impl<'a> SiteGates<'a> {
     }
 }
 
-fn gate(component: &ComponentName, name: &str, node: &NodeName, probe: Probe) -> Gate {
+pub(super) fn gate(component: &ComponentName, name: &str, node: &NodeName, probe: Probe) -> Gate {
     Gate {
         label: format!("{component}: {name} on {node}"),
         component: component.clone(),

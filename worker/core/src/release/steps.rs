@@ -100,6 +100,8 @@ impl ReleaseStep {
         let mut step = Self::of_command(Part::Apply, &task.command(task.run.clone()));
         step.settings.push(("task", task.name.clone()));
         step.settings.extend(task.settings());
+        step.settings
+            .extend(task.turn.then(|| ("turn", true.to_string())));
         step
     }
 

@@ -33,6 +33,9 @@ pub struct ReleaseTask {
     pub confirm: Option<String>,
     pub terminal: bool,
     pub on_each: bool,
+    /// It is a rolling task. Then the worker, not a timer, starts it at `at`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub turn: bool,
     /// A calendar event of systemd.
     pub at: Option<String>,
 }

@@ -330,6 +330,7 @@ impl<'a> Commands<'a> {
         }
         let directives = Directives {
             first: keys.is_first(),
+            always: keys.always.value,
             finding: keys.finding.as_ref().map(|at| at.value.clone()),
             ..Directives::default()
         };

@@ -102,7 +102,8 @@ fn txt_quote(text: &str) -> String {
 }
 
 /// One word for a POSIX shell, whatever it holds.
-pub(crate) fn shell_quote(text: &str) -> String {
+#[doc(hidden)]
+pub fn shell_quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 

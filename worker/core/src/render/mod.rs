@@ -56,6 +56,7 @@ mod port_collisions;
 mod release;
 mod remarks;
 mod roles;
+mod rolling_tasks;
 mod route_values;
 mod scripts;
 mod secret_exposure;
@@ -74,7 +75,8 @@ mod zone_values;
 
 pub use bundle::{RenderResult, render};
 pub use cache::RenderCache;
-pub(crate) use filters::shell_quote;
+#[doc(hidden)]
+pub use filters::shell_quote;
 pub use inputs::Inputs;
 #[doc(hidden)]
 pub use remarks::remarks;

@@ -212,6 +212,7 @@ impl<'a> NodeRelease<'a> {
 
     fn add_tasks(&mut self, tasks: &[RenderedTask<'_>], components: &mut Vec<ReleaseComponent>) {
         components.extend(tasks::store(tasks));
+        super::rolling_tasks::supervise(tasks, components, self.node.name);
         let Some(installer) = timers::installer(tasks) else {
             return;
         };

@@ -28,7 +28,9 @@ pub(super) fn of_component<'a>(
             return Ok(None);
         }
         let text = |key| engine.render(&task_template(name, key), context);
-        let at = entry.at.as_ref();
+        // So that a variable can turn a schedule off.
+        let is_off = || entry.turn && text("at").is_ok_and(|at| at.trim().is_empty());
+        let at = entry.at.as_ref().filter(|_| !is_off());
         let at = at.map(|at| calendar(&text("at")?).map_err(|it| it.at(folder.place(at))));
         let confirm = entry.confirm.as_ref().map(|_| text("confirm"));
         let task = ReleaseTask {
@@ -41,6 +43,7 @@ pub(super) fn of_component<'a>(
             confirm: confirm.transpose()?,
             terminal: entry.terminal,
             on_each: entry.on_each,
+            turn: entry.turn,
             at: at.transpose()?,
         };
         Ok(Some(RenderedTask {

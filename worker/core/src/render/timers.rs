@@ -31,7 +31,7 @@ pub(super) struct TaskTimer<'a> {
 impl<'a> TaskTimer<'a> {
     pub(super) fn all(tasks: &'a [RenderedTask<'a>]) -> impl Iterator<Item = Self> {
         tasks.iter().filter_map(|of| {
-            let at = of.task.at.as_deref()?;
+            let at = of.task.at.as_deref().filter(|_| !of.task.turn)?;
             Some(Self { of, at })
         })
     }
@@ -92,18 +92,7 @@ impl<'a> TaskTimer<'a> {
     /// Adds to the task's component what reports a wrong schedule, and a failed or late run.
     pub(super) fn supervise(&self, component: &mut ReleaseComponent, node: &NodeName) {
         let (name, task) = (&component.name, &self.of.task.name);
-        component.checks.push(Check {
-            command: Command {
-                component: name.clone(),
-                label: format!("`at` of the task {task}"),
-                run: format!("systemd-analyze calendar -- {}", shell_quote(self.at)),
-                timeout: PROBE_SECONDS,
-            },
-            fail_on: None,
-            finding: None,
-            on: CheckOn::Both,
-            scripts: BTreeMap::new(),
-        });
+        component.checks.push(calendar_check(name, task, self.at));
         let (record, timer) = (self.record(), self.unit("timer"));
         let late = self.of.entry.late.map_or(0, |late| late.get());
         component.watch.push(Gate {
@@ -119,6 +108,21 @@ impl<'a> TaskTimer<'a> {
             needs: Vec::new(),
             before: false,
         });
+    }
+}
+
+pub(super) fn calendar_check(name: &ComponentName, task: &str, at: &str) -> Check {
+    Check {
+        command: Command {
+            component: name.clone(),
+            label: format!("`at` of the task {task}"),
+            run: format!("systemd-analyze calendar -- {}", shell_quote(at)),
+            timeout: PROBE_SECONDS,
+        },
+        fail_on: None,
+        finding: None,
+        on: CheckOn::Both,
+        scripts: BTreeMap::new(),
     }
 }
 

@@ -84,7 +84,7 @@ impl TaskCatalog {
 fn where_and_when(task: &ReleaseTask, nodes: &[&str]) -> String {
     let which = match nodes {
         [_] => "",
-        _ if task.on_each => "each of ",
+        _ if task.on_each || task.turn => "each of ",
         _ => "one of ",
     };
     let mut text = format!("Runs on {which}{}.", nodes.join(", "));

@@ -4,6 +4,7 @@
 mod args;
 mod catalog;
 mod input;
+mod rolling;
 mod runner;
 
 use std::collections::BTreeSet;
@@ -51,6 +52,14 @@ pub(super) async fn run(session: &Checkout<'_>, args: &RunArgs) -> anyhow::Resul
     let found = find(&catalog, component, name)?;
     let calls = found.iter().map(|found| call(found, args));
     let calls = calls.collect::<anyhow::Result<Vec<_>>>()?;
+    if found.iter().any(|it| it.task.turn) {
+        if !args.yes && !is_confirmed(session, &calls, true).await {
+            session.output.error("Nothing was run.");
+            return Ok(Exit::Findings.into());
+        }
+        let exit = Box::pin(rolling::run(session, &model, &nodes, &calls, args)).await?;
+        return Ok(exit.into());
+    }
     let on_each = found.iter().all(|it| it.task.on_each);
     if let Some(busy) = found.iter().find(|it| on_each && it.is_in_turn) {
         bail!("{} is in a roll: try again when it has ended", busy.node);

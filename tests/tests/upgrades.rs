@@ -1,0 +1,11 @@
+//! Rolling tasks, and the component `upgrades` with real packages and real reboots.
+
+mod upgrades {
+    mod fixture;
+    mod load;
+    mod mirror;
+    mod packages;
+    mod release;
+    mod schedule;
+    mod turns;
+}

@@ -1,0 +1,42 @@
+//! What a task with `turn` adds to its component: a check of its schedule, and an entry of `watch`
+//! that reports a run which failed or was abandoned.
+
+use super::tasks::RenderedTask;
+use super::timers::calendar_check;
+use crate::gate::{Gate, GateScope, Probe};
+use crate::ids::NodeName;
+use crate::release::ReleaseComponent;
+
+const WATCH: &str = include_str!("rolling_task_watch.sh");
+const PROBE_SECONDS: u32 = 30;
+
+pub(super) fn supervise(
+    tasks: &[RenderedTask<'_>],
+    components: &mut [ReleaseComponent],
+    node: &NodeName,
+) {
+    for task in tasks.iter().map(|it| &it.task).filter(|task| task.turn) {
+        let name = &task.component;
+        let Some(component) = components.iter_mut().find(|it| it.name == *name) else {
+            continue;
+        };
+        let check = task
+            .at
+            .as_ref()
+            .map(|at| calendar_check(name, &task.name, at));
+        component.checks.extend(check);
+        component.watch.push(Gate {
+            label: format!("{name}: rolling task {} on {node}", task.name),
+            component: name.clone(),
+            probe: Probe::Command {
+                run: format!("task={}\n{WATCH}", task.id()),
+                timeout: PROBE_SECONDS,
+            },
+            hold: 0,
+            deadline: None,
+            scope: GateScope::Node,
+            needs: Vec::new(),
+            before: false,
+        });
+    }
+}
