@@ -1274,7 +1274,7 @@ task_dir() { # task_dir ID: sets in
 	in=/run/windlass-task-$1
 }
 
-verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; where they apply: disruptive, terminal, record
+verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; where they apply: disruptive, raw, terminal, record
 	task_dir "$1"
 	mkdir "$scratch/in"
 	try "cannot unpack the task" tar -C "$scratch/in" -xzf - --no-same-owner --no-same-permissions
@@ -1328,7 +1328,7 @@ verb_task() { # verb_task ID
 	[ ! -e "$in/record" ] || lock_record || return
 	known_secrets | awk 'length($0) >= 4 { print length($0), $0 }' | sort -k 1,1nr -k 2 | uniq | cut -d ' ' -f 2- |
 		sed 's,[]\\/.*^$[],\\&,g; s,.*,s/&/<secret>/g,' >"$scratch/scrub.sed"
-	{ start_task 2>&1 >&3 | scrub_stream >&2 3>&-; } 3>&1 | scrub_stream
+	{ start_task 2>&1 >&3 | scrub_stream >&2 3>&-; } 3>&1 | if [ -e "$in/raw" ]; then cat; else scrub_stream; fi
 	[ ! -e "$in/record" ] || record_task
 }
 

@@ -30,6 +30,17 @@ tasks:
   wipe: { confirm: "Wipes {{ node.name }}.", run: touch /run/wiped }
   follow: { run: 'echo following >&2; sleep 987 | cat' }
   slow: { timeout: 1s, run: sleep 60 }
+  copy:
+    when: node.name == "vps1"
+    args: { status: { type: integer, default: 0 } }
+    input: &input { when: node.name == "homelab", run: 'cat /etc/toy /bin/bash; exit "$status"' }
+    run: cat >/run/part; mv /run/part /run/copy
+  staged:
+    args: { status: { type: integer, default: 0 } }
+    input: *input
+    prepare: '[ {{ node.name }} = vps1 ] || exit 75; cat >"/run/$WINDLASS_RUN"; echo would replace'
+    confirm: Replaces the copy.
+    run: mv "/run/$WINDLASS_RUN" /run/copy
   shell: { terminal: true, run: 'tty || true; exit 4' }
 "#;
 const SCHEDULED: &str = r#"name: toy
@@ -96,6 +107,7 @@ fn tasks_run_on_demand() -> Result<()> {
     assert_eq!(lab.node("vps1").sh("wc -l </run/applied")?, "1");
 
     streams_and_signals(&lab, &cluster)?;
+    input_from_another_node(&lab, &cluster)?;
     several_nodes(&lab, &cluster)?;
     lab.node("homelab").sh("! ls -d /run/windlass-task-*")?;
     Ok(())
@@ -121,6 +133,24 @@ fn streams_and_signals(lab: &Lab, cluster: &Cluster) -> Result<()> {
     following.interrupt()?;
     following.finish()?.ended(130);
     lab.node("homelab").sh("! pgrep -x sleep")?;
+    Ok(())
+}
+
+fn input_from_another_node(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let vps1 = lab.node("vps1");
+    for task in ["copy", "staged"] {
+        run(cluster, &[task, "3", "--yes"])?
+            .ended(2)
+            .names(&["homelab ended with status 3"]);
+    }
+    run(cluster, &["staged"])?
+        .ended(1)
+        .names(&["would replace", "Replaces the copy."]);
+    vps1.sh("test ! -e /run/copy")?;
+    for words in [["copy", "--node=vps1"], ["staged", "--yes"]] {
+        run(cluster, &words)?.ended(0).hides(SECRET);
+        vps1.sh("cat /etc/toy /bin/bash | cmp - /run/copy && rm /run/copy")?;
+    }
     Ok(())
 }
 
@@ -159,6 +189,9 @@ fn several_nodes(lab: &Lab, cluster: &Cluster) -> Result<()> {
 
     let said = run(cluster, &["each"])?.ended(1);
     said.names(&["on vps1\n", "did not run on homelab"]);
+    run(cluster, &["copy"])?
+        .ended(2)
+        .names(&["no reachable node has the input"]);
     Ok(())
 }
 

@@ -39,7 +39,7 @@ pub use review::{Reviewable, Reviewed};
 pub use steps::{Part, ReleaseStep};
 pub use takeover::Questions;
 #[doc(hidden)]
-pub use task::ReleaseTask;
+pub use task::{ReleaseTask, TaskStage};
 pub(crate) use task::{TASK_RECORDS, TASKS_COMPONENT, TIMERS_COMPONENT};
 
 /// The placeholder for the SOA serial in a rendered zone file. The node replaces it at activation:

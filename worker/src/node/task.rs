@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::process::Child;
 use windlass_core::ids::{Digest, NodeName};
-use windlass_core::release::ReleaseTask;
+use windlass_core::release::{ReleaseTask, TaskStage};
 
 use super::agent::Nodes;
 use super::archive;
@@ -37,6 +37,11 @@ pub(crate) struct StartedTask {
 }
 
 impl TaskCall<'_> {
+    /// Its standard output is data for another task: never shown, and so not scrubbed of secrets.
+    fn is_input(&self) -> bool {
+        self.task.stage == Some(TaskStage::Input)
+    }
+
     fn files(&self) -> Vec<(String, String)> {
         let mut files = vec![
             ("script".to_owned(), self.task.run.clone()),
@@ -48,6 +53,7 @@ impl TaskCall<'_> {
         ];
         let flags = [
             ("disruptive", self.task.is_disruptive()),
+            ("raw", self.is_input()),
             ("terminal", self.has_terminal),
             ("record", self.is_recorded),
         ];
@@ -65,7 +71,7 @@ impl TaskCall<'_> {
 }
 
 impl Nodes {
-    /// Its output goes straight to that of this process.
+    /// Its output goes straight to that of this process; that of an input goes to a pipe.
     pub(crate) async fn start_task(&self, call: &TaskCall<'_>) -> Result<StartedTask, NodeError> {
         let (node, id) = (call.node, uuid::Uuid::new_v4().simple().to_string());
         let cannot_start = |error: std::io::Error| NodeError::Unreachable {
@@ -77,7 +83,9 @@ impl Nodes {
         let argv = self.as_root(node, CALL, &[&PATH, "task", &id])?;
         let (connection, _) = self.pool.connection(node).await?;
         let mut ssh = connection.client(&argv, call.has_terminal);
-        if !call.has_terminal {
+        if call.is_input() {
+            ssh.stdin(Stdio::null()).stdout(Stdio::piped());
+        } else if !call.has_terminal {
             ssh.stdin(Stdio::piped());
         }
         let ssh = ssh.kill_on_drop(true).spawn().map_err(cannot_start)?;

@@ -30,6 +30,18 @@ fn mistakes_are_reported_at_their_line() {
             "a: { run: x }\napply: [{ run: x, always: true }]",
             ":5 …`drain`",
         ),
+        (
+            "a: { run: x, at: daily, input: { run: y } }",
+            "WL290…:4 …`input` cannot have `at`",
+        ),
+        (
+            "a: { run: x, input: { run: '{{ secrets.x }}' } }",
+            ":4 …cannot use secrets",
+        ),
+        (
+            "a: { run: x, prepare: '{{ secrets.x }}' }",
+            ":4 …cannot use secrets",
+        ),
         ("a: { run: x, timeout: 0 }", "WL290…:4 …cannot be 0"),
         ("a: { run: x, at: daily, terminal: true }", "WL290…terminal"),
         ("a: { run: x, at: '0 4 * * 0' }", "WL290…:4 …calendar"),

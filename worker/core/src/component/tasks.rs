@@ -30,6 +30,10 @@ pub(crate) struct TaskEntry {
     pub(crate) description: String,
     /// Shell text, run with `sh -eu`; may hold template expressions, and name scripts of the component's folder.
     pub(crate) run: At<String>,
+    /// A command on another node, whose output is the standard input of `prepare`, or else of `run`.
+    pub(crate) input: Option<TaskInput>,
+    /// Shell text like `run`. It runs on the same node before `confirm` is asked, to show what will happen.
+    pub(crate) prepare: Option<At<String>>,
     /// Names with types as in `var_types`, in the order in which they are given. They arrive as environment variables.
     #[serde(default)]
     pub(crate) args: Map<String, Value>,
@@ -52,6 +56,16 @@ pub(crate) struct TaskEntry {
     pub(crate) at: Option<At<String>>,
     /// With `at`: `windlass status` reports it after so long without a success.
     pub(crate) late: Option<At<Seconds>>,
+}
+
+/// Where a task's standard input comes from.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct TaskInput {
+    /// Shell text like the task's own, with the same arguments.
+    pub(crate) run: At<String>,
+    /// A template condition; it runs on the component's first reachable node where this is true.
+    pub(crate) when: Option<At<String>>,
 }
 
 #[derive(Debug, Default, JsonSchema)]
@@ -209,6 +223,7 @@ impl TaskEntry {
             })
             .chain(self.conflicts_with_turn())
             .chain(argument_mistakes(&self.args))
+            .chain(self.stage_mistake())
             .collect()
     }
 
@@ -224,6 +239,24 @@ impl TaskEntry {
                 let finding = Finding::error(BAD_TASK, format!("`{key}` does not go with `turn`"));
                 (path(&[key]), finding.hint("remove one of them"))
             })
+    }
+
+    fn stage_mistake(&self) -> Option<Mistake> {
+        let stages = [
+            ("input", self.input.is_some()),
+            ("prepare", self.prepare.is_some()),
+        ];
+        let excluded = [
+            ("at", self.at.is_some()),
+            ("turn", self.turn),
+            ("terminal", self.terminal),
+            ("on_each", self.on_each),
+        ];
+        let (stage, _) = stages.into_iter().find(|(_, is_set)| *is_set)?;
+        let (key, _) = excluded.into_iter().find(|(_, is_set)| *is_set)?;
+        let message = format!("a task with `{stage}` cannot have `{key}`");
+        let finding = Finding::error(BAD_TASK, message).hint("remove one of them");
+        Some((path(&[key]), finding))
     }
 }
 

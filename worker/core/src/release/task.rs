@@ -16,6 +16,15 @@ pub(crate) const TASK_RECORDS: &str = "/var/lib/windlass/tasks";
 const COMMENT: &str = "# ";
 const LABEL: &str = "windlass run ";
 
+/// A command that runs before a task's own. It is stored like a task, under the same name.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TaskStage {
+    Input,
+    Prepare,
+}
+
 /// A task, rendered for one node.
 #[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +32,11 @@ const LABEL: &str = "windlass run ";
 pub struct ReleaseTask {
     pub component: ComponentName,
     pub name: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stage: Option<TaskStage>,
+    /// It needs the stage `Input`, which another node may have.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_input: bool,
     pub description: String,
     /// Text for `sh -eu`, with the scripts that it runs.
     pub run: String,
@@ -77,7 +91,12 @@ impl ReleaseTask {
 
     /// What a person types to run it.
     pub fn label(&self) -> String {
-        format!("{LABEL}{} {}", self.component, self.name)
+        let stage = match self.stage {
+            None => "",
+            Some(TaskStage::Input) => " (input)",
+            Some(TaskStage::Prepare) => " (prepare)",
+        };
+        format!("{LABEL}{} {}{stage}", self.component, self.name)
     }
 
     pub(crate) fn is_label(label: &str) -> bool {

@@ -20,14 +20,19 @@ pub(super) fn step_texts(folder: &Folder) -> Vec<Entry<'_>> {
         .flat_map(|step| step.texts)
         .collect();
     for (name, entry) in &folder.tasks.entries {
+        let input = entry.input.as_ref();
         let keys = [
+            ("input.run", input.map(|input| &input.run)),
+            ("input.when", input.and_then(|input| input.when.as_ref())),
+            ("prepare", entry.prepare.as_ref()),
             ("run", Some(&entry.run)),
             ("when", entry.when.as_ref()),
             ("confirm", entry.confirm.as_ref()),
             ("at", entry.at.as_ref()),
         ];
         for (key, text) in keys {
-            texts.extend(text.map(|text| (task_template(name, key), text, key == "when")));
+            let is_condition = matches!(key, "when" | "input.when");
+            texts.extend(text.map(|text| (task_template(name, key), text, is_condition)));
         }
     }
     for (index, name) in &folder.tasks.applications {

@@ -10,7 +10,7 @@ use crate::component::Folder;
 use crate::component::tasks::TaskEntry;
 use crate::finding::{Finding, Findings};
 use crate::ids::ComponentName;
-use crate::release::{ReleaseComponent, ReleaseTask, TASKS_COMPONENT};
+use crate::release::{ReleaseComponent, ReleaseTask, TASKS_COMPONENT, TaskStage};
 
 pub(super) struct RenderedTask<'a> {
     pub(super) folder: &'a Folder,
@@ -23,8 +23,13 @@ pub(super) fn of_component<'a>(
     engine: &Engine,
     context: &Context,
 ) -> Result<Vec<RenderedTask<'a>>, Findings> {
-    let render = |name: &String, entry: &'a TaskEntry| -> Result<_, Finding> {
-        if !engine.holds(&task_template(name, "when"), context)? {
+    let render = |name: &String, entry: &'a TaskEntry, stage| -> Result<_, Finding> {
+        let (is_written, when, run) = match stage {
+            None => (true, "when", "run"),
+            Some(TaskStage::Input) => (entry.input.is_some(), "input.when", "input.run"),
+            Some(TaskStage::Prepare) => (entry.prepare.is_some(), "when", "prepare"),
+        };
+        if !is_written || !engine.holds(&task_template(name, when), context)? {
             return Ok(None);
         }
         let text = |key| engine.render(&task_template(name, key), context);
@@ -32,15 +37,17 @@ pub(super) fn of_component<'a>(
         let is_off = || entry.turn && text("at").is_ok_and(|at| at.trim().is_empty());
         let at = entry.at.as_ref().filter(|_| !is_off());
         let at = at.map(|at| calendar(&text("at")?).map_err(|it| it.at(folder.place(at))));
-        let confirm = entry.confirm.as_ref().map(|_| text("confirm"));
+        let confirm = entry.confirm.as_ref().filter(|_| stage.is_none());
         let task = ReleaseTask {
             component: folder.name().clone(),
             name: name.clone(),
+            stage,
+            has_input: entry.input.is_some(),
             description: entry.description.trim().to_owned(),
-            run: scripts::brought(folder, text("run")?),
+            run: scripts::brought(folder, text(run)?),
             args: entry.args.clone(),
             timeout: entry.timeout.map(|limit| limit.get()),
-            confirm: confirm.transpose()?,
+            confirm: confirm.map(|_| text("confirm")).transpose()?,
             terminal: entry.terminal,
             on_each: entry.on_each,
             turn: entry.turn,
@@ -54,8 +61,10 @@ pub(super) fn of_component<'a>(
     };
     let (mut tasks, mut findings) = (Vec::new(), Findings::default());
     for (name, entry) in &folder.tasks.entries {
-        match render(name, entry) {
-            Ok(task) => tasks.extend(task),
+        let stages = [None, Some(TaskStage::Input), Some(TaskStage::Prepare)];
+        let rendered = stages.into_iter().map(|stage| render(name, entry, stage));
+        match rendered.collect::<Result<Vec<_>, _>>() {
+            Ok(stages) => tasks.extend(stages.into_iter().flatten()),
             Err(finding) => findings.push(finding.in_component(folder.name())),
         }
     }

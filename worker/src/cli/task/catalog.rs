@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use futures_util::future::join_all;
 use windlass_core::ids::{ComponentName, Digest, NodeName};
 use windlass_core::members::Machines;
-use windlass_core::release::ReleaseTask;
+use windlass_core::release::{ReleaseTask, TaskStage};
 use windlass_core::report::escape::clean;
 
 use crate::node::Nodes;
@@ -23,6 +23,8 @@ pub(super) struct NodeTask {
 pub(super) struct TaskCatalog {
     /// In the order of the nodes.
     pub(super) tasks: Vec<NodeTask>,
+    /// Their `input` and `prepare`.
+    stages: Vec<NodeTask>,
     /// Each with a sentence that names it and the reason.
     pub(super) unreachable: Vec<(NodeName, String)>,
 }
@@ -55,7 +57,15 @@ impl TaskCatalog {
                 }
             }
         }
+        let all = std::mem::take(&mut catalog.tasks).into_iter();
+        (catalog.stages, catalog.tasks) = all.partition(|it| it.task.stage.is_some());
         catalog
+    }
+
+    /// On all nodes that have it.
+    pub(super) fn stage(&self, of: &ReleaseTask, stage: TaskStage) -> Vec<&NodeTask> {
+        let is_wanted = |it: &&NodeTask| it.task.stage == Some(stage) && it.task.id() == of.id();
+        self.stages.iter().filter(is_wanted).collect()
     }
 
     /// Usage, description and nodes of each task; with a component, also the arguments.

@@ -9,17 +9,29 @@ use tokio::sync::mpsc;
 
 /// Far more than SSH buffers for a task that reads nothing.
 const MOST_KEPT: usize = 64 * 1024 * 1024;
-const CHUNK: usize = 64 * 1024;
+pub(super) const CHUNK: usize = 64 * 1024;
+
+pub(super) type Chunk = std::io::Result<Vec<u8>>;
 
 #[derive(Default)]
 pub(super) struct ReplayedInput {
     /// `None` until the first task starts, because a question may need the terminal before.
-    chunks: Option<mpsc::Receiver<std::io::Result<Vec<u8>>>>,
+    chunks: Option<mpsc::Receiver<Chunk>>,
     kept: Vec<u8>,
     overflowed: bool,
 }
 
 impl ReplayedInput {
+    /// Takes the place of standard input, and ends when the sender is dropped.
+    pub(super) fn channel() -> (mpsc::Sender<Chunk>, Self) {
+        let (sender, receiver) = mpsc::channel(1);
+        let input = Self {
+            chunks: Some(receiver),
+            ..Self::default()
+        };
+        (sender, input)
+    }
+
     pub(super) fn can_replay(&self) -> bool {
         !self.overflowed
     }
@@ -55,7 +67,7 @@ impl ReplayedInput {
 }
 
 /// Not on a thread of the runtime, which would wait for the read when the program ends.
-fn read_in_background() -> mpsc::Receiver<std::io::Result<Vec<u8>>> {
+fn read_in_background() -> mpsc::Receiver<Chunk> {
     let (sender, receiver) = mpsc::channel(1);
     std::thread::spawn(move || {
         let mut buffer = vec![0; CHUNK];

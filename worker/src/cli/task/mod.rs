@@ -2,27 +2,28 @@
 //! nodes are; each task's text comes from the release that its node has confirmed.
 
 mod args;
+mod calls;
 mod catalog;
 mod input;
 mod rolling;
 mod runner;
+mod staged;
 
-use std::collections::BTreeSet;
-use std::io::IsTerminal as _;
 use std::process::ExitCode;
 
-use anyhow::{anyhow, bail, ensure};
+use anyhow::{bail, ensure};
 use windlass_core::component;
 use windlass_core::ids::ComponentName;
 use windlass_core::members::Machines;
 use windlass_core::model::Model;
-use windlass_core::report::escape::{clean, clean_lines};
+use windlass_core::report::escape::clean;
 
 use super::Exit;
 use super::session::Checkout;
-use crate::node::TaskCall;
 pub(super) use args::RunArgs;
+use calls::{call, is_confirmed};
 use catalog::{NodeTask, TaskCatalog};
+use input::ReplayedInput;
 
 #[tokio::main]
 pub(super) async fn run(session: &Checkout<'_>, args: &RunArgs) -> anyhow::Result<ExitCode> {
@@ -65,11 +66,15 @@ pub(super) async fn run(session: &Checkout<'_>, args: &RunArgs) -> anyhow::Resul
         bail!("{} is in a roll: try again when it has ended", busy.node);
     }
     runner::cancel_on_signals(session)?;
+    if found.iter().any(|it| staged::has_stages(&catalog, it)) {
+        return Box::pin(staged::run(session, &nodes, &model, &catalog, &found, args)).await;
+    }
     if !args.yes && !is_confirmed(session, &calls, on_each).await {
         session.output.error("Nothing was run.");
         return Ok(Exit::Findings.into());
     }
-    let status = runner::run(session, &nodes, &calls, on_each).await?;
+    let input = ReplayedInput::default();
+    let (status, _) = runner::run(session, &nodes, &calls, on_each, input).await?;
     if status == 0 && on_each && report_skipped(session, &model, component, &catalog)? {
         return Ok(Exit::Findings.into());
     }
@@ -98,40 +103,6 @@ fn find<'c>(
         bail!("no task `{name}` of {component} is rolled out there. These are:\n{others}");
     }
     Ok(found)
-}
-
-fn call<'a>(found: &'a NodeTask, args: &'a RunArgs) -> anyhow::Result<TaskCall<'a>> {
-    let task = &found.task;
-    let arguments = task
-        .bind(&args.arguments)
-        .map_err(|error| anyhow!("{error}\nusage: {} [-- WORD…]", task.usage()))?;
-    Ok(TaskCall {
-        node: &found.node,
-        release: found.release,
-        task,
-        arguments,
-        words: &args.words,
-        has_terminal: task.terminal
-            && std::io::stdin().is_terminal()
-            && std::io::stdout().is_terminal(),
-        is_recorded: task.at.is_some() && args.arguments.is_empty() && args.words.is_empty(),
-    })
-}
-
-/// Asks once for all nodes, before any of them reads standard input.
-async fn is_confirmed(session: &Checkout<'_>, calls: &[TaskCall<'_>], on_each: bool) -> bool {
-    let warnings = calls.iter().filter_map(|call| call.task.confirm.as_deref());
-    let warnings: BTreeSet<&str> = warnings.collect();
-    for warning in &warnings {
-        session.output.error(&clean_lines(warning.trim()));
-    }
-    let nodes = Vec::from_iter(calls.iter().map(|call| call.node.as_str()));
-    let nodes = nodes.join(if on_each {
-        ", then on "
-    } else {
-        ", or else on "
-    });
-    warnings.is_empty() || session.agrees(format!("Run it on {nodes}?")).await
 }
 
 /// Whether a node that should have the component was unreachable.

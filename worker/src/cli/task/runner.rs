@@ -32,14 +32,16 @@ pub(super) fn cancel_on_signals(session: &Checkout<'_>) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Returns the exit status. `on_each`: it goes on after a success too.
+/// Returns the exit status, and the index of the last call that ran. `on_each`: it goes on after a
+/// success too.
 pub(super) async fn run(
     session: &Checkout<'_>,
     nodes: &Nodes,
     calls: &[TaskCall<'_>],
     on_each: bool,
-) -> anyhow::Result<u8> {
-    let (mut input, mut result) = (ReplayedInput::default(), NOT_HERE);
+    mut input: ReplayedInput,
+) -> anyhow::Result<(u8, usize)> {
+    let mut result = NOT_HERE;
     for (index, call) in calls.iter().enumerate() {
         let (node, output) = (call.node, session.output);
         ensure!(
@@ -58,16 +60,16 @@ pub(super) async fn run(
                 if !rest.is_empty() {
                     output.error(&format!("It did not run on {}.", rest.join(", ")));
                 }
-                return Ok(status);
+                return Ok((status, index));
             }
-            status => return Ok(status),
+            status => return Ok((status, index)),
         }
     }
     if result == NOT_HERE {
         let text = "No node took the task: each that was tried ended with status 75.";
         session.output.error(text);
     }
-    Ok(result)
+    Ok((result, calls.len().saturating_sub(1)))
 }
 
 async fn run_on_node(
@@ -92,8 +94,8 @@ async fn run_on_node(
     };
     let ended = nodes.end_task(node, started).await;
     if let Some(error) = unreadable {
-        ended.context("cannot read standard input, and cannot stop the task")?;
-        bail!("cannot read standard input, so the task was stopped: {error}");
+        ended.context("the input is incomplete, and Windlass cannot stop the task")?;
+        bail!("the input is incomplete, so the task was stopped: {error}");
     }
     let status = match ended {
         Ok(_) if cancel.is_cancelled() => INTERRUPTED,
