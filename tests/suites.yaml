@@ -118,6 +118,7 @@ suites:
       - worker/src/git/
       - worker/src/inbound/
       - worker/src/notify/
+      - worker/src/periodic.rs
       - worker/src/telemetry.rs
       - worker/src/web/
       - worker/tests/daemon/
@@ -298,8 +299,8 @@ suites:
       - worker/node/
       - worker/src/cli/task/
       - worker/src/node/
-      - worker/src/roll/applications.rs
-      - worker/src/web/page/applications.rs
+      - worker/src/health/nodes.rs
+      - worker/src/web/page/grid.rs
 
   - name: rolling-tasks
     image: core
@@ -409,6 +410,54 @@ suites:
       - worker/src/deploy/distributed_roll.rs
       - worker/src/overview/
       - worker/src/web/page/
+
+  - name: incidents-node
+    image: core
+    needs: [page]
+    tests:
+      - windlass-tests::members members::incidents::of_one_node
+    inputs:
+      - tests/tests/members/incidents.rs
+      - tests/tests/members/on_call.rs
+      - worker/core/src/health/
+      - worker/src/cli/status.rs
+      - worker/src/daemon/health_
+      - worker/src/health/
+
+  - name: incidents-sites
+    image: core
+    needs: [page]
+    tests:
+      - windlass-tests::members members::incidents::of_sites
+    inputs:
+      - tests/tests/members/incidents.rs
+      - tests/tests/members/on_call.rs
+      - worker/core/src/health/causes.rs
+      - worker/core/src/health/sites.rs
+      - worker/src/health/visitors.rs
+
+  - name: incidents-members
+    image: members
+    needs: [page]
+    tests:
+      - windlass-tests::members members::incidents::of_members
+    inputs:
+      - tests/tests/members/incidents.rs
+      - tests/tests/members/on_call.rs
+      - worker/core/src/health/causes.rs
+      - worker/core/src/health/facts.rs
+
+  - name: incidents-data
+    image: members
+    needs: [page]
+    tests:
+      - windlass-tests::members members::incidents::of_data
+    inputs:
+      - tests/tests/members/incidents.rs
+      - tests/tests/members/on_call.rs
+      - worker/core/src/health/advice.rs
+      - worker/core/src/health/tracker.rs
+      - worker/core/src/report/members.rs
 
   - name: forge
     image: core

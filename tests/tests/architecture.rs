@@ -30,13 +30,13 @@ const CORE_ORDER: [&[&str]; 22] = [
     &["outcome", "effects"],
     &["roll"],
     &["report"],
-    &["preview"],
+    &["preview", "health"],
     &["schema"],
 ];
 
 /// Folders of the worker that are adapters to one outside system each, or are close to one, and
 /// what each may use of the worker. Adapters know neither each other nor their callers.
-const MAY_USE: [(&str, &[&str]); 11] = [
+const MAY_USE: [(&str, &[&str]); 13] = [
     ("ports", &[]),
     ("git", &["ports", "telemetry"]),
     ("check", &["ports"]),
@@ -55,7 +55,12 @@ const MAY_USE: [(&str, &[&str]); 11] = [
             "tls_client",
         ],
     ),
-    ("roll", &["ports", "store"]),
+    ("periodic", &[]),
+    (
+        "health",
+        &["ports", "node", "probe", "roll", "members", "secrets"],
+    ),
+    ("roll", &["ports", "store", "periodic"]),
     ("members", &["ports", "roll"]),
     (
         "inbound",

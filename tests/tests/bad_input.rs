@@ -43,7 +43,7 @@ fn a_node_that_is_down_is_behind_and_catches_up() -> anyhow::Result<()> {
     cluster
         .says(&["status"])?
         .ended(1)
-        .names(&["vps1 is away", "vps1 does not answer on port 22"]);
+        .names(&["vps1 is unreachable", "vps1 does not answer on port 22"]);
     cluster.says(&["doctor", "--nodes"])?.ended(1).names(&[
         "1 of 2 nodes answer",
         "vps1: ",

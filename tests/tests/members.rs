@@ -9,7 +9,9 @@ mod members {
     mod fixture;
     mod galera;
     mod gluster;
+    mod incidents;
     mod lifecycle;
+    mod on_call;
     mod registry;
     mod swarm;
 }

@@ -160,7 +160,7 @@ impl Owner {
 fn well(owner: &mut Owner) -> Result<()> {
     owner.until_state("ok", 2)?;
     owner.open("/")?;
-    owner.browser.until("h1", "2 of 2 nodes hold")?;
+    owner.browser.until("h1", "All healthy: 2 nodes, 1 site")?;
     ensure!(
         owner
             .browser
@@ -184,7 +184,7 @@ fn well(owner: &mut Owner) -> Result<()> {
     })?;
     for (link, words) in [
         ("vps1", "up since"),
-        ("Sites", "answers"),
+        ("Sites", "No site is down"),
         ("Certificates", "wildcard"),
         ("Waiting", "Nothing waits for you"),
     ] {
@@ -354,7 +354,9 @@ fn unwell(owner: &mut Owner) -> Result<()> {
     owner.lab.node("homelab").sh("touch /root/full")?;
     owner.hears("opened members")?;
     owner.open("/")?;
-    owner.browser.until("li.warn", "the note has room")?;
+    owner
+        .browser
+        .until(".grid td:has(.warn)", "the note has room")?;
     owner.look("now-watched")?;
     owner.lab.node("homelab").sh("rm /root/full")?;
     owner.hears("resolved members")?;
@@ -362,10 +364,8 @@ fn unwell(owner: &mut Owner) -> Result<()> {
     owner.lab.node("vps1").sh("systemctl stop haproxy")?;
     owner.hears("opened site-down")?;
     owner.open("/clusters/demo/sites")?;
-    owner.browser.until("h1.stop", " down")?;
-    owner
-        .browser
-        .until(".steps", "See whether the proxy runs")?;
+    owner.browser.until("h1.stop", " is DOWN")?;
+    owner.browser.until(".steps", "systemctl restart haproxy")?;
     owner.look("sites-down")?;
     owner.lab.node("vps1").sh("systemctl start haproxy")?;
     owner.hears("resolved site-down")?;
@@ -375,18 +375,16 @@ fn unwell(owner: &mut Owner) -> Result<()> {
 fn away(owner: &mut Owner) -> Result<()> {
     owner.open("/")?;
     owner.lab.node("homelab").kill()?;
-    owner.browser.until("h1.warn", "homelab is away since")?;
+    owner.browser.until("h1.warn", "homelab is unreachable")?;
+    owner.hears("opened node-away")?;
     owner.open("/")?;
-    owner
-        .browser
-        .until("#lead", "No site of the nodes that answer is down")?;
+    owner.browser.until("#lead", "All sites are up")?;
     ensure!(owner.browser.text("#needs b").starts_with('1'));
     owner.look("now-away")?;
-    owner.hears("opened node-away")?;
     // No node is left to say which sites there are.
     owner.lab.node("vps1").kill()?;
-    owner.browser.until("h1.stop", "is away since")?;
-    owner.browser.until("#lead", " down: ")?;
+    owner.browser.until("h1.stop", "vps1 is unreachable")?;
+    owner.browser.until("#lead", "www.example.org is DOWN")?;
     owner.worker.kill()?;
     owner.browser.until("#live", "not live since")
 }

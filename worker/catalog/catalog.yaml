@@ -95,6 +95,11 @@ fixes:
     after: "0.2.0-post1"
     kind: other
     problem: after an outage of the line to a primary at home, zones stay outdated until their refresh
+  - id: unwatched-mesh
+    components: [tinc, wireguard]
+    after: "0.2.0-post1"
+    kind: other
+    problem: a broken mesh raises no alert of its own, so alerts blame the services that use it
   - id: revoked-groups
     components: [base]
     after: "0.2.0-post1"

@@ -2,6 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use windlass_core::health::HealthGrid;
 use windlass_core::ids::{Digest, NodeName};
 use windlass_core::members::Standing;
 use windlass_core::observed::Observed;
@@ -23,10 +24,24 @@ pub(crate) struct ClusterStatus {
     /// From entries of `watch` with `application`.
     #[serde(default, skip_serializing_if = "ApplicationTable::is_empty")]
     pub(crate) applications: ApplicationTable,
+    /// Disks, memory, services, values and sites.
+    #[schemars(with = "Option<HealthGrid>")]
+    pub(crate) health: HealthGrid,
+    /// One for each root cause, the worst first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) alerts: Vec<StatusAlert>,
     /// Of this state directory; absent where it knows of none.
     pub(crate) latest: Option<Report>,
     /// Begun, and not over: under way, or left by one who died.
     pub(crate) unfinished: Option<Unfinished>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct StatusAlert {
+    /// As in notifications.
+    pub(crate) subject: String,
+    pub(crate) urgent: bool,
+    pub(crate) title: String,
 }
 
 /// A roll that was begun and is not over: it is under way, or whoever carried it out has died.

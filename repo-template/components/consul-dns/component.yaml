@@ -46,6 +46,7 @@ gates:
 
 watch:
   - label: the names follow Consul
+    impact: DNS failover is broken, so visitors may get the address of a node that is down.
     command: systemctl is-active windlass-consul-dns && /usr/local/sbin/windlass-consul-dns --served
 
 remove:

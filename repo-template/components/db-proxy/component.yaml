@@ -73,6 +73,7 @@ watch:
   - when: '[n for n in nodes if "galera" in n.roles] | length > 0'
     label: the database proxy reaches a member
     command: sh usable.sh
+    impact: Applications there cannot reach the database.
 
 remove:
   - label: stop the database proxy, and remove its addresses

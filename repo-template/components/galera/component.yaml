@@ -118,11 +118,9 @@ apply:
     timeout: 40m
 
 watch:
-  # With a full disk it still says that it is in.
-  - label: the database's disk has room
-    command: |
-      data=$(sh datadir.sh) && df --output=pcent "$data" | awk 'NR == 2 { print $1 " is used"; exit $1 + 0 >= 95 }'
   - label: all tables are replicated
+    impact: Writes to some tables reach no other member.
+    advice: windlass status
     command: |
       data=$(sh datadir.sh) && ! sh unreplicated.sh "$data" | grep .
 

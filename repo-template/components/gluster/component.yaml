@@ -86,8 +86,6 @@ watch:
   - { label: /srv/shared is mounted, command: windlass-gluster mounted }
   - { label: all bricks are online, command: windlass-gluster online }
   - { label: no files wait for healing, command: windlass-gluster healed }
-  - label: the brick's disk has room
-    command: df --output=pcent /srv/brick | awk 'NR == 2 { print $1 " is used"; exit $1 + 0 >= 95 }'
 
 # The files stay in /srv/brick/shared.
 remove:

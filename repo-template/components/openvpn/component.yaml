@@ -157,6 +157,7 @@ watch:
   - each: other in members
     when: "'vpn-server' in node.roles and 'interconnect' in other.roles"
     label: "the tunnel to {{ other.name }} is up"
+    link: true
     command: *status
   - *filtered
 

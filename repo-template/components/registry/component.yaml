@@ -171,8 +171,10 @@ watch:
   - when: vars.mirror.enabled
     label: the mirror responds
     command: windlass-registry probe-mirror {{ node.addresses[vars.network] | default(value="") }}:{{ vars.mirror.port }} {{ node.listen[vars.network] | default(value="") }}
+  # Windlass watches local disks itself.
   - label: the registry's disk has room
     command: |
+      ! df --local {{ vars.directory }} >/dev/null 2>&1 || exit 0
       df --output=pcent {{ vars.directory }} | awk 'NR == 2 { used = $1 } END { print used " is used"; exit used == "" || used + 0 >= 90 }'
 
 tasks:

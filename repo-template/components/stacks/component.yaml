@@ -143,6 +143,7 @@ watch:
     application: "{{ stack.key }}"
     label: the stack {{ stack.key }} is healthy
     command: windlass-stacks status {{ stack.key }}
+    advice: windlass run stacks logs {{ stack.key }}
 
 tasks:
   logs:

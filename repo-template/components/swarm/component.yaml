@@ -114,11 +114,6 @@ gates:
   - closed: { tcp: 2377 }
   - closed: { tcp: 7946 }
 
-watch:
-  # Raft stops on a full disk.
-  - label: Docker's disk has room
-    command: df --output=pcent /var/lib/docker | awk 'NR == 2 { print $1 " is used"; exit $1 + 0 >= 95 }'
-
 # Images and volumes stay.
 remove:
   - { label: leave the swarm and stop docker, run: sh member.sh remove, timeout: 5m }

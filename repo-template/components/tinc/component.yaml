@@ -96,6 +96,13 @@ gates:
     command: systemctl is-active --quiet windlass-tinc
     hold: 2s
 
+watch:
+  - each: other in members
+    when: other.name != node.name
+    label: "{{ other.name }} answers in the mesh"
+    link: true
+    command: ping -q -c 1 -w 3 {{ other.addresses[vars.network] | default(value="") }}
+
 remove:
   - stop: windlass-tinc
   - run: ip link delete tinc-mesh 2>/dev/null || true

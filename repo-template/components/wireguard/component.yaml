@@ -96,6 +96,13 @@ gates:
     label: "{{ other.name }} answers in the mesh"
     command: ping -q -c 1 -W 2 {{ other.addresses[vars.network] | default(value="") }}
 
+watch:
+  - each: other in members
+    when: other.name != node.name
+    label: "{{ other.name }} answers in the mesh"
+    link: true
+    command: ping -q -c 1 -w 3 {{ other.addresses[vars.network] | default(value="") }}
+
 remove:
   - stop: windlass-wireguard
   # systemd may have forgotten the unit's file by now, and with it how to stop.

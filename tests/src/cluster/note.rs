@@ -77,7 +77,15 @@ impl Cluster {
     /// Requires that nothing is half done: the program reports so, and no dead-man is armed.
     pub fn is_whole(&self, lab: &Lab) -> anyhow::Result<()> {
         let said = self.says(&["status"])?;
-        ensure!(said.code == Some(0), "{said}");
+        // A rollback that no commit has corrected yet leaves the cluster whole, too.
+        let is_rolled_back = said.code == Some(1)
+            && ["Rolled back", "The last roll"]
+                .iter()
+                .any(|it| said.out.starts_with(it))
+            && !["(!)", "unknown", "changed by hand"]
+                .iter()
+                .any(|it| said.out.contains(it));
+        ensure!(said.code == Some(0) || is_rolled_back, "{said}");
         for node in lab.nodes() {
             let timers = node.sh("systemctl list-timers --all --no-legend 'windlass-*'")?;
             ensure!(timers.trim().is_empty(), "{}: {timers}", node.name());

@@ -67,7 +67,7 @@ fn a_failed_gate_is_told_the_same_everywhere() -> anyhow::Result<()> {
     let outcome = rolled.ended(1).json()?;
     fits("outcome", &outcome);
     let failed = Failed::of(&outcome);
-    let status = cluster.says(&["status", "--format", "json"])?.ended(0);
+    let status = cluster.says(&["status", "--format", "json"])?.ended(1);
     let status = status.json()?;
     fits("status", &status);
     let latest = &status["latest"];
@@ -76,7 +76,7 @@ fn a_failed_gate_is_told_the_same_everywhere() -> anyhow::Result<()> {
         assert_eq!(latest[key], outcome[key], "{key}");
     }
     let back = "Rolled back: https://blog.example.org/helth";
-    begins(&cluster, &["status"], 0, back)?
+    begins(&cluster, &["status"], 1, back)?
         .names(&failed.words())
         .names(&["Move the health page"]);
     let again = shown(&cluster, &["roll", "--yes", "--retry"])?;
@@ -113,10 +113,10 @@ fn by_the_worker(cluster: &Cluster) -> anyhow::Result<()> {
     assert!(told, "the log does not tell it:\n{log}");
     let state = cluster.dir().join("state").display().to_string();
     let status = cluster.says(&["status", "--state", &state, "--format", "json"])?;
-    assert_eq!(status.ended(0).json()?["latest"], api);
+    assert_eq!(status.ended(1).json()?["latest"], api);
     cluster
         .says(&["status", "--state", &state])?
-        .ended(0)
+        .ended(1)
         .names(&failed.words());
     Ok(())
 }

@@ -13,7 +13,7 @@ use super::archive::Archive;
 use super::fixture::{MACHINES, StoredClusterFixture};
 use super::queues::{VHOST, Vhost};
 
-pub(super) const ALL_IN: &str = "club is in on vps1, vps2 and vps3.";
+pub(super) const ALL_IN: &str = "club is up on vps1, vps2 and vps3.";
 pub(super) const HOLD: &str = "moving house";
 pub(super) const ROLLS: &str = "/api/v1/rolls?cluster=demo&limit=100";
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -59,7 +59,7 @@ pub(super) fn at_rest(archive: &Archive) -> Result<()> {
     wait_until(PATIENCE, || {
         place
             .log()
-            .contains("its data is gone on vps1, vps2 and vps3")
+            .contains("its data is missing or invalid on vps1, vps2 and vps3")
     })
     .with_context(|| place.log())?;
     on_members(

@@ -228,7 +228,7 @@ fn timers_and_applications_show_in_status() -> Result<()> {
         .names(&["late: no success"]);
     vps1.sh("rm /run/broken")?;
     run(&cluster, &["rare"])?.ended(0);
-    status_names(&cluster, "toy is well")?;
+    status_names(&cluster, "All healthy")?;
 
     cluster.replace(TOY, "2099-01-01", "fortnightly")?;
     cluster.says(&["check"])?.names(&["`at` of the task rare"]);

@@ -123,7 +123,7 @@ fn it_is_founded_once_and_members_come_and_go() -> Result<()> {
         "it joins club",
     ]);
     cluster.says(&["roll", "--yes"])?.ended(1).names(&[
-        "club is in on vps1, vps2 and vps3.",
+        "club is up on vps1, vps2 and vps3.",
         "Done now: founded on vps1; vps2 joined; vps3 joined.",
         "print the news: not yet",
     ]);
@@ -153,7 +153,7 @@ fn it_is_founded_once_and_members_come_and_go() -> Result<()> {
     a_dependant_waits_for_its_member(&cluster)?;
     lab.node("vps2").sh("systemctl start club")?;
     let watched = cluster.says(&["status"])?.ended(1);
-    watched.names(&["This does not hold: club: the book is short on vps2."]);
+    watched.names(&["club: the check \"the book is short\" fails on vps2."]);
 
     THREE
         .iter()
@@ -198,7 +198,7 @@ fn members_go_back_one_at_a_time_or_not_at_all() -> Result<()> {
     back.names(&["Rolled back", "the motto is liked"]);
     cluster
         .says(&["status"])?
-        .names(&["club is in on vps1, vps2 and vps3."]);
+        .names(&["club is up on vps1, vps2 and vps3."]);
 
     // From its turn on, vps2 starts no more.
     let unit =
@@ -261,7 +261,11 @@ fn a_founding_outlives_its_worker_and_is_never_repeated() -> Result<()> {
     wait_until(PATIENCE, || vps1.sh("test -e /var/tmp/begun").is_ok())?;
     vps1.cut()?;
     logs(&worker, 0, "a step failed, and is tried again later")?;
-    logs(&worker, 0, "club is not founded yet and waits for vps1.")?;
+    logs(
+        &worker,
+        0,
+        "club is not bootstrapped yet and waits for vps1.",
+    )?;
     vps1.join()?;
     status_says(&cluster, "a step of club is under way")?;
     let beside = cluster.says(&["bootstrap", "club", "vps2", "--confirm", "club"])?;
@@ -269,7 +273,7 @@ fn a_founding_outlives_its_worker_and_is_never_repeated() -> Result<()> {
     worker.kill()?;
     vps1.sh("touch /run/go")?;
     worker.restart()?;
-    logs(&worker, 0, "club is in on vps1, vps2 and vps3.")?;
+    logs(&worker, 0, "club is up on vps1, vps2 and vps3.")?;
     assert_eq!(vps1.sh("wc -l </var/tmp/begun")?.trim(), "1");
     let first = ids(&lab, &THREE)?;
     assert_eq!(first.len(), 1);
@@ -323,7 +327,7 @@ fn whole_life_under_two_workers_that_wait_for_the_network_and_begin_once() -> Re
     let one = cluster.one_of_several(&broker, "v0", 0)?;
     let workers = [one, cluster.one_of_several(&broker, "v0", 1)?];
     let both_log = |words| workers.iter().try_for_each(|own| logs(own, 0, words));
-    both_log("lamp is not as it should be.")?;
+    both_log("lamp: the check \"it is lit\" fails")?;
     cluster.commit("Add a club")?;
     cluster.push()?;
     let begun = || {
@@ -331,7 +335,7 @@ fn whole_life_under_two_workers_that_wait_for_the_network_and_begin_once() -> Re
         let counts = THREE.map(|name| Ok(lab.node(name).sh(ask)?.trim().to_owned()));
         counts.into_iter().collect::<Result<Vec<_>>>()
     };
-    both_log("club is in on vps1, vps2 and vps3.")?;
+    both_log("club is up on vps1, vps2 and vps3.")?;
     assert_eq!(begun()?, ["1", "0", "0"]);
     let id = ids(&lab, &THREE)?;
     assert_eq!(id.len(), 1);
@@ -346,7 +350,7 @@ fn whole_life_under_two_workers_that_wait_for_the_network_and_begin_once() -> Re
     both_log("and waits for the network on vps2.")?;
     assert_eq!(begun()?, ["1", "0", "0"]);
     lab.node("vps2").sh("rm /etc/cut")?;
-    status_says(&cluster, "club is in on vps1, vps2 and vps3.")?;
+    status_says(&cluster, "club is up on vps1, vps2 and vps3.")?;
     assert_eq!(begun()?, ["1", "1", "0"]);
     assert_eq!(ids(&lab, &THREE)?, id);
     Ok(())

@@ -13,7 +13,7 @@ use super::fixture::{
 use super::lifecycle::{self, Setting, System};
 
 const CONSUL: &str = "components/consul/component.yaml";
-const ALL_IN: &str = "consul is in on vps1, vps2 and vps3.";
+const ALL_IN: &str = "consul is up on vps1, vps2 and vps3.";
 /// Where BIND and Unbound resolve, on homelab.
 const RESOLVERS: [&str; 2] = ["127.0.0.2", "127.0.0.3"];
 

@@ -12,7 +12,7 @@ use super::fixture::{
 use super::lifecycle::{self, Setting, System};
 
 const GALERA: &str = "components/galera/component.yaml";
-const ALL_IN: &str = "galera is in on vps1, vps2 and vps3.";
+const ALL_IN: &str = "galera is up on vps1, vps2 and vps3.";
 
 /// Writes rows with numbers from `$1` on, and notes each one that was acknowledged.
 const WRITE: &str = r#"while :; do
@@ -174,11 +174,11 @@ fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
     cut_the_power(&lab, 0, true)?;
     lab.node("vps1").start()?;
     lab.node("vps2").start()?;
-    let waits = status_says(&cluster, "giving up what is only on vps3:")?;
+    let waits = status_says(&cluster, "writes that only vps3 has are lost:")?;
     waits.ended(1).names(&[
-        "galera is out on every machine since",
+        "galera has been DOWN since",
         "and waits for vps3.",
-        "When vps3 answers, all goes on by itself.",
+        "galera stays down until vps3 responds",
         "vps1: out id=",
         "vps2: out id=",
         "vps3: silent",

@@ -11,7 +11,7 @@ use super::lifecycle::{self, Setting, System};
 use super::swarm::{IMAGE, eventually};
 
 const COMPONENT: &str = "components/gluster/component.yaml";
-const ALL_IN: &str = "gluster is in on vps1, vps2 and vps3.";
+const ALL_IN: &str = "gluster is up on vps1, vps2 and vps3.";
 const CONTAINER: &str = "docker run --detach --name reader --stop-timeout 1 --restart always \
 --mount type=bind,source=/srv/shared/files,target=/files box /busybox sleep 9999";
 const READ_IN_CONTAINER: &str = "docker exec reader /busybox cat /files/first";
@@ -75,7 +75,7 @@ fn one_node_grows_restarts_without_its_clients_and_shrinks() -> Result<()> {
 
     take(&cluster, "gluster", "vps1")?;
     let shrunk = roll(&cluster, "Shrink")?.ended(0);
-    shrunk.names(&["forgot vps1", "gluster is in on vps2 and vps3."]);
+    shrunk.names(&["forgot vps1", "gluster is up on vps2 and vps3."]);
     vps1.sh("grep 1 /srv/brick/shared/first && ! pgrep gluster && test ! -e /srv/shared")?;
     vps3.sh("echo 2 >>/srv/shared/first").map(drop)
 }

@@ -279,7 +279,7 @@ impl Lifecycle<'_> {
     }
 
     fn all_in(&self) -> String {
-        format!("{} is in on vps1, vps2 and vps3.", self.system.component)
+        format!("{} is up on vps1, vps2 and vps3.", self.system.component)
     }
 }
 

@@ -13,7 +13,7 @@ use super::fixture::{
 use super::lifecycle::{self, Setting, System};
 
 const COMPONENT: &str = "components/swarm/component.yaml";
-const ALL_IN: &str = "swarm is in on vps1, vps2 and vps3.";
+const ALL_IN: &str = "swarm is up on vps1, vps2 and vps3.";
 const BOOTSTRAP: [&str; 5] = ["bootstrap", "swarm", "vps1", "--confirm", "swarm"];
 
 /// Makes the image `box`, which has only busybox.
@@ -114,7 +114,7 @@ fn one_node_is_taken_over_and_grows_and_shrinks() -> Result<()> {
     refused.names(&["only containers with a restart policy return"]);
     vps1.sh("docker rm --force $(docker ps --quiet)")?;
     let first = cluster.says(&["roll", "--yes"])?.ended(0);
-    first.names(&["swarm is in on vps1."]);
+    first.names(&["swarm is up on vps1."]);
     vps1.sh("docker service create --detach --name old box /busybox sleep 9999")?;
     eventually(vps1, "docker ps | grep old")?;
 
@@ -126,7 +126,7 @@ fn one_node_is_taken_over_and_grows_and_shrinks() -> Result<()> {
 
     take(&cluster, "swarm", "vps1")?;
     let shrunk = roll(&cluster, "Shrink")?.ended(0);
-    shrunk.names(&["forgot vps1", "swarm is in on vps2 and vps3."]);
+    shrunk.names(&["forgot vps1", "swarm is up on vps2 and vps3."]);
     vps1.sh("! systemctl is-active docker docker.socket")?;
     let left = lab.node("vps2").sh("docker node ls --quiet")?;
     assert_eq!(left.lines().count(), 2);

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! ids ─ reason ─ fence ─ finding ─ snapshot ─ (encrypted_secrets) ─ model ─ (acme) ─ gates ─ component
-//!     ─ render ─► release ─ check ─ observed ─ members ─ plan ─ effects ─ roll ─ report ─ preview
+//!     ─ render ─► release ─ check ─ observed ─ members ─ plan ─ effects ─ roll ─ report ─ preview, health
 //! ```
 
 pub mod acme;
@@ -16,6 +16,8 @@ pub mod fence;
 pub mod finding;
 pub mod gate;
 pub mod gates;
+#[doc(hidden)]
+pub mod health;
 pub mod ids;
 pub mod members;
 pub mod model;

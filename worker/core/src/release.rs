@@ -12,6 +12,7 @@ mod review;
 mod steps;
 mod takeover;
 mod task;
+mod watch_options;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -41,6 +42,9 @@ pub use takeover::Questions;
 #[doc(hidden)]
 pub use task::{ReleaseTask, TaskStage};
 pub(crate) use task::{TASK_RECORDS, TASKS_COMPONENT, TIMERS_COMPONENT};
+#[doc(hidden)]
+pub use watch_options::ValueUnit;
+pub(crate) use watch_options::WatchOptions;
 
 /// The placeholder for the SOA serial in a rendered zone file. The node replaces it at activation:
 /// with the same serial while the file's other bytes are the same, else with a higher one (RFC

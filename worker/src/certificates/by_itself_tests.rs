@@ -14,6 +14,7 @@ use super::*;
 use crate::acme::CertificateFiles;
 use crate::acme::tests::fixture::AcmeFixture;
 use crate::certificates::scheduler::{RenewalHandler, RenewalScheduler};
+use crate::periodic::{PeriodicDriver, TaskSuccesses};
 use crate::queue::EventKind;
 use crate::queue::job_pool::{HandlerRegistry, run_jobs};
 
@@ -55,8 +56,10 @@ impl Running {
         let (handlers, queue) = (Arc::new(handlers), cluster.queue());
         let goodbye = Duration::from_secs(20);
         let sharing = run_jobs(queue, handlers, vec![name], goodbye, stop.clone());
+        let mut driver = PeriodicDriver::new(stop.clone(), TaskSuccesses::default());
+        driver.spawn(None, caller.into_task());
         Self {
-            caller: tokio::spawn(caller.run(stop.clone())),
+            caller: tokio::spawn(async move { drop(driver.tasks.join_all().await) }),
             sharing: tokio::spawn(sharing),
             stop,
             shelf,

@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Context as _;
 use jiff::Timestamp;
 use tokio::sync::Notify;
-use tokio_util::sync::CancellationToken;
 use windlass_core::acme::places;
 use windlass_core::finding::Findings;
 
 use crate::certificates::{
     self, CertificateManager, CertificateStatus, CertificateView, StatusCache,
 };
+use crate::periodic::PeriodicTask;
 use crate::probe::NetProber;
 
 const EVERY: Duration = Duration::from_secs(300);
@@ -26,25 +27,23 @@ pub(crate) struct CertificateMonitor {
     pub(crate) rolled: Arc<Notify>,
 }
 
-impl CertificateMonitor {
-    pub(crate) async fn run(self, stop: CancellationToken) {
-        loop {
-            let checked = tokio::select! {
-                () = stop.cancelled() => return,
-                checked = self.probe() => checked,
-            };
-            if let Err(error) = checked {
-                let cluster = &self.manager.cluster;
-                tracing::warn!(%cluster, error = format!("{error:#}"), "cannot check the certificates that the nodes serve");
-            }
-            tokio::select! {
-                () = stop.cancelled() => return,
-                () = self.rolled.notified() => {}
-                () = tokio::time::sleep(EVERY) => {}
-            }
-        }
+impl PeriodicTask for CertificateMonitor {
+    const NAME: &'static str = "certificates";
+    const RETRY: Duration = EVERY;
+
+    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        self.probe()
+            .await
+            .context("cannot check the certificates that the nodes serve")?;
+        Ok(EVERY)
     }
 
+    async fn woken(&mut self) {
+        self.rolled.notified().await;
+    }
+}
+
+impl CertificateMonitor {
     async fn probe(&self) -> anyhow::Result<()> {
         // While another worker orders, the local records of the last import must do.
         if let Err(error) = self.manager.refresh().await {

@@ -5,16 +5,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::{Notify, watch};
-use tokio_util::sync::CancellationToken;
+use tokio::time::Instant;
 use uuid::Uuid;
 use windlass_core::ids::ClusterName;
 
 use super::renewer::Renewer;
 use crate::acme::{PublishIssued, RenewalRequest};
+use crate::periodic::PeriodicTask;
 use crate::queue::consumer::{Disposition, Handler};
 use crate::queue::{CertificateDue, Event, EventKind, EventQueue as _, QueueBackend, RollEnded};
 use crate::store::Store;
@@ -40,27 +42,49 @@ pub(crate) struct RenewalScheduler {
     pub(crate) shared: bool,
 }
 
-impl RenewalScheduler {
-    pub(crate) async fn run(mut self, stop: CancellationToken) {
-        let ended = Arc::clone(&self.rolled);
-        let mut rolled = false;
-        // The deploy comes first: it restores certificates from the nodes, which then need no
-        // order.
-        tokio::select! {
-            () = stop.cancelled() => return,
-            () = ended.notified() => rolled = true,
-            () = tokio::time::sleep(FIRST) => {}
+struct RenewalTask {
+    scheduler: RenewalScheduler,
+    due: Instant,
+    has_rolled: bool,
+    has_published: bool,
+}
+
+impl PeriodicTask for RenewalTask {
+    const NAME: &'static str = "renewals";
+    const FINISHES_PASS: bool = true;
+
+    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        if self.has_rolled || Instant::now() >= self.due {
+            self.scheduler.next.mark_unchanged();
+            let published = self.scheduler.publish_due(self.has_rolled).await;
+            published.context("cannot queue the certificate check")?;
+            (self.has_rolled, self.has_published) = (false, true);
+            self.due = Instant::now() + self.scheduler.longest().unsigned_abs();
         }
-        loop {
-            self.next.mark_unchanged();
-            if let Err(error) = self.publish_due(rolled).await {
-                tracing::error!(cluster = %self.cluster, error = format!("{error:#}"), "cannot queue the certificate check");
+        Ok(self.due - Instant::now())
+    }
+
+    async fn woken(&mut self) {
+        let scheduler = &mut self.scheduler;
+        tokio::select! {
+            () = scheduler.rolled.notified() => self.has_rolled = true,
+            Ok(()) = scheduler.next.changed(), if self.has_published => {
+                let next = scheduler.next.borrow_and_update().duration_since(Timestamp::now());
+                self.due = Instant::now() + next.clamp(SHORTEST, scheduler.longest()).unsigned_abs();
             }
-            rolled = tokio::select! {
-                () = stop.cancelled() => return,
-                () = ended.notified() => true,
-                () = self.wait_until_due() => false,
-            };
+        }
+    }
+}
+
+impl RenewalScheduler {
+    pub(crate) fn into_task(self) -> impl PeriodicTask {
+        RenewalTask {
+            scheduler: self,
+            // The deploy comes first: it restores certificates from the nodes, which then need no
+            // order.
+            due: Instant::now() + FIRST,
+            has_rolled: false,
+            has_published: false,
         }
     }
 
@@ -79,22 +103,8 @@ impl RenewalScheduler {
         Ok(())
     }
 
-    /// Waits until the next check is due.
-    async fn wait_until_due(&mut self) {
-        let longest = if self.shared { LONGEST_SHARED } else { LONGEST };
-        let mut at = Timestamp::now() + longest;
-        loop {
-            let wait = at.duration_since(Timestamp::now());
-            let wait = Duration::try_from(wait.max(SignedDuration::ZERO)).unwrap_or_default();
-            tokio::select! {
-                () = tokio::time::sleep(wait) => return,
-                Ok(()) = self.next.changed() => {
-                    let now = Timestamp::now();
-                    let next = self.next.borrow_and_update().duration_since(now);
-                    at = now + next.clamp(SHORTEST, longest);
-                }
-            }
-        }
+    fn longest(&self) -> SignedDuration {
+        if self.shared { LONGEST_SHARED } else { LONGEST }
     }
 }
 

@@ -9,8 +9,8 @@ use windlass_core::report::escape::clean;
 
 use super::Exit;
 use super::session::Checkout;
+use crate::health::hand_changes;
 use crate::node::Nodes;
-use crate::overview::hand_changes;
 
 pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     let Some((model, best)) = session.known_nodes()? else {

@@ -53,6 +53,53 @@ pub(super) async fn held_commit(
     })
 }
 
+/// After a rollback: the checkout's commit, if it is newer than what the nodes name and needs no
+/// change on any of them. A roll of such a commit leaves no trace there.
+pub(super) fn correction(
+    session: &Checkout<'_>,
+    observed: &Observed,
+    latest: Option<&Report>,
+) -> Option<HeldCommit> {
+    let (head, held) = (session.snapshot(Some("HEAD")).ok()?, of_nodes(observed));
+    let named: BTreeSet<&str> = held
+        .values()
+        .map(|release| release.commit.as_str())
+        .collect();
+    let newest = checkout::newest(session.repo(), &named)?;
+    let outcome = latest
+        .filter(|report| report.commit == head.commit)
+        .map(|report| &report.outcome);
+    if checkout::newest(session.repo(), &[newest, head.commit.as_str()].into())? == newest {
+        return None;
+    }
+    let is_unchanged = match outcome {
+        Some(outcome) => matches!(outcome, Outcome::Unchanged { .. }),
+        // A plain revert is recognised also without the secrets that rendering takes.
+        None if session.snapshot(Some(newest)).ok()?.entries == head.entries => true,
+        None => {
+            let bundle = session
+                .render_snapshot(Arc::clone(&head))
+                .ok()?
+                .rendered?
+                .bundle;
+            bundle.releases.iter().all(|(node, release)| {
+                let state = observed.state(node);
+                state.is_none_or(|it| {
+                    it.current
+                        .iter()
+                        .any(|held| held.digest == release.meta.digest)
+                })
+            })
+        }
+    };
+    is_unchanged.then(|| HeldCommit {
+        commit: head.commit.clone(),
+        subject: head.subject.clone(),
+        nodes: held.keys().map(|node| (*node).clone()).collect(),
+        since: None,
+    })
+}
+
 /// No trial with limits, as for a new commit: this one was rendered when it was rolled.
 async fn rendered_holders(
     snapshot: Arc<Snapshot>,

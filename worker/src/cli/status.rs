@@ -1,31 +1,36 @@
 //! `windlass status`: how the cluster is, whether a site is down, and what needs a person.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use jiff::{Timestamp, Zoned};
+use tokio::sync::Mutex;
 use windlass_core::finding::Findings;
-use windlass_core::members::{ComponentLook, Machines, Standing};
+use windlass_core::health::{
+    AlertKind, HealthAlert, HealthFacts, HealthGrid, HealthReport, HealthTopology,
+};
+use windlass_core::members::Standing;
 use windlass_core::model::{Drift, Model};
-use windlass_core::observed::{AttemptPhase, NodeState};
-use windlass_core::report;
+use windlass_core::observed::{AttemptPhase, NodeObservation, NodeState, Observed};
+use windlass_core::outcome::Outcome;
 use windlass_core::report::applications::ApplicationTable;
-use windlass_core::report::message::Step;
+use windlass_core::report::message::{Level, Message, Step};
 use windlass_core::report::refusal::finding_step;
 use windlass_core::report::status::{self, ClusterFacts, first_to_end};
+use windlass_core::{component, report};
 
 use super::cert::report_findings;
-use super::held::held_commit;
-use super::members::defined;
+use super::held::{correction, held_commit};
 use super::session::Checkout;
 use super::{BuiltInFiles, Exit, examples, history, outdated};
 use crate::certificates::{self, CertificateView};
-use crate::json_output::ClusterStatus;
-use crate::members;
-use crate::node::SshTarget;
+use crate::health::HealthCheck;
+use crate::json_output::{ClusterStatus, StatusAlert};
+use crate::members::Wanted;
+use crate::node::{Nodes, SshTarget};
 use crate::overview::latest;
-use crate::ports::SiteProber;
-use crate::probe::own_site_health;
-use crate::roll::{Probes, applications};
+use crate::probe::NetProber;
+use crate::roll::Probes;
 
 pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow::Result<Exit> {
     let Some((model, best)) = session.known_nodes()? else {
@@ -33,7 +38,7 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
     };
     let (nodes, prober) = (session.nodes(&model)?, session.prober()?);
     let (given, reachable) = (session.given(), session.without_examples(&model));
-    let (mut observed, certificates) = tokio::join!(
+    let (observed, certificates) = tokio::join!(
         session.observe(&nodes, &model),
         certificates::seen_from_outside(&prober, &reachable, given),
     );
@@ -41,39 +46,104 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
         nodes: &*nodes,
         prober: &prober,
     };
-    let machines = Machines::from_model(&model);
-    let wanted = match ComponentLook::components(&observed).is_empty() {
-        true => None,
-        false => defined(session, &model)?,
-    };
-    let components =
-        members::standings_with(&probes, (&machines, wanted.as_ref()), &mut observed).await;
-    let none = ApplicationTable::default();
-    let applications = applications::query(&*nodes, &machines, &observed, &none).await;
+    let health = check_health(session, probes, reachable, &observed).await?;
+    let alerts = HealthReport::of(&health).alerts;
+    let listed = alerts.iter().map(|alert| StatusAlert {
+        subject: alert.key.1.clone(),
+        urgent: alert.is_urgent(),
+        title: alert.message.headline.plain(),
+    });
     let history = history::read(session, &model.cluster.name).await;
     let status = ClusterStatus {
         observed,
         certificates,
-        components,
-        applications,
+        components: health.components(),
+        applications: health.applications(&ApplicationTable::default()),
+        health: HealthGrid::of(&health),
+        alerts: listed.collect(),
         latest: history.latest,
         unfinished: history.unfinished,
     };
-    let text = if session.output.is_json() {
+    let mut facts = facts(session, &model, &status).await;
+    facts.sites = health.site_health();
+    if !matches!(best, Exit::Done) {
+        let check = Step::new("Correct the definitions:").command("windlass check");
+        facts.steps.insert(0, check);
+    }
+    if session.output.is_json() {
         let findings = status.certificates.iter().map(|view| &view.findings);
         report_findings(session.output, findings);
-        String::new()
-    } else {
-        let mut facts = facts(session, &model, &probes, &status).await;
-        if !matches!(best, Exit::Done) {
-            let check = Step::new("Correct the definitions:").command("windlass check");
-            facts.steps.insert(0, check);
-        }
-        text(session, &facts, &status)
-    };
-    session.output.result(&status, || text)?;
+    }
+    let messages = messages(&facts, &alerts);
+    session.output.result(&status, || {
+        text(session, &messages, &facts, &status, &health)
+    })?;
     mention_outdated(session, files)?;
-    Ok(exit(&status, best))
+    let has_trouble = messages
+        .iter()
+        .any(|message| message.level == Level::Trouble);
+    Ok(exit(
+        &status,
+        if has_trouble || !alerts.is_empty() {
+            Exit::Findings
+        } else {
+            best
+        },
+    ))
+}
+
+async fn check_health(
+    session: &Checkout<'_>,
+    probes: Probes<'_, Nodes, NetProber>,
+    model: Model,
+    observed: &Observed,
+) -> anyhow::Result<HealthFacts> {
+    let (components, _) = component::load(&*session.snapshot(None)?);
+    let wanted = Wanted::new(&model, &components, Timestamp::UNIX_EPOCH);
+    let logins = SshTarget::logins(&SshTarget::all(&model));
+    let is_rolled_out = observed.states().map(|state| state.current.is_some()).max();
+    let no_gates = BTreeMap::new();
+    let check = HealthCheck {
+        probes,
+        topology: &Arc::new(HealthTopology::new(Arc::new(model), &components, logins)),
+        wanted: wanted.as_ref(),
+        roller: latest::roller(observed),
+        rendered: (is_rolled_out != Some(false)).then_some(&no_gates),
+        querying: &Mutex::new(()),
+    };
+    Ok(check.run(observed.clone()).await)
+}
+
+/// In the order of the web UI: a stuck node, outages, a rollback, other alerts.
+fn messages(facts: &ClusterFacts, alerts: &[HealthAlert]) -> Vec<Message> {
+    // Refused logins usually have one reason, which the nodes' message gives once.
+    let is_login = |alert: &HealthAlert| {
+        let seen = facts.observed.nodes.get(alert.key.1.as_str());
+        alert.key.0 == AlertKind::Node
+            && !alert.is_urgent()
+            && seen.is_some_and(|it| {
+                !matches!(it, NodeObservation::State(_)) && !ClusterFacts::is_dark(it)
+            })
+    };
+    let shown = alerts.iter().filter(|alert| !is_login(alert));
+    let mut all: Vec<Message> = shown.map(|alert| alert.message.clone()).collect();
+    if all.is_empty() {
+        return vec![status::message(facts)];
+    }
+    let nodes = status::beside_alerts(facts);
+    let before = all
+        .iter()
+        .filter(|message| message.level >= nodes.level)
+        .count();
+    all.insert(
+        if facts.observed.states().any(is_stuck) {
+            0
+        } else {
+            before
+        },
+        nodes,
+    );
+    all
 }
 
 fn exit(status: &ClusterStatus, best: Exit) -> Exit {
@@ -112,20 +182,28 @@ fn is_stuck(state: &NodeState) -> bool {
     attempt.is_some_and(|attempt| attempt.phase == AttemptPhase::Stuck)
 }
 
-async fn facts(
-    session: &Checkout<'_>,
-    model: &Model,
-    probes: &impl SiteProber,
-    status: &ClusterStatus,
-) -> ClusterFacts {
-    let (observed, report) = (&status.observed, status.latest.as_ref());
-    let (machines, rendered) = (Machines::from_model(model), BTreeMap::new());
-    let (sites, held) = tokio::join!(
-        own_site_health(probes, observed, &machines, &rendered),
-        held_commit(session, observed, report),
-    );
+/// Without the sites.
+async fn facts(session: &Checkout<'_>, model: &Model, status: &ClusterStatus) -> ClusterFacts {
+    let (mut observed, mut report) = (status.observed.clone(), status.latest.as_ref());
+    let mut held = held_commit(session, &observed, report).await;
+    if status::shows_rollback(&observed)
+        && let Some(corrected) = correction(session, &observed, report)
+    {
+        held = Some(corrected);
+        report.take_if(|it| matches!(it.outcome, Outcome::RolledBack { .. }));
+        for seen in observed.nodes.values_mut() {
+            if let NodeObservation::State(state) = seen {
+                state
+                    .attempt
+                    .take_if(|it| it.phase == AttemptPhase::RolledBack);
+                state
+                    .standing
+                    .take_if(|it| it.phase == AttemptPhase::RolledBack);
+            }
+        }
+    }
     let targets = SshTarget::all(model);
-    let roller = latest::roller(observed);
+    let roller = latest::roller(&observed);
     let unfinished = status.unfinished.as_ref();
     // What is under way comes after what ended last.
     let last = report.filter(|_| unfinished.is_none());
@@ -134,31 +212,42 @@ async fn facts(
     let refusal = refused.and_then(latest::refusal).into_iter();
     // Certificates that end soon, or that a node does not serve.
     let alerts = status.certificates.iter().flat_map(|view| &view.findings);
-    let unwell = status.components.iter().filter(|own| !own.is_well());
-    let unwell = unwell.map(|own| Step::new(format!("See below how {} stands.", own.component)));
     ClusterFacts {
         order: model.in_order().map(|(name, _)| name.clone()).collect(),
         examples: examples::example_nodes(model, &targets),
         logins: SshTarget::logins(&targets),
-        last: last.and_then(|report| latest::last_roll(report, observed)),
+        last: last.and_then(|report| latest::last_roll(report, &observed)),
         unfinished: unfinished.map(|open| (open.commit.clone(), open.subject.clone())),
         retry: roller.retry(model.cluster.name.as_str()),
         roller,
         overwrites: model.cluster.policy.drift == Drift::Overwrite,
-        steps: refusal
-            .chain(alerts.map(finding_step))
-            .chain(unwell)
-            .collect(),
-        observed: observed.clone(),
+        steps: refusal.chain(alerts.map(finding_step)).collect(),
+        observed,
         held,
-        sites,
+        ..ClusterFacts::default()
     }
 }
 
-fn text(session: &Checkout<'_>, facts: &ClusterFacts, of: &ClusterStatus) -> String {
+fn text(
+    session: &Checkout<'_>,
+    messages: &[Message],
+    facts: &ClusterFacts,
+    of: &ClusterStatus,
+    health: &HealthFacts,
+) -> String {
     let layout = session.output.layout();
+    let Some((first, others)) = messages.split_first() else {
+        return String::new();
+    };
+    let mut details: String = others.iter().map(|it| layout.message(it) + "\n").collect();
     let (head, rows) = status::table(facts);
-    let mut details = layout.table(head, &rows);
+    details += &layout.table(head, &rows);
+    if !health.vitals.is_empty() {
+        if first.level == Level::Fine {
+            details = details + "\n" + &layout.paragraph(&of.health.summary(health).0.into());
+        }
+        details = details + "\n" + &of.health.text(health, &layout);
+    }
     if !of.applications.is_empty() {
         details = details + "\n" + &of.applications.text(&facts.order, &layout);
     }
@@ -170,13 +259,15 @@ fn text(session: &Checkout<'_>, facts: &ClusterFacts, of: &ClusterStatus) -> Str
         let sentence = first_to_end(view.name.as_str(), until, &Zoned::now());
         details = details + "\n" + &layout.paragraph(&sentence);
     }
-    let mut message = status::message(facts);
-    for standing in &of.components {
-        let own = report::members::message(standing, &Zoned::now());
-        message.level = message.level.max(own.level);
-        details = details + "\n" + &layout.message(&own);
+    for standing in health
+        .standings
+        .iter()
+        .filter(|it| it.is_well() && !it.machines.is_empty())
+    {
+        details =
+            details + "\n" + &layout.message(&report::members::message(standing, &health.now));
     }
-    layout.with_details(&message, &details)
+    layout.with_details(first, &details)
 }
 
 /// When the first of what the nodes serve ends; where none of them answers, the file that is given.

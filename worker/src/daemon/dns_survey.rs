@@ -6,14 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
-use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
+use jiff::Timestamp;
+use tokio::time::Instant;
 use windlass_core::ids::ClusterName;
 use windlass_core::model::http_routing::{Routing, reach};
 use windlass_core::model::names::{HostName, Label};
 use windlass_core::model::{Model, Placement, Site, derive};
 
 use crate::acme::{DnsLookup, Resolver};
+use crate::periodic::PeriodicTask;
 use crate::roll::cluster_survey::SurveyCache;
 use crate::roll::survey_details::SiteLookup;
 
@@ -27,55 +28,66 @@ const AT_ONCE: usize = 4;
 type Lookups = BTreeMap<HostName, DnsLookup<IpAddr>>;
 
 pub(super) struct DnsSurvey {
-    pub(super) cluster: ClusterName,
-    pub(super) resolver: Resolver,
-    pub(super) surveys: SurveyCache,
+    cluster: ClusterName,
+    resolver: Resolver,
+    surveys: SurveyCache,
+    surveyed: Option<Arc<Model>>,
+    lookups: Lookups,
+    due: Instant,
+    all_due: Instant,
+}
+
+impl PeriodicTask for DnsSurvey {
+    const NAME: &'static str = "public-dns";
+
+    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        if let Some(nodes) = self.surveys.get(&self.cluster).nodes {
+            let is_known = self
+                .surveyed
+                .as_ref()
+                .is_some_and(|it| Arc::ptr_eq(it, &nodes.model));
+            if !is_known || Instant::now() >= self.due {
+                self.survey(Arc::clone(&nodes.model)).await;
+            }
+        }
+        Ok(TICK)
+    }
 }
 
 impl DnsSurvey {
-    pub(super) async fn run(self, stop: CancellationToken) {
-        stop.run_until_cancelled(Box::pin(self.survey_for_ever()))
-            .await;
+    pub(super) fn new(cluster: ClusterName, resolver: Resolver, surveys: SurveyCache) -> Self {
+        Self {
+            cluster,
+            resolver,
+            surveys,
+            surveyed: None,
+            lookups: Lookups::new(),
+            due: Instant::now(),
+            all_due: Instant::now(),
+        }
     }
 
-    async fn survey_for_ever(&self) {
-        let (mut all_due, mut due) = (Instant::now(), Instant::now());
-        let (mut surveyed, mut lookups) = (None, Lookups::new());
-        loop {
-            sleep(TICK).await;
-            let nodes = self.surveys.get(&self.cluster).nodes;
-            let Some(model) = nodes.map(|own| Arc::clone(&own.model)) else {
-                continue;
-            };
-            let is_known = surveyed
-                .as_ref()
-                .is_some_and(|own| Arc::ptr_eq(own, &model));
-            if is_known && Instant::now() < due {
-                continue;
-            }
-            let is_all_due = Instant::now() >= all_due;
-            let mut sites = judged(&model, &lookups);
-            if is_all_due {
-                sites.clear();
-                all_due = Instant::now() + EVERY;
-            }
-            let unwell = model.sites.iter();
-            let unwell = unwell.filter(|(name, _)| sites.get(*name) != Some(&SiteLookup::Here));
-            let names: BTreeSet<_> = unwell.flat_map(|(_, site)| hosts(site)).collect();
-            if is_all_due {
-                lookups.retain(|host, _| names.contains(host));
-            }
-            let asked = stream::iter(names).map(|host| self.look_up(host));
-            for (host, found) in asked.buffer_unordered(AT_ONCE).collect::<Vec<_>>().await {
-                if !matches!(found, DnsLookup::Unknown(_)) {
-                    lookups.insert(host, found);
-                }
-            }
-            let sites = Arc::new(judged(&model, &lookups));
-            self.surveys
-                .change_with_details(&self.cluster, |_, details| details.dns = sites);
-            (surveyed, due) = (Some(model), Instant::now() + UNWELL_EVERY);
+    async fn survey(&mut self, model: Arc<Model>) {
+        let is_all_due = Instant::now() >= self.all_due;
+        let sites = judged(&model, &self.lookups);
+        let names: BTreeSet<_> = model
+            .sites
+            .iter()
+            .filter(|(name, _)| is_all_due || sites.get(*name) != Some(&SiteLookup::Here))
+            .flat_map(|(_, site)| hosts(site))
+            .collect();
+        if is_all_due {
+            self.all_due = Instant::now() + EVERY;
+            self.lookups.retain(|host, _| names.contains(host));
         }
+        let asked = stream::iter(names).map(|host| self.look_up(host));
+        let mut found: Vec<_> = asked.buffer_unordered(AT_ONCE).collect().await;
+        found.retain(|(_, lookup)| !matches!(lookup, DnsLookup::Unknown(_)));
+        self.lookups.extend(found);
+        let sites = Arc::new(judged(&model, &self.lookups));
+        self.surveys
+            .change_with_details(&self.cluster, |_, details| details.dns = sites);
+        (self.surveyed, self.due) = (Some(model), Instant::now() + UNWELL_EVERY);
     }
 
     async fn look_up(&self, host: HostName) -> (HostName, DnsLookup<IpAddr>) {

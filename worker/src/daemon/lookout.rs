@@ -5,29 +5,30 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Context as _;
 use jiff::{Timestamp, Zoned};
-use tokio::sync::watch;
-use tokio::time::timeout;
-use tokio_util::sync::CancellationToken;
+use tokio::sync::{Mutex, watch};
 use windlass_core::ids::{ClusterName, ComponentName};
 use windlass_core::members::{Machines, Standing};
 use windlass_core::model::{self, Model};
-use windlass_core::report::message::Level;
 use windlass_core::{component, report};
 
 use super::deploy_handler::{DeployHandler, RolledOut};
-use crate::deploy::fleet::Fleet;
+use crate::deploy::fleet::{Fleet as _, SshFleet};
 use crate::deploy::report::short;
 use crate::members::{Keeper, Listener, Memory, Round, Wanted};
+use crate::node::Nodes;
+use crate::periodic::PeriodicTask;
 use crate::roll::Probes;
 
 /// How often a worker with nothing to look after checks what others have rolled.
 const IDLE_PAUSE: Duration = Duration::from_secs(5);
-/// Until ssh is set up again.
-const AFTER_FAILURE: Duration = Duration::from_secs(60);
 
-pub(super) struct Lookout<F> {
-    deployer: Arc<DeployHandler<F>>,
+pub(super) struct Lookout {
+    deployer: Arc<DeployHandler<SshFleet>>,
+    known: Option<RolledCommit>,
+    /// The connections to the nodes of the known commit.
+    nodes: Option<Nodes>,
     rolled_out: watch::Receiver<Option<RolledOut>>,
     memory: Memory,
     /// The sentences that were logged last.
@@ -42,51 +43,16 @@ struct RolledCommit {
     looks: Option<(Arc<Model>, Wanted)>,
 }
 
-impl<F: Fleet> Lookout<F> {
-    pub(super) fn new(deployer: Arc<DeployHandler<F>>) -> Self {
+impl Lookout {
+    pub(super) fn new(deployer: Arc<DeployHandler<SshFleet>>, querying: Arc<Mutex<()>>) -> Self {
         Self {
             rolled_out: deployer.rolled_out.subscribe(),
             deployer,
-            memory: Memory::of_worker(),
+            known: None,
+            nodes: None,
+            memory: Memory::beside_health_monitor(querying),
             told: BTreeMap::new(),
             unreadable: None,
-        }
-    }
-
-    pub(super) async fn run(mut self, stop: CancellationToken) {
-        // A step that is under way goes on on its node.
-        stop.run_until_cancelled(Box::pin(self.look_for_ever()))
-            .await;
-    }
-
-    async fn look_for_ever(&mut self) {
-        let mut known: Option<RolledCommit> = None;
-        loop {
-            let own = self.rolled_out.borrow_and_update().clone();
-            if let Some(other) = self.other_commit(known.as_ref()).await {
-                known = self.read(other).await.or(known);
-            }
-            if let (Some(known), Some(own)) = (&mut known, own)
-                && let Some((_, wanted)) = known.looks.as_mut().filter(|_| known.id == own.commit)
-            {
-                wanted.rolled_out = own.ended;
-            }
-            match &known {
-                Some(
-                    commit @ RolledCommit {
-                        looks: Some((model, wanted)),
-                        ..
-                    },
-                ) => {
-                    self.look_until_a_roll(commit, model, wanted).await;
-                }
-                _ => {
-                    if known.is_some() {
-                        self.publish(&Round::default());
-                    }
-                    while !self.has_rolled(known.as_ref(), IDLE_PAUSE).await {}
-                }
-            }
         }
     }
 
@@ -97,12 +63,6 @@ impl<F: Fleet> Lookout<F> {
         let record = reconciler.store.cluster(&reconciler.cluster).await;
         let rolled = record.ok()?.rolled;
         rolled.filter(|id| known.is_none_or(|known| known.id != *id))
-    }
-
-    /// Whether this worker ends a roll within `pause`, or another commit is rolled out by then.
-    async fn has_rolled(&mut self, known: Option<&RolledCommit>, pause: Duration) -> bool {
-        timeout(pause, self.rolled_out.changed()).await.is_ok()
-            || self.other_commit(known).await.is_some()
     }
 
     /// Until this worker has seen the commit rolled out, who is wanted in it does not count: another
@@ -129,48 +89,38 @@ impl<F: Fleet> Lookout<F> {
         Some(RolledCommit { id, looks })
     }
 
-    async fn look_until_a_roll(&mut self, commit: &RolledCommit, model: &Model, wanted: &Wanted) {
-        let deployer = Arc::clone(&self.deployer);
-        let (cluster, fleet) = (
-            &deployer.reconciler.cluster,
-            &deployer.reconciler.roller.fleet,
-        );
-        let nodes = match fleet.nodes(model) {
-            Ok(nodes) => nodes,
-            Err(error) => {
-                tracing::error!(%cluster, %error, "cannot look at the members; trying again in a minute");
-                self.has_rolled(Some(commit), AFTER_FAILURE).await;
-                return;
-            }
+    /// `None` where nothing needs looks.
+    async fn look(&mut self) -> anyhow::Result<Option<Round>> {
+        let Some(RolledCommit {
+            looks: Some((model, wanted)),
+            ..
+        }) = &self.known
+        else {
+            return Ok(None);
+        };
+        let reconciler = &self.deployer.reconciler;
+        let nodes = match self.nodes.take() {
+            Some(nodes) => nodes,
+            None => reconciler
+                .roller
+                .fleet
+                .nodes(model)
+                .context("cannot set up ssh")?,
         };
         let keeper = Keeper {
             probes: Probes {
-                nodes: &nodes,
-                prober: &*fleet.prober(),
+                nodes: &*self.nodes.insert(nodes),
+                prober: &*reconciler.roller.fleet.prober(),
             },
             machines: &Machines::from_model(model),
             wanted: Some(wanted),
-            rolling: &deployer.rolling,
-            listener: &Log(cluster),
+            rolling: &self.deployer.rolling,
+            listener: &Log(&reconciler.cluster),
         };
-        loop {
-            let round = keeper.round(&mut self.memory).await;
-            if round.changed {
-                // Turns may have waited for it.
-                deployer.behind.notify_one();
-            }
-            self.publish(&round);
-            round
-                .standings
-                .iter()
-                .for_each(|standing| self.tell(standing));
-            if self.has_rolled(Some(commit), round.pause).await {
-                return;
-            }
-        }
+        Ok(Some(keeper.round(&mut self.memory).await))
     }
 
-    /// For the page and for notifications.
+    /// For the health monitor, which cannot see on the nodes which steps failed.
     fn publish(&self, round: &Round) {
         let reconciler = &self.deployer.reconciler;
         let surveys = reconciler.roller.live.surveys();
@@ -179,32 +129,57 @@ impl<F: Fleet> Lookout<F> {
             true => surveys.put_some_standings(cluster, &round.standings, now),
             false => surveys.put_standings(cluster, &round.standings, now),
         }
-        if let Some(roll) = reconciler.roller.live.trace(cluster) {
-            surveys.excuse_members(cluster, roll.began, now);
-        }
     }
 
-    /// Once for each change.
+    /// Once for each change. The health monitor decides what is an alert.
     fn tell(&mut self, standing: &Standing) {
         let (cluster, component) = (&self.deployer.reconciler.cluster, &standing.component);
-        let message = report::members::message(standing, &Zoned::now());
-        let next = message.steps.iter().find_map(|step| step.command.clone());
-        let labels: Vec<&str> = standing
-            .watched
-            .iter()
-            .map(|own| own.label.as_str())
-            .collect();
-        let (state, labels) = (message.headline.plain(), labels.join(", "));
-        let all = format!("{state} {labels} {next:?}");
-        if self.told.insert(component.clone(), all.clone()) == Some(all) {
-            return;
+        let state = report::members::message(standing, &Zoned::now())
+            .headline
+            .plain();
+        if self.told.insert(component.clone(), state.clone()).as_ref() != Some(&state) {
+            tracing::info!(%cluster, %component, "{state}");
         }
-        let failing = (!labels.is_empty()).then(|| short(&labels));
-        match message.level {
-            Level::Fine => tracing::info!(%cluster, %component, "{state}"),
-            Level::Attention => tracing::warn!(%cluster, %component, failing, next, "{state}"),
-            Level::Trouble => tracing::error!(%cluster, %component, failing, next, "{state}"),
+    }
+}
+
+/// At a stop, a step that is under way goes on on its node.
+impl PeriodicTask for Lookout {
+    const NAME: &'static str = "membership";
+    const RETRY: Duration = Duration::from_secs(60);
+
+    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        let ended = self.rolled_out.borrow_and_update().clone();
+        if let Some(other) = self.other_commit(self.known.as_ref()).await
+            && let Some(commit) = self.read(other).await
+        {
+            if commit.looks.is_none() {
+                self.publish(&Round::default());
+            }
+            (self.known, self.nodes) = (Some(commit), None);
         }
+        if let (Some(known), Some(ended)) = (&mut self.known, ended)
+            && let Some((_, wanted)) = known.looks.as_mut().filter(|_| known.id == ended.commit)
+        {
+            wanted.rolled_out = ended.ended;
+        }
+        let Some(round) = self.look().await? else {
+            return Ok(IDLE_PAUSE);
+        };
+        if round.changed {
+            // Turns may have waited for it.
+            self.deployer.behind.notify_one();
+        }
+        self.publish(&round);
+        for standing in round.standings.iter().filter(|it| !it.machines.is_empty()) {
+            self.tell(standing);
+        }
+        Ok(round.pause)
+    }
+
+    async fn woken(&mut self) {
+        // The deployer, which this task keeps alive, has the sender.
+        _ = self.rolled_out.changed().await;
     }
 }
 
@@ -221,6 +196,6 @@ impl Listener for Log<'_> {
 
     fn failed(&self, component: &ComponentName, step: &str, why: &str) {
         let why = short(why);
-        tracing::error!(cluster = %self.0, %component, step, why, "a step failed, and is tried again later");
+        tracing::warn!(cluster = %self.0, %component, step, why, "a step failed, and is tried again later");
     }
 }

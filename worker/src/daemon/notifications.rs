@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
-use tokio::task::JoinSet;
-use tokio_util::sync::CancellationToken;
 
 use super::queues;
 use crate::config::Config;
@@ -13,17 +11,18 @@ use crate::notify::attempt::SendOptions;
 use crate::notify::heartbeat;
 use crate::notify::notifier::Notifier;
 use crate::notify::sender::OutboxSender;
+use crate::periodic::PeriodicDriver;
 use crate::web::api::Api;
 
 pub(super) fn start(
     config: &Config,
     api: &Arc<Api>,
-    tasks: &mut JoinSet<anyhow::Result<()>>,
-    stop: &CancellationToken,
+    driver: &mut PeriodicDriver,
 ) -> anyhow::Result<()> {
     let Some(notify) = &config.notify else {
         return Ok(());
     };
+    let (tasks, stop) = (&mut driver.tasks, &driver.stop);
     let mut claims = BTreeMap::new();
     for cluster in &api.clusters {
         let shared = queues::notification_claims(config, cluster)?;
@@ -44,6 +43,6 @@ pub(super) fn start(
         let (own, store) = ((own.value.clone(), options), api.store.clone());
         tasks.spawn(heartbeat::run(own, store, notifier.polls(), stop.clone()).map(Ok));
     }
-    tasks.spawn(notifier.run(stop.clone()).map(Ok));
+    driver.spawn(None, notifier);
     Ok(())
 }

@@ -4,11 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 use windlass_core::ids::ClusterName;
 
 use crate::overview::dead_events;
+use crate::periodic::PeriodicTask;
 use crate::queue::QueueBackend;
 use crate::roll::cluster_survey::SurveyCache;
 use crate::web::api::Api;
@@ -17,51 +16,59 @@ const TICK: Duration = Duration::from_secs(2);
 /// Between two counts at the broker.
 const AT_THE_BROKER: Duration = Duration::from_secs(30);
 
-pub(super) async fn run(api: Arc<Api>, stop: CancellationToken) {
-    // Side by side, because reading dead letters may wait for another reader.
-    let both = async { tokio::join!(watch_broker(&api), watch_dead(&api)) };
-    stop.run_until_cancelled(Box::pin(both)).await;
-}
+pub(super) struct BrokerSurvey(pub(super) Arc<Api>);
 
-async fn watch_broker(api: &Api) {
-    let surveys = api.live.surveys();
-    loop {
-        let is_away = api.queue.is_away();
-        for cluster in &api.clusters {
+impl PeriodicTask for BrokerSurvey {
+    const NAME: &'static str = "broker";
+
+    async fn run_once(&mut self, now: Timestamp) -> anyhow::Result<Duration> {
+        let (surveys, is_away) = (self.0.live.surveys(), self.0.queue.is_away());
+        for cluster in &self.0.clusters {
             if surveys.get(cluster).broker_away.is_some() != is_away {
-                surveys.change(cluster, |own| {
-                    own.broker_away = is_away.then(Timestamp::now)
+                surveys.change(cluster, |survey| {
+                    survey.broker_away = is_away.then_some(now)
                 });
             }
         }
-        sleep(TICK).await;
+        Ok(TICK)
     }
 }
 
-async fn watch_dead(api: &Api) {
-    let (queue, surveys) = (&api.queue, api.live.surveys());
-    let mut counted = None;
-    loop {
+/// A task of its own, because reading dead letters may wait for another reader.
+pub(super) struct DeadEventSurvey {
+    api: Arc<Api>,
+    counted: Option<Vec<u32>>,
+}
+
+impl DeadEventSurvey {
+    pub(super) fn new(api: Arc<Api>) -> Self {
+        Self { api, counted: None }
+    }
+}
+
+impl PeriodicTask for DeadEventSurvey {
+    const NAME: &'static str = "dead-events";
+
+    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        let (queue, surveys) = (&self.api.queue, self.api.live.surveys());
         if queue.is_away() {
-            sleep(TICK).await;
-            continue;
+            return Ok(TICK);
         }
         // The broker counts reading a dead letter as a delivery: they are read only when their number
         // has changed.
         let count = queue.dead_at_the_broker().await;
-        if !queue.is_shared() || (count.is_some() && count != counted) {
+        if !queue.is_shared() || (count.is_some() && count != self.counted) {
             let mut is_read = true;
-            for cluster in &api.clusters {
+            for cluster in &self.api.clusters {
                 is_read &= read_dead(queue, surveys, cluster).await;
             }
-            counted = count.filter(|_| is_read);
+            self.counted = count.filter(|_| is_read);
         }
-        sleep(if queue.is_shared() {
+        Ok(if queue.is_shared() {
             AT_THE_BROKER
         } else {
             TICK
         })
-        .await;
     }
 }
 

@@ -13,18 +13,18 @@ use anyhow::{Context as _, bail};
 use axum::Extension;
 use sd_notify::NotifyState;
 use tokio::net::TcpListener;
-use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::deploy_handler::{DeployHandler, DriftHandler};
 use super::dns_survey::DnsSurvey;
+use super::health_monitor::HealthMonitor;
 use super::lookout::Lookout;
 use super::operator_requests::DATABASE;
-use super::surveyor::Surveyor;
+use super::queue_survey::{BrokerSurvey, DeadEventSurvey};
 use super::systemd::{notify, watchdog};
 use super::watcher::{Pace, Watcher};
-use super::{certificates, keys, pull_requests, queue_survey, queues, shutdown, webhooks};
+use super::{certificates, keys, pull_requests, queues, shutdown, webhooks};
 use crate::certificates::StatusCache;
 use crate::certificates::monitor::CertificateMonitor;
 use crate::check::{Checker, Sandbox, SandboxLimits};
@@ -36,6 +36,7 @@ use crate::deploy::reconciler::Reconciler;
 use crate::deploy::roller::Roller;
 use crate::http01_tokens::Http01Tokens;
 use crate::inbound::{acme_challenge, connections, server};
+use crate::periodic::PeriodicDriver;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::render_guard::RenderGuard;
 use crate::probe::NetProber;
@@ -72,15 +73,15 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
     let stop = shutdown::on_signal()?;
     let prober = Arc::new(prober(&config)?);
     let api = Arc::new(api(&config, &store, queue));
-    let mut tasks = JoinSet::new();
+    let mut driver = PeriodicDriver::new(stop.clone(), api.live.tasks.clone());
     let (challenges, sources) = (Http01Tokens::default(), CommitSources::default());
     if let Some(serving) = listen(&config, &api, &sources, &challenges, &stop).await? {
-        tasks.spawn(serving);
+        driver.tasks.spawn(serving);
     }
     if let Some(serving) = serve_acme_challenges(&config, &challenges, &stop).await? {
-        tasks.spawn(serving);
+        driver.tasks.spawn(serving);
     }
-    super::notifications::start(&config, &api, &mut tasks, &stop)?;
+    super::notifications::start(&config, &api, &mut driver)?;
     let mut deployers = Vec::new();
     for cluster in &config.clusters {
         let deployer = deployer(&config, cluster, &api, &prober, &stop)?;
@@ -95,7 +96,7 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
         deployer.recover().await;
     }
     if stop.is_cancelled() {
-        return shutdown::join(&mut tasks, &stop).await;
+        return shutdown::join(&mut driver.tasks, &stop).await;
     }
     let mut handlers = HandlerRegistry::default();
     for (cluster, deployer) in deployers {
@@ -104,39 +105,44 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
         if let Some(poller) =
             pull_requests::start_pull_requests(&config, cluster, (&deployer, queue), &mut handlers)?
         {
-            tasks.spawn(end(poller.run(stop.clone())));
+            driver.spawn(Some(&cluster.name), poller.into_task());
         }
         let watcher = watcher(&config, cluster, queue, &deployer);
-        tasks.spawn(end(watcher.run(stop.clone())));
+        driver.spawn(Some(&cluster.name), watcher.into_task());
         if config.acme.is_some() {
             let of = (&config, &cluster.value);
             let scheduler =
                 certificates::start_renewals(of, queue, &challenges, &deployer, &mut handlers)?;
-            tasks.spawn(end(scheduler.run(stop.clone())));
+            driver.spawn(Some(&cluster.name), scheduler.into_task());
         }
-        start_monitors((&config, cluster), &api, &deployer, &mut tasks, &stop)?;
-        let name = cluster.name.clone();
-        tasks.spawn(end(consume(queue.clone(), deployer, name, stop.clone())));
+        start_monitors(&config, cluster, &api, &deployer, &mut driver)?;
+        let consumer = consume(queue.clone(), deployer, cluster.name.clone(), stop.clone());
+        driver.tasks.spawn(end(consumer));
     }
     let names = config.clusters.iter().map(|c| c.name.clone()).collect();
     let (queue, handlers) = (queue.clone(), Arc::new(handlers));
     let jobs = run_jobs(queue, handlers, names, job_pool::GOODBYE, stop.clone());
-    tasks.spawn(end(jobs));
-    tasks.spawn(end(queue_survey::run(Arc::clone(&api), stop.clone())));
-    tokio::spawn(watchdog(store));
+    driver.tasks.spawn(end(jobs));
+    start_housekeeping(&api, &mut driver);
     api.ready.store(true, Ordering::Release);
     notify(&[NotifyState::Ready, NotifyState::Status("watching")]);
     tracing::info!(clusters = config.clusters.len(), "the worker is ready");
-    shutdown::join(&mut tasks, &stop).await
+    shutdown::join(&mut driver.tasks, &stop).await
+}
+
+fn start_housekeeping(api: &Arc<Api>, driver: &mut PeriodicDriver) {
+    driver.spawn(None, BrokerSurvey(Arc::clone(api)));
+    driver.spawn(None, DeadEventSurvey::new(Arc::clone(api)));
+    tokio::spawn(watchdog(api.store.clone()));
 }
 
 /// What asks certificates, members, nodes, sites and public DNS between rolls.
 fn start_monitors(
-    (config, cluster): (&Config, &ClusterConfig),
+    config: &Config,
+    cluster: &ClusterConfig,
     api: &Api,
     deployer: &Arc<DeployHandler<SshFleet>>,
-    tasks: &mut JoinSet<anyhow::Result<()>>,
-    stop: &CancellationToken,
+    driver: &mut PeriodicDriver,
 ) -> anyhow::Result<()> {
     let monitor = CertificateMonitor {
         manager: certificates::manager_for(config, cluster, &api.store)?,
@@ -144,24 +150,27 @@ fn start_monitors(
         status_cache: api.status_cache.clone(),
         rolled: Arc::clone(&deployer.changed),
     };
-    tasks.spawn(end(monitor.run(stop.clone())));
-    tasks.spawn(end(Lookout::new(Arc::clone(deployer)).run(stop.clone())));
+    let (name, querying) = (Some(&cluster.name), Arc::default());
+    driver.spawn(name, monitor);
+    driver.spawn(
+        name,
+        Lookout::new(Arc::clone(deployer), Arc::clone(&querying)),
+    );
     let sweep = Duration::from_secs(config.sweep.get().max(1).into());
-    let surveyor = Surveyor::new(Arc::clone(deployer), sweep);
-    tasks.spawn(end(surveyor.run(stop.clone())));
-    tasks.spawn(end(super::rolling_tasks::RollingTaskScheduler::new(
-        Arc::clone(deployer),
-        sweep,
-    )
-    .run(stop.clone())));
+    let scheduler = super::rolling_tasks::RollingTaskScheduler::new(Arc::clone(deployer), sweep);
+    let scheduling = scheduler.run(driver.stop.clone());
+    driver.tasks.spawn(end(scheduling));
+    driver.spawn(
+        name,
+        HealthMonitor::new(Arc::clone(deployer), sweep, querying),
+    );
     // A worker that orders no certificates has no resolvers that are known to see public DNS.
     if config.acme.is_some() {
-        let survey = DnsSurvey {
-            cluster: cluster.name.clone(),
-            resolver: certificates::resolver(config),
-            surveys: api.live.surveys().clone(),
-        };
-        tasks.spawn(end(survey.run(stop.clone())));
+        let (resolver, surveys) = (certificates::resolver(config), api.live.surveys().clone());
+        driver.spawn(
+            name,
+            DnsSurvey::new(cluster.name.clone(), resolver, surveys),
+        );
     }
     Ok(())
 }

@@ -8,7 +8,6 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio::sync::Notify;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 use windlass_core::ids::ClusterName;
 
@@ -16,6 +15,7 @@ use super::waiting_roll::WaitingRoll;
 use crate::deploy::newer_commit::NewerCommitWatch;
 use crate::git::GitError;
 use crate::git::source::GitSource;
+use crate::periodic::PeriodicTask;
 use crate::queue::{Event, EventKind, EventQueue as _, QueueBackend, QueueState};
 use crate::roll::cluster_survey::SurveyCache;
 
@@ -41,34 +41,62 @@ pub(super) struct Watcher {
     pub(super) surveys: SurveyCache,
 }
 
+struct WatcherTask {
+    watcher: Watcher,
+    is_started: bool,
+    announced: Option<String>,
+    last_error: Option<String>,
+    reminded: Option<String>,
+    next_probe: (Instant, Duration),
+    next_poll: Instant,
+}
+
+impl PeriodicTask for WatcherTask {
+    const NAME: &'static str = "branch";
+    const FINISHES_PASS: bool = true;
+
+    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        let watcher = &self.watcher;
+        if !std::mem::replace(&mut self.is_started, true) {
+            // Finds whatever changed while no worker ran.
+            watcher
+                .publish(EventKind::Sweep, Uuid::new_v4().to_string())
+                .await;
+        }
+        if Instant::now() >= self.next_probe.0 {
+            watcher.remind(self.next_probe.1, &mut self.reminded).await;
+            self.next_probe = after(watcher.pace.sweep);
+        }
+        if Instant::now() >= self.next_poll {
+            watcher
+                .poll(&mut self.announced, &mut self.last_error)
+                .await;
+            self.next_poll = Instant::now() + watcher.pace.poll;
+        }
+        Ok(self.next_poll.min(self.next_probe.0) - Instant::now())
+    }
+
+    async fn woken(&mut self) {
+        let watcher = &self.watcher;
+        tokio::select! {
+            () = watcher.behind.notified() => self.next_probe = self.next_probe.min(after(BEHIND)),
+            delay = watcher.waiting.next_delay() => self.next_probe = self.next_probe.min(after(delay)),
+            // A commit that arrives during a roll is queued behind it, and follows at once.
+            () = watcher.newer_commit.seen() => self.next_poll = Instant::now(),
+        }
+    }
+}
+
 impl Watcher {
-    pub(super) async fn run(self, stop: CancellationToken) {
-        let mut announced = None;
-        let mut last_error = None;
-        // Finds whatever changed while no worker ran.
-        let id = Uuid::new_v4().to_string();
-        self.publish(EventKind::Sweep, id).await;
-        let mut reminded = None;
-        let mut next_probe = after(self.pace.sweep);
-        let mut next_poll = Instant::now() + self.pace.poll;
-        loop {
-            tokio::select! {
-                () = stop.cancelled() => return,
-                () = self.behind.notified() => {
-                    next_probe = next_probe.min(after(BEHIND));
-                }
-                delay = self.waiting.next_delay() => next_probe = next_probe.min(after(delay)),
-                () = tokio::time::sleep_until(next_probe.0) => {
-                    self.remind(next_probe.1, &mut reminded).await;
-                    next_probe = after(self.pace.sweep);
-                }
-                // A commit that arrives during a roll is queued behind it, and follows at once.
-                () = self.newer_commit.seen() => self.poll(&mut announced, &mut last_error).await,
-                () = tokio::time::sleep_until(next_poll) => {
-                    self.poll(&mut announced, &mut last_error).await;
-                    next_poll = Instant::now() + self.pace.poll;
-                }
-            }
+    pub(super) fn into_task(self) -> impl PeriodicTask {
+        WatcherTask {
+            is_started: false,
+            announced: None,
+            last_error: None,
+            reminded: None,
+            next_probe: after(self.pace.sweep),
+            next_poll: Instant::now() + self.pace.poll,
+            watcher: self,
         }
     }
 
@@ -93,6 +121,8 @@ impl Watcher {
                     *announced = Some(head);
                 }
             }
+            // The first sweep reports it, or waits for the first push.
+            Err(GitError::NoBranch { .. }) if announced.is_none() => {}
             Err(error) => {
                 let error = error.to_string();
                 if last_error.as_ref() != Some(&error) {

@@ -181,6 +181,10 @@ fn log(report: &Report, number: Option<u64>) {
         Outcome::TakenBack { .. } => {
             tracing::info!(%cluster, commit, subject, trigger, outcome, "{outcome}");
         }
+        Outcome::Refused { findings } if report.awaits_first_push() => {
+            let why = findings.iter().next().map(|found| short(&found.message));
+            tracing::info!(%cluster, why, "waiting for the first push");
+        }
         Outcome::Refused { findings } => {
             let mut errors = findings.iter();
             let first = errors.find(|found| found.severity == Severity::Error);

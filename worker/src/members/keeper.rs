@@ -125,12 +125,28 @@ pub async fn standings_with<N: NodeWriter, P: Prober>(
     (machines, wanted): (&Machines, Option<&Wanted>),
     observed: &mut Observed,
 ) -> Vec<Standing> {
-    observe::members(probes.nodes, observed).await;
+    let (mut standings, _) = membership(probes.nodes, machines, wanted, observed).await;
+    let all = looks((machines, observed), wanted);
+    for (standing, look) in standings.iter_mut().zip(&all) {
+        standing.watched = look.standing(true, &[]).watched;
+        standing.watched.extend(watched(probes, look).await);
+    }
+    standings
+}
+
+/// The standings without `watch`, and each component's `prompt_choice`.
+pub(crate) async fn membership<N: NodeWriter>(
+    nodes: &N,
+    machines: &Machines,
+    wanted: Option<&Wanted>,
+    observed: &mut Observed,
+) -> (Vec<Standing>, BTreeMap<ComponentName, NodeName>) {
+    observe::members(nodes, observed).await;
     let first = views(&looks((machines, observed), wanted));
     if first.iter().any(ComponentView::is_split_brain) {
         // One that has just come in is not yet counted by who was asked a moment before.
         tokio::time::sleep(SHORT_PAUSE).await;
-        observe::members(probes.nodes, observed).await;
+        observe::members(nodes, observed).await;
     }
     let (all, mut standings) = (looks((machines, observed), wanted), Vec::new());
     for look in &all {
@@ -138,21 +154,25 @@ pub async fn standings_with<N: NodeWriter, P: Prober>(
         let mut standing = look.standing(true, view.settled_steps());
         for (node, kind) in view.settled_steps() {
             if let Some(script) = look.read_failure(kind)
-                && let Ok((_, printed)) = probes.nodes.run(node, &script, MARK_SECONDS).await
+                && let Ok((_, printed)) = nodes.run(node, &script, MARK_SECONDS).await
             {
                 let failure = ComponentLook::noted_failure(node, kind, &printed);
                 standing.failed.extend(failure);
             }
         }
-        standing.watched.extend(watched(probes, look).await);
+        standing.watched.clear();
         standings.push(standing);
     }
-    standings
+    let choices = all
+        .iter()
+        .filter_map(|look| Some((look.component.clone(), look.prompt_choice()?)));
+    (standings, choices.collect())
 }
 
 impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
     pub async fn round(&self, memory: &mut Memory) -> Round {
-        let observed = observe::glance(self.probes.nodes, &self.machines.order).await;
+        let observed = self.observe(memory).await;
+        let probes_watch = memory.querying.is_none();
         let mut looks = looks((self.machines, &observed), self.wanted);
         let mut components = observed.states().flat_map(|it| it.components.values());
         if components.any(|component| !component.due.is_empty()) {
@@ -191,7 +211,9 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
                 standing.wait = Some(Wait::Unconnected(cut_off));
             }
             standing.failed = view.failures(memory);
-            standing.watched.extend(watched(&self.probes, look).await);
+            if probes_watch {
+                standing.watched.extend(watched(&self.probes, look).await);
+            }
             round
                 .standings
                 .extend(waiting.reportable.then_some(standing));
@@ -199,6 +221,14 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
             round.pause = round.pause.min(waiting.interval.unsigned_abs());
         }
         round
+    }
+
+    async fn observe(&self, memory: &Memory) -> Observed {
+        let mut observed = observe::releases(self.probes.nodes, &self.machines.order).await;
+        let querying = memory.querying.clone().unwrap_or_default();
+        let _alone = querying.lock().await;
+        observe::members(self.probes.nodes, &mut observed).await;
+        observed
     }
 
     async fn cut_off(&self, look: &ComponentLook<'_>) -> Vec<NodeName> {

@@ -1,7 +1,9 @@
 //! What a keeper remembers from look to look. Losing it costs only time.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
+use tokio::sync::Mutex;
 use windlass_core::ids::ComponentName;
 use windlass_core::members::ComponentMemory;
 
@@ -9,6 +11,9 @@ use windlass_core::members::ComponentMemory;
 pub struct Memory {
     /// A step that failed is tried again; otherwise only by the next command.
     retries: bool,
+    /// Shared with a health monitor, which then also probes `watch`. A member that answers one query
+    /// is busy for another, and its answers would never settle.
+    pub(super) querying: Option<Arc<Mutex<()>>>,
     components: BTreeMap<ComponentName, ComponentMemory>,
 }
 
@@ -17,6 +22,13 @@ impl Memory {
         Self {
             retries: true,
             ..Self::default()
+        }
+    }
+
+    pub(crate) fn beside_health_monitor(querying: Arc<Mutex<()>>) -> Self {
+        Self {
+            querying: Some(querying),
+            ..Self::of_worker()
         }
     }
 

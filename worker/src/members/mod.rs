@@ -7,5 +7,6 @@ mod memory;
 mod probing;
 
 pub use jobs::write_notes;
+pub(crate) use keeper::membership;
 pub use keeper::{Keeper, Listener, Round, Wanted, standings, standings_with};
 pub use memory::Memory;

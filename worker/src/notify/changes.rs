@@ -17,7 +17,7 @@ use windlass_core::report::roll::{self, RollSubject};
 
 use super::notification::{Notification, NotificationChange};
 use super::printed::unquote;
-use crate::overview::concern::{Concern, ConcernKind, ConcernParts, Concerns};
+use crate::overview::concern::{Concern, ConcernKind, ConcernParts, ConcernRecoveries, Concerns};
 use crate::overview::known::rollback_message;
 use crate::overview::of_reports::is_about_nodes;
 use crate::store::latest_roll::ROLLBACK;
@@ -29,6 +29,8 @@ const WEEK: SignedDuration = SignedDuration::from_hours(7 * 24);
 const NEXT_ROLL: SignedDuration = SignedDuration::from_mins(15);
 /// Three surveys: a further site that fails once is no news.
 const SETTLING: SignedDuration = SignedDuration::from_secs(150);
+/// An outage has ended and its cause has not: by then a full recovery would have been announced.
+const EASING: SignedDuration = SignedDuration::from_secs(20);
 
 /// What one poll found of one cluster.
 #[derive(Debug, Clone, Copy)]
@@ -39,6 +41,7 @@ pub(super) struct ClusterPoll<'a> {
     pub(super) parts: &'a ConcernParts,
     /// Those of which nothing is known at the moment.
     pub(super) silent_parts: &'a ConcernParts,
+    pub(super) recoveries: &'a ConcernRecoveries,
     /// Those stored since the last poll, the oldest first.
     pub(super) reports: &'a [Report],
     pub(super) now: Timestamp,
@@ -190,7 +193,9 @@ impl AnnouncedState {
 
     fn of_report(&mut self, report: &Report, poll: &ClusterPoll<'_>) -> Option<Announcement> {
         let is_history = report.ended < self.since || later(report.ended, DAY) < poll.now;
-        let is_no_failure = report.outcome.was_called_off() || report.is_refused_rollback();
+        let is_no_failure = report.outcome.was_called_off()
+            || report.is_refused_rollback()
+            || report.awaits_first_push();
         let concern = key(ConcernKind::RolledBack, &report.commit);
         let waits_again = report.outcome.waits_for_action() && self.open.contains_key(&concern);
         if is_history || is_no_failure || waits_again || is_effect(report, poll) {
@@ -244,7 +249,9 @@ impl OpenConcern {
         let parts = poll.parts.get(&(self.kind, self.subject.clone()));
         let mut parts = parts.cloned().unwrap_or_default();
         parts.extend(self.silent_parts(poll));
-        let has_changed = self.has_changed(&parts, poll.now);
+        let has_eased = self.announced && self.urgent && !concern.urgent;
+        let settling = if has_eased { EASING } else { SETTLING };
+        let has_changed = self.has_changed(&parts, poll.now, settling);
         self.unheard &= concern.silenced;
         if concern.silenced || !(is_due || became_urgent || has_changed) {
             return None;
@@ -268,6 +275,9 @@ impl OpenConcern {
             "Still open: "
         } else if became_urgent {
             "Now urgent: "
+        } else if has_eased {
+            self.urgent = false;
+            "No longer urgent: "
         } else {
             "Changed: "
         };
@@ -275,7 +285,7 @@ impl OpenConcern {
         let since = format!("It began {} ago.", self.age(poll.now));
         message.about.insert(0, since.into());
         let mut reminder = self.announcement(NotificationChange::StillOpen, &message, poll);
-        reminder.notification.urgent = concern.urgent;
+        reminder.notification.urgent = concern.urgent || (has_eased && !is_due);
         if has_changed {
             // Else another worker's claim of an earlier change would pass for this one's.
             let parts: Vec<&str> = self.parts.iter().map(String::as_str).collect();
@@ -292,7 +302,12 @@ impl OpenConcern {
     }
 
     /// Whether it has been about other parts for a while. That events are fewer is a person's doing.
-    fn has_changed(&mut self, parts: &BTreeSet<String>, now: Timestamp) -> bool {
+    fn has_changed(
+        &mut self,
+        parts: &BTreeSet<String>,
+        now: Timestamp,
+        settling: SignedDuration,
+    ) -> bool {
         let differs = match self.kind {
             ConcernKind::DeadEvents => !parts.is_subset(&self.parts),
             _ => *parts != self.parts,
@@ -304,21 +319,31 @@ impl OpenConcern {
         }
         self.differs = differs.then(|| self.differs.unwrap_or(now));
         self.differs
-            .is_some_and(|since| now >= later(since, SETTLING))
+            .is_some_and(|since| now >= later(since, settling))
     }
 
     /// Whether its being absent says nothing. A node that is away does not tell how it is.
     fn is_unknown(&self, concerns: &Concerns) -> bool {
-        let is_away =
-            |own: &Concern| own.kind == ConcernKind::NodeAway && own.subject == self.subject;
-        let is_of_node = matches!(self.kind, ConcernKind::Drift | ConcernKind::Stuck);
-        concerns.unknown.contains(&self.kind) || (is_of_node && concerns.open.iter().any(is_away))
+        let is_about = |node: &String| match self.kind {
+            ConcernKind::Drift | ConcernKind::Stuck => *node == self.subject,
+            ConcernKind::Members | ConcernKind::SiteDown => self.parts.contains(node),
+            _ => false,
+        };
+        concerns.unknown.contains(&self.kind)
+            || concerns
+                .open
+                .iter()
+                .any(|it| it.kind == ConcernKind::NodeAway && is_about(&it.subject))
     }
 
     /// As urgent as the concern was: an operator whom it woke must learn that it is over.
     fn resolved(&self, poll: &ClusterPoll<'_>) -> Announcement {
-        let message = Message::new(Level::Fine, format!("Resolved: {}", self.headline))
-            .about(format!("It lasted {}.", self.age(poll.now)));
+        let recovery = poll.recoveries.get(&(self.kind, self.subject.clone()));
+        let message = Message::new(
+            Level::Fine,
+            format!("Resolved: {}", recovery.unwrap_or(&self.headline)),
+        )
+        .about(format!("It lasted {}.", self.age(poll.now)));
         self.announcement(NotificationChange::Resolved, &message, poll)
     }
 
@@ -381,7 +406,7 @@ fn is_effect(report: &Report, poll: &ClusterPoll<'_>) -> bool {
         return false;
     };
     let is_followed = poll.reports.iter().any(|own| own.id > report.id);
-    repeats(&report.outcome) || is_silenced || (is_followed && is_about_nodes(findings))
+    repeats(&report.outcome) || ((is_silenced || is_followed) && is_about_nodes(findings))
 }
 
 fn is_of_roll(kind: ConcernKind) -> bool {

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use anyhow::Context as _;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
-use tokio_util::sync::CancellationToken;
 use windlass_core::ids::ClusterName;
 
 use super::changes::{AnnouncedState, Announcement, ClusterPoll};
@@ -19,6 +19,7 @@ use super::printed::unquote;
 use crate::config::NotifyConfig;
 use crate::overview::Overview;
 use crate::overview::known::KnownCluster;
+use crate::periodic::PeriodicTask;
 use crate::ports::SharedStore;
 use crate::store::notifications::NotificationBatch;
 use crate::web::api::Api;
@@ -47,8 +48,31 @@ pub(crate) struct Notifier {
     /// For the clusters that several workers share.
     claims: BTreeMap<ClusterName, Arc<dyn SharedStore>>,
     started: Timestamp,
+    is_first_pass: bool,
     /// Changes after every poll, which wakes the senders and the heartbeat.
     polled: watch::Sender<PollVerdict>,
+}
+
+impl PeriodicTask for Notifier {
+    const NAME: &'static str = "notifications";
+    const RETRY: Duration = POLL;
+
+    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        if std::mem::take(&mut self.is_first_pass)
+            && let Err(error) = self
+                .api
+                .store
+                .drop_notifications_except(&self.targets)
+                .await
+        {
+            tracing::warn!(%error, "cannot drop the notifications of removed targets");
+        }
+        let verdict = self.poll().await;
+        self.polled
+            .send_replace(*verdict.as_ref().unwrap_or(&PollVerdict::Failed));
+        verdict.context("cannot check what needs a notification")?;
+        Ok(POLL)
+    }
 }
 
 impl Notifier {
@@ -70,30 +94,13 @@ impl Notifier {
             success: config.success,
             claims,
             started: Timestamp::now(),
+            is_first_pass: true,
             polled: watch::Sender::new(PollVerdict::Failed),
         }
     }
 
     pub(crate) fn polls(&self) -> watch::Receiver<PollVerdict> {
         self.polled.subscribe()
-    }
-
-    pub(crate) async fn run(self, stop: CancellationToken) {
-        let store = &self.api.store;
-        if let Err(error) = store.drop_notifications_except(&self.targets).await {
-            tracing::warn!(%error, "cannot drop the notifications of removed targets");
-        }
-        let polling = async {
-            loop {
-                let verdict = self.poll().await.unwrap_or_else(|error| {
-                    self.log_once(&error);
-                    PollVerdict::Failed
-                });
-                self.polled.send_replace(verdict);
-                tokio::time::sleep(POLL).await;
-            }
-        };
-        stop.run_until_cancelled(Box::pin(polling)).await;
     }
 
     /// The value before the first poll is `Failed` too, so the time tells that one apart.
@@ -156,6 +163,7 @@ impl Notifier {
         let overview = overview.inspect_err(|error| self.log_once(error)).ok();
         let parts = overview.as_ref().map(Overview::parts).unwrap_or_default();
         let silent = overview.as_ref().map(Overview::silent_parts);
+        let recoveries = overview.as_ref().map(Overview::recoveries);
         let concerns = overview.map(|own| own.concerns);
         let verdict = match &concerns {
             Some(concerns) if concerns.open.iter().all(|own| own.silenced) => PollVerdict::Well,
@@ -174,6 +182,7 @@ impl Notifier {
             concerns: concerns.as_ref(),
             parts: &parts,
             silent_parts: &silent.unwrap_or_default(),
+            recoveries: &recoveries.unwrap_or_default(),
             reports: &reports,
             now,
             public_url: self.rules.public_url.as_deref(),

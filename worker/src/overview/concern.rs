@@ -11,7 +11,7 @@ use windlass_core::report::message::Message;
 pub enum ConcernKind {
     Stuck,
     SiteDown,
-    /// A component's members, and what it watches.
+    /// Clustered services, entries of `watch`, units and disks.
     Members,
     RolledBack,
     NodeAway,
@@ -41,6 +41,9 @@ pub struct Concern {
 
 /// By kind and subject, of the concerns that stand for several things.
 pub(crate) type ConcernParts = BTreeMap<(ConcernKind, String), BTreeSet<String>>;
+
+/// By kind and subject: what to say of a concern that has ended.
+pub(crate) type ConcernRecoveries = BTreeMap<(ConcernKind, String), String>;
 
 /// All of one cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

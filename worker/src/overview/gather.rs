@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use windlass_core::acme::served::ServedStatus;
 use windlass_core::ids::ClusterName;
 
-use super::concern::{Concern, ConcernKind, ConcernParts, Concerns};
+use super::concern::{Concern, ConcernKind, ConcernParts, ConcernRecoveries, Concerns};
 use super::known::KnownCluster;
-use super::{of_nodes, of_reports, of_services};
-use crate::roll::cluster_survey::SurveyFault;
+use super::{of_health, of_nodes, of_reports, of_services};
 use crate::roll::survey_details::RepositoryState;
 use crate::web::api::Api;
 
@@ -31,38 +30,66 @@ impl Overview {
     pub fn new(mut known: KnownCluster) -> Self {
         known.finish_rollback();
         let mut open = of_nodes::concerns(&known);
+        let (unreachable, services): (Vec<_>, Vec<_>) = of_health::concerns(&known, &open)
+            .into_iter()
+            .partition(|concern| concern.kind == ConcernKind::NodeAway);
+        open.extend(unreachable);
         open.extend(of_reports::concern(&known, &open));
         open.extend(of_services::concerns(&known, &open));
+        open.extend(services);
         open.sort_by_key(|concern| concern.kind);
         let unknown = unknown(&known);
         let concerns = Concerns { open, unknown };
         Self { known, concerns }
     }
 
-    /// The sites that are down, also with the node that is their cause, the dead events, and the nodes
-    /// that serve another certificate.
+    /// The causes and effects of alerts, the sites that are down beside a stuck node, the dead events,
+    /// and the nodes that serve another certificate.
     pub(crate) fn parts(&self) -> ConcernParts {
-        let survey = self.known.nodes();
-        let cause = survey.and_then(|survey| of_nodes::cause_of_sites(&self.known, survey));
-        let cause = match cause {
-            Some(SurveyFault::Stuck(node)) => Some((ConcernKind::Stuck, node.as_str())),
-            Some(SurveyFault::Away(node)) => Some((ConcernKind::NodeAway, node.as_str())),
-            _ => None,
-        };
-        let all = self.concerns.open.iter().filter_map(|own| {
-            let is_cause = cause == Some((own.kind, own.subject.as_str()));
-            let parts = if is_cause || own.kind == ConcernKind::SiteDown {
-                let down = survey?.facts.sites.down.iter();
-                down.map(|site| site.url.clone()).collect()
-            } else if own.kind == ConcernKind::DeadEvents {
-                let dead = self.known.survey.dead.as_ref()?.iter();
-                dead.map(|event| event.id.clone()).collect()
-            } else {
-                return None;
+        let others = self.concerns.open.iter().filter_map(|concern| {
+            let parts = match concern.kind {
+                ConcernKind::Stuck => self
+                    .known
+                    .nodes()?
+                    .facts
+                    .sites
+                    .down
+                    .iter()
+                    .map(|site| site.url.clone())
+                    .collect(),
+                ConcernKind::DeadEvents => self
+                    .known
+                    .survey
+                    .dead
+                    .as_ref()?
+                    .iter()
+                    .map(|event| event.id.clone())
+                    .collect(),
+                _ => return None,
             };
-            Some(((own.kind, own.subject.clone()), parts))
+            Some(((concern.kind, concern.subject.clone()), parts))
         });
-        all.chain(self.serving(ServedStatus::Behind)).collect()
+        of_health::tracked(&self.known)
+            .map(|it| {
+                (
+                    of_health::concern_key(&it.alert.key),
+                    it.alert.parts.clone(),
+                )
+            })
+            .chain(others)
+            .chain(self.serving(ServedStatus::Behind))
+            .collect()
+    }
+
+    pub(crate) fn recoveries(&self) -> ConcernRecoveries {
+        let all = self
+            .known
+            .details
+            .health
+            .iter()
+            .flat_map(|it| &it.tracker.recoveries);
+        all.map(|(key, words)| (of_health::concern_key(key), words.clone()))
+            .collect()
     }
 
     /// The parts of which nothing is known at the moment.
@@ -98,12 +125,11 @@ fn unknown(known: &KnownCluster) -> BTreeSet<ConcernKind> {
     // Before the first plan there is nothing to ask, and nothing can have been open.
     let is_begun = known.record.rolled.is_some();
     let has_nodes = is_begun || known.latest.as_ref().is_some_and(|it| it.bundle.is_some());
-    let kinds: [(bool, &[ConcernKind]); 6] = [
+    let kinds: [(bool, &[ConcernKind]); 5] = [
         (
             has_nodes && known.fresh_nodes().is_none(),
-            &[Stuck, SiteDown, NodeAway, Drift],
+            &[Stuck, SiteDown, Members, NodeAway, Drift],
         ),
-        (is_begun && survey.members.is_none(), &[Members]),
         (is_begun && known.certificates.is_none(), &[Certificate]),
         (survey.dead.is_none(), &[DeadEvents]),
         // The dead events are read as soon as the broker answers.

@@ -1,5 +1,6 @@
 //! The one sentence about a cluster: the worst that is true.
 
+use windlass_core::health::HealthState;
 use windlass_core::outcome::Outcome;
 use windlass_core::report::message::{Level, Message, Text};
 use windlass_core::report::node_list::{part, part_with_verb, with_verb};
@@ -8,6 +9,7 @@ use windlass_core::report::status;
 use super::concern::{Concern, ConcernKind};
 use super::gather::Overview;
 use super::known::KnownCluster;
+use super::of_health;
 use crate::roll::survey_details::RollbackTurn;
 use crate::roll::trace::{RollTrace, TraceStand};
 
@@ -31,6 +33,15 @@ impl StateMark {
             Self::Busy => "busy",
             Self::Wait => "wait",
             Self::Ok => "ok",
+        }
+    }
+
+    pub(crate) fn of_health(state: HealthState) -> Self {
+        match state {
+            HealthState::Down => Self::Stop,
+            HealthState::Degraded => Self::Warn,
+            HealthState::Unknown => Self::Wait,
+            HealthState::Up => Self::Ok,
         }
     }
 
@@ -75,7 +86,7 @@ pub(crate) fn headline(overview: &Overview) -> ClusterHeadline<'_> {
         (None, Some(trace)) => rolling(trace),
         (None, None) => match &known.details.rollback {
             Some(turn) => (StateMark::Busy, taking_back(turn)),
-            None => at_rest(known),
+            None => with_health(known, at_rest(known)),
         },
     };
     ClusterHeadline {
@@ -126,11 +137,58 @@ fn taking_back(turn: &RollbackTurn) -> Message {
     Message::new(Level::Fine, Text::commit(&turn.commit, "").words(words))
 }
 
+/// Puts the last health check before what the nodes run, unless that needs attention itself.
+fn with_health(known: &KnownCluster, (mark, rolled): (StateMark, Message)) -> (StateMark, Message) {
+    let Some(health) = known
+        .details
+        .health
+        .as_ref()
+        .filter(|_| known.fresh_nodes().is_some())
+    else {
+        return (mark, rolled);
+    };
+    let found = of_health::tracked(known)
+        .filter(|it| it.is_present)
+        .map(|it| &it.alert);
+    if let Some(alert) = found.min_by_key(|alert| (alert.is_converging(), !alert.is_urgent())) {
+        let mut message = alert.message.clone();
+        message.steps.clear();
+        let mark = if alert.is_converging() {
+            StateMark::Busy
+        } else {
+            StateMark::Warn
+        };
+        return (mark, message);
+    }
+    if mark != StateMark::Ok {
+        return (mark, rolled);
+    }
+    let (summary, is_complete) = if health.is_stale(&known.now) {
+        ("Health is unknown: the check is overdue.".to_owned(), false)
+    } else {
+        health.grid.summary(&health.facts)
+    };
+    let mark = if is_complete { mark } else { StateMark::Wait };
+    (
+        mark,
+        Message::new(Level::Fine, summary).about(rolled.headline),
+    )
+}
+
 fn at_rest(known: &KnownCluster) -> (StateMark, Message) {
     let plain = |mark, headline: Text| (mark, Message::new(Level::Fine, headline));
     if let Some(report) = known.taken_back() {
         let mut message = known.told(report, &report.outcome);
         message.steps = std::mem::take(&mut message.options);
+        return (StateMark::Wait, message);
+    }
+    if let Some(report) = known.latest.as_ref().filter(|it| it.awaits_first_push())
+        && let Outcome::Refused { findings } = &report.outcome
+    {
+        let mut message = Message::new(Level::Fine, "Waiting for the first push.");
+        message
+            .about
+            .extend(findings.iter().map(|it| Text::sentence(&it.message)));
         return (StateMark::Wait, message);
     }
     let Some(survey) = known.fresh_nodes() else {

@@ -4,11 +4,10 @@
 pub mod concern;
 pub(crate) mod dead_events;
 mod gather;
-pub(crate) mod hand_changes;
 pub(crate) mod headline;
 pub(crate) mod known;
 pub(crate) mod latest;
-pub(crate) mod node_system;
+mod of_health;
 mod of_nodes;
 pub(crate) mod of_reports;
 mod of_services;

@@ -1,14 +1,12 @@
-//! Concerns about nodes and their sites, in the words of `windlass status` and `windlass drift`.
+//! Concerns about stuck nodes and drift, in the words of `windlass status` and `windlass drift`.
 
 use std::collections::BTreeMap;
 
-use jiff::SignedDuration;
-use windlass_core::gate::ProbeResult;
 use windlass_core::ids::NodeName;
 use windlass_core::observed::Observed;
 use windlass_core::outcome::Outcome;
 use windlass_core::report::drift;
-use windlass_core::report::message::{Level, Message, Step, Text};
+use windlass_core::report::message::{Level, Message};
 use windlass_core::report::status::{self, ClusterFacts};
 use windlass_core::report::times::moment;
 
@@ -18,45 +16,24 @@ use super::latest;
 use crate::roll::cluster_survey::{Lasting, NodeSurvey, SurveyFault};
 use crate::store::latest_roll::ROLLBACK;
 
-/// Sites that go down so close to a node's fault are taken for its effect.
-const TOGETHER: SignedDuration = SignedDuration::from_secs(90);
-
 pub(super) fn concerns(known: &KnownCluster) -> Vec<Concern> {
     let mut all = left_stuck(known);
     let Some(survey) = known.nodes() else {
         return all;
     };
-    let cause = cause_of_sites(known, survey);
     for (fault, lasting) in &survey.faults {
-        let mut concern = of_fault(known, survey, fault, lasting);
-        let is_stuck =
-            |own: &Concern| own.kind == ConcernKind::Stuck && own.subject == concern.subject;
-        match (fault, all.iter().any(is_stuck)) {
-            (SurveyFault::Stuck(_), true) => continue,
-            (SurveyFault::SitesDown, _) => concern.silenced |= cause.is_some(),
-            (_, is_stuck) => concern.silenced |= is_stuck,
+        let Some(mut concern) = of_fault(known, survey, fault, lasting) else {
+            continue;
+        };
+        let is_stuck = all
+            .iter()
+            .any(|it| it.kind == ConcernKind::Stuck && it.subject == concern.subject);
+        concern.silenced |= is_stuck;
+        if !is_stuck || concern.kind != ConcernKind::Stuck {
+            all.push(concern);
         }
-        if cause == Some(fault) {
-            (concern.urgent, concern.message.level) = (true, Level::Trouble);
-        }
-        all.push(concern);
     }
     all
-}
-
-/// The node whose fault came with that of the sites.
-pub(super) fn cause_of_sites<'a>(
-    known: &KnownCluster,
-    survey: &'a NodeSurvey,
-) -> Option<&'a SurveyFault> {
-    let sites = survey.faults.get(&SurveyFault::SitesDown);
-    let sites = sites.filter(|own| Some(own.since) != known.details.first_asked)?;
-    let mut faults = survey.faults.iter();
-    let found = faults.find(|(fault, lasting)| {
-        matches!(fault, SurveyFault::Stuck(_) | SurveyFault::Away(_))
-            && lasting.since.duration_since(sites.since).abs() <= TOGETHER
-    });
-    found.map(|(fault, _)| fault)
 }
 
 /// The nodes that the latest roll left stuck, and that have not been seen since or do not say so
@@ -110,7 +87,7 @@ fn of_fault(
     survey: &NodeSurvey,
     fault: &SurveyFault,
     lasting: &Lasting,
-) -> Concern {
+) -> Option<Concern> {
     let since = moment(lasting.since, &known.now);
     let of_node = |node: &NodeName| (node.to_string(), known.path(&format!("nodes/{node}")));
     let (kind, (subject, path), message) = match fault {
@@ -120,23 +97,11 @@ fn of_fault(
             let message = message.about(format!("Nothing more is rolled until {node} is well."));
             (ConcernKind::Stuck, of_node(node), message)
         }
-        SurveyFault::Away(node) => {
-            let stands = survey.facts.stands();
-            let own = stands.iter().find(|(own, _)| *own == node);
-            let headline = match own.map(|(_, stand)| stand.word(None)) {
-                Some("away") => format!("{node} is away since {since}."),
-                _ => format!("{node} cannot be asked since {since}."),
-            };
-            let message = alone(survey, node, Message::new(Level::Attention, headline));
-            (ConcernKind::NodeAway, of_node(node), message)
-        }
         SurveyFault::Drift(node) => (ConcernKind::Drift, of_node(node), drifted(survey, node)),
-        SurveyFault::SitesDown => {
-            let subject = ("sites".to_owned(), known.path("sites"));
-            (ConcernKind::SiteDown, subject, sites_down(survey))
-        }
+        // `of_health` has these.
+        SurveyFault::Away(_) | SurveyFault::SitesDown => return None,
     };
-    Concern {
+    Some(Concern {
         urgent: message.level == Level::Trouble,
         // A node that says that it is stuck does not say so by chance.
         silenced: !lasting.is_sure() && kind != ConcernKind::Stuck,
@@ -144,7 +109,7 @@ fn of_fault(
         subject,
         message,
         path,
-    }
+    })
 }
 
 /// Adds what `windlass status` would have a person do about this node, and whether a site is down.
@@ -171,21 +136,5 @@ fn drifted(survey: &NodeSurvey, node: &NodeName) -> Message {
     let own: Vec<_> = own.cloned().collect();
     let mut message = drift::message(&own, &[], 1, survey.model.cluster.policy.drift);
     message.steps = std::mem::take(&mut message.options);
-    message
-}
-
-fn sites_down(survey: &NodeSurvey) -> Message {
-    let sites = &survey.facts.sites;
-    let mut message = Message::new(Level::Trouble, sites.sentence().unwrap_or_default());
-    message.steps.extend(sites.down.first().map(|site| {
-        let seen = site.seen.clone();
-        let words = match (ProbeResult { ok: false, seen }).is_silent() {
-            true => {
-                "No node answers for {} at all. See whether the proxy runs, and can be reached."
-            }
-            false => "See whether the application behind {} runs.",
-        };
-        Step::new(Text::fill(words, [&site.url]))
-    }));
     message
 }

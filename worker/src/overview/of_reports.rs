@@ -23,7 +23,7 @@ const OF_NODES: [Code; 8] = [
 
 /// `causes`: the concerns about nodes.
 pub(super) fn concern(known: &KnownCluster, causes: &[Concern]) -> Option<Concern> {
-    let report = known.latest.as_ref()?;
+    let report = known.latest.as_ref().filter(|it| !it.awaits_first_push())?;
     let (kind, silenced) = match &report.outcome {
         outcome if outcome.was_called_off() || report.is_refused_rollback() => return None,
         Outcome::RolledBack { .. } => (ConcernKind::RolledBack, false),
@@ -43,7 +43,12 @@ pub(super) fn concern(known: &KnownCluster, causes: &[Concern]) -> Option<Concer
         message,
         path: known.roll_path(report),
         urgent: false,
-        silenced,
+        // The roll under way may be its correction.
+        silenced: silenced
+            || known
+                .rolling
+                .as_ref()
+                .is_some_and(|it| it.commit != report.commit),
     })
 }
 
@@ -54,7 +59,7 @@ pub(crate) fn is_about_nodes(findings: &Findings) -> bool {
 
 /// The node's own concern is open or may be about to, or the refusal keeps no commit waiting.
 fn is_explained(known: &KnownCluster, report: &Report, causes: &[Concern]) -> bool {
-    causes.iter().any(|own| own.kind != ConcernKind::SiteDown)
+    !causes.is_empty()
         || (report.bundle.is_some() && known.fresh_nodes().is_none())
         || known.record.rolled.as_ref() == Some(&report.commit)
 }

@@ -1,10 +1,7 @@
-//! Concerns about what runs between rolls: members, certificates, the broker, the Git server, dead
-//! events.
+//! Concerns about what runs between rolls: certificates, the broker, the Git server, dead events.
 
 use jiff::SignedDuration;
 use windlass_core::codes::checks::{CERTIFICATE_BEHIND, CERTIFICATE_ORDER};
-use windlass_core::members::Standing;
-use windlass_core::report;
 use windlass_core::report::message::{Level, Message, Step, Text};
 use windlass_core::report::refusal::{finding_step, hinted};
 use windlass_core::report::times::moment;
@@ -18,14 +15,12 @@ use crate::roll::survey_details::RepositoryState;
 
 /// A connection that is made again needs nobody.
 const BROKER_PATIENCE: SignedDuration = SignedDuration::from_secs(30);
-/// Nor does a member that restarts. Looks are up to 30 s apart, and one alone may fail by chance.
-const MEMBER_PATIENCE: SignedDuration = SignedDuration::from_secs(60);
 /// A certificate with fewer days cannot wait for the morning.
 const URGENT_DAYS: i64 = 3;
 
 /// `causes`: the concerns about nodes and reports.
 pub(super) fn concerns(known: &KnownCluster, causes: &[Concern]) -> Vec<Concern> {
-    let mut all = members(known, causes);
+    let mut all = Vec::new();
     let certificates = known.certificates.iter().flat_map(|own| &own.certificates);
     all.extend(certificates.filter_map(|view| certificate(known, view, causes)));
     all.extend(broker(known));
@@ -40,40 +35,6 @@ pub(super) fn concerns(known: &KnownCluster, causes: &[Concern]) -> Vec<Concern>
         silenced: false,
     }));
     all
-}
-
-fn members(known: &KnownCluster, causes: &[Concern]) -> Vec<Concern> {
-    let Some(members) = &known.survey.members else {
-        return Vec::new();
-    };
-    let unwell = members.standings.iter().filter_map(|standing| {
-        let since = members.unwell.get(&standing.component)?;
-        let is_new = known.now.timestamp().duration_since(*since) < MEMBER_PATIENCE;
-        Some(Concern {
-            kind: ConcernKind::Members,
-            subject: standing.component.to_string(),
-            message: report::members::message(standing, &known.now),
-            path: known.path(""),
-            urgent: standing.is_down(),
-            silenced: is_new || known.is_busy() || only_lacks_absent(standing, causes),
-        })
-    });
-    unwell.collect()
-}
-
-/// It serves, and whoever is not in is away or stuck.
-fn only_lacks_absent(standing: &Standing, causes: &[Concern]) -> bool {
-    let is_absent = |node: &str| {
-        causes.iter().any(|cause| {
-            matches!(cause.kind, ConcernKind::NodeAway | ConcernKind::Stuck)
-                && cause.subject == node
-        })
-    };
-    let mut out = standing.machines.iter().filter(|own| !own.is_in).peekable();
-    !standing.is_down()
-        && standing.watched.is_empty()
-        && out.peek().is_some()
-        && out.all(|own| is_absent(own.node.as_str()))
 }
 
 fn certificate(
@@ -107,7 +68,10 @@ fn certificate(
 
 fn broker(known: &KnownCluster) -> Option<Concern> {
     let since = known.survey.broker_away?;
-    let headline = format!("The broker is away since {}.", moment(since, &known.now));
+    let headline = format!(
+        "The broker has been unreachable since {}.",
+        moment(since, &known.now)
+    );
     let message = Message::new(Level::Attention, headline)
         .about("Nothing is rolled out. The worker keeps its events, and connects again by itself.")
         .step(Step::new(
@@ -130,7 +94,7 @@ fn repository(known: &KnownCluster) -> Option<Concern> {
     let since = moment(*since, &known.now);
     let message = Message::new(
         Level::Attention,
-        format!("The Git server is away since {since}."),
+        format!("The Git server has been unreachable since {since}."),
     )
     .about(Text::sentence(why))
     .about("Nothing is rolled out, also no renewed certificate. The worker asks again by itself.")

@@ -8,24 +8,25 @@ use serde_json::json;
 use windlass_core::acme::served::ServedStatus;
 use windlass_core::codes::{Code, checks, plan};
 use windlass_core::finding::{Finding, Findings};
+use windlass_core::health::{
+    AlertTracker, Availability, HealthFacts, HealthGrid, HealthReport, HealthTopology,
+};
 use windlass_core::ids::NodeName;
-use windlass_core::members::{MachineStanding, Standing, Watched};
 use windlass_core::model::Model;
 use windlass_core::observed::NodeObservation;
 use windlass_core::outcome::{Outcome, StuckNode};
-use windlass_core::report::site_health::DownSite;
 use windlass_core::report::status::ClusterFacts;
 use windlass_core::snapshot::Snapshot;
 
 use super::Overview;
 use super::concern::ConcernKind::{
-    self, BrokerAway, Certificate, Members, NodeAway, Refused, RepositoryAway, SiteDown, Stuck,
+    self, BrokerAway, Certificate, NodeAway, Refused, RepositoryAway, Stuck,
 };
 use super::known::KnownCluster;
 use crate::certificates::fixture::{defined, in_use, served_by};
 use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
 use crate::roll::cluster_survey::{ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyFault};
-use crate::roll::survey_details::{RollbackTurn, SurveyDetails};
+use crate::roll::survey_details::{HealthSnapshot, RollbackTurn, SurveyDetails};
 use crate::store::reports::Report;
 
 fn vps1() -> NodeName {
@@ -50,6 +51,36 @@ fn model() -> Arc<Model> {
         .unwrap_or_else(|| panic!("{:?}", loaded.findings))
 }
 
+fn checked(nodes: &ClusterFacts, checks: u32) -> Arc<HealthSnapshot> {
+    let (components, _) = windlass_core::component::load(&Snapshot::default());
+    let facts = HealthFacts {
+        now: Zoned::now(),
+        topology: Arc::new(HealthTopology::new(model(), &components, BTreeMap::new())),
+        roller: nodes.roller,
+        observed: nodes.observed.clone(),
+        vitals: BTreeMap::new(),
+        watches: Vec::new(),
+        standings: Vec::new(),
+        choices: BTreeMap::new(),
+        zones: Vec::new(),
+        sites: Vec::new(),
+    };
+    let mut tracker = AlertTracker::default();
+    for _ in 0..checks {
+        tracker.advance(
+            &HealthReport::of(&facts),
+            Timestamp::now(),
+            SignedDuration::from_mins(1),
+        );
+    }
+    Arc::new(HealthSnapshot {
+        grid: HealthGrid::of(&facts),
+        facts,
+        tracker,
+        availability: Availability::default(),
+    })
+}
+
 /// Each fault with the seconds and the surveys for which it has lasted.
 fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
     let now = Zoned::now();
@@ -62,13 +93,7 @@ fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
         .observed
         .nodes
         .insert(vps1(), NodeObservation::Unreachable(why));
-    if faults
-        .iter()
-        .any(|(fault, ..)| *fault == SurveyFault::SitesDown)
-    {
-        let (url, seen) = ("http://www.example.org/".to_owned(), "refused".to_owned());
-        facts.sites.down.push(DownSite { url, seen });
-    }
+    let health = faults.first().map(|(.., checks)| checked(&facts, *checks));
     let faults = faults.iter().map(|(fault, seconds, surveys)| {
         let since = now.timestamp() - SignedDuration::from_secs(*seconds);
         (
@@ -99,7 +124,10 @@ fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
             nodes: Some(Arc::new(nodes)),
             ..ClusterSurvey::default()
         },
-        details: SurveyDetails::default(),
+        details: SurveyDetails {
+            health,
+            ..SurveyDetails::default()
+        },
         rolling: None,
         certificates: None,
     }
@@ -136,45 +164,19 @@ fn a_node_that_blinks_needs_nobody() {
     let away = |surveys| known(&[(SurveyFault::Away(vps1()), 10, surveys)]);
     assert_eq!(needs(away(2)), []);
     assert_eq!(needs(away(3)), [(NodeAway, false)]);
-    let before = away(3).survey.nodes.unwrap();
-    let gone = Lasting::carry_on(Some(&before.faults), [], Timestamp::now());
-    let again = Lasting::carry_on(Some(&gone), [SurveyFault::Away(vps1())], Timestamp::now());
-    assert!(again.values().all(|own| !own.is_sure()));
 }
 
 #[test]
-fn sites_are_the_effect_of_a_node_only_if_they_went_with_it() {
-    let both = |away| {
-        known(&[
-            (SurveyFault::Away(vps1()), away, 9),
-            (SurveyFault::SitesDown, 20, 3),
-        ])
-    };
-    assert_eq!(needs(both(25)), [(NodeAway, true)]);
-    let told = Overview::new(both(25))
-        .needs()
-        .next()
-        .unwrap()
-        .message
-        .about[0]
-        .plain();
-    assert_eq!(told, "http://www.example.org/ is down: refused.");
-    assert_eq!(needs(both(3600)), [(SiteDown, true), (NodeAway, false)]);
-    // Another site that goes down later is announced with the node, which silences the sites.
-    let parts = |away| {
-        Overview::new(both(away))
-            .parts()
-            .remove(&(NodeAway, "vps1".to_owned()))
-    };
-    assert_eq!(
-        parts(25),
-        Some(["http://www.example.org/".to_owned()].into())
-    );
-    assert_eq!(parts(3600), None);
-    let mut restarted = both(20);
-    let faults = &restarted.nodes().unwrap().faults;
-    restarted.details.first_asked = Some(faults[&SurveyFault::SitesDown].since);
-    assert_eq!(needs(restarted), [(SiteDown, true), (NodeAway, false)]);
+fn nothing_of_an_unreachable_node_is_shown_as_healthy() {
+    let health = known(&[(SurveyFault::Away(vps1()), 10, 3)])
+        .details
+        .health
+        .unwrap();
+    let cells = health
+        .grid
+        .rows()
+        .map(|(_, row)| row[&vps1()].text.as_str());
+    assert_eq!(Vec::from_iter(cells), ["unknown", "unknown"]);
 }
 
 #[test]
@@ -208,18 +210,6 @@ fn nothing_about_nodes_counts_as_resolved_until_they_were_asked_after_the_last_r
 }
 
 #[test]
-fn an_answer_that_is_reused_makes_no_fault_surer() {
-    let (down, now) = (SurveyFault::SitesDown, Timestamp::now());
-    let mut faults = Lasting::carry_on(None, [down.clone()], now);
-    for _ in 0..5 {
-        let before = faults;
-        faults = Lasting::carry_on(Some(&before), [down.clone()], now);
-        Lasting::keep(&before, &down, &mut faults);
-    }
-    assert!(!faults[&down].is_sure());
-}
-
-#[test]
 fn a_node_that_a_rollback_did_not_reach_needs_a_person_until_it_went_back() {
     let with = |phase: &str| {
         let mut known = refused(known(&[]), plan::FROZEN, "rollback");
@@ -247,90 +237,6 @@ fn a_node_that_a_rollback_did_not_reach_needs_a_person_until_it_went_back() {
     };
     assert_eq!(with("confirmed"), (false, vec![(Stuck, true)]));
     assert_eq!(with("rolled-back"), (true, vec![]));
-}
-
-/// `is_in`: of vps1 and vps2.
-fn with_members(
-    mut known: KnownCluster,
-    is_in: [bool; 2],
-    watched: bool,
-    seconds: i64,
-) -> KnownCluster {
-    let machines = ["vps1", "vps2"].into_iter().zip(is_in);
-    let machines = machines.map(|(node, is_in)| MachineStanding {
-        node: node.parse().unwrap(),
-        is_in,
-        says: String::new(),
-    });
-    let (label, seen) = ("it has a leader".to_owned(), "exit 1".to_owned());
-    let standing = Standing {
-        component: "store".parse().unwrap(),
-        machines: machines.collect(),
-        founded: None,
-        wait: None,
-        since: None,
-        choice: None,
-        next: Vec::new(),
-        failed: Vec::new(),
-        watched: watched
-            .then_some(Watched { label, seen })
-            .into_iter()
-            .collect(),
-    };
-    let (cache, since) = (
-        SurveyCache::default(),
-        known.now.timestamp() - SignedDuration::from_secs(seconds),
-    );
-    cache.put_standings(&known.cluster, &[standing], since);
-    known.survey.members = cache.get(&known.cluster).members;
-    known
-}
-
-#[test]
-fn members_need_a_person_unless_it_is_new_or_only_an_absent_node_is_missing() {
-    let away = || known(&[(SurveyFault::Away(vps1()), 60, 3)]);
-    let of = |known, is_in, watched, seconds| needs(with_members(known, is_in, watched, seconds));
-    assert_eq!(of(known(&[]), [true, true], false, 60), []);
-    assert_eq!(of(known(&[]), [true, true], true, 45), []);
-    assert_eq!(of(known(&[]), [true, true], true, 60), [(Members, false)]);
-    assert_eq!(of(known(&[]), [false, true], false, 60), [(Members, false)]);
-    assert_eq!(of(away(), [false, true], false, 60), [(NodeAway, false)]);
-    let down = [(Members, true), (NodeAway, false)];
-    assert_eq!(of(away(), [false, false], false, 60), down);
-}
-
-#[test]
-fn a_step_does_not_make_members_well() {
-    let mut known = with_members(known(&[]), [false, true], false, 90);
-    let (cache, now) = (SurveyCache::default(), known.now.timestamp());
-    cache.put_some_standings(&known.cluster, &[], now);
-    assert!(cache.get(&known.cluster).members.is_none());
-
-    let members = known.survey.members.take().unwrap();
-    let mut other = members.standings[0].clone();
-    other.component = "other".parse().unwrap();
-    other.machines[0].is_in = true;
-    cache.change(&known.cluster, |own| own.members = Some(members));
-    cache.put_some_standings(&known.cluster, &[], now);
-    cache.put_some_standings(&known.cluster, &[other], now);
-    known.survey.members = cache.get(&known.cluster).members;
-    assert_eq!(known.survey.members.as_ref().unwrap().standings.len(), 2);
-    assert_eq!(needs(known), [(Members, false)]);
-}
-
-#[test]
-fn members_get_time_after_a_roll_unless_they_were_unwell_before_it() {
-    let after_roll_of = |seconds| {
-        let mut known = with_members(known(&[]), [false, true], false, 90);
-        let (cache, now) = (SurveyCache::default(), known.now.timestamp());
-        cache.change(&known.cluster, |own| *own = known.survey.clone());
-        let began = now - SignedDuration::from_secs(seconds);
-        cache.excuse_members(&known.cluster, began, now);
-        known.survey = cache.get(&known.cluster);
-        needs(known)
-    };
-    assert_eq!(after_roll_of(100), []);
-    assert_eq!(after_roll_of(80), [(Members, false)]);
 }
 
 /// `days_left`: `None` before its first order.

@@ -20,8 +20,8 @@ use windlass_core::gate::{Gate, Probe, ProbeResult};
 
 use crate::ports::Prober;
 pub use certificate::ServedCertificate;
-pub(crate) use site_health::own_site_health;
 pub use site_health::site_health;
+pub(crate) use site_health::{own_site_health, site_answers};
 use trust::Trust;
 
 /// The longest time for one attempt; the roll repeats it until the gate's deadline.

@@ -45,7 +45,11 @@ type SiteGates<'a> = Vec<(&'a NodeName, Vec<SiteGate<'a>>)>;
 /// Connects wherever the nodes' gates say.
 pub async fn site_health<P: Prober>(prober: &P, observed: &Observed) -> SiteHealth {
     let probe = |_, gate| async move { Some(prober.probe(&gate).await) }.boxed();
-    ask(observed, site_gates(observed), &probe).await
+    judged(ask(site_gates(observed), &probe).await, observed)
+}
+
+fn judged(answers: Vec<SiteAnswer>, observed: &Observed) -> SiteHealth {
+    SiteHealth::of(answers, observed.states().count() == observed.nodes.len())
 }
 
 /// A node tells its own gates, and is not to choose which machine is connected to. `rendered` stands
@@ -56,6 +60,19 @@ pub(crate) async fn own_site_health(
     machines: &Machines,
     rendered: &BTreeMap<NodeName, Vec<Gate>>,
 ) -> SiteHealth {
+    judged(
+        site_answers(prober, observed, machines, rendered).await,
+        observed,
+    )
+}
+
+/// What `own_site_health` judges.
+pub(crate) async fn site_answers(
+    prober: &impl SiteProber,
+    observed: &Observed,
+    machines: &Machines,
+    rendered: &BTreeMap<NodeName, Vec<Gate>>,
+) -> Vec<SiteAnswer> {
     let mut nodes = site_gates(observed);
     let told = nodes.iter().flat_map(|(_, gates)| gates);
     let told: BTreeSet<&str> = told.map(|site| site.url).collect();
@@ -73,15 +90,14 @@ pub(crate) async fn own_site_health(
         let probing = async move { prober.probe_site(&gate).await };
         OptionFuture::from(is_own.then_some(probing)).boxed()
     };
-    ask(observed, nodes, &probe).await
+    ask(nodes, &probe).await
 }
 
 /// `probe` gives `None` for a gate that it does not ask.
 async fn ask<'a>(
-    observed: &Observed,
     nodes: SiteGates<'a>,
     probe: &(impl Fn(&'a NodeName, Gate) -> BoxFuture<'a, Option<ProbeResult>> + Sync),
-) -> SiteHealth {
+) -> Vec<SiteAnswer> {
     let permits = Semaphore::new(AT_ONCE);
     let results: Mutex<BTreeMap<(&NodeName, &str), ProbeResult>> = Mutex::default();
     let asking = nodes.iter().map(|(node, gates)| {
@@ -109,8 +125,7 @@ async fn ask<'a>(
         url: site.url.to_owned(),
         result: results.remove(&(node, site.gate.label.as_str())),
     });
-    let complete = observed.states().count() == observed.nodes.len();
-    SiteHealth::of(answers.collect(), complete)
+    answers.collect()
 }
 
 /// A site on a machine that is no node stops no roll, but is down all the same.
@@ -261,7 +276,7 @@ mod tests {
         let away = json!({ "unreachable": "no route" });
         let (health, _) = asked(json!({ "a": node("a", 2), "b": away })).await;
         let sentence = health.sentence().unwrap().plain();
-        assert_eq!(sentence, "No site of the nodes that answer is down.");
+        assert_eq!(sentence, "All sites are up on the remaining nodes.");
         let (nothing, _) = asked(json!({ "a": node("a", 0) })).await;
         assert_eq!(nothing.sentence(), None);
     }

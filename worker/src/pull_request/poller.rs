@@ -8,12 +8,12 @@ use jiff::Timestamp;
 use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 use windlass_core::ids::ClusterName;
 use windlass_core::preview::CommitStatus;
 
 use crate::forge::ForgeClient;
+use crate::periodic::PeriodicTask;
 use crate::pipeline::error::EventError;
 use crate::ports::forge::{ForgeError, ForgeReader as _, ListedRequest};
 use crate::preview::read_only_fleet::SshReadOnlyFleet;
@@ -86,28 +86,45 @@ impl Read {
     }
 }
 
+struct PollerTask {
+    poller: Poller,
+    state: PollState,
+    /// `None` before the first pass.
+    next_poll: Option<Instant>,
+}
+
+impl PeriodicTask for PollerTask {
+    const NAME: &'static str = "pull-requests";
+    const FINISHES_PASS: bool = true;
+
+    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        let poller = &self.poller;
+        if self.next_poll.is_none() {
+            let first = poller.handler.store.report_stored_last(poller.cluster());
+            self.state.first = first.await.ok().flatten();
+        }
+        let next_poll = self.next_poll.get_or_insert_with(Instant::now);
+        if Instant::now() >= *next_poll {
+            let pause = poller.poll(&mut self.state).await;
+            *next_poll = Instant::now() + pause;
+        } else {
+            poller.check_reports(&mut self.state).await;
+        }
+        Ok(REPORT_INTERVAL.min(*next_poll - Instant::now()))
+    }
+
+    async fn woken(&mut self) {
+        self.poller.moved.notified().await;
+        self.next_poll = Some(Instant::now());
+    }
+}
+
 impl Poller {
-    pub(crate) async fn run(self, stop: CancellationToken) {
-        let first = self.handler.store.report_stored_last(self.cluster());
-        let mut state = PollState {
-            first: first.await.ok().flatten(),
-            ..PollState::default()
-        };
-        let mut next_poll = Instant::now();
-        loop {
-            let next_look = Instant::now() + REPORT_INTERVAL;
-            tokio::select! {
-                () = stop.cancelled() => return,
-                () = tokio::time::sleep_until(next_poll) => {
-                    let pause = self.poll(&mut state).await;
-                    next_poll = Instant::now() + pause;
-                }
-                () = self.moved.notified() => {
-                    let pause = self.poll(&mut state).await;
-                    next_poll = Instant::now() + pause;
-                }
-                () = tokio::time::sleep_until(next_look) => self.check_reports(&mut state).await,
-            }
+    pub(crate) fn into_task(self) -> impl PeriodicTask {
+        PollerTask {
+            poller: self,
+            state: PollState::default(),
+            next_poll: None,
         }
     }
 

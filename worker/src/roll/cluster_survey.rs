@@ -107,15 +107,6 @@ impl Lasting {
         }
     }
 
-    /// For a fault that was not asked about again: an old answer makes it no surer.
-    pub(crate) fn keep(
-        before: &BTreeMap<SurveyFault, Self>,
-        fault: &SurveyFault,
-        faults: &mut BTreeMap<SurveyFault, Self>,
-    ) {
-        faults.extend(before.get(fault).map(|own| (fault.clone(), *own)));
-    }
-
     pub fn is_sure(&self) -> bool {
         self.surveys >= SURE_AFTER
     }
@@ -164,18 +155,6 @@ impl SurveyCache {
         if state != before {
             self.change_with_details(cluster, |_, details| details.repository = state);
         }
-    }
-
-    /// A roll founds and restarts members, so trouble that is younger than the roll counts from its end.
-    pub(crate) fn excuse_members(&self, cluster: &ClusterName, began: Timestamp, now: Timestamp) {
-        self.change(cluster, |survey| {
-            if let Some(members) = &mut survey.members {
-                let unwell = Arc::make_mut(members).unwell.values_mut();
-                unwell
-                    .filter(|since| **since >= began)
-                    .for_each(|since| *since = now);
-            }
-        });
     }
 
     /// After a look that left out components whose state is changing. They stay as they were found

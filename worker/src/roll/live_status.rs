@@ -15,6 +15,7 @@ use windlass_core::roll::JournalEntry;
 
 use super::cluster_survey::SurveyCache;
 use super::trace::RollTrace;
+use crate::periodic::TaskSuccesses;
 
 /// How many traces of earlier rolls are kept for each cluster.
 const KEPT: usize = 50;
@@ -24,6 +25,7 @@ pub struct LiveStatus {
     rolls: Arc<Mutex<BTreeMap<ClusterName, LiveRoll>>>,
     traces: Arc<Mutex<BTreeMap<ClusterName, Traces>>>,
     surveys: SurveyCache,
+    pub(crate) tasks: TaskSuccesses,
 }
 
 #[derive(Debug, Default)]

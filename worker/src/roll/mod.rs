@@ -2,7 +2,6 @@
 //! nothing itself. `journal` stores every step before it runs, so that after a crash the next
 //! worker finishes or reverts the roll. `permit` keeps two processes from rolling one cluster.
 
-pub(crate) mod applications;
 mod clock;
 pub mod cluster_survey;
 pub mod driver;

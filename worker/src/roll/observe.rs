@@ -70,13 +70,18 @@ pub(crate) async fn release_fences<N: NodeWriter>(
 
 /// As `all` and `members`, without the drift.
 pub async fn glance<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed {
-    let one = async |name: &NodeName| (name.clone(), seen(nodes.glance(name).await));
-    let mut observed = Observed {
-        nodes: join_all(names.iter().map(one)).await.into_iter().collect(),
-        ..Observed::default()
-    };
+    let mut observed = releases(nodes, names).await;
     members(nodes, &mut observed).await;
     observed
+}
+
+/// As `all`, without the drift.
+pub(crate) async fn releases<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed {
+    let one = async |name: &NodeName| (name.clone(), seen(nodes.glance(name).await));
+    Observed {
+        nodes: join_all(names.iter().map(one)).await.into_iter().collect(),
+        ..Observed::default()
+    }
 }
 
 /// Asks `members.state` of each component that has it, in the words of the node's confirmed release.

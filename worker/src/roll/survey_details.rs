@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp, Zoned};
+use windlass_core::health::{AlertTracker, Availability, HealthFacts, HealthGrid};
 use windlass_core::ids::NodeName;
 use windlass_core::model::names::{HostName, Label};
 use windlass_core::report::applications::ApplicationTable;
@@ -12,14 +13,29 @@ use windlass_core::report::applications::ApplicationTable;
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SurveyDetails {
-    /// What was found then may have begun at any time before.
-    pub(crate) first_asked: Option<Timestamp>,
+    pub(crate) health: Option<Arc<HealthSnapshot>>,
     pub(crate) repository: RepositoryState,
     pub(crate) systems: Arc<BTreeMap<NodeName, NodeSystem>>,
     pub(crate) applications: Arc<ApplicationTable>,
     pub(crate) rollback: Option<RollbackTurn>,
     /// By site; without those that were not looked up, or got no answer.
     pub(crate) dns: Arc<BTreeMap<Label, SiteLookup>>,
+}
+
+/// The last health check, and what followed from it.
+#[derive(Debug)]
+pub(crate) struct HealthSnapshot {
+    pub(crate) facts: HealthFacts,
+    pub(crate) grid: HealthGrid,
+    pub(crate) tracker: AlertTracker,
+    pub(crate) availability: Availability,
+}
+
+impl HealthSnapshot {
+    /// Whether it is too old to be shown as the present, as in a long roll.
+    pub(crate) fn is_stale(&self, now: &Zoned) -> bool {
+        now.duration_since(&self.facts.now) > SignedDuration::from_mins(4)
+    }
 }
 
 /// Where a site's names lead in public DNS; the worst first.

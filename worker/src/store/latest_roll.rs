@@ -1,6 +1,7 @@
 //! Finds in the history the roll that a rollback would take back. The nodes have the last word;
 //! this is what a person is shown before.
 
+use windlass_core::codes::git::BRANCH_MISSING;
 use windlass_core::ids::{ClusterName, NodeName};
 use windlass_core::observed::{AttemptPhase, NodeState};
 use windlass_core::outcome::Outcome;
@@ -24,6 +25,17 @@ pub struct LatestRoll {
 }
 
 impl Report {
+    /// The branch does not exist, and this worker has never seen it.
+    pub(crate) fn awaits_first_push(&self) -> bool {
+        let Outcome::Refused { findings } = &self.outcome else {
+            return false;
+        };
+        self.commit.is_empty()
+            && findings
+                .iter()
+                .any(|finding| finding.code == BRANCH_MISSING)
+    }
+
     /// The rollback was refused, and not its commit, which the nodes still hold.
     pub fn is_refused_rollback(&self) -> bool {
         self.trigger == ROLLBACK && matches!(self.outcome, Outcome::Refused { .. })

@@ -121,6 +121,20 @@ fn a_changed_task_is_reviewed_and_rolled_to_the_nodes_that_have_it() {
     assert!(change.diff.as_ref().unwrap().contains("-one\n+two"));
 }
 
+#[test]
+fn keys_of_watch_that_do_not_fit_are_reported_at_their_line() {
+    for (entry, expected) in [
+        ("value: a, tcp: { port: 1 }", "WL291…:3 …needs `command`"),
+        ("value: a, application: b, command: x", "WL291…:3 …combined"),
+        ("unit: bytes, command: x", "WL291…:3 …needs `value`"),
+        ("link: true, command: x", "WL291…:3 …needs `each`"),
+        ("value: a, unit: byte, command: x", ":3 …bytes"),
+    ] {
+        let found = lines(&with_keys(&format!("watch: [{{ {entry} }}]")).render().1);
+        assert_lines(&found, &[expected], entry);
+    }
+}
+
 /// Runs the probe as the agent does, with both outputs in one.
 fn probed(command: &str) -> ApplicationState {
     let keys = format!(

@@ -77,6 +77,6 @@ super::codes! {
         "The roll changes a file for which a component has an entry in `offers.cautions`, for example because a service is down while it is replaced. The text is the component's. This warning never stops a roll.";
     BAD_TASK = "WL290", "a mistake in `tasks`",
         "A task's name, arguments or schedule cannot be used as written. Arguments are single values with lower-case names. `at` takes a calendar event of systemd, not a line of a crontab: try it with `systemd-analyze calendar`. `windlass help component-yaml` lists the keys.";
-    BAD_APPLICATION = "WL291", "an entry of `watch` cannot report on its application",
-        "`application` names a row of the table in `windlass status`, so it must not be empty. The entry needs a `command`: its exit status is the health, and its last line the version.";
+    BAD_APPLICATION = "WL291", "an entry of `watch` has keys that do not fit together",
+        "`application` or `value` names a row in `windlass status`, so an entry has at most one of them, and it must not be empty. They need a `command`, whose exit status is the health and whose last line is the version or the value. `impact`, `advice`, `alert` and `link` need a `command` too; `unit` needs `value`, and `link` needs `each` over `members` or `nodes`.";
 }

@@ -24,6 +24,7 @@ mod tests;
 pub(crate) mod units;
 pub(crate) mod validate;
 pub(crate) mod variables;
+mod watch_keys;
 
 pub use folder::Folder;
 #[doc(hidden)]

@@ -1,4 +1,4 @@
-//! The key `tasks` of component.yaml, and its lists of gates, of which `watch` has `application`.
+//! The key `tasks` of component.yaml, and its lists of gates.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,8 @@ use super::extended::{Extended, ExtraKeys};
 use super::format::Component;
 use super::gate_templates::GateTemplates;
 use super::variables::{argument_mistakes, has_required_argument};
-use crate::codes::components::{BAD_APPLICATION, BAD_COMPONENT_VALUE, BAD_TASK};
+use super::watch_keys::WatchKeys;
+use crate::codes::components::{BAD_COMPONENT_VALUE, BAD_TASK};
 use crate::finding::{Finding, Findings};
 use crate::gates::WrittenGate;
 use crate::ids::ComponentName;
@@ -76,7 +77,7 @@ pub(crate) struct TaskKeys {
     #[schemars(skip)]
     gates: Vec<WrittenGate>,
     /// Conditions that are asked between rolls. One that does not hold is reported, and takes nothing back.
-    watch: Vec<Extended<WrittenGate, ApplicationKey>>,
+    watch: Vec<Extended<WrittenGate, WatchKeys>>,
     /// Commands for `windlass run` and for timers, by name.
     tasks: BTreeMap<String, TaskEntry>,
 }
@@ -100,32 +101,11 @@ impl ExtraKeys for TaskKeys {
     }
 }
 
-#[derive(Debug, Default, JsonSchema)]
-#[schemars(rename = "WatchEntry")]
-struct ApplicationKey {
-    /// With `command`: the application whose health and version it reports; may hold template expressions.
-    application: Option<At<String>>,
-}
-
-impl ExtraKeys for ApplicationKey {
-    const NAME: &'static str = "GateEntry";
-    const KEYS: &'static [&'static str] = &["application"];
-
-    fn read<'de, A: MapAccess<'de>>(
-        &mut self,
-        _: &'static str,
-        map: &mut A,
-    ) -> Result<(), A::Error> {
-        self.application = Some(map.next_value()?);
-        Ok(())
-    }
-}
-
 #[derive(Debug)]
 pub(crate) struct ComponentTasks {
     pub(crate) entries: BTreeMap<String, TaskEntry>,
-    /// By the index in `watch`.
-    pub(crate) applications: BTreeMap<usize, At<String>>,
+    /// By the entry's name, such as `watch[0]`.
+    pub(crate) watch: BTreeMap<String, WatchKeys>,
 }
 
 /// The keys that lead to a mistake, and its finding.
@@ -152,14 +132,12 @@ impl TaskKeys {
                 .map_err(|wrong| Findings::from_iter([wrong.in_component(&component.name)]))?;
         }
         let mut mistakes = Vec::from_iter(reserved(&component.name));
-        let mut applications = BTreeMap::new();
+        let mut watch = BTreeMap::new();
         for (index, (gate, extra)) in component.watch.iter().zip(keys).enumerate() {
-            if extra.application.is_some() && gate.command.is_none() {
-                let finding = Finding::error(BAD_APPLICATION, "`application` needs `command`");
-                let finding = finding.hint("write a command that prints the version");
-                mistakes.push((path(&["watch", &index.to_string(), "application"]), finding));
+            if let Some((key, finding)) = extra.mistake(gate) {
+                mistakes.push((path(&["watch", &index.to_string(), key]), finding));
             }
-            applications.extend(extra.application.map(|name| (index, name)));
+            watch.insert(format!("watch[{index}]"), extra);
         }
         for (name, task) in &self.tasks {
             let found = task.mistakes(name).into_iter();
@@ -169,7 +147,7 @@ impl TaskKeys {
         if mistakes.is_empty() {
             let tasks = ComponentTasks {
                 entries: self.tasks,
-                applications,
+                watch,
             };
             return Ok((tasks, templates));
         }

@@ -6,9 +6,10 @@ use super::answer::AnswerWord;
 use super::job::JobKind;
 use super::look::ComponentLook;
 use super::standing::{MachineStanding, Standing, Watched};
+use super::table::Wait;
 use crate::gate::Gate;
 use crate::ids::NodeName;
-use crate::release::RemoteProbe;
+use crate::release::{RemoteProbe, WatchOptions};
 
 impl<'a> ComponentLook<'a> {
     /// The entries of `watch`, without those of members that are not in, and those to be asked from
@@ -24,6 +25,7 @@ impl<'a> ComponentLook<'a> {
         let held = asked.filter_map(|(node, own)| Some((*node, own.held?)));
         held.flat_map(|(node, held)| held.watch.iter().map(move |gate| (node, gate)))
             .filter(|(_, gate)| RemoteProbe::origin(&gate.probe).is_none_or(can_ask))
+            .filter(|(_, gate)| !WatchOptions::of(gate).quiet)
             .collect()
     }
 
@@ -78,7 +80,7 @@ impl<'a> ComponentLook<'a> {
         let answer = self.table.answers.get(node).and_then(Option::as_ref);
         match (heard.reply().map(|own| &own.said), answer) {
             (Some(Ok(said)), Some(own)) if own.word == AnswerWord::Lost => {
-                format!("{said}, and had data")
+                format!("{said}: its copy is missing or invalid")
             }
             (Some(Ok(said)), Some(_)) => said.clone(),
             (Some(Ok(said)), None) => format!("silent: `{said}` is no answer"),
@@ -86,6 +88,18 @@ impl<'a> ComponentLook<'a> {
             (None, _) if heard.state.is_changing() => "silent: it is in its turn".to_owned(),
             (None, _) => "does not have it".to_owned(),
         }
+    }
+
+    /// `Standing::choice` without the delay, where waiting cannot help while nodes stay as they are.
+    #[doc(hidden)]
+    pub fn prompt_choice(&self) -> Option<NodeName> {
+        let decision = self.decide(true);
+        let is_final = match &decision.wait {
+            Some(Wait::Silent(nodes)) => nodes.iter().all(|node| !self.heard.contains_key(node)),
+            Some(Wait::Lost(_)) => true,
+            _ => false,
+        };
+        decision.choice.filter(|_| is_final && !self.is_busy())
     }
 
     /// `due`: as `due` gave it. What failed and what the probes of `watch` find, the caller adds.

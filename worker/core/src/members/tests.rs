@@ -120,7 +120,7 @@ fn after_a_power_cut_it_waits_for_a_silent_machine_and_offers_the_line_late() {
     assert_eq!(scene.due(true), [""; 0]);
     let early = scene.told();
     assert!(
-        early.starts_with("db is out on every machine since 20:00 and waits for c."),
+        early.starts_with("db has been DOWN since 20:00 and waits for c."),
         "{early}"
     );
     assert!(!early.contains("windlass bootstrap"), "{early}");
@@ -140,7 +140,7 @@ fn empty_disks_found_nothing_where_it_was_founded_before() {
     let mut scene = Scene::new(IN);
     scene.say(["none"; 3]);
     assert_eq!(scene.due(true), [""; 0]);
-    assert!(scene.told().contains("Is a disk not mounted?"));
+    assert!(scene.told().contains("the disk is mounted"));
     assert_eq!(
         Scene::new(["none"; 3]).due(false),
         ["a bootstraps", "b joins", "c joins"]

@@ -100,6 +100,8 @@ pub(crate) struct FurtherKeys {
     pub(crate) roles: Vec<At<Label>>,
     /// Of a node: its jump nodes after the first.
     jumps: Vec<At<NodeName>>,
+    /// Of a site: the stack in `on`.
+    pub(crate) stack: Option<String>,
     /// Of a forward.
     pub(crate) by: Option<At<ComponentName>>,
 }

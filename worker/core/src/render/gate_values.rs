@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::values::{Named, from_json};
 use crate::gate::Gate;
 use crate::ids::NodeName;
-use crate::release::RemoteProbe;
+use crate::release::{RemoteProbe, WatchOptions};
 
 /// A gate or an entry of `watch`, with the file that defines it.
 pub(super) struct Promise<'a> {
@@ -28,6 +28,7 @@ pub(super) fn gates(promises: &[Promise<'_>]) -> Arc<Named> {
             "node": own.node,
             "label": own.gate.label,
             "watch": own.is_watched,
+            "alert": !WatchOptions::of(&own.gate).quiet,
         });
         // `{ "tcp": { "connect": … } }` becomes `kind` and `connect`.
         if let (Value::Object(value), Value::Object(probe)) = (&mut value, json!(own.gate.probe)) {

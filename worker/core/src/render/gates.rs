@@ -20,7 +20,7 @@ use crate::ids::NodeName;
 use crate::model::Site;
 use crate::model::clauses::clauses;
 use crate::model::names::HostName;
-use crate::release::{ApplicationProbe, RemoteProbe};
+use crate::release::{ApplicationProbe, RemoteProbe, WatchOptions};
 use crate::secrets::CertificateFacts;
 use crate::yaml::At;
 
@@ -163,11 +163,7 @@ impl<'a> Gates<'a> {
                 ask_from(own, from, node);
             }
         }
-        if self.engine.has(&format!("{prefix}.application")) {
-            let name = one_line(&rendering.text("application")?);
-            name_application(&name, &mut found)
-                .map_err(|it| it.at(entry.place(&self.folder.file)))?;
-        }
+        self.add_watch_keys(&rendering, &entry, &mut found)?;
         if entry.label.is_some() {
             let label = one_line(&rendering.text("label")?);
             match found.as_mut_slice() {
@@ -181,6 +177,51 @@ impl<'a> Gates<'a> {
             }
         }
         Ok(found.into_iter().map(|it| self.gate(&entry, it)).collect())
+    }
+
+    fn add_watch_keys(
+        &self,
+        rendering: &GateRendering<'_>,
+        entry: &GateEntry,
+        probes: &mut [ResolvedProbe],
+    ) -> Result<(), Finding> {
+        let Some(keys) = self.folder.tasks.watch.get(rendering.prefix) else {
+            return Ok(());
+        };
+        let mut texts = BTreeMap::new();
+        for (key, _) in keys.templates() {
+            let text = rendering.text(key)?;
+            if one_line(&text).is_empty() {
+                let finding = Finding::error(BAD_APPLICATION, format!("`{key}` is empty"));
+                return Err(finding
+                    .hint("fill it in, or remove the key")
+                    .at(entry.place(&self.folder.file)));
+            }
+            texts.insert(key, text.trim().replace('\n', " "));
+        }
+        let application = texts.remove("application").map(|name| one_line(&name));
+        let options = WatchOptions {
+            value: texts.remove("value").map(|name| one_line(&name)),
+            unit: keys.unit.unwrap_or_default(),
+            impact: texts.remove("impact"),
+            advice: texts.remove("advice"),
+            quiet: keys.alert == Some(false),
+            link: keys.link == Some(true),
+        };
+        for found in probes {
+            let Probe::Command { run, .. } = &mut found.probe else {
+                continue;
+            };
+            if let Some(name) = &application {
+                *run = ApplicationProbe::script(name, run);
+                found.label = format!("application {name}");
+            }
+            if let Some(name) = &options.value {
+                found.label.clone_from(name);
+            }
+            *run = options.script(run);
+        }
+        Ok(())
     }
 
     fn gate(&self, entry: &GateEntry, found: ResolvedProbe) -> Gate {
@@ -207,20 +248,6 @@ fn ask_from(found: &mut ResolvedProbe, from: &NodeName, node: &NodeName) {
     if from != node {
         found.needs.push(from.clone());
     }
-}
-
-fn name_application(name: &str, probes: &mut [ResolvedProbe]) -> Result<(), Finding> {
-    if name.is_empty() {
-        let finding = Finding::error(BAD_APPLICATION, "`application` is empty");
-        return Err(finding.hint("name the application, or remove the key"));
-    }
-    for found in probes {
-        if let Probe::Command { run, .. } = &mut found.probe {
-            *run = ApplicationProbe::script(name, run);
-            found.label = format!("application {name}");
-        }
-    }
-    Ok(())
 }
 
 fn node_name(node: &Value) -> Option<NodeName> {

@@ -35,8 +35,11 @@ pub(super) fn step_texts(folder: &Folder) -> Vec<Entry<'_>> {
             texts.extend(text.map(|text| (task_template(name, key), text, is_condition)));
         }
     }
-    for (index, name) in &folder.tasks.applications {
-        texts.push((format!("watch[{index}].application"), name, false));
+    for (entry, keys) in &folder.tasks.watch {
+        texts.extend(
+            keys.templates()
+                .map(|(key, text)| (format!("{entry}.{key}"), text, false)),
+        );
     }
     for value in &folder.gate_templates.values {
         texts.push((value.name.clone(), &value.text, false));
@@ -241,10 +244,13 @@ pub(super) fn items(folder: &Folder) -> BTreeMap<String, BTreeSet<String>> {
     }
     for (list, entries) in component.gate_lists() {
         for (index, gate) in entries.iter().enumerate() {
-            let keys = gate
-                .templates()
-                .map(|(key, _)| key)
-                .chain(["when", "application"]);
+            let keys = gate.templates().map(|(key, _)| key).chain([
+                "when",
+                "application",
+                "value",
+                "impact",
+                "advice",
+            ]);
             let expected = gate.expectations().map(|(key, _)| key);
             for key in keys.map(str::to_owned).chain(expected) {
                 let name = format!("{list}[{index}].{key}");

@@ -3,6 +3,7 @@
 use jiff::Zoned;
 
 use super::message::{Level, Message, Step, Text};
+use super::node_list::with_verb;
 use super::times::{moment, when};
 use crate::ids::NodeName;
 use crate::members::{JobKind, Standing, Wait};
@@ -21,35 +22,35 @@ pub fn message(standing: &Standing, now: &Zoned) -> Message {
         _ => Level::Attention,
     };
     let mut message = Message::new(level, headline(standing, now));
-    message
-        .about
-        .extend(standing.wait.as_ref().and_then(outlook));
-    if !standing.next.is_empty() && standing.failed.is_empty() {
-        message = message.about(format!(
-            "Next, by a worker or by `windlass roll`: {}.",
-            standing.next.join(", ")
-        ));
+    message.about.extend(outlook(standing));
+    if !standing.machines.iter().all(|member| member.is_in) || standing.wait.is_some() {
+        message = message.step(Step::new("The members report:").evidence(answers(standing)));
     }
-    if !standing.machines.iter().all(|own| own.is_in) || standing.wait.is_some() {
-        message = message.step(Step::new("The machines say:").evidence(answers(standing)));
-    }
-    for failed in &standing.failed {
-        let again = failed.again.map_or_else(
-            || "`windlass roll` tries again, and so does a worker".to_owned(),
-            |at| format!("tried again {}", when(at, now)),
-        );
-        let words = format!("Not done: {}. No release went back; {again}.", failed.step);
-        message = message.step(Step::new(Text::told(&words)).evidence([failed.why.clone()]));
-    }
+    message.steps.extend(failures(standing, now));
     for watched in &standing.watched {
-        let text = Text::fill("This does not hold: {}.", [&watched.label]);
+        let text = Text::fill("This check fails: {}.", [&watched.label]);
         message = message.step(Step::new(text).evidence([watched.seen.clone()]));
     }
-    if let Some((wait, node)) = standing.wait.as_ref().zip(standing.choice.as_ref()) {
-        let command = format!("windlass bootstrap {} {node}", standing.component);
-        message = message.step(Step::new(price(wait, node)).command(command));
-    }
+    let choice = standing.choice.as_ref();
     message
+        .steps
+        .extend(choice.and_then(|node| last_resort(standing, node)));
+    message
+}
+
+pub(crate) fn failures(standing: &Standing, now: &Zoned) -> Vec<Step> {
+    let steps = standing.failed.iter().map(|failed| {
+        let again = failed.again.map_or_else(
+            || "the worker or `windlass roll` retries it".to_owned(),
+            |at| format!("it is retried {}", when(at, now)),
+        );
+        let words = format!(
+            "This step failed: {}. Nothing was rolled back; {again}.",
+            failed.step
+        );
+        Step::new(Text::told(&words)).evidence([failed.why.clone()])
+    });
+    steps.collect()
 }
 
 /// "vps1: out id=a position=8812".
@@ -60,26 +61,39 @@ pub fn answers(standing: &Standing) -> Vec<String> {
         .collect()
 }
 
-fn headline(standing: &Standing, now: &Zoned) -> String {
+pub(crate) fn headline(standing: &Standing, now: &Zoned) -> String {
     let name = &standing.component;
-    let inside = standing.machines.iter().filter(|own| own.is_in);
-    let inside: Vec<NodeName> = inside.map(|own| own.node.clone()).collect();
-    let since = standing
-        .since
-        .map(|at| format!(" since {}", moment(at, now)));
-    let state = match standing.founded {
-        _ if standing.machines.is_empty() && standing.is_well() => "is well".to_owned(),
-        _ if standing.machines.is_empty() => "is not as it should be".to_owned(),
-        _ if !inside.is_empty() => format!("is in on {}", list(&inside)),
-        None => "is not founded yet".to_owned(),
-        Some(_) => format!("is out on every machine{}", since.unwrap_or_default()),
+    let members = |is_in: bool| -> Vec<NodeName> {
+        let chosen = standing
+            .machines
+            .iter()
+            .filter(|member| member.is_in == is_in);
+        chosen.map(|member| member.node.clone()).collect()
+    };
+    let (up, down) = (members(true), members(false));
+    let state = match (standing.founded, standing.since) {
+        _ if standing.machines.is_empty() && standing.is_well() => "is healthy".to_owned(),
+        _ if standing.machines.is_empty() => "is unhealthy".to_owned(),
+        _ if down.is_empty() => format!("is up on {}", list(&up)),
+        _ if !up.is_empty() => format!(
+            "is degraded: {} of {} members {} up, {} down",
+            up.len(),
+            standing.machines.len(),
+            if up.len() == 1 { "is" } else { "are" },
+            with_verb(&down, "is", "are"),
+        ),
+        (None, _) => "is not bootstrapped yet".to_owned(),
+        (_, Some(since)) => format!("has been DOWN since {}", moment(since, now)),
+        (_, None) => "is DOWN".to_owned(),
     };
     let why = match &standing.wait {
         None => String::new(),
         Some(Wait::Emptied(nodes)) if nodes.len() == standing.machines.len() => {
             let founded = standing.founded.map(|at| format!(" {}", when(at, now)));
             let founded = founded.unwrap_or_default();
-            return format!("{name} was founded{founded}, and none of its machines has the data.");
+            return format!(
+                "{name} is DOWN: it was bootstrapped{founded}, and none of its machines has the data."
+            );
         }
         Some(wait) => reason(wait),
     };
@@ -89,63 +103,74 @@ fn headline(standing: &Standing, now: &Zoned) -> String {
 /// What follows the state in its sentence.
 fn reason(wait: &Wait<NodeName>) -> String {
     match wait {
-        Wait::Two(nodes) => format!(", but as two clusters: one of them on {}", list(nodes)),
-        Wait::Foreign(nodes) => {
+        Wait::Two(nodes) => {
             format!(
-                ", and leaves {} alone: data of another cluster is there",
+                ", but as two clusters (split brain): one of them on {}",
                 list(nodes)
             )
         }
-        Wait::Lost(nodes) => format!(", and its data is gone on {}", list(nodes)),
-        Wait::Late(nodes) => format!(", and does not come in on {}", list(nodes)),
+        Wait::Foreign(nodes) => format!("; the data on {} belongs to another cluster", list(nodes)),
+        Wait::Lost(nodes) => format!("; its data is missing or invalid on {}", list(nodes)),
+        Wait::Late(_) => String::new(),
         Wait::Silent(nodes) | Wait::Unfounded(nodes) => format!(" and waits for {}", list(nodes)),
         Wait::Emptied(nodes) => format!("; nothing is left of its data on {}", list(nodes)),
-        Wait::Beginner(node) => format!("; {node} was to begin, and that no longer holds"),
-        Wait::Settling(node) => format!("; {node} begins if no answer changes"),
+        Wait::Beginner(node) => format!("; {node} was chosen to bootstrap it, and no longer can"),
+        Wait::Settling(node) => format!("; {node} bootstraps it unless a member's state changes"),
         Wait::NoMajority => " and finds no majority".to_owned(),
-        Wait::Histories => ", and its machines do not hold the data of one cluster".to_owned(),
+        Wait::Histories => ", and its members have the data of different clusters".to_owned(),
         Wait::ByHand(nodes) => format!("; somebody stopped it on {}", list(nodes)),
         Wait::Unconnected(nodes) => format!(" and waits for the network on {}", list(nodes)),
     }
 }
 
-fn outlook(wait: &Wait<NodeName>) -> Option<Text> {
-    let words = match wait {
-        Wait::Silent(nodes) | Wait::Unfounded(nodes) => {
-            let answer = if nodes.len() == 1 {
-                "answers"
-            } else {
-                "answer"
-            };
-            format!(
-                "When {} {answer}, all goes on by itself. Without a worker, roll once more then.",
-                list(nodes)
-            )
-        }
-        Wait::Lost(_) => "Is a disk not mounted?".to_owned(),
-        Wait::Emptied(_) => "Restore first, if the newest data was there.".to_owned(),
+/// What happens if the operator does nothing, and what to check first.
+pub(crate) fn outlook(standing: &Standing) -> Vec<Text> {
+    let waiting = standing.wait.as_ref().and_then(|wait| match wait {
+        Wait::Silent(nodes) | Wait::Unfounded(nodes) => Some(format!(
+            "{} stays down until {}, which may have the newest data. Then the worker or `windlass roll` starts it.",
+            standing.component,
+            with_verb(nodes, "responds", "respond"),
+        )),
+        Wait::Lost(_) => Some("Check first that the disk is mounted and has room.".to_owned()),
+        Wait::Emptied(_) => Some("Restore first, if the newest data was there.".to_owned()),
         Wait::ByHand(_) => {
-            "It stays so until it is started by hand, or the machine boots.".to_owned()
+            Some("It stays stopped until you start it, or the node reboots.".to_owned())
         }
-        _ => return None,
-    };
-    Some(words.into())
+        _ => None,
+    });
+    let next = (!standing.next.is_empty() && standing.failed.is_empty()).then(|| {
+        format!(
+            "The worker or `windlass roll` does this next: {}.",
+            standing.next.join(", ")
+        )
+    });
+    waiting.into_iter().chain(next).map(Text::from).collect()
 }
 
-/// What `windlass bootstrap` would cost.
-fn price(wait: &Wait<NodeName>, choice: &NodeName) -> String {
-    match wait {
-        Wait::Silent(nodes) | Wait::Unfounded(nodes) => {
-            format!("To go on now, giving up what is only on {}:", list(nodes))
+/// The command that ends the wait by discarding data, with its warning.
+pub(crate) fn last_resort(standing: &Standing, choice: &NodeName) -> Option<Step> {
+    let name = &standing.component;
+    let words = match standing.wait.as_ref()? {
+        Wait::ByHand(_) | Wait::Unconnected(_) if !standing.is_down() => return None,
+        Wait::Foreign(nodes) | Wait::Lost(nodes) | Wait::Late(nodes) if !standing.is_down() => {
+            let node = nodes.first()?;
+            let words = format!(
+                "If nothing else helps, resync {node}. Warning: this ERASES the data of {name} on {node} and copies it from the cluster:"
+            );
+            return Some(Step::new(words).command(format!("windlass resync {name} {node}")));
         }
-        Wait::Two(nodes) | Wait::Foreign(nodes) | Wait::Lost(nodes) | Wait::Late(nodes) => {
-            format!(
-                "To fill {} anew, giving up what is only there:",
-                list(nodes)
-            )
-        }
-        _ => format!("To go on with what {choice} holds, giving up all else:"),
-    }
+        Wait::Silent(nodes) | Wait::Unfounded(nodes) => format!(
+            "If you cannot wait, start {name} from the data on {choice}. Warning: writes that only {} are lost:",
+            with_verb(nodes, "has", "have"),
+        ),
+        Wait::Two(_) => format!(
+            "Keep the cluster of {choice}. Warning: this ERASES the data of {name} in the other cluster:"
+        ),
+        _ => format!(
+            "If nothing else helps, start {name} from the data on {choice}. Warning: this ERASES its data on all other nodes:"
+        ),
+    };
+    Some(Step::new(words).command(format!("windlass bootstrap {name} {choice}")))
 }
 
 /// A step that is done. `founded`: somebody was in before.
@@ -160,7 +185,7 @@ pub fn done(node: &NodeName, kind: &JobKind, founded: bool) -> String {
         JobKind::Forget(other) => format!("{node} forgot {other}"),
         JobKind::Remove => format!("{node} left"),
         JobKind::Apply => format!("applied on {node}"),
-        JobKind::Once => format!("{node} did what was due once"),
+        JobKind::Once => format!("{node} ran the cluster-wide actions"),
     }
 }
 

@@ -78,7 +78,7 @@ impl SiteHealth {
             return None;
         }
         let text: Text = match self.down.as_slice() {
-            [] if self.unasked > 0 => match asked {
+            [] if self.unasked > 0 && self.failing.is_empty() => match asked {
                 1 => "1 site answers.".into(),
                 _ => format!("{asked} sites answer.").into(),
             },
@@ -98,12 +98,8 @@ impl SiteHealth {
 
     /// No site is down, as far as that is known.
     fn well(&self) -> Text {
-        let text = Text::from(match self.incomplete {
-            true => "No site of the nodes that answer is down",
-            false => "No site is down",
-        });
         if let Some((node, sites)) = self.failing.first_key_value() {
-            let text = text.words(format!(", but {node} does not serve "));
+            let text = Text::from(format!("Degraded: {node} does not serve "));
             let text = text.join(list(sites)).words(".");
             return match self.failing.len() - 1 {
                 0 => text,
@@ -111,7 +107,10 @@ impl SiteHealth {
                 more => text.words(format!(" The same goes for {more} more nodes.")),
             };
         }
-        text.words(".")
+        if self.incomplete {
+            return "All sites are up on the remaining nodes.".into();
+        }
+        "No site is down.".into()
     }
 }
 

@@ -18,9 +18,10 @@ use self::steps::{behind, chosen, steps};
 use self::went_back::went_back;
 use super::message::{Level, Message, Step, Text};
 use super::node_list::{node_list, part_with_verb, with_verb};
+use super::site_health::SiteHealth;
 use super::times::when;
 use crate::ids::NodeName;
-use crate::observed::NodeObservation;
+use crate::observed::{NodeObservation, Observed};
 
 /// The first sentence names the worst; the steps and the table have the rest.
 const MOST_TROUBLES: usize = 2;
@@ -28,8 +29,26 @@ const MOST_TROUBLES: usize = 2;
 type Is = fn(&NodeStand<'_>) -> bool;
 
 pub fn message(facts: &ClusterFacts) -> Message {
+    compose(facts, true)
+}
+
+/// The same without what health alerts report: the sites, and what to do about unreachable nodes.
+#[doc(hidden)]
+pub fn beside_alerts(facts: &ClusterFacts) -> Message {
+    let mut facts = facts.clone();
+    facts.sites = SiteHealth::default();
+    compose(&facts, false)
+}
+
+/// Whether the nodes' last roll was rolled back.
+#[doc(hidden)]
+pub fn shows_rollback(observed: &Observed) -> bool {
+    went_back(observed).is_some()
+}
+
+fn compose(facts: &ClusterFacts, is_alone: bool) -> Message {
     let stands = facts.stands();
-    let mut steps = steps(facts, &stands);
+    let mut steps = steps(facts, &stands, is_alone);
     if let Some(site) = facts.sites.down.first() {
         let text = Text::fill("See whether the application behind {} runs.", [&site.url]);
         // A node that is down or stuck is the likelier cause, so its steps come first.
@@ -54,16 +73,19 @@ pub fn message(facts: &ClusterFacts) -> Message {
     if let Some(went_back) = went_back {
         let state = std::mem::replace(&mut message.headline, went_back);
         message.about.push(state);
-        let again = Step::new("Commit a correction, or try the same again:");
+        let again = Step::new(match facts.roller {
+            RolledBy::Person => "Commit a correction, or try the same again:",
+            RolledBy::Worker => "Commit a correction, or retry on the worker's machine:",
+        });
         steps.insert(0, again.command(&facts.retry));
     }
     message.about.extend(facts.sites.sentence());
     message.about.extend(by_itself(facts, &stands));
-    message.about.push(match steps.len() {
-        0 => "Nothing needs you.".into(),
+    message.about.extend(is_alone.then(|| match steps.len() {
+        0 => Text::from("Nothing needs you."),
         1 => "One thing needs you:".into(),
         _ => "This needs you:".into(),
-    });
+    }));
     let is_stuck = stands
         .iter()
         .any(|(_, stand)| matches!(stand, NodeStand::Stuck(_)));
@@ -115,8 +137,8 @@ fn troubles(facts: &ClusterFacts, stands: &NodeStands<'_>) -> Vec<Text> {
         ),
         (
             |stand| matches!(stand, NodeStand::Away(_)),
-            "is away",
-            "are away",
+            "is unreachable",
+            "are unreachable",
         ),
         (
             |stand| matches!(stand, NodeStand::Closed(_)),

@@ -125,7 +125,7 @@ impl Layout {
     }
 
     /// A table with any number of columns; the first row is its head.
-    pub(super) fn grid(&self, rows: &[Vec<String>]) -> String {
+    pub(crate) fn grid(&self, rows: &[Vec<String>]) -> String {
         let mut widths = vec![0; rows.first().map_or(0, Vec::len)];
         for row in rows {
             for (cell, wide) in row.iter().zip(&mut widths) {

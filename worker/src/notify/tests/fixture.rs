@@ -5,7 +5,7 @@ use serde_json::json;
 use windlass_core::report::message::{Level, Message};
 
 use crate::notify::changes::{AnnouncedState, Announcement, ClusterPoll};
-use crate::overview::concern::{Concern, ConcernKind, ConcernParts, Concerns};
+use crate::overview::concern::{Concern, ConcernKind, ConcernParts, ConcernRecoveries, Concerns};
 use crate::store::reports::Report;
 
 pub(super) struct Watched {
@@ -70,6 +70,7 @@ impl Watched {
             concerns: Some(&self.concerns),
             parts: &self.parts,
             silent_parts: &self.silent_parts,
+            recoveries: &ConcernRecoveries::new(),
             reports: &std::mem::take(&mut self.reports),
             now: self.now,
             public_url: Some("https://windlass.example.org/"),

@@ -3,6 +3,7 @@
 
 mod clusters;
 mod exposition;
+mod health;
 mod nodes;
 mod notifications;
 mod rolls;
@@ -89,6 +90,7 @@ async fn all(api: &Api) -> anyhow::Result<String> {
     of_queues(&mut text, &api.queue.figures().await);
     rolls::write(&mut text, &api.store, &api.clusters).await?;
     clusters::write(&mut text, api).await?;
+    health::write(&mut text, api);
     notifications::write(&mut text, &api.store).await?;
     let help = "The worker's version.";
     let mut build = Family::new(&mut text, "windlass_build_info", "gauge", help);

@@ -1,10 +1,10 @@
 //! The owner's page: rendered by the worker, readable without scripts.
 
-mod applications;
 mod certificates;
 pub mod diff;
 mod diff_lines;
 mod difference;
+mod grid;
 mod history;
 pub mod html;
 pub mod layout;

@@ -67,9 +67,11 @@ pub(super) async fn show(view: PageView) -> Response {
 
 fn top(view: &PageView, survey: &NodeSurvey, name: &NodeName) -> Top {
     let mut open = view.overview.concerns.open.iter();
+    let is_reachable = survey.facts.observed.state(name).is_some();
     let concern = open.find(|own| {
         use ConcernKind::{Drift, NodeAway, Stuck};
-        matches!(own.kind, Stuck | NodeAway | Drift) && own.subject == name.as_str()
+        (matches!(own.kind, Stuck | Drift) || (own.kind == NodeAway && !is_reachable))
+            && own.subject == name.as_str()
     });
     if let Some(concern) = concern {
         return Top::of_concern(view, concern);

@@ -1,6 +1,5 @@
 //! The view "Now": how the cluster is, what needs a person, its nodes, and what is coming up.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Extension;
@@ -9,28 +8,24 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use jiff::Zoned;
 use serde::Serialize;
-use serde_json::{Value, json};
-use windlass_core::ids::{ComponentName, NodeName};
-use windlass_core::release::ApplicationProbe;
+use serde_json::json;
+use windlass_core::ids::NodeName;
+use windlass_core::model::{Model, published_address};
 use windlass_core::report::escape::clean;
-use windlass_core::report::members;
-use windlass_core::report::message::Text;
 use windlass_core::report::status;
 
 use super::html::sentence;
 use super::layout::{self, Frame, Template, Visitor};
 use super::top::{self, Top, link};
 use super::view::{PageView, digits, menu};
-use super::{applications, certificates, node, roll, waiting};
+use super::{certificates, grid, node, roll, waiting};
+use crate::overview::concern::Concern;
 use crate::overview::headline::{StateMark, headline};
 use crate::roll::survey_details::RollbackTurn;
 use crate::web::api::Api;
 
 static NOW: Template = Template::new(include_str!("now.html"));
 static START: Template = Template::new(include_str!("start.html"));
-
-/// Of what components watch; those that fail come first.
-const MOST_WATCHED: usize = 30;
 
 #[derive(Serialize)]
 struct NodeRow {
@@ -39,6 +34,8 @@ struct NodeRow {
     state: String,
     holds: String,
     changed: String,
+    address: String,
+    roles: String,
 }
 
 impl NodeRow {
@@ -116,18 +113,20 @@ fn main(view: &PageView, hold: Option<String>) -> anyhow::Result<String> {
         .filter(|own| Some(*own) != first.concern);
     let others: Vec<_> = others.collect();
     match (first.concern, others.len()) {
-        (None, 0) if first.mark == StateMark::Warn => top.add("The worker asks again."),
+        (None, 0) if first.mark == StateMark::Warn => {
+            top.add("The worker checks again before it raises an alert.")
+        }
         (None, 0) => top.add("Nothing needs you."),
         (_, 0) => {}
-        (_, 1) => top.add("One more thing below needs you."),
-        (_, more) => top.add(&format!("{more} more things below need you.")),
+        (_, 1) => top.add("1 open problem below."),
+        (_, more) => top.add(&format!("{more} open problems below.")),
     }
     match (first.concern, &known.rolling, &known.latest) {
         (Some(own), ..) if own.path != known.path("") => top.add(&link(&own.path, "Details")),
         (None, Some(trace), _) => {
             let what = view.credited(&trace.commit, &trace.subject);
             let watch = link(&roll::path(view, trace), "Watch it");
-            top.add(&format!("The roll is that of {what}. {watch}"));
+            top.add(&format!("Rolling out {what}. {watch}"));
         }
         (None, None, Some(report)) => {
             let last = link(&known.roll_path(report), "The last commit");
@@ -143,19 +142,37 @@ fn main(view: &PageView, hold: Option<String>) -> anyhow::Result<String> {
     if is_back {
         top.buttons_html = view.button("Retry", "retry", None);
     }
-    let (nodes, needs) = (nodes(view), top::shape(view.overview.needs()));
-    let applications = applications::table(known);
-    let grid = applications::shape(known);
-    top.shape = format!("{needs} {} {is_back}{grid}", nodes.len());
+    top.shape = format!("{} {is_back}", top::shape(view.overview.needs()));
+    render(view, top, &others)
+}
+
+fn render(view: &PageView, mut top: Top, others: &[&Concern]) -> anyhow::Result<String> {
+    let (known, mut nodes) = (view.known(), nodes(view));
+    if let Some(survey) = known.nodes() {
+        nodes
+            .iter_mut()
+            .for_each(|row| describe(row, &survey.model));
+    }
+    let groups = grid::groups(view, &Vec::from_iter(nodes.iter().map(|row| &row.name)));
+    let sites = grid::sites(view);
+    top.shape = format!(
+        "{} {} {} {}",
+        top.shape,
+        nodes.len(),
+        groups.len(),
+        sites.len()
+    );
     NOW.render(&json!({
         "top_html": top.render()?,
-        "others_html": top::articles(view, &others)?,
+        "others_html": top::articles(view, others)?,
         "root": known.path(""),
         "nodes": nodes,
-        "applications": applications,
+        "groups": groups,
+        "sites": sites,
+        "has_more_sites": sites.len() == grid::MOST_SITES,
         "asked": known.nodes().map(|own| view.moment(own.at)),
         "look_html": view.button("Look now", "look", None),
-        "watched": watched(view),
+        "visitor": view.visitor,
         "freezes": waiting::freezes(view),
         "certificate_html": certificates::first_to_end(view),
     }))
@@ -188,7 +205,13 @@ fn nodes(view: &PageView) -> Vec<NodeRow> {
             rows.push(NodeRow {
                 name: name.clone(),
                 mark: node::mark(&state).class(),
-                state,
+                state: if state == "away" {
+                    "unreachable".to_owned()
+                } else {
+                    state
+                },
+                address: String::new(),
+                roles: String::new(),
                 holds,
                 changed: changed.unwrap_or_default(),
             });
@@ -208,6 +231,8 @@ fn nodes(view: &PageView) -> Vec<NodeRow> {
             name: own.node.clone(),
             mark: mark.class(),
             state: clean(&own.doing),
+            address: String::new(),
+            roles: String::new(),
             holds: match mark {
                 StateMark::Ok => digits(&trace.commit),
                 _ => before.map(|row| row.holds.clone()).unwrap_or_default(),
@@ -225,51 +250,14 @@ fn nodes(view: &PageView) -> Vec<NodeRow> {
     rows
 }
 
-/// How members stand, and the entries of `watch`.
-fn watched(view: &PageView) -> Vec<Value> {
-    let known = view.known();
-    let Some(survey) = &known.survey.members else {
-        return Vec::new();
-    };
-    let row = |mark: StateMark, text: &Text| (mark, sentence(text));
-    let mut rows = Vec::new();
-    for standing in survey
-        .standings
-        .iter()
-        .filter(|own| !own.machines.is_empty())
-    {
-        let mark = match (standing.is_well(), standing.is_down()) {
-            (true, _) => StateMark::Ok,
-            (_, true) => StateMark::Stop,
-            _ => StateMark::Warn,
-        };
-        rows.push(row(mark, &members::message(standing, &known.now).headline));
-    }
-    let failing = survey.standings.iter().flat_map(|own| &own.watched);
-    let failing: BTreeSet<&str> = failing.map(|own| own.label.as_str()).collect();
-    let states = known
-        .nodes()
+fn describe(row: &mut NodeRow, model: &Model) {
+    let roles = model
+        .nodes
+        .get(&row.name)
         .into_iter()
-        .flat_map(|own| own.facts.observed.states());
-    let components = states
-        .flat_map(|own| &own.current)
-        .flat_map(|own| &own.components);
-    let is_looked_at =
-        |name: &ComponentName| survey.standings.iter().any(|own| own.component == *name);
-    let components = components.filter(|own| is_looked_at(&own.name));
-    let labels = components
-        .flat_map(|own| &own.watch)
-        .filter(|gate| ApplicationProbe::of(gate).is_none())
-        .map(|gate| gate.label.as_str());
-    let labels: BTreeSet<&str> = labels.chain(failing.iter().copied()).collect();
-    for label in labels {
-        rows.push(match failing.contains(label) {
-            true => row(StateMark::Warn, &Text::fill("Does not hold: {}", [label])),
-            false => row(StateMark::Ok, &Text::told(label)),
-        });
-    }
-    rows.sort_by_key(|(mark, _)| *mark);
-    let rows = rows.into_iter().take(MOST_WATCHED);
-    rows.map(|(mark, html)| json!({ "mark": mark.class(), "html": html }))
-        .collect()
+        .flat_map(|node| &node.roles);
+    row.roles = Vec::from_iter(roles.map(|role| role.as_str())).join(", ");
+    row.address = published_address(model, &row.name)
+        .map(|ip| ip.to_string())
+        .unwrap_or_default();
 }

@@ -5,10 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::response::Response;
 use serde_json::{Value, json};
-use windlass_core::gate::Probe;
-use windlass_core::members::Machines;
 use windlass_core::model::names::Label;
-use windlass_core::model::{Model, Site, SitesByHost, zone_of};
+use windlass_core::model::{Model, Site, zone_of};
 use windlass_core::release::Audience;
 use windlass_core::report::escape::clean;
 use windlass_core::report::message::Text;
@@ -41,7 +39,7 @@ pub(super) async fn show(view: PageView) -> Response {
 }
 
 fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
-    let (model, healths) = (&*survey.model, healths(survey));
+    let (model, healths) = (&*survey.model, healths(view));
     let certificates = view
         .known()
         .certificates
@@ -49,7 +47,7 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
         .flat_map(|own| &own.certificates);
     let certificates = certificates.flat_map(|own| own.sites.iter().map(move |site| (site, own)));
     let certificates: BTreeMap<&Label, &CertificateView> = certificates.collect();
-    let not_asked = (StateMark::Wait, "not asked".to_owned());
+    let not_asked = (StateMark::Wait, "unknown".to_owned());
     let health = |name: &Label| healths.get(name).unwrap_or(&not_asked);
     let mut sites: Vec<_> = model.sites.iter().collect();
     sites.sort_by_key(|(name, _)| {
@@ -125,7 +123,7 @@ fn dns(view: &PageView, model: &Model, name: &Label, site: &Site) -> Value {
 }
 
 fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
-    let mut open = view.overview.concerns.open.iter();
+    let mut open = view.overview.needs();
     let mut top = match open.find(|own| own.kind == ConcernKind::SiteDown) {
         Some(concern) => Top::of_concern(view, concern),
         None => {
@@ -149,50 +147,34 @@ fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
         top.add(&format!("<b>In public DNS {}.</b>", escaped(&astray)));
     }
     top.add(&format!(
-        "Last asked: {}, at each node's own address.",
+        "Last checked: {}, at each name server and each edge.",
         view.moment(survey.at)
     ));
     top
 }
 
-/// Of the sites that a node was asked for.
-fn healths(survey: &NodeSurvey) -> Healths<'_> {
-    let (by_host, health) = (SitesByHost::new(&survey.model), &survey.facts.sites);
-    let site = |url: &str| {
-        let (_, rest) = url.split_once("://")?;
-        let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-        let host = host.split_once(':').map_or(host, |(host, _)| host);
-        Some(by_host.site_at(host, path)?.0)
-    };
-    let (observed, machines) = (&survey.facts.observed, Machines::from_model(&survey.model));
-    let releases = observed.nodes.keys();
-    let releases =
-        releases.filter_map(|node| Some((node, observed.state(node)?.current.as_ref()?)));
-    let gates = releases.flat_map(|(node, own)| own.gates.iter().map(move |gate| (node, gate)));
-    let urls = gates.filter_map(|(node, gate)| match &gate.probe {
-        Probe::Http(http) if machines.may_probe(node, gate) => Some(http.url.as_str()),
-        _ => None,
-    });
-    // Which sites were not asked for is not kept.
-    let well = match health.unasked {
-        0 => (StateMark::Ok, "answers"),
-        _ => (StateMark::Wait, "no fault seen"),
-    };
-    let asked = urls.collect::<BTreeSet<_>>().into_iter().filter_map(site);
-    let mut all: Healths<'_> = asked
-        .map(|name| (name, (well.0, well.1.to_owned())))
-        .collect();
-    for (node, failing) in &health.failing {
-        for own in failing {
-            let words = Text::fill(&format!("fails on {node}: {{}}"), [&own.seen]).plain();
-            all.extend(site(&own.url).map(|name| (name, (StateMark::Warn, words))));
-        }
-    }
-    for own in &health.down {
-        let words = Text::fill("down: {}", [&own.seen]).plain();
-        all.extend(site(&own.url).map(|name| (name, (StateMark::Stop, words))));
-    }
-    all
+fn healths(view: &PageView) -> Healths<'_> {
+    let known = view.known();
+    let fresh = known
+        .details
+        .health
+        .iter()
+        .filter(|health| !health.is_stale(&known.now));
+    let sites = fresh
+        .flat_map(|health| &health.facts.sites)
+        .filter_map(|status| {
+            let (state, reason) = (status.state.word(), status.reason().plain());
+            let words = if reason.is_empty() {
+                state.to_owned()
+            } else {
+                format!("{state}: {reason}")
+            };
+            Some((
+                status.site.as_ref()?,
+                (StateMark::of_health(status.state), words),
+            ))
+        });
+    sites.collect()
 }
 
 fn names(site: &Site) -> String {

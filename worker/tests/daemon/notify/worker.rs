@@ -268,7 +268,10 @@ fn a_git_server_that_is_away_is_announced_and_so_is_its_return() {
     };
     wait("the notification", || changes() == ["opened"]);
     let page = world.start_page();
-    assert!(page.contains("The Git server is away since"), "{page}");
+    assert!(
+        page.contains("The Git server has been unreachable since"),
+        "{page}"
+    );
     fs::rename(aside, repository).unwrap();
     wait("its end", || changes() == ["opened", "resolved"]);
 }

@@ -27,6 +27,7 @@ pub(super) fn resolve(
         match instances(site, &name, stacks) {
             Ok((service, number)) => {
                 let nodes = service.nodes.iter().map(|node| name.with(node.clone()));
+                site.further.stack = Some(name.value.clone());
                 let site = site.make_mut();
                 site.on = Some(Upstream::Nodes(nodes.collect()));
                 site.port

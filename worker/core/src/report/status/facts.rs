@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::held_commit::HeldCommit;
 use super::node_stand::{NodeStand, NodeStands};
 use crate::ids::NodeName;
-use crate::observed::Observed;
+use crate::observed::{NodeObservation, Observed};
 use crate::report::message::{Message, Step};
 use crate::report::site_health::SiteHealth;
 
@@ -68,6 +68,12 @@ impl ClusterFacts {
             (node, NodeStand::of(seen, self.examples.get(node)))
         });
         nodes.collect()
+    }
+
+    /// Whether the machine does not answer, as opposed to refusing the login.
+    #[doc(hidden)]
+    pub fn is_dark(seen: &NodeObservation) -> bool {
+        matches!(NodeStand::of(Some(seen), None), NodeStand::Away(_))
     }
 
     /// Whether a node holds the commit that the others hold, where that is known.

@@ -27,7 +27,11 @@ pub(super) fn behind<'a>(facts: &ClusterFacts, stands: &NodeStands<'a>) -> Vec<&
 }
 
 /// The worst first.
-pub(super) fn steps(facts: &ClusterFacts, stands: &NodeStands<'_>) -> Vec<Step> {
+pub(super) fn steps(
+    facts: &ClusterFacts,
+    stands: &NodeStands<'_>,
+    with_unreachable: bool,
+) -> Vec<Step> {
     let told = |node: &NodeName| {
         facts
             .last
@@ -41,7 +45,9 @@ pub(super) fn steps(facts: &ClusterFacts, stands: &NodeStands<'_>) -> Vec<Step> 
         }
     }
     steps.extend(examples(stands));
-    steps.extend(away(stands, facts.roller));
+    if with_unreachable {
+        steps.extend(away(stands, facts.roller));
+    }
     steps.extend(closed(stands));
     steps.extend(changed(stands, facts.overwrites));
     let behind = behind(facts, stands);

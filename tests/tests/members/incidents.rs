@@ -1,0 +1,355 @@
+//! Each incident raises exactly one alert, which names its cause, its impact and a command, and ends
+//! with exactly one recovery message. A first start and a roll raise none.
+
+use anyhow::{Result, ensure};
+use windlass_tests::cluster::Cluster;
+use windlass_tests::lab::{Base, Disk, Lab, LabSpec};
+
+use super::fixture::{THREE, bare, connect, give};
+use super::on_call::Act::{On, With};
+use super::on_call::{Incident, OnCall};
+
+const EDGES: &[&str] = &["vps1", "vps2"];
+const GALERA: &str = "components/galera/component.yaml";
+const TOY_FILE: &str = "components/toy/component.yaml";
+const TOY: &str = r#"name: toy
+on: all
+units: [toy]
+files:
+  - { path: /etc/toy, content: good }
+  - path: /etc/systemd/system/toy.service
+    content: |
+      [Unit]
+      StartLimitIntervalSec=0
+      [Service]
+      ExecStart=/bin/sh -c 'test ! -e /run/crash && exec sleep infinity'
+      Restart=always
+      RestartSec=2
+      [Install]
+      WantedBy=multi-user.target
+apply:
+  - restart: toy
+gates:
+  - { command: grep -q good /etc/toy, deadline: 2s }
+watch:
+  - { application: shop, command: '[ ! -e /run/down ] || { echo "1.4: hunter2"; exit 1; }; echo 1.4' }
+  - { value: updates, alert: false, command: 'echo "3: <b>openssl</b>"; false' }
+  - { value: elsewhere, command: exit 75 }
+  - value: last backup
+    unit: timestamp
+    command: '[ ! -e /run/old ] || { date -d "-73 hours" "+%s: hunter2"; exit 1; }; date -d "-5 hours" +%s'
+    impact: A restore would lose days.
+    advice: windlass run toy backup --node {{ node.name }}
+"#;
+
+const OF_ONE_NODE: &[Incident] = &[
+    Incident {
+        name: "disk fills",
+        cause: On(
+            &["vps1"],
+            "set -- $(df -k --output=size,used / | tail -n 1); fallocate -l $(($1 * 925 / 1000 - $2))K /big",
+        ),
+        repair: On(&["vps1"], "rm /big"),
+        urgent: false,
+        alert: &["vps1: the disk / is 9", "will fail", "ssh root@", " du -xh"],
+        recovery: "vps1: the disk / has room again.",
+    },
+    Incident {
+        name: "crash loop",
+        cause: On(&["vps1"], "touch /run/crash; systemctl kill toy"),
+        repair: On(&["vps1"], "rm /run/crash"),
+        urgent: false,
+        alert: &["toy is not running on vps1.", "journalctl -n 50 -u toy"],
+        recovery: "toy is running again on vps1.",
+    },
+    Incident {
+        name: "old backup",
+        cause: On(&["vps1"], "touch /run/old"),
+        repair: On(&["vps1"], "rm /run/old"),
+        urgent: false,
+        alert: &[
+            "toy: the check \"last backup\" fails on vps1 (3 days ago).",
+            "A restore would lose days.",
+            "windlass run toy backup --node vps1",
+        ],
+        recovery: "\"last backup\" passes again.",
+    },
+    Incident {
+        name: "unhealthy application",
+        cause: On(&["vps1"], "touch /run/down"),
+        repair: On(&["vps1"], "rm /run/down"),
+        urgent: false,
+        alert: &["shop is unhealthy on vps1.", "journalctl"],
+        recovery: "shop is healthy again.",
+    },
+    Incident {
+        name: "rollback and revert",
+        cause: With(|_, cluster| change(cluster, "content: good", "content: bad")),
+        repair: With(|_, cluster| change(cluster, "content: bad", "content: good")),
+        urgent: false,
+        alert: &["Rolled back", "windlass retry demo"],
+        recovery: "Resolved.",
+    },
+];
+
+/// `www` resolves to both edges, `api` only to vps1.
+const OF_SITES: &[Incident] = &[
+    Incident {
+        name: "proxy stopped",
+        cause: On(&["vps2"], "systemctl stop haproxy"),
+        repair: On(&["vps2"], "systemctl start haproxy"),
+        urgent: false,
+        alert: &[
+            "haproxy is not running on vps2.",
+            "api.example.org fails at an address that DNS does not hand out",
+            "www.example.org is degraded: refused at vps2.",
+            "systemctl restart haproxy",
+        ],
+        recovery: "haproxy is running again on vps2.",
+    },
+    Incident {
+        name: "https blocked",
+        cause: On(&["vps1"], "iptables -I INPUT -p tcp --dport 443 -j REJECT"),
+        repair: On(&["vps1"], "iptables -D INPUT 1"),
+        urgent: true,
+        alert: &[
+            "api.example.org is DOWN: refused at vps1.",
+            "www.example.org is degraded",
+            "firewall",
+            "ssh root@",
+        ],
+        recovery: "api.example.org is up again.",
+    },
+    Incident {
+        name: "application stopped",
+        cause: On(EDGES, "systemctl stop hello@www"),
+        repair: On(EDGES, "systemctl start hello@www"),
+        urgent: true,
+        alert: &[
+            "www.example.org is DOWN: hello@www.service is not running on vps1 and vps2.",
+            "503",
+            "systemctl restart hello@www",
+        ],
+        recovery: "www.example.org is up again.",
+    },
+    Incident {
+        name: "name servers stopped",
+        cause: On(EDGES, "systemctl stop named"),
+        repair: On(EDGES, "systemctl start named"),
+        urgent: true,
+        alert: &[
+            "DNS is DOWN: named is not running on vps1 and vps2.",
+            "no name server answers for example.org",
+            "www.example.org is DOWN",
+            "systemctl restart named",
+        ],
+        recovery: "DNS is up again for example.org.",
+    },
+    Incident {
+        name: "hidden primary stopped",
+        cause: On(&["homelab"], "systemctl stop named"),
+        repair: On(&["homelab"], "systemctl start named"),
+        urgent: false,
+        alert: &[
+            "named is not running on homelab.",
+            "All sites are up.",
+            "systemctl restart named",
+        ],
+        recovery: "named is running again on homelab.",
+    },
+    Incident {
+        name: "dns blocked",
+        cause: On(&["vps1"], "iptables -I INPUT -p udp --dport 53 -j REJECT"),
+        repair: On(&["vps1"], "iptables -D INPUT 1"),
+        urgent: false,
+        alert: &[
+            "DNS is degraded: vps1 does not answer for example.org.",
+            "All sites are up.",
+            "dig @",
+        ],
+        recovery: "DNS is up again for example.org.",
+    },
+    Incident {
+        name: "edge unplugged",
+        cause: With(|lab, _| lab.node("vps2").cut()),
+        repair: With(|lab, _| lab.node("vps2").join()),
+        urgent: false,
+        alert: &[
+            "vps2 is unreachable.",
+            "DNS is degraded",
+            "www.example.org is degraded",
+            "ssh root@",
+        ],
+        recovery: "vps2 is reachable again.",
+    },
+];
+
+/// `www` runs only on vps3, and the edges reach it through the mesh.
+const OF_MEMBERS: &[Incident] = &[
+    Incident {
+        name: "dead mesh",
+        cause: On(
+            &["vps3"],
+            "iptables -t raw -I PREROUTING -p udp --dport 51820 -j DROP",
+        ),
+        repair: On(&["vps3"], "iptables -t raw -D PREROUTING 1"),
+        urgent: true,
+        alert: &[
+            "www.example.org fails for most visitors: vps3 is cut off from the wireguard network.",
+            "galera is degraded: 2 of 3 members are up, vps3 is down",
+            "journalctl -n 50 -u windlass-wireguard",
+        ],
+        recovery: "The wireguard network works again. www.example.org is up again.",
+    },
+    Incident {
+        name: "member stopped",
+        cause: On(&["vps2"], "systemctl stop mariadb"),
+        repair: On(&["vps2"], "systemctl start mariadb"),
+        urgent: false,
+        alert: &[
+            "galera is degraded: 2 of 3 members are up, vps2 is down",
+            "mariadb is not running on vps2.",
+            "journalctl -n 50 -u mariadb",
+        ],
+        recovery: "galera is up again, with all members.",
+    },
+];
+
+const OF_DATA: &[Incident] = &[
+    Incident {
+        name: "full disk",
+        cause: With(|lab, _| {
+            lab.node("vps2").fill_disk()?;
+            lab.node("vps1").sh("mariadb -e 'CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY)'").map(drop)
+        }),
+        repair: With(|lab, cluster| {
+            lab.node("vps2").free_disk()?;
+            let resync = ["resync", "galera", "vps2", "--confirm", "galera"];
+            cluster
+                .says(&["status"])?
+                .names(&["ERASES", "windlass resync galera vps2"]);
+            cluster.says(&resync).map(|said| eprintln!("{said}"))
+        }),
+        urgent: true,
+        alert: &[
+            "vps2: the disk / is 100% full.",
+            "galera is degraded",
+            " du -xh",
+        ],
+        recovery: "vps2: the disk / has room again.",
+    },
+    Incident {
+        name: "power cut",
+        cause: With(|lab, _| {
+            THREE.iter().try_for_each(|node| lab.node(node).kill())?;
+            EDGES.iter().try_for_each(|node| lab.node(node).start())
+        }),
+        repair: With(|lab, _| lab.node("vps3").start()),
+        urgent: true,
+        alert: &[
+            "galera is DOWN: vps3 is unreachable.",
+            "vps1 is down, vps2 is down, vps3 is unreachable",
+            "stays down until vps3 responds",
+            "Warning: writes that only vps3 has are lost",
+            "windlass bootstrap galera vps",
+        ],
+        recovery: "vps3 is reachable again. galera is up again",
+    },
+];
+
+fn change(cluster: &Cluster, from: &str, to: &str) -> Result<()> {
+    cluster.replace(TOY_FILE, from, to)?;
+    cluster.commit(to)?;
+    cluster.push()
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn of_one_node() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::only(&["vps1"]))?;
+    let cluster = bare(&lab, &[])?;
+    cluster.write(TOY_FILE, TOY)?;
+    let mut on_call = OnCall::start(&lab, &cluster)?;
+    on_call.rolls_quietly("Add a toy", "No alerts: 1 node")?;
+    on_call.page_shows("&lt;b&gt;openssl")?;
+    cluster
+        .says(&["status"])?
+        .names(&["5 h ago", "3 (!)"])
+        .hides("elsewhere");
+    let metrics = on_call.worker.get("/metrics")?;
+    let sample =
+        r#"windlass_watch_value{cluster="demo",component="toy",name="updates",node="vps1"} 3"#;
+    ensure!(metrics.contains(sample), "{metrics}");
+    on_call.handles(OF_ONE_NODE)?;
+    let reverted = format!("vps1 holds {}", &cluster.head()?[..7]);
+    cluster.says(&["status"])?.names(&[&reverted]);
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn of_sites() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::only(&["vps1", "vps2", "homelab"]))?;
+    let cluster = Cluster::make(&lab)?;
+    cluster.write_site("api", 8082)?;
+    cluster.append("sites/api.yaml", "dns: { manage: false }\n")?;
+    cluster.append(
+        "zones/example.org.yaml",
+        "  - { name: api, type: CNAME, value: ns1.example.org. }\n",
+    )?;
+    let mut on_call = OnCall::start(&lab, &cluster)?;
+    on_call.rolls_quietly("Add two sites", "All healthy: 3 nodes, 2 sites")?;
+    on_call.handles(OF_SITES)
+}
+
+fn database(further: &[&str]) -> Result<(Lab, Cluster)> {
+    let lab = Lab::boot(&LabSpec {
+        base: Base::Members,
+        disk: Disk::Memory { mib: 2048 },
+        ..LabSpec::only(&THREE)
+    })?;
+    let components = ["base", "firewall", "netfilter", "wireguard", "galera"];
+    let mut cluster = bare(&lab, &[&components[..], further].concat())?;
+    connect(&mut cluster, &lab)?;
+    give(&cluster, "galera", &THREE)?;
+    cluster.replace(GALERA, "settle: 60s", "settle: 10s")?;
+    cluster.replace(GALERA, "memory: 256M", "memory: 32M")?;
+    cluster.replace(
+        GALERA,
+        "settings: {}",
+        "settings: { innodb_log_file_size: 8M }",
+    )?;
+    Ok((lab, cluster))
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn of_members() -> Result<()> {
+    const HEALTHY: &str = "All healthy: 3 nodes, 1 site, galera 3/3";
+    let (lab, cluster) = database(&["haproxy", "hello"])?;
+    cluster.append("cluster.yaml", "internal: mesh\n")?;
+    cluster.replace(
+        "components/hello/component.yaml",
+        "role: web",
+        "nodes: [vps3]",
+    )?;
+    let site =
+        "hosts: [www.example.org]\non: { nodes: [vps3] }\nport: 8081\ndns: { manage: false }\n";
+    cluster.write("sites/www.yaml", site)?;
+    cluster.says(&["secret", "make"])?.ended(0);
+    let mut on_call = OnCall::start(&lab, &cluster)?;
+    on_call.rolls_quietly("Add a database", HEALTHY)?;
+    on_call.handles(OF_MEMBERS)?;
+    cluster.replace(GALERA, "memory: 32M", "memory: 40M")?;
+    on_call.rolls_quietly("Restart every member", HEALTHY)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn of_data() -> Result<()> {
+    let (lab, cluster) = database(&[])?;
+    cluster.says(&["secret", "make"])?.ended(0);
+    let mut on_call = OnCall::start(&lab, &cluster)?;
+    on_call.rolls_quietly("Bootstrap", "All healthy: 3 nodes, galera 3/3")?;
+    on_call.handles(OF_DATA)
+}

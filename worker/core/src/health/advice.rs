@@ -1,0 +1,193 @@
+//! What an operator can do about a fault. Commands for a node include the login, so that they work
+//! wherever the alert is read.
+
+use std::collections::BTreeMap;
+
+use super::facts::HealthFacts;
+use super::item::HealthItem::{
+    self, Disk, Link, Node, Service, Site, Turn, Unit, Vitals, Watch, Zone,
+};
+use super::sites::{SiteStatus, split_url};
+use super::watch::WatchReading;
+use crate::ids::{ComponentName, NodeName};
+use crate::members::Standing;
+use crate::observed::Observed;
+use crate::reason::ProbeFailure;
+use crate::report::members;
+use crate::report::message::{Step, Text};
+use crate::report::status::{self, ClusterFacts};
+
+/// A node reports these words, and they pass through two shells.
+fn word(text: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "/@._-:".contains(c);
+    text.chars()
+        .map(|c| if is_plain(c) { c } else { '?' })
+        .collect()
+}
+
+pub(super) fn steps(fault: HealthItem<'_>, facts: &HealthFacts) -> Vec<Step> {
+    let on = |node: &NodeName, text: &str, command: &str| {
+        Step::new(format!("{text} on {node}:")).command(facts.topology.remote(node, command))
+    };
+    match fault {
+        Turn(_) => Vec::new(),
+        Node(node) => unreachable(node, facts),
+        Vitals(node) => {
+            let why = facts
+                .vitals
+                .get(node)
+                .and_then(|it| it.as_ref().err())
+                .cloned();
+            vec![on(node, "Read the errors", "journalctl -p err -n 50").evidence(why)]
+        }
+        Disk(node, disk) => {
+            let inodes = if disk.inode_percent > disk.percent {
+                " --inodes"
+            } else {
+                ""
+            };
+            let command = format!("du -xh -d 3{inodes} {} | sort -h | tail", word(&disk.mount));
+            vec![on(node, "Find what fills it", &command)]
+        }
+        Unit(node, unit) => vec![
+            on(
+                node,
+                "Read its log",
+                &format!("journalctl -n 50 -u {}", word(&unit.name)),
+            ),
+            on(
+                node,
+                "Start it",
+                &format!("systemctl restart {}", word(&unit.name)),
+            ),
+        ],
+        Link(reading) | Watch(reading) => {
+            let nodes = fault.nodes(facts);
+            vec![watch(
+                reading,
+                nodes.last().copied().unwrap_or(&reading.node),
+                facts,
+            )]
+        }
+        Service(standing) => service(standing, facts),
+        Zone(zone) => {
+            let first = zone
+                .failing()
+                .first()
+                .and_then(|node| zone.servers.get(*node));
+            Vec::from_iter(first.and_then(|server| {
+                let command = format!("dig @{} {} SOA", server.address?.ip(), word(&zone.name));
+                let step = Step::new("Query the name server, and check its firewall:");
+                Some(
+                    step.command(command)
+                        .evidence([server.result.as_ref()?.seen.clone()]),
+                )
+            }))
+        }
+        Site(status) => Vec::from_iter(site(status, facts)),
+    }
+}
+
+fn unreachable(node: &NodeName, facts: &HealthFacts) -> Vec<Step> {
+    let seen = facts.observed.nodes.get(node).cloned();
+    let alone = ClusterFacts {
+        observed: Observed {
+            nodes: BTreeMap::from_iter(seen.map(|seen| (node.clone(), seen))),
+            ..Observed::default()
+        },
+        order: vec![node.clone()],
+        roller: facts.roller,
+        ..ClusterFacts::default()
+    };
+    let mut steps = status::message(&alone).steps;
+    let login = facts.topology.logins.get(node);
+    steps.extend(login.map(|login| Step::new("Try to log in:").command(login)));
+    steps
+}
+
+/// Shows the log of the component's units; `None` if it has none.
+fn log(component: &ComponentName, node: &NodeName, facts: &HealthFacts) -> Option<Step> {
+    let units = &facts.observed.state(node)?.component(component)?.units;
+    let units: Vec<String> = units.iter().map(|unit| word(unit)).collect();
+    let command = format!("journalctl -n 50 -u {}", units.join(" -u "));
+    let step = Step::new(format!("Read the log of {component} on {node}:"));
+    (!units.is_empty()).then(|| step.command(facts.topology.remote(node, &command)))
+}
+
+fn watch(reading: &WatchReading, node: &NodeName, facts: &HealthFacts) -> Step {
+    let advised = reading.options.advice.as_ref();
+    let step = advised
+        .map(|command| Step::new("Start with:").command(command))
+        .or_else(|| log(&reading.component, node, facts))
+        .unwrap_or_else(|| {
+            Step::new("Repeat the check and see its output:").command("windlass status")
+        });
+    let failing = facts.watches.iter().filter(|it| {
+        it.component == reading.component && it.name == reading.name && it.state.is_failing()
+    });
+    step.evidence(failing.map(|it| format!("{}: {}", it.label, it.seen)))
+}
+
+fn service(standing: &Standing, facts: &HealthFacts) -> Vec<Step> {
+    let first = facts
+        .missing(standing)
+        .into_iter()
+        .find_map(|node| log(&standing.component, node, facts))
+        .unwrap_or_else(|| {
+            Step::new(format!("Follow the state of {}:", standing.component))
+                .command("windlass status")
+        });
+    let mut steps = vec![first.evidence(members::answers(standing))];
+    steps.extend(members::failures(standing, &facts.now));
+    steps
+}
+
+fn site(status: &SiteStatus, facts: &HealthFacts) -> Option<Step> {
+    let topology = &facts.topology;
+    if let Some(node) = status.unresolved.first() {
+        let server = facts
+            .zones
+            .iter()
+            .find_map(|zone| zone.servers.get(node)?.address)?;
+        let command = format!("dig @{} {}", server.ip(), word(split_url(&status.url).0));
+        return Some(Step::new("Query the name server:").command(command));
+    }
+    let (edge, seen) = status.failing().first().copied()?;
+    let instance = status.site.as_ref().and_then(|label| {
+        let site = topology.model.sites.get(label)?;
+        Some((*topology.model.instances(site).first()?, site.port?.get()))
+    });
+    Some(match (ProbeFailure::parse(seen), instance) {
+        (ProbeFailure::Status(_), Some((node, port))) => {
+            let words =
+                format!("Check that the application of {{}} works on port {port} of {node}:");
+            Step::new(Text::fill(&words, [&status.name]))
+                .command(topology.remote(node, &format!("ss -ltnp sport = :{port}")))
+        }
+        (failure, _) if failure.is_silent() => Step::new(format!(
+            "Check that the proxy on {edge} listens, and that no firewall blocks it:"
+        ))
+        .command(topology.remote(edge, "ss -ltnp")),
+        _ => Step::new("Repeat the request:").command(format!("curl -v {}", word(&status.url))),
+    })
+}
+
+/// The step that discards data. A broken network or a full disk is repaired without it.
+pub(super) fn last_resort(
+    standing: &Standing,
+    root: HealthItem<'_>,
+    facts: &HealthFacts,
+) -> Option<Step> {
+    let is_cut = facts
+        .watches
+        .iter()
+        .any(|it| it.options.link && it.state.is_failing());
+    if is_cut || !matches!(root, Service(_) | Node(_)) {
+        return None;
+    }
+    let choice = standing
+        .choice
+        .as_ref()
+        .or_else(|| facts.choices.get(&standing.component))?;
+    members::last_resort(standing, choice)
+}

@@ -1,0 +1,28 @@
+//! Health between rolls: from what the probes found to one alert for each root cause. `windlass
+//! status` and the worker both use it, so they agree. What was not probed is unknown, never healthy.
+
+mod advice;
+mod alert;
+mod availability;
+mod causes;
+mod facts;
+mod grid;
+mod item;
+mod sentences;
+mod sites;
+mod state;
+mod topology;
+mod tracker;
+mod vitals;
+mod watch;
+
+pub use alert::{AlertKey, AlertKind, HealthAlert, HealthReport};
+pub use availability::{Availability, AvailabilitySlot};
+pub use facts::HealthFacts;
+pub use grid::{GridCell, GridRow, HealthGrid};
+pub use sites::{HostAnswer, HostAnswers, NameServer, SiteStatus, ZoneStatus, split_url};
+pub use state::HealthState;
+pub use topology::HealthTopology;
+pub use tracker::{AlertTracker, TrackedAlert};
+pub use vitals::{DiskUsage, NodeVitals, UnitStatus};
+pub use watch::WatchReading;

@@ -1,0 +1,29 @@
+//! The four states of anything that is monitored.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+/// The worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum HealthState {
+    Down,
+    Degraded,
+    Unknown,
+    Up,
+}
+
+impl HealthState {
+    pub fn is_failing(self) -> bool {
+        self < Self::Unknown
+    }
+
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Down => "down",
+            Self::Degraded => "degraded",
+            Self::Unknown => "unknown",
+            Self::Up => "up",
+        }
+    }
+}

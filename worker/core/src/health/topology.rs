@@ -1,0 +1,92 @@
+//! What the repository defines: where each component runs, and what it depends on.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::component::Components;
+use crate::ids::{ComponentName, NodeName};
+use crate::model::Model;
+use crate::model::derive;
+use crate::model::http_routing::{Routing, reach};
+use crate::model::names::HostName;
+
+#[derive(Debug)]
+pub struct HealthTopology {
+    pub model: Arc<Model>,
+    pub order: Vec<NodeName>,
+    /// What an operator types to log in.
+    pub(super) logins: BTreeMap<NodeName, String>,
+    /// The sites' hosts for which the cluster's own zones have an address.
+    pub published: BTreeSet<String>,
+    /// Of the components that have something to monitor.
+    pub(super) placement: BTreeMap<ComponentName, Vec<NodeName>>,
+    /// Pairs of a component and one that it depends on.
+    dependencies: BTreeSet<(ComponentName, ComponentName)>,
+}
+
+impl HealthTopology {
+    pub fn new(
+        model: Arc<Model>,
+        components: &Components,
+        logins: BTreeMap<NodeName, String>,
+    ) -> Self {
+        let (mut placement, mut dependencies) = (BTreeMap::new(), BTreeSet::new());
+        for folder in components.iter() {
+            let (name, definition) = (folder.name(), &folder.definition);
+            if folder.needs_looks() || !definition.units.is_empty() {
+                placement.insert(name.clone(), folder.nodes(&model));
+            }
+            for earlier in &definition.after {
+                dependencies.insert((name.clone(), earlier.value.clone()));
+            }
+            for later in &definition.precedes {
+                dependencies.insert((later.value.clone(), name.clone()));
+            }
+        }
+        // Nearly everything comes after the firewall, which says nothing about causes.
+        for folder in components.iter() {
+            if folder.is_on_all(&model) && folder.definition.members.is_none() {
+                dependencies.retain(|(_, earlier)| earlier != folder.name());
+            }
+        }
+        Self {
+            order: model.in_order().map(|(name, _)| name.clone()).collect(),
+            published: published(&model),
+            model,
+            logins,
+            placement,
+            dependencies,
+        }
+    }
+
+    /// Also true for the component itself.
+    pub(super) fn relies_on(&self, component: &ComponentName, other: &ComponentName) -> bool {
+        component == other
+            || self
+                .dependencies
+                .contains(&(component.clone(), other.clone()))
+    }
+
+    /// A line that runs `command` as root on the node.
+    pub(super) fn remote(&self, node: &NodeName, command: &str) -> String {
+        let login = self.logins.get(node).cloned();
+        let login = login.unwrap_or_else(|| format!("ssh root@{node}"));
+        let is_root = login
+            .rsplit(' ')
+            .next()
+            .is_some_and(|to| to.starts_with("root@"));
+        format!("{login} {}{command}", if is_root { "" } else { "sudo " })
+    }
+}
+
+fn published(model: &Model) -> BTreeSet<String> {
+    let zones = derive::zones(model);
+    model
+        .sites
+        .values()
+        .flat_map(|site| site.names())
+        .filter_map(|name| name.example().parse::<HostName>().ok())
+        .filter(|host| matches!(reach(model, &zones, host), Routing::Ways(_)))
+        .map(|host| host.as_str().to_owned())
+        .collect()
+}
