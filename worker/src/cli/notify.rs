@@ -11,7 +11,7 @@ use super::Exit;
 use super::options::ConfigArg;
 use super::output::Output;
 use super::worker::{read, runtime};
-use crate::notify::attempt::{NotifyError, SendOptions};
+use crate::notify::attempt::{NotifyError, SendOptions, SendRetry};
 use crate::notify::heartbeat;
 use crate::notify::notification::Notification;
 
@@ -43,7 +43,7 @@ pub(super) fn run(output: &Output, command: &NotifyCommand) -> anyhow::Result<Ex
         tests.push((own.name(), own.send(&notification, &options).boxed()));
     }
     if let Some(own) = &notify.heartbeat {
-        tests.push((HEARTBEAT.to_owned(), heartbeat::call(own, &options).boxed()));
+        tests.push((HEARTBEAT.to_owned(), heartbeat::test(own, &options).boxed()));
     }
     if let Some(target) = target {
         let known: Vec<_> = tests.iter().map(|(name, _)| name.clone()).collect();
@@ -69,6 +69,10 @@ fn message(names: &[String], results: &[Result<(), NotifyError>]) -> Message {
     for (name, result) in names.iter().zip(results) {
         match result {
             Ok(()) => good.push(name),
+            Err(error) if error.retry == SendRetry::Doubtful => {
+                good.push(name);
+                steps.push(Step::new(format!("Warning for {name}: {}", error.why)));
+            }
             Err(error) => {
                 bad.push(name);
                 let step = Step::new(format!("Correct {name}, and test it again:"));
@@ -83,7 +87,9 @@ fn message(names: &[String], results: &[Result<(), NotifyError>]) -> Message {
     };
     let accepted = sentence("The test was accepted by ", &good);
     if bad.is_empty() {
-        return Message::new(Level::Fine, accepted);
+        return steps
+            .into_iter()
+            .fold(Message::new(Level::Fine, accepted), Message::option);
     }
     let mut message = Message::new(Level::Attention, sentence("The test failed for ", &bad));
     message.about.extend((!good.is_empty()).then_some(accepted));

@@ -1,9 +1,11 @@
 //! One attempt to reach a target. It remembers each secret that it reads and removes it from the
 //! error, because servers quote what they were sent.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -49,6 +51,25 @@ pub(crate) enum SendRetry {
     After(Duration),
     /// The target refuses this notification, and may accept the next.
     Refused,
+    /// It may pass or last, and some recipients may have the notification already. So there are
+    /// few further attempts, and later notifications do not wait for them.
+    Sparingly,
+    /// The target accepted it, but its configuration needs a correction.
+    Misconfigured,
+    /// The server accepted it, but may not be the one that was meant.
+    Doubtful,
+}
+
+/// The recipients that have one notification already.
+pub(super) type Served = Arc<Mutex<BTreeSet<String>>>;
+
+impl SendRetry {
+    pub(super) fn because(self, why: impl Into<String>) -> NotifyError {
+        NotifyError {
+            why: why.into(),
+            retry: self,
+        }
+    }
 }
 
 impl From<String> for NotifyError {
@@ -64,6 +85,7 @@ pub(super) struct SendAttempt {
     options: SendOptions,
     unencrypted: bool,
     secrets: Mutex<Vec<String>>,
+    pub(super) served: Served,
 }
 
 impl SendAttempt {
@@ -72,6 +94,7 @@ impl SendAttempt {
             options: options.clone(),
             unencrypted,
             secrets: Mutex::default(),
+            served: Served::default(),
         }
     }
 

@@ -8,14 +8,22 @@ use reqwest::Method;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::attempt::{NotifyError, SendAttempt, SendOptions};
+use super::attempt::{NotifyError, SendAttempt, SendOptions, SendRetry};
 use super::http::{self, HttpCall};
 use super::notifier::PollVerdict;
 use super::sender::LATE;
 use crate::config::HeartbeatConfig;
 use crate::store::Store;
 
-pub(crate) async fn call(
+async fn call(config: &HeartbeatConfig, options: &SendOptions) -> Result<(), NotifyError> {
+    match test(config, options).await {
+        Err(error) if error.retry == SendRetry::Doubtful => Ok(()),
+        result => result,
+    }
+}
+
+/// One call, which also reports an answer that does not look like a monitor's.
+pub(crate) async fn test(
     config: &HeartbeatConfig,
     options: &SendOptions,
 ) -> Result<(), NotifyError> {
@@ -23,9 +31,25 @@ pub(crate) async fn call(
     let calling = async {
         let url = attempt.url(None, Some(&config.url_file))?;
         let call = HttpCall::new(Method::GET, url);
-        http::send(&attempt, call).await.map(drop)
+        let answer = http::exchange(&attempt, call)
+            .await?
+            .map_err(|refusal| refusal.error)?;
+        judge(&http::body(answer).await)
     };
     attempt.finish(calling).await
+}
+
+/// Healthchecks answers 200 for an unknown check, and Uptime Kuma for any of its pages.
+fn judge(body: &[u8]) -> Result<(), NotifyError> {
+    let body = body.trim_ascii().to_ascii_lowercase();
+    if body == b"ok (not found)" {
+        Err(SendRetry::Later.because("the monitor does not know this check; correct the address"))
+    } else if body.starts_with(b"<!doctype html") || body.starts_with(b"<html") {
+        let why = "the answer is a web page; check that the monitor got the call. Uptime Kuma needs its push URL, with /api/push/";
+        Err(SendRetry::Doubtful.because(why))
+    } else {
+        Ok(())
+    }
 }
 
 /// Each call follows a poll that has just ended, so a worker that hangs does not call.
@@ -65,7 +89,9 @@ fn pause(every_seconds: u32) -> Duration {
 /// A target that accepts nothing cannot report that itself.
 async fn delivers(store: &Store) -> bool {
     let oldest = store.oldest_notification().await;
-    oldest.is_ok_and(|time| time.is_none_or(|time| Timestamp::now().duration_since(time) < LATE))
+    store.failing_targets().is_empty()
+        && oldest
+            .is_ok_and(|time| time.is_none_or(|time| Timestamp::now().duration_since(time) < LATE))
 }
 
 #[cfg(test)]

@@ -24,8 +24,6 @@ pub(super) struct HttpCall {
     /// A later one replaces an earlier one of the same name.
     pub(super) headers: Vec<(String, String)>,
     pub(super) body: String,
-    /// A status by which this kind of target says that further attempts are of no use.
-    pub(super) refusing: Option<StatusCode>,
 }
 
 impl HttpCall {
@@ -35,7 +33,6 @@ impl HttpCall {
             url,
             headers: Vec::new(),
             body: String::new(),
-            refusing: None,
         }
     }
 
@@ -54,6 +51,24 @@ impl HttpCall {
 
 /// The status, if it is one of success.
 pub(super) async fn send(attempt: &SendAttempt, call: HttpCall) -> Result<StatusCode, NotifyError> {
+    Ok(exchange(attempt, call)
+        .await?
+        .map_err(|refusal| refusal.error)?
+        .status())
+}
+
+/// An answer with a status that is not one of success.
+pub(super) struct HttpRefusal {
+    pub(super) status: StatusCode,
+    pub(super) json: Value,
+    pub(super) error: NotifyError,
+}
+
+/// For targets whose answers say more than their status. The outer error: there was no answer.
+pub(super) async fn exchange(
+    attempt: &SendAttempt,
+    call: HttpCall,
+) -> Result<Result<Response, HttpRefusal>, NotifyError> {
     let mut headers = HeaderMap::new();
     for (name, value) in &call.headers {
         let header = HeaderName::try_from(name).ok();
@@ -72,10 +87,10 @@ pub(super) async fn send(attempt: &SendAttempt, call: HttpCall) -> Result<Status
         let cause = cause.unwrap_or_else(|| error.to_string());
         format!("cannot reach the server: {cause}")
     })?;
-    match response.status() {
-        status if status.is_success() => Ok(status),
-        _ => Err(refusal(response, call.refusing).await),
+    if response.status().is_success() {
+        return Ok(Ok(response));
     }
+    Ok(Err(refusal(response).await))
 }
 
 fn client(attempt: &SendAttempt, url: &Url) -> Result<Client, String> {
@@ -97,16 +112,21 @@ fn client(attempt: &SendAttempt, url: &Url) -> Result<Client, String> {
     client.map_err(|error| format!("cannot set up HTTPS: {error}"))
 }
 
-async fn refusal(mut response: Response, refusing: Option<StatusCode>) -> NotifyError {
-    let status = response.status();
-    let header = response.headers().get("retry-after");
-    let asked = header.and_then(|value| retry_after(value.to_str().ok()?));
+pub(super) async fn body(mut response: Response) -> Vec<u8> {
     let mut body = Vec::new();
     while body.len() < LONGEST_ANSWER
         && let Ok(Some(chunk)) = response.chunk().await
     {
         body.extend_from_slice(&chunk);
     }
+    body
+}
+
+async fn refusal(response: Response) -> HttpRefusal {
+    let status = response.status();
+    let header = response.headers().get("retry-after");
+    let asked = header.and_then(|value| retry_after(value.to_str().ok()?));
+    let body = body(response).await;
     let json: Value = serde_json::from_slice(&body).unwrap_or_default();
     // Telegram and Matrix name the pause in the body.
     let seconds = json["parameters"]["retry_after"].as_u64();
@@ -129,10 +149,14 @@ async fn refusal(mut response: Response, refusing: Option<StatusCode>) -> Notify
     let retry = match (asked, status.as_u16()) {
         (Some(pause), _) => SendRetry::After(pause),
         (None, 400 | 413 | 422) => SendRetry::Refused,
-        (None, _) if refusing == Some(status) => SendRetry::Refused,
         (None, _) => SendRetry::Later,
     };
-    NotifyError { why, retry }
+    let error = NotifyError { why, retry };
+    HttpRefusal {
+        status,
+        json,
+        error,
+    }
 }
 
 /// Only the services' own words: an error page may repeat the request in any encoding.

@@ -1,12 +1,14 @@
 //! Holds notifications back in quiet hours and beyond the hourly limit, and sums them up afterwards.
-//! It does no I/O and reads no clock.
+//! Urgent ones always pass. It reads no clock.
+
+use std::collections::BTreeMap;
 
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use windlass_core::report::message::{Level, Message};
 
-use super::changes::Announcement;
+use super::changes::{Announcement, later};
 use super::notification::{Notification, NotificationChange, NotificationLevel, cut};
 use super::quiet_hours::QuietHours;
 
@@ -25,8 +27,11 @@ pub(super) struct PacingRules {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct PacingState {
-    /// What passed within the last hour, and whether it was urgent.
+    /// What counts against the limit, and whether it was about a roll.
     passed: Vec<(Timestamp, bool)>,
+    /// Until when. `Store::muted_until` reads it too.
+    #[serde(default)]
+    muted: BTreeMap<Allowance, Timestamp>,
     held: Vec<HeldLine>,
     /// Held ones for which the summary has no line.
     earlier: usize,
@@ -39,6 +44,26 @@ struct HeldLine {
     title: String,
     level: NotificationLevel,
     urgent: bool,
+    #[serde(default)]
+    allowance: Allowance,
+}
+
+/// Each has the limit to itself, so that failed pushes cannot hide a failing node.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Allowance {
+    #[default]
+    Alerts,
+    Rolls,
+}
+
+impl Allowance {
+    fn of(notification: &Notification) -> Self {
+        match notification.kind.as_str() {
+            "roll" | "rolled-back" | "refused" => Self::Rolls,
+            _ => Self::Alerts,
+        }
+    }
 }
 
 impl PacingState {
@@ -51,18 +76,35 @@ impl PacingState {
     ) -> (Vec<Notification>, u32) {
         let is_recent = |time: Timestamp| now.duration_since(time).abs() < HOUR;
         self.passed.retain(|(time, _)| is_recent(*time));
+        // The clock may have been set back.
+        self.muted
+            .retain(|_, until| now < *until && *until <= later(now, HOUR));
+        let time = rules.zone.to_datetime(now).time();
+        let is_quiet = rules.quiet.is_some_and(|quiet| quiet.contains(time));
         let (mut send, mut held) = (Vec::new(), 0);
-        let urgent = self.held.iter().any(|line| line.urgent);
-        if !self.held.is_empty() && self.admit(rules, urgent, now) {
-            send.push(self.summary(rules, urgent, now));
+        let is_due = |line: &HeldLine| {
+            line.urgent || !(is_quiet || self.muted.contains_key(&line.allowance))
+        };
+        if self.held.iter().any(is_due) {
+            send.push(self.summary(rules, now));
         }
         for Announcement { key, notification } in found {
             let key = format!("{}/{key}", notification.cluster);
-            if self.admit(rules, notification.urgent, now) {
+            let allowance = Allowance::of(&notification);
+            let is_recovery = allowance == Allowance::Alerts
+                && notification.change == NotificationChange::Resolved;
+            if !(notification.urgent || is_quiet || is_recovery) {
+                send.extend(self.count(rules, allowance, now));
+            }
+            // The recovery from an alert that was sent is sent too.
+            let may_be_held = self.earlier > 0 || self.held.iter().any(|line| line.key == key);
+            let is_muted = self.muted.contains_key(&allowance) && (!is_recovery || may_be_held);
+            if notification.urgent || !(is_quiet || is_muted) {
                 // The summary must not bring an older state of the same subject afterwards.
                 self.held.retain(|line| line.key != key);
                 send.push(notification);
             } else {
+                tracing::warn!(title = notification.title, "held a notification back");
                 self.hold(key, &notification);
                 held += 1;
             }
@@ -70,14 +112,41 @@ impl PacingState {
         (send, held)
     }
 
-    /// Only urgent ones count against urgent ones, so that noise cannot hold them back.
-    fn admit(&mut self, rules: &PacingRules, urgent: bool, now: Timestamp) -> bool {
-        let time = rules.zone.to_datetime(now).time();
-        let is_quiet = !urgent && rules.quiet.is_some_and(|quiet| quiet.contains(time));
-        let counted = self.passed.iter().filter(|(_, was)| *was || !urgent);
-        let passes = !is_quiet && counted.count() < rules.per_hour;
-        self.passed.extend(passes.then_some((now, urgent)));
-        passes
+    /// Counts a notification. The first beyond the limit mutes the allowance, and gets the notice.
+    fn count(
+        &mut self,
+        rules: &PacingRules,
+        allowance: Allowance,
+        now: Timestamp,
+    ) -> Option<Notification> {
+        if self.muted.contains_key(&allowance) {
+            return None;
+        }
+        let of_roll = allowance == Allowance::Rolls;
+        let counted = self.passed.iter().filter(|(_, was)| *was == of_roll);
+        if counted.clone().count() < rules.per_hour {
+            self.passed.push((now, of_roll));
+            return None;
+        }
+        let until = later(
+            counted.map(|(time, _)| *time).fold(now, Timestamp::min),
+            HOUR,
+        );
+        self.muted.insert(allowance, until);
+        // Otherwise the next mute, with its notice, would follow after a single notification.
+        self.passed.retain(|(_, was)| *was != of_roll);
+        let what = if of_roll {
+            "notifications about rolls"
+        } else {
+            "alerts"
+        };
+        let until = rules.zone.to_datetime(until).strftime("%H:%M");
+        let headline = format!("Hourly limit reached: {what} are muted until {until}.");
+        tracing::warn!("{headline}");
+        let message = Message::new(Level::Attention, headline)
+            .about("Urgent alerts are still sent. A summary of the others follows.");
+        let notice = Notification::new(NotificationChange::Summary, "", &message, now);
+        Some(notice.linked(rules.public_url.as_deref(), "/"))
     }
 
     fn hold(&mut self, key: String, notification: &Notification) {
@@ -87,6 +156,7 @@ impl PacingState {
             title: cut(&notification.title, LONGEST_LINE),
             level: notification.level,
             urgent: notification.urgent,
+            allowance: Allowance::of(notification),
         });
         if self.held.len() > MOST_LINES {
             // A subject that flaps must not push out the only line of another one.
@@ -101,7 +171,7 @@ impl PacingState {
         }
     }
 
-    fn summary(&mut self, rules: &PacingRules, urgent: bool, now: Timestamp) -> Notification {
+    fn summary(&mut self, rules: &PacingRules, now: Timestamp) -> Notification {
         let held = std::mem::take(&mut self.held);
         let earlier = std::mem::take(&mut self.earlier);
         let headline = match held.len() + earlier {
@@ -119,7 +189,7 @@ impl PacingState {
         let worst = held.iter().map(|line| line.level).max();
         let summary = Notification {
             level: worst.unwrap_or(NotificationLevel::Fine),
-            urgent,
+            urgent: held.iter().any(|line| line.urgent),
             ..Notification::new(NotificationChange::Summary, "", &message, now)
         };
         summary.linked(rules.public_url.as_deref(), "/")

@@ -2,10 +2,12 @@
 //! callers await the results. One writer also means that no two of our own transactions ever wait
 //! for each other.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::{Arc, mpsc};
 use std::thread;
 
+use parking_lot::Mutex;
 use rusqlite::Connection;
 use tokio::sync::{Notify, oneshot};
 
@@ -18,6 +20,9 @@ type Job = Box<dyn FnOnce(&mut Connection) + Send>;
 pub struct Store {
     jobs: mpsc::Sender<Job>,
     news: Arc<Notify>,
+    /// The targets whose latest notification was dropped. It is not stored, so that the restart
+    /// after correcting a target clears it.
+    pub(super) failing_targets: Arc<Mutex<BTreeSet<String>>>,
 }
 
 impl Store {
@@ -35,6 +40,7 @@ impl Store {
         Ok(Self {
             jobs,
             news: Arc::default(),
+            failing_targets: Arc::default(),
         })
     }
 

@@ -72,16 +72,17 @@ impl Store {
         .await
     }
 
-    /// The oldest that waits for this target.
+    /// The oldest that waits for this target, apart from those with these ids.
     pub(crate) async fn next_notification(
         &self,
         target: &str,
+        except: &[i64],
     ) -> Result<Option<OutboxRow>, StoreError> {
-        let target = target.to_owned();
+        let (target, except) = (target.to_owned(), serde_json::to_string(except)?);
         self.call(move |connection| {
-            let next =
-                "SELECT id, created, body FROM notification WHERE target = ?1 ORDER BY id LIMIT 1";
-            let row = connection.query_row(next, [target], |row| {
+            let next = "SELECT id, created, body FROM notification WHERE target = ?1
+                AND id NOT IN (SELECT value FROM json_each(?2)) ORDER BY id LIMIT 1";
+            let row = connection.query_row(next, [target, except], |row| {
                 Ok(OutboxRow {
                     id: row.get(0)?,
                     created: Timestamp::from_millisecond(row.get(1)?).unwrap_or_default(),
@@ -104,6 +105,22 @@ impl Store {
         Ok(oldest.and_then(|time| Timestamp::from_millisecond(time).ok()))
     }
 
+    /// The targets whose latest notification this process had to drop.
+    pub(crate) fn failing_targets(&self) -> Vec<String> {
+        self.failing_targets.lock().iter().cloned().collect()
+    }
+
+    /// Until when the hourly limit holds notifications back, if it does now.
+    pub(crate) async fn muted_until(&self) -> Result<Option<Timestamp>, StoreError> {
+        let until = self.call(|connection| {
+            let query =
+                "SELECT max(value) FROM notification_state, json_each(state, '$.pacing.muted')";
+            connection.query_row(query, [], |row| row.get::<_, Option<String>>(0))
+        });
+        let until = until.await?.and_then(|text| text.parse().ok());
+        Ok(until.filter(|until| *until > Timestamp::now()))
+    }
+
     pub(crate) async fn record_delivery(
         &self,
         target: &str,
@@ -111,6 +128,11 @@ impl Store {
         result: DeliveryResult,
     ) -> Result<(), StoreError> {
         let target = target.to_owned();
+        if result == DeliveryResult::Sent {
+            self.failing_targets.lock().remove(&target);
+        } else if result == DeliveryResult::Dropped {
+            self.failing_targets.lock().insert(target.clone());
+        }
         let word = match result {
             DeliveryResult::Sent => "sent",
             DeliveryResult::Failed => "failed",

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::json;
 use windlass_core::yaml::At;
 
-use crate::notify::attempt::SendAttempt;
+use crate::notify::attempt::{SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url, one_of};
@@ -61,18 +61,21 @@ impl TargetKind for AppriseTarget {
             }
             let url = self.url.as_ref().map(|url| url.as_str());
             let url = attempt.url(url, self.url_file.as_deref())?;
-            let call = HttpCall {
-                // One of its services failed, and the others would get it with every attempt.
-                refusing: Some(StatusCode::FAILED_DEPENDENCY),
-                ..HttpCall::json(Method::POST, url, &body)
-            };
-            // Apprise answers 204 where it has nothing to send to.
-            match http::send(attempt, call).await? {
-                StatusCode::NO_CONTENT => {
+            let is_notify = url.path().split('/').any(|part| part == "notify");
+            match http::exchange(attempt, HttpCall::json(Method::POST, url, &body)).await? {
+                // Apprise answers 204 where it has nothing to send to.
+                Ok(answer) if answer.status() == StatusCode::NO_CONTENT => {
                     let why = "Apprise has no service to notify; check the key, or `urls_file`";
                     Err(why.to_owned().into())
                 }
-                _ => Ok(()),
+                Ok(_) if is_notify => Ok(()),
+                // Its other pages answer 200 too. A proxy may have rewritten the path, so no retry.
+                Ok(_) => Err(SendRetry::Misconfigured.because("Apprise sends only what is posted to /notify/KEY; correct the address")),
+                Err(refusal) if refusal.status == StatusCode::FAILED_DEPENDENCY => {
+                    let hint = "one of Apprise's services failed, or none matches `tag`";
+                    Err(SendRetry::Sparingly.because(format!("{}; {hint}", refusal.error.why)))
+                }
+                Err(refusal) => Err(refusal.error),
             }
         })
     }

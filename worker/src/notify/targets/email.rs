@@ -5,6 +5,8 @@ use std::path::PathBuf;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
+use lettre::address::Envelope;
+use lettre::transport::smtp::Error as SmtpError;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, SinglePart};
 use lettre::transport::smtp::authentication::Credentials;
@@ -100,17 +102,56 @@ impl EmailTarget {
             attempt.hide(&STANDARD_NO_PAD.encode(format!("\0{user}\0{password}")));
             server = server.credentials(Credentials::new(user.clone(), password));
         }
-        let sent = server.build::<Tokio1Executor>().send(mail).await;
-        sent.map(drop).map_err(|error| {
-            let (hint, retry) = match error.status().map(u16::from) {
-                Some(530 | 534 | 535) => ("; check `user` and `password_file`", SendRetry::Later),
-                Some(550..=554) => ("", SendRetry::Refused),
-                _ => ("", SendRetry::Later),
-            };
-            let why = format!("cannot send through {}: {error}{hint}", *self.host);
-            NotifyError { why, retry }
-        })
+        let server = server.build::<Tokio1Executor>();
+        if attempt.served.lock().is_empty() {
+            match server.send_raw(mail.envelope(), &mail.formatted()).await {
+                Err(error) if self.to.len() > 1 && may_be_of_recipient(&error) => {}
+                sent => return sent.map(drop).map_err(|error| self.failure(&error)),
+            }
+        }
+        self.deliver_to_each(&server, &mail, attempt).await
     }
+
+    /// lettre gives a mail up at the first recipient that the server refuses.
+    async fn deliver_to_each(&self, server: &AsyncSmtpTransport<Tokio1Executor>, mail: &Message, attempt: &SendAttempt) -> Result<(), NotifyError> {
+        let (mut reasons, mut is_final) = (Vec::new(), true);
+        for to in mail.envelope().to() {
+            if attempt.served.lock().contains(&to.to_string()) {
+                continue;
+            }
+            let envelope = Envelope::new(mail.envelope().from().cloned(), vec![to.clone()])
+                .map_err(|error| error.to_string())?;
+            if let Err(error) = server.send_raw(&envelope, &mail.formatted()).await {
+                let failure = self.failure(&error);
+                is_final &= failure.retry == SendRetry::Refused;
+                reasons.push(format!("not delivered to {to}: {}", failure.why));
+            } else {
+                attempt.served.lock().insert(to.to_string());
+            }
+        }
+        let reached_some = !attempt.served.lock().is_empty();
+        let retry = match (reached_some, is_final) {
+            _ if reasons.is_empty() => return Ok(()),
+            (true, true) => SendRetry::Misconfigured,
+            (true, false) => SendRetry::Sparingly,
+            (false, true) => SendRetry::Refused,
+            (false, false) => SendRetry::Later,
+        };
+        Err(retry.because(reasons.join("; ")))
+    }
+
+    fn failure(&self, error: &SmtpError) -> NotifyError {
+        let (hint, retry) = match error.status().map(u16::from) {
+            Some(530 | 534 | 535) => ("; check `user` and `password_file`", SendRetry::Later),
+            Some(550..=556) => ("", SendRetry::Refused),
+            _ => ("", SendRetry::Later),
+        };
+        retry.because(format!("cannot send through {}: {error}{hint}", *self.host))
+    }
+}
+
+fn may_be_of_recipient(error: &SmtpError) -> bool {
+    matches!(error.status().map(u16::from), Some(450..=455 | 501 | 504 | 550..=556))
 }
 
 impl TargetKind for EmailTarget {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::attempt::{NotifyError, SendAttempt, SendOptions};
+use super::attempt::{NotifyError, SendAttempt, SendOptions, Served};
 use super::notification::Notification;
 use super::target::{TargetKind, TargetMistake};
 
@@ -86,9 +86,20 @@ impl TargetConfig {
         notification: &Notification,
         options: &SendOptions,
     ) -> Result<(), NotifyError> {
+        self.send_to_rest(notification, options, Served::default())
+            .await
+    }
+
+    pub(super) async fn send_to_rest(
+        &self,
+        notification: &Notification,
+        options: &SendOptions,
+        served: Served,
+    ) -> Result<(), NotifyError> {
         let kind = self.kinds().first().map(|(_, kind)| *kind);
         let kind = kind.ok_or_else(|| "the target has no kind".to_owned())?;
-        let attempt = SendAttempt::new(options, self.unencrypted);
+        let mut attempt = SendAttempt::new(options, self.unencrypted);
+        attempt.served = served;
         attempt.finish(kind.send(notification, &attempt)).await
     }
 }

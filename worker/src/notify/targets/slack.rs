@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::notify::attempt::SendAttempt;
+use crate::notify::attempt::{SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake};
@@ -41,7 +41,11 @@ impl TargetKind for SlackTarget {
             });
             let url = attempt.url(None, Some(&self.url_file))?;
             let call = HttpCall::json(Method::POST, url, &body);
-            http::send(attempt, call).await.map(drop)
+            match http::send(attempt, call).await {
+                // Mattermost also answers 400 while its database is down.
+                Err(error) if error.retry == SendRetry::Refused => Err(SendRetry::Sparingly.because(error.why)),
+                sent => sent.map(drop),
+            }
         })
     }
 }

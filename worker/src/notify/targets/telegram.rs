@@ -9,7 +9,7 @@ use serde_json::json;
 use windlass_core::yaml::At;
 
 use crate::notify::address::below;
-use crate::notify::attempt::SendAttempt;
+use crate::notify::attempt::{SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url};
@@ -40,7 +40,7 @@ impl TargetKind for TelegramTarget {
 
     fn send<'a>(&'a self, notification: &'a Notification, attempt: &'a SendAttempt) -> Sending<'a> {
         Box::pin(async move {
-            let body = json!({
+            let mut body = json!({
                 "chat_id": self.chat,
                 "text": notification.whole(LONGEST),
                 "link_preview_options": { "is_disabled": true },
@@ -49,8 +49,18 @@ impl TargetKind for TelegramTarget {
             let server = self.url.as_ref().map(|url| url.as_str());
             let server = attempt.url(server.or(Some("https://api.telegram.org")), None)?;
             let bot = format!("bot{}", attempt.secret(&self.token_file)?);
-            let call = HttpCall::json(Method::POST, below(server, &[&bot, "sendMessage"]), &body);
-            http::send(attempt, call).await.map(drop)
+            let url = below(server, &[&bot, "sendMessage"]);
+            let call = HttpCall::json(Method::POST, url.clone(), &body);
+            let Err(refusal) = http::exchange(attempt, call).await? else {
+                return Ok(());
+            };
+            // A group gets a new id when it becomes a supergroup.
+            let moved = refusal.json["parameters"]["migrate_to_chat_id"].as_i64();
+            let chat = moved.ok_or(refusal.error)?;
+            body["chat_id"] = json!(chat.to_string());
+            http::send(attempt, HttpCall::json(Method::POST, url, &body)).await?;
+            let why = format!("it arrived, but the chat has a new id; write `chat: \"{chat}\"`");
+            Err(SendRetry::Misconfigured.because(why))
         })
     }
 }

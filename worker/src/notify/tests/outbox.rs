@@ -54,7 +54,13 @@ async fn what_has_expired_or_lost_its_target_is_dropped_and_counted() {
         .drop_notifications_except(&["webhook".to_owned()])
         .await
         .unwrap();
-    assert!(store.next_notification("webhook").await.unwrap().is_some());
+    assert!(
+        store
+            .next_notification("webhook", &[])
+            .await
+            .unwrap()
+            .is_some()
+    );
     let age = "UPDATE notification SET created = created - 72 * 3600 * 1000";
     store.call(move |db| db.execute(age, [])).await.unwrap();
 

@@ -69,7 +69,7 @@ fn beyond_the_limit_notifications_are_summed_up_but_urgent_ones_pass() {
     let mut paced = Paced::new(None, 3);
     let mut sent = 0;
     for flap in 0..40 {
-        if flap == 4 {
+        if flap == 6 {
             paced.cluster.concerns.open.clear();
             paced.cluster.open(Drift, "once");
         }
@@ -79,30 +79,44 @@ fn beyond_the_limit_notifications_are_summed_up_but_urgent_ones_pass() {
         }
         sent += paced.poll().len();
     }
-    assert_eq!(sent, 3);
+    // Three alerts, their recoveries, and the notice.
+    assert_eq!(sent, 7);
     paced.cluster.open(Certificate, "www").urgent = true;
     paced.cluster.pass(59);
     assert_eq!(paced.titles(), "[demo] www is unwell.");
     paced.cluster.pass(1);
     let summary = &paced.poll()[0];
-    assert_eq!(summary.title, "38 notifications were held back.");
+    assert_eq!(summary.title, "35 notifications were held back.");
     assert!(summary.text.contains("once is unwell"), "{}", summary.text);
     assert!(
-        summary.text.ends_with("not listed: 23."),
+        summary.text.ends_with("not listed: 20."),
         "{}",
         summary.text
     );
 }
 
 #[test]
-fn urgent_notifications_have_a_limit_too() {
+fn urgent_notifications_have_no_limit() {
     let mut paced = Paced::new(Some("12:00-20:00"), 2);
     for name in ["a", "b", "c"] {
         paced.cluster.open(Certificate, name).urgent = true;
     }
-    assert_eq!(paced.poll().len(), 2);
+    assert_eq!(paced.poll().len(), 3);
+}
+
+#[test]
+fn failed_pushes_are_muted_with_one_notice_and_do_not_hide_a_dead_node() {
+    let mut paced = Paced::new(None, 2);
+    let titles = ["a", "b", "c", "d"].map(|commit| {
+        paced.cluster.report("rolled-back", commit);
+        paced.titles()
+    });
+    let notice = "Hourly limit reached: notifications about rolls are muted until 14:00.";
+    assert_eq!(titles[2..], [notice, ""]);
+    paced.cluster.open(NodeAway, "vps2");
+    assert_eq!(paced.titles(), "[demo] vps2 is unwell.");
     paced.cluster.pass(60);
-    assert_eq!(paced.titles(), "1 notification was held back.");
+    assert_eq!(paced.titles(), "2 notifications were held back.");
 }
 
 #[test]

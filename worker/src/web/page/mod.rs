@@ -1,6 +1,7 @@
 //! The owner's page: rendered by the worker, readable without scripts.
 
 mod certificates;
+mod delivery;
 pub mod diff;
 mod diff_lines;
 mod difference;

@@ -18,7 +18,7 @@ use super::html::sentence;
 use super::layout::{self, Frame, Template, Visitor};
 use super::top::{self, Top, link};
 use super::view::{PageView, digits, menu};
-use super::{certificates, grid, node, roll, waiting};
+use super::{certificates, delivery, grid, node, roll, waiting};
 use crate::overview::concern::Concern;
 use crate::overview::headline::{StateMark, headline};
 use crate::roll::survey_details::RollbackTurn;
@@ -98,10 +98,15 @@ pub(super) async fn show(view: PageView) -> Response {
 async fn respond(view: &PageView) -> Response {
     let title = headline(&view.overview).message.headline;
     let hold = waiting::hold(view).await;
-    view.respond("now", &title, hold.and_then(|hold| main(view, hold)))
+    let warnings = delivery::warnings(&view.api.store).await;
+    view.respond(
+        "now",
+        &title,
+        hold.and_then(|hold| main(view, hold, &warnings)),
+    )
 }
 
-fn main(view: &PageView, hold: Option<String>) -> anyhow::Result<String> {
+fn main(view: &PageView, hold: Option<String>, warnings: &[String]) -> anyhow::Result<String> {
     let (known, first) = (view.known(), headline(&view.overview));
     let mut top = match first.concern {
         Some(concern) => Top::of_concern(view, concern),
@@ -120,6 +125,9 @@ fn main(view: &PageView, hold: Option<String>) -> anyhow::Result<String> {
         (_, 0) => {}
         (_, 1) => top.add("1 open problem below."),
         (_, more) => top.add(&format!("{more} open problems below.")),
+    }
+    for warning in warnings {
+        top.add(warning);
     }
     match (first.concern, &known.rolling, &known.latest) {
         (Some(own), ..) if own.path != known.path("") => top.add(&link(&own.path, "Details")),

@@ -109,3 +109,13 @@ fn a_wrong_password_certificate_or_mailbox_is_reported() {
         None
     );
 }
+
+#[test]
+fn a_refused_recipient_is_named_and_the_others_get_the_mail() {
+    for refused in ["gone@example.org", "full@example.org"] {
+        let keys = format!("tls: none, to: [{refused}, ops@example.org]");
+        let words = format!("not delivered to {refused}");
+        let mail = MailServer::start("none").test(&keys, "", 1, &words);
+        assert_eq!(mail.unwrap()["recipients"], json!(["ops@example.org"]));
+    }
+}

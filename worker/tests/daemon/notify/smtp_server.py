@@ -18,6 +18,12 @@ PASSWORD = Path("token").read_bytes().strip()
 
 
 class Mailbox:
+    async def handle_RCPT(self, server, session, envelope, address, options):
+        if address == "gone@example.org":
+            return "550 no such user"
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
+
     async def handle_DATA(self, server, session, envelope):
         if "full@example.org" in envelope.rcpt_tos:
             return "452 mailbox full"

@@ -223,3 +223,40 @@ fn https_needs_an_authority_that_the_worker_trusts() {
     world.notify_test_gives(0, "accepted by slack");
     assert_eq!(server.requests().len(), 1);
 }
+
+#[test]
+fn an_address_at_which_nothing_arrives_is_reported() {
+    for (path, body, code, words) in [
+        ("cfg/ops", "OK", 1, "posted to /notify/KEY"),
+        (
+            "notify/ops",
+            "OK (not found)",
+            1,
+            "does not know this check",
+        ),
+        ("notify/ops", "<!DOCTYPE html>", 0, "Warning for heartbeat"),
+    ] {
+        let world = DaemonFixture::new();
+        let server = Receiver::start(None, move |_, _| answer("200 OK", body));
+        world.write("url", &format!("{}/{SECRET}", server.url));
+        let target = format!("apprise: {{ url: '{}/{path}' }}", server.url);
+        world.notify(&[target], "  heartbeat: { url_file: url }");
+        world.notify_test_gives(code, words);
+    }
+}
+
+#[test]
+fn telegram_follows_a_group_to_its_new_id() {
+    let world = DaemonFixture::new();
+    let server = Receiver::start(None, |earlier, _| match earlier {
+        0 => answer("400 Bad", r#"{"parameters":{"migrate_to_chat_id":-1007}}"#),
+        _ => answer("200 OK", "{}"),
+    });
+    let target = format!(
+        "telegram: {{ url: '{}', chat: '-7', token_file: token }}",
+        server.url
+    );
+    world.notify(&[target], "");
+    world.notify_test_gives(1, "chat: \"-1007\"");
+    assert_eq!(server.requests()[1].json()["chat_id"], "-1007");
+}

@@ -104,22 +104,63 @@ fn a_refused_commit_reaches_each_target_whatever_the_others_do() {
 }
 
 #[test]
-fn only_apprise_is_given_up_for_a_failed_dependency() {
+fn a_failure_behind_apprise_is_retried_and_blocks_no_later_notification() {
     let world = DaemonFixture::new();
-    let [apprise, other] = [(); 2].map(|()| {
-        Receiver::start(None, |earlier, _| match earlier {
-            0..3 => answer("424 Failed Dependency", ""),
-            _ => answer("200 OK", ""),
-        })
+    let (first, _) = world.push("first");
+    let apprise = Receiver::start(None, move |_, request| {
+        let fails = request.body.contains(&first[..7]);
+        answer(if fails { "424 Failed" } else { "200 OK" }, "")
     });
-    let target = format!("apprise: {{ url: '{}/notify/ops' }}", apprise.url);
-    world.notify(&[target, webhook("other", &other)], "");
+    world.notify(
+        &[format!("apprise: {{ url: '{}/notify/ops' }}", apprise.url)],
+        "",
+    );
+    let _worker = started(&world);
+    let attempts = apprise.wait_for(2);
+    assert!(attempts[1].at - attempts[0].at >= Duration::from_secs(5));
+    world.push("second");
+    wait("the later one", || count(&world, "apprise", "sent") == 1);
+    assert_eq!(count(&world, "apprise", "dropped"), 0);
+    assert_eq!(number(&world, "SELECT count(*) FROM notification"), 1);
+}
+
+#[test]
+fn a_dropped_notification_stops_the_heartbeat_until_one_arrives() {
+    let (world, heart) = (DaemonFixture::new(), Receiver::accepting());
+    let server = Receiver::start(None, |earlier, _| {
+        answer(if earlier < 9 { "400 Bad" } else { "200 OK" }, "")
+    });
+    world.write("url", &heart.url);
+    let heartbeat = "  heartbeat: { url_file: url, every: 1s, despite_concerns: true }";
+    world.notify(&[webhook("hook", &server)], heartbeat);
     world.push("first");
-    let _worker = world.start();
-    wait("the counters", || {
-        count(&world, "other", "sent") == 1 && count(&world, "apprise", "dropped") == 1
+    let _worker = started(&world);
+    let beats = [1, 2, 3].map(|dropped| {
+        wait("the drop", || count(&world, "hook", "dropped") == dropped);
+        let beats = heart.requests().len();
+        assert!(
+            world
+                .start_page()
+                .contains("to hook could not be delivered")
+        );
+        world.push(&format!("after {dropped}"));
+        beats
     });
-    assert_eq!([apprise.requests().len(), other.requests().len()], [3, 4]);
+    assert_eq!(beats[1], beats[2]);
+    heart.wait_for(beats[2] + 1);
+}
+
+#[test]
+fn the_hourly_limit_is_announced_and_shown() {
+    let (world, server) = (DaemonFixture::new(), Receiver::accepting());
+    world.notify(&[webhook("hook", &server)], "  per_hour: 1");
+    world.push("first");
+    let _worker = started(&world);
+    server.wait_for(1);
+    assert!(!world.start_page().contains("hourly limit"));
+    world.push("second");
+    assert!(server.wait_for(2)[1].body.contains("are muted until"));
+    assert!(world.start_page().contains("hourly limit mutes"));
 }
 
 #[test]
