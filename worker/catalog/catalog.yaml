@@ -100,6 +100,11 @@ fixes:
     after: "0.2.0-post1"
     kind: other
     problem: a broken mesh raises no alert of its own, so alerts blame the services that use it
+  - id: wireguard-go-crash
+    components: [wireguard]
+    after: "0.2.0-post1"
+    kind: other
+    problem: the mesh stays down after wireguard-go crashes
   - id: revoked-groups
     components: [base]
     after: "0.2.0-post1"

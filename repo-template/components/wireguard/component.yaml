@@ -49,7 +49,7 @@ offers:
 
 # wireguard-go runs only where the kernel has no WireGuard, as in many containers.
 packages: [wireguard-tools, wireguard-go, iproute2, iputils-ping]
-units: [windlass-wireguard]
+units: [windlass-wireguard, windlass-wireguard-repair]
 
 files:
   - path: /etc/windlass/wireguard/key
@@ -67,6 +67,8 @@ files:
     mode: "0755"
   - path: /etc/systemd/system/windlass-wireguard.service
     source: windlass-wireguard.service
+  - path: /etc/systemd/system/windlass-wireguard-repair.service
+    source: windlass-wireguard-repair.service
 
 checks:
   - label: set the interface up in a network of its own
@@ -89,6 +91,8 @@ takeover:
 
 apply:
   - reload: windlass-wireguard
+  - when: /etc/systemd/system/windlass-wireguard-repair.service
+    restart: windlass-wireguard-repair
 
 gates:
   - each: other in members
@@ -104,6 +108,7 @@ watch:
     command: ping -q -c 1 -w 3 {{ other.addresses[vars.network] | default(value="") }}
 
 remove:
+  - stop: windlass-wireguard-repair
   - stop: windlass-wireguard
   # systemd may have forgotten the unit's file by now, and with it how to stop.
   - run: ip link delete wg-mesh 2>/dev/null || true

@@ -42,7 +42,6 @@ fn describe(home: &Home) -> Result<()> {
     }
     home.add_mesh()?;
     for vps in VPSS {
-        // Nothing restarts wireguard-go, which stands in for the kernel's WireGuard here.
         let roles = "tinc, gre, xinetd, fail2ban";
         cluster.replace(&format!("nodes/{vps}.yaml"), "wireguard", roles)?;
     }
