@@ -236,6 +236,7 @@ suites:
       - packaging/windlass.
       - tests/tests/crash_worker.rs
       - tests/tests/installed.rs
+      - worker/src/cli/worker_checkout.rs
       - worker/src/daemon/run.rs
       - worker/src/daemon/shutdown.rs
       - worker/src/daemon/systemd.rs
@@ -660,6 +661,27 @@ suites:
       - worker/core/src/members/
       - worker/src/members/
       - tests/tests/members/fixture.rs
+
+  - name: operations
+    image: members
+    tests:
+      - "windlass-tests::members members::operations::"
+    inputs:
+      - tests/tests/members/operations.rs
+      - worker/core/src/members/resync.rs
+      - worker/core/src/report/log_excerpt.rs
+      - worker/core/src/roll/blame.rs
+      - worker/node/
+      - worker/src/cli/candidate.rs
+      - worker/src/cli/recovery
+      - worker/src/cli/silent_ports.rs
+
+  - name: restarts
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::members members::restarts::"
+    inputs: [repo-template/components/wireguard/, tests/tests/members/restarts.rs]
 
   - name: galera-faults
     image: members

@@ -171,6 +171,8 @@ fn the_unit_runs_the_worker_as_the_documents_say() -> anyhow::Result<()> {
         said.contains("forge") && !said.contains("CREDENTIALS"),
         "{said}"
     );
+    commands_work_without_a_checkout(&lab, worker)?;
+    a_restart_leaves_no_connection_to_kill(worker)?;
     a_hanging_worker_is_started_again(worker);
 
     push(&cluster, worker, "second", 0)?;
@@ -194,6 +196,46 @@ fn the_unit_leaves_room_for_the_sandbox(worker: &Node) -> anyhow::Result<()> {
         "p=$(systemctl show windlass --value --property MainPID); {covers}"
     ))?;
     assert_eq!(unit, machine);
+    Ok(())
+}
+
+fn commands_work_without_a_checkout(lab: &Lab, worker: &Node) -> anyhow::Result<()> {
+    wait_for(worker, "the report's address in the log", || {
+        log(worker).contains("/clusters/demo/rolls/1")
+    });
+    let run =
+        |command: &str| worker.sh(&format!("cd /root; windlass {command} 2>&1; echo exit $?"));
+    lab.node("vps1").sh("echo edited >/etc/note/text")?;
+    for (command, words) in [
+        ("status", "windlass adopt vps1"),
+        ("drift", "/etc/note/text"),
+        ("adopt vps1 --yes", "exit 0"),
+        ("plan", "Nothing to do"),
+        ("status -C /srv", "no cluster.yaml"),
+    ] {
+        let mut said = String::new();
+        // The worker may be checking the nodes just now.
+        wait_for(worker, "the permit", || {
+            said = run(command).expect("a shell");
+            !said.contains("right now")
+        });
+        assert!(said.contains(words), "{command}: {said}");
+    }
+    assert_eq!(held(lab), ["first aloud", "first aloud"]);
+    assert_eq!(
+        worker.sh("find /var/lib/windlass-worker ! -user windlass")?,
+        ""
+    );
+    worker.sh("mv /etc/windlass/worker.yaml /root")?;
+    let said = run("retry demo")?;
+    assert!(said.contains("works on the worker's machine"), "{said}");
+    worker.sh("mv /root/worker.yaml /etc/windlass").map(drop)
+}
+
+fn a_restart_leaves_no_connection_to_kill(worker: &Node) -> anyhow::Result<()> {
+    worker.sh("systemctl restart windlass && journalctl --sync")?;
+    let log = log(worker);
+    assert!(!log.contains("(ssh) with signal SIGKILL"), "{log}");
     Ok(())
 }
 

@@ -12,6 +12,8 @@ mod members {
     mod incidents;
     mod lifecycle;
     mod on_call;
+    mod operations;
     mod registry;
+    mod restarts;
     mod swarm;
 }

@@ -51,6 +51,7 @@
 #                           confirmed it                        current, previous   links into releases/
 #   attempts/TOKEN/         turn (what to do), script/, log, phase, reason, armed (the timer's unit);
 #                           cause: why going back began; a reason that begins with "cancelled: " blames no release
+#                           failed-at: when the activation failed
 #                           changed: the paths that change, for the steps, as $WINDLASS_CHANGED
 #                           keep.tar: the files as they were. By hand: tar -C / -xpf keep.tar
 #                           units, links: which units ran, and all links that enable or mask units, as they were;
@@ -946,6 +947,9 @@ failed_back() { # failed_back WHAT: the end of an activation that did not work
 	why=$what
 	[ -z "$waits" ] ||
 		why="cancelled: waits: $1: $(quoted_log | without_requests | scrub_end 16384 | grep -a . | tail -n 1 | cut -c -300)"
+	# `logs` ends here, so that it does not quote the start of the old release.
+	timeout 3 journalctl --sync 2>/dev/null
+	date +%s.%6N 2>/dev/null >"$at/failed-at"
 	if go_back "$why"; then
 		quoted=$first_quoted failed_script=$first_script failed_code=$first_code
 	else
@@ -1424,13 +1428,19 @@ verb_inspect() { # stdin: files ("path TAB sha256 TAB secret|-"), questions ("nu
 	sed 's/^drift/found/' "$scratch/refused"
 	cut -f 2 "$scratch/refused" | sort | join -t "$tab" -o 0,2.3 - "$scratch/want.target" | head -n 40 | while IFS=$tab read -r path secret; do
 		[ "$secret" = - ] && [ -f "$path" ] && [ "$(stat -Lc %s "$path")" -le 65536 ] && grep -qI '' "$path" || continue
-		# What others on this machine may not read is shown to nobody, and no line that may hold a password.
-		case $(stat -Lc %a "$path") in *[4567]) ;; *) continue ;; esac
+		# What others on this machine may not read is shown only if it is ours, and no line that may hold a password.
+		case $(stat -Lc %a "$path") in *[4567]) ;; *) is_ours_and_plain "$path" || continue ;; esac
 		printf 'text\t%s\t%s\n' "$path" "$(sed -E "/$confidential/I s/.*/(not shown: it may hold a password)/" "$path" | scrub | base64 -w 0)"
 	done
 	[ ! -s "$in/questions" ] || unshare -m --propagation private sh "$self" asked "$in" 2>"$scratch/err" ||
 		end failed "cannot look at this machine: $(last_words)"
 	end ok
+}
+
+is_ours_and_plain() { # is_ours_and_plain PATH: the current release has it, with this mode and not as a secret
+	awk -F "$tab" -v path="$1" -v mode="$(stat -c %04a "$1")" '
+		$6 == path && $2 == mode && $4 !~ /secret/ { found = 1 }
+		END { exit !found }' "$root/current/manifest" 2>/dev/null
 }
 
 confidential='passw|secret|token|credential|private|stats auth|api.?key'
@@ -1978,7 +1988,8 @@ verb_logs() { # verb_logs UNIT LINES
 	get "$root/attempt"
 	at=$root/attempts/$got since=0
 	[ -z "$got" ] || since=$(stat -c %.Y "$at/came" 2>/dev/null || stat -c %.Y "$at/fence" 2>/dev/null || echo 0)
-	printf 'log\t%s\n' "$(journalctl -q -u "$1" -n 20000 --since "@$since" --no-pager -o short-iso \
+	get "$at/failed-at"
+	printf 'log\t%s\n' "$(journalctl -q -u "$1" -n 20000 --since "@$since" ${got:+--until "@$got"} --no-pager -o short-iso \
 		_TRANSPORT=stdout + _TRANSPORT=journal + \
 		_TRANSPORT=syslog PRIORITY=0 PRIORITY=1 PRIORITY=2 PRIORITY=3 PRIORITY=4 2>/dev/null |
 		without_requests | count_equal | tail -n "$2" | scrub_end 65536 | base64 -w 0)"

@@ -178,10 +178,11 @@ takeover:
       {% endfor -%}
 
 apply:
-  # The zone for challenges: put down where it is not there. Where what it begins with has changed, that is changed and the
+  # The zone for challenges is created if it is missing. Where what it begins with has changed, that is changed and the
   # challenges that stand there stay; its serial only grows. Before the zones, because named would not find it.
-  - when: /etc/bind/**
-    label: put down the zone for challenges
+  - each: zone in [z for z in zones if z.is_primary and z.dynamic]
+    when: /etc/bind/**
+    label: create the ACME challenge zone {{ zone.name }}
     run: |
       for seed in /etc/bind/dynamic/*.db; do
           if [ ! -e "$seed" ]; then continue; fi

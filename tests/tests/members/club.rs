@@ -269,7 +269,9 @@ fn a_founding_outlives_its_worker_and_is_never_repeated() -> Result<()> {
     vps1.join()?;
     status_says(&cluster, "a step of club is under way")?;
     let beside = cluster.says(&["bootstrap", "club", "vps2", "--confirm", "club"])?;
-    beside.ended(1).names(&["club cannot go on with vps2"]);
+    beside
+        .ended(1)
+        .names(&["club cannot be bootstrapped from vps2"]);
     worker.kill()?;
     vps1.sh("touch /run/go")?;
     worker.restart()?;
@@ -288,7 +290,8 @@ fn a_founding_outlives_its_worker_and_is_never_repeated() -> Result<()> {
     status_says(&cluster, "windlass bootstrap club vps1")?;
     let unasked = cluster.says(&["bootstrap", "club", "vps2"])?.ended(1);
     unasked.names(&[
-        "What is only on vps1 and vps3 is given up",
+        "will restart EMPTY",
+        "ERASES the data on vps1 and vps3",
         "Nothing was done",
     ]);
     lab.node("vps2").sh("touch /run/go")?;

@@ -40,7 +40,7 @@ fn defined(lab: &Lab) -> Result<Cluster> {
     Ok(cluster)
 }
 
-fn founded(lab: &Lab) -> Result<Cluster> {
+pub(super) fn founded(lab: &Lab) -> Result<Cluster> {
     let cluster = defined(lab)?;
     let said = roll(&cluster, "Add a database")?.ended(0);
     said.names(&[ALL_IN, "founded on vps1; vps2 joined; vps3 joined."]);
@@ -51,7 +51,7 @@ fn founded(lab: &Lab) -> Result<Cluster> {
     Ok(cluster)
 }
 
-fn sql(node: &Node, text: &str) -> Result<String> {
+pub(super) fn sql(node: &Node, text: &str) -> Result<String> {
     Ok(node
         .sh(&format!("mariadb -NBe '{text}'"))?
         .trim()
@@ -250,7 +250,7 @@ fn whole_life_with_restarts_a_new_member_and_one_that_is_given_up() -> Result<()
     status_says(&cluster, "vps1: out id=")?;
     let chosen = cluster.says(&["bootstrap", "galera", "vps1", "--confirm", "galera"])?;
     chosen.ended(0).names(&[
-        "What is only on vps2 and vps3 is given up",
+        "exist only on vps2 and vps3 are lost",
         "begun again on vps1",
     ]);
     assert_ne!(sql(lab.node("vps1"), id)?, old);

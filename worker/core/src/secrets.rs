@@ -155,8 +155,11 @@ pub fn refusal(missing: &[Finding]) -> Finding {
         named.push(&more);
     }
     let message = match named.as_slice() {
-        [] => "stand-ins for secrets or certificates are not rolled".to_owned(),
-        named => format!("stand-ins are not rolled: {}", named.join("; ")),
+        [] => "secrets or certificates are unavailable".to_owned(),
+        named => format!(
+            "secrets or certificates are unavailable: {}",
+            named.join("; ")
+        ),
     };
     let finding = Finding::error(INCOMPLETE, message);
     match hints.as_slice() {
@@ -181,7 +184,10 @@ mod tests {
             Finding::warning(MATERIAL_MISSING, format!("no {name}")).hint(format!("give {name}"))
         };
         let one = refusal(&[missing("xfer_key"), missing("xfer_key")]);
-        assert_eq!(one.message, "stand-ins are not rolled: no xfer_key");
+        assert_eq!(
+            one.message,
+            "secrets or certificates are unavailable: no xfer_key"
+        );
         assert_eq!(one.hint.as_deref(), Some("give xfer_key"));
         let many: Vec<Finding> = ["a", "b", "c", "d", "e", "f", "g"].map(missing).into();
         let many = refusal(&many);
@@ -189,7 +195,7 @@ mod tests {
             many.message.ends_with("no d; no e; 2 more are missing"),
             "{many:?}"
         );
-        assert!(refusal(&[]).message.contains("stand-ins"));
+        assert!(refusal(&[]).message.contains("unavailable"));
     }
 
     #[test]

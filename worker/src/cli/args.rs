@@ -96,9 +96,9 @@ pub enum CliCommand {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Lets a component with members go on with what one node holds, without waiting for the others.
+    /// Restarts a clustered service from the data on one node, without waiting for the others.
     ///
-    /// What only the others hold is given up. It shows all answers first, and is refused while others serve without NODE.
+    /// Writes that only other nodes have are lost. It asks first, and is refused while others serve without NODE. For one broken member, use `resync`.
     Bootstrap {
         /// A component with `members`.
         component: ComponentName,

@@ -4,17 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use windlass_core::finding::Findings;
 use windlass_core::ids::NodeName;
 use windlass_core::members::Machines;
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
 use windlass_core::outcome::Outcome;
-use windlass_core::plan::{Plan, PlanningContext, base_commit};
+use windlass_core::plan::{Inventory, Plan, PlanningContext, base_commit};
 use windlass_core::report::site_health::SiteHealth;
 
 use super::members::{self, Kept};
 use super::outlook::Outlook;
 use super::session::Checkout;
+use super::silent_ports;
 use crate::deploy::{moved_nodes, renamed_cluster};
 use crate::git::checkout;
 use crate::members::Wanted;
@@ -35,6 +37,9 @@ pub(super) struct Candidate {
     /// Machines that still serve, although no file defines them.
     left: BTreeSet<NodeName>,
     release_fences: BTreeMap<NodeName, u64>,
+    /// The newest commit on the nodes.
+    rolled: Option<Arc<Model>>,
+    silent_ports: Findings,
     /// Whether it is the newest commit, and not an older one that was named.
     is_head: bool,
 }
@@ -59,6 +64,8 @@ pub(super) fn candidate(session: &Checkout<'_>, rev: &str) -> anyhow::Result<Loo
         nodes,
         left: BTreeSet::new(),
         release_fences: BTreeMap::new(),
+        rolled: None,
+        silent_ports: Findings::default(),
         is_head: rev == HEAD,
     }))
 }
@@ -84,6 +91,13 @@ impl Candidate {
         }
         observe::inspect(&self.nodes, &self.rendered.bundle, &mut observed).await;
         self.release_fences = observe::release_fences(&*self.nodes, &observed).await;
+        self.rolled = session
+            .rolled_before(&observed)
+            .and_then(|commit| session.defined(commit));
+        if let Some(rolled) = &self.rolled {
+            self.silent_ports =
+                silent_ports::find(&self.nodes, rolled, &self.rendered, &observed).await;
+        }
         Ok(Some(observed))
     }
 
@@ -129,20 +143,28 @@ impl Candidate {
         observed: &Observed,
         options: &PlanOptions,
     ) -> Plan {
-        let base = |commit: &str| session.before(commit, &self.left);
+        let base = |commit: &str| {
+            let mut inventory = session.before(commit, &self.left)?;
+            if let Some(rolled) = &self.rolled {
+                inventory.dns_records = Inventory::from_model(rolled).dns_records;
+            }
+            Some(inventory)
+        };
         let before = base_commit(observed).and_then(|commit| session.defined(commit));
         let components = Some(&*self.rendered.components);
         let context = PlanningContext::new(&self.rendered.model, components)
             .with_base(before.as_deref(), components)
             .with_release_fences(self.release_fences.clone());
-        plan::make_with(
+        let mut plan = plan::make_with(
             observed,
             &self.prepared,
             &self.rendered,
             options,
             &context,
             base,
-        )
+        );
+        plan.findings.extend(self.silent_ports.clone());
+        plan
     }
 
     pub(super) fn outlook(

@@ -49,7 +49,7 @@ pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     Ok(if fine { best } else { Exit::Findings })
 }
 
-async fn changes(nodes: &Nodes, observed: &Observed) -> Vec<HandChange> {
+pub(super) async fn changes(nodes: &Nodes, observed: &Observed) -> Vec<HandChange> {
     let drifted = observed.nodes.iter().filter_map(|(node, seen)| match seen {
         NodeObservation::State(state) if !state.drift.is_empty() => Some((node, state)),
         _ => None,

@@ -1,25 +1,25 @@
-//! Members on the command line: the steps that follow a roll, and `windlass bootstrap`.
+//! Members on the command line: the steps that follow a roll or a manual recovery.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 use jiff::{Timestamp, Zoned};
 use serde::Serialize;
 use tokio::sync::Mutex;
-use windlass_core::ids::{ComponentName, NodeName};
-use windlass_core::members::{AnswerWord, ComponentLook, Machines, Standing};
+use windlass_core::ids::ComponentName;
+use windlass_core::members::{Machines, Standing};
 use windlass_core::model::Model;
 use windlass_core::outcome::Outcome;
 use windlass_core::report::message::Text;
 use windlass_core::{component, report};
 
+use super::Exit;
 use super::output::Output;
 use super::session::Checkout;
-use super::{Exit, stop};
-use crate::members::{self, Keeper, Listener, Memory, Wanted};
+use crate::members::{Keeper, Listener, Memory, Wanted};
 use crate::node::Nodes;
-use crate::roll::{Probes, observe};
+use crate::roll::Probes;
 
 /// For so long a command waits for answers that keep changing, while no step is done.
 const PATIENCE: Duration = Duration::from_secs(10 * 60);
@@ -27,7 +27,7 @@ const PATIENCE: Duration = Duration::from_secs(10 * 60);
 /// What looking after the members has led to.
 #[derive(Debug, Default)]
 pub(super) struct Kept {
-    standings: Vec<Standing>,
+    pub(super) standings: Vec<Standing>,
     /// Component and step.
     done: Vec<(ComponentName, String)>,
 }
@@ -176,87 +176,4 @@ impl Kept {
         }
         text
     }
-}
-
-pub(super) async fn bootstrap(
-    session: &Checkout<'_>,
-    (component, node): (&ComponentName, &NodeName),
-    confirm: Option<&str>,
-) -> anyhow::Result<Exit> {
-    let Some((model, _)) = session.known_nodes()? else {
-        return Ok(Exit::Findings);
-    };
-    if !model.nodes.contains_key(node) {
-        bail!("no node is named {node}");
-    }
-    let wanted = defined(session, &model)?;
-    let own = wanted.as_ref().map(|all| all.of(component));
-    if own.is_none_or(|(nodes, _)| nodes.is_empty()) {
-        bail!(
-            "no node of this checkout has a component {component} with `members`: run `windlass check`"
-        );
-    }
-    session.ssh_key().map_err(anyhow::Error::msg)?;
-    stop::on_signals(session.cancel.clone(), session.output.clone());
-    let (nodes, machines) = (session.nodes(&model)?, Machines::from_model(&model));
-    let observed = observe::glance(&*nodes, &machines.order).await;
-    let mut look = ComponentLook::new(component, (&machines, &observed), own, Timestamp::now());
-    let (standing, said) = (look.standing(true, &[]), words(&look));
-    if standing.machines.is_empty() {
-        bail!("no machine that answers has a component {component} with `members`");
-    }
-    let (output, layout) = (session.output, session.output.layout_of_errors());
-    let Some(given_up) = look.choose(node) else {
-        output.error(
-            layout
-                .message(&report::members::not_chosen(&standing, node))
-                .trim_end(),
-        );
-        return Ok(Exit::Findings);
-    };
-    output.error(
-        layout
-            .message(&report::members::chosen(&standing, node, &given_up))
-            .trim_end(),
-    );
-    if !is_confirmed(session, component, confirm).await {
-        output.error(&format!(
-            "Nothing was done. Without a terminal, give --confirm {component}."
-        ));
-        return Ok(Exit::Findings);
-    }
-    // A person may have thought for long.
-    let observed = observe::glance(&*nodes, &machines.order).await;
-    let mut look = ComponentLook::new(component, (&machines, &observed), own, Timestamp::now());
-    if words(&look) != said || look.choose(node).is_none() {
-        bail!("the machines say something else by now, so nothing was done: look again");
-    }
-    let mut failed = members::write_notes(&*nodes, &mut look).await.into_iter();
-    if let Some((_, error)) = failed.find(|(own, _)| own == node) {
-        bail!("cannot note it: {error}; try again");
-    }
-    let kept = keep(session, (&nodes, &model), wanted.as_ref()).await?;
-    output.result(&kept.standings, || {
-        kept.text(output).trim_start().to_owned()
-    })?;
-    Ok(kept.exit())
-}
-
-async fn is_confirmed(
-    session: &Checkout<'_>,
-    component: &ComponentName,
-    given: Option<&str>,
-) -> bool {
-    let typed = match given {
-        Some(typed) => Some(typed.to_owned()),
-        None => session.typed(format!("Type {component} to go on:")).await,
-    };
-    typed.as_deref() == Some(component.as_str())
-}
-
-fn words(look: &ComponentLook<'_>) -> Vec<Option<AnswerWord>> {
-    let answers = look.answers().values();
-    answers
-        .map(|own| own.as_ref().map(|own| own.word))
-        .collect()
 }

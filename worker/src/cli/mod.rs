@@ -34,6 +34,8 @@ mod output;
 mod owner_line;
 mod program;
 mod progress;
+mod recovery;
+mod recovery_text;
 mod render;
 mod roll;
 mod rollback;
@@ -41,12 +43,14 @@ mod schema;
 mod screen;
 mod secret;
 mod session;
+mod silent_ports;
 mod status;
 mod stop;
 mod taken_commit;
 mod task;
 mod typed;
 mod worker;
+mod worker_checkout;
 
 #[doc(hidden)]
 pub use built_in::BuiltInFiles;
@@ -69,6 +73,7 @@ use embedded_files::FILES;
 use output::Output;
 use program::{AnyCommand, CommandLine};
 use session::Checkout;
+use worker_checkout::WorkerCheckout;
 
 /// Runs the program as the command line says.
 pub fn main() -> ExitCode {
@@ -104,10 +109,16 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
 }
 
 fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Result<ExitCode> {
+    let mirror = WorkerCheckout::find(cli, output)?;
+    let session = &match &mirror {
+        Some(mirror) => Checkout::of_worker(mirror, output),
+        None => Checkout::new(&cli.global, output),
+    };
     let exit = match &cli.command {
-        AnyCommand::Public(command) => run_public(cli, command, output, files),
+        AnyCommand::Public(command) => run_public(cli, command, session, files),
+        AnyCommand::Resync(args) => recovery::resync(session, args),
         AnyCommand::Component(command) => component::run(output, files, &cli.global.repo, command),
-        AnyCommand::Run(args) => return task::run(&Checkout::new(&cli.global, output), args),
+        AnyCommand::Run(args) => return task::run(session, args),
     };
     exit.map(ExitCode::from)
 }
@@ -115,9 +126,10 @@ fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Resu
 fn run_public(
     cli: &CommandLine,
     command: &CliCommand,
-    output: &Output,
+    session: &Checkout<'_>,
     files: &BuiltInFiles,
 ) -> anyhow::Result<Exit> {
+    let output = session.output;
     match command {
         CliCommand::Init { dir } => init::run(output, files, dir),
         CliCommand::Schema { out, name } => {
@@ -154,7 +166,7 @@ fn run_public(
             commit,
             config,
         } => worker::accept_rewind(output, &config.config, cluster, commit),
-        command => on_checkout(command, &Checkout::new(&cli.global, output), files),
+        command => on_checkout(command, session, files),
     }
 }
 
@@ -186,7 +198,7 @@ async fn on_checkout(
             component,
             node,
             confirm,
-        } => members::bootstrap(session, (component, node), confirm.as_deref()).await,
+        } => recovery::bootstrap(session, component, node, confirm.as_deref()).await,
         CliCommand::Status => status::run(session, files).await,
         CliCommand::Drift => drift::run(session).await,
         CliCommand::Adopt {

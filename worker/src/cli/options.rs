@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use windlass_core::ids::{ComponentName, NodeName};
 
 use crate::secrets::Directories;
 
@@ -99,4 +100,15 @@ pub struct ConfigArg {
         env = "WINDLASS_CONFIG"
     )]
     pub config: PathBuf,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct ResyncArgs {
+    /// A clustered service, such as galera.
+    pub(super) component: ComponentName,
+    /// The broken member, whose data is erased.
+    pub(super) node: NodeName,
+    /// The node's name once more, instead of typing it.
+    #[arg(long, value_name = "NODE")]
+    pub(super) confirm: Option<String>,
 }

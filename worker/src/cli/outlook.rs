@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use windlass_core::effects::{PublicChange, Surface, between, shown_between};
 use windlass_core::model;
 use windlass_core::observed::Observed;
-use windlass_core::plan::{Plan, base_commit};
+use windlass_core::plan::Plan;
 use windlass_core::report::message::Step;
 use windlass_core::report::plan::{self, PlanSubject};
 use windlass_core::report::terminal::Layout;
@@ -73,7 +73,7 @@ fn effects(
 ) -> Option<Vec<PublicChange>> {
     let surface = |own: &RenderedCommit| Surface::new(&own.model, &own.bundle.ports);
     let new = surface(rendered);
-    let Some(held) = base_commit(observed) else {
+    let Some(held) = session.rolled_before(observed) else {
         // Machines that answer and hold nothing: all of it is new.
         return observed.states().next().map(|_| between(None, &new));
     };

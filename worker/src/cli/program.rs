@@ -5,7 +5,7 @@ use clap::{CommandFactory as _, Parser, Subcommand};
 
 use super::args::{AFTER_HELP, CliCommand};
 use super::component::ComponentCommand;
-use super::options::Global;
+use super::options::{Global, ResyncArgs};
 use super::task::RunArgs;
 
 /// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
@@ -26,6 +26,11 @@ pub(super) enum AnyCommand {
     /// Lists, adds and updates the repository's copies of Windlass' components; see `windlass help updating`.
     #[command(subcommand, display_order = 4)]
     Component(ComponentCommand),
+    /// Erases one broken member's data, and copies it again from the members that serve.
+    ///
+    /// It shows each member's state and asks first. It is refused if NODE is healthy, or no other member is.
+    #[command(display_order = 8)]
+    Resync(ResyncArgs),
     /// Runs a task of a component on its nodes, or lists the tasks.
     ///
     /// The task's text is that of the release which the node has confirmed. The exit code is the task's.

@@ -1,7 +1,7 @@
 //! `windlass plan` and `windlass roll`, and what all commands that roll share. A permit keeps two
 //! of them from rolling one cluster at the same time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use anyhow::bail;
@@ -29,7 +29,7 @@ use super::members::Kept;
 use super::progress::LiveProgress;
 use super::session::{Checkout, bundle_of};
 use super::typed::quoted;
-use super::{Exit, stop};
+use super::{Exit, drift, stop};
 use crate::deploy::zone_serials;
 use crate::node::Nodes;
 use crate::pipeline::plan::{self, PlanOptions};
@@ -67,7 +67,7 @@ pub(super) async fn plan(
     };
     let plan = candidate.plan(session, &observed, &options);
     let differences = match diff && !session.output.is_json() {
-        true => Some(differences(session, &candidate, &plan, &observed.found).await),
+        true => Some(differences(session, &candidate, &plan, &observed).await),
         false => None,
     };
     let value = plan.clone().without_secret_digests();
@@ -108,15 +108,15 @@ fn typed(verb: &str, rev: &str, retry: bool) -> String {
     format!("windlass {verb}{rev}{retry}")
 }
 
-/// The differences of the plan's files; `found`: what the nodes have in their places.
+/// The differences of the plan's files, and the edits made on the nodes.
 async fn differences(
     session: &Checkout<'_>,
     candidate: &Candidate,
     plan: &Plan,
-    found: &BTreeMap<NodeName, Found>,
+    observed: &Observed,
 ) -> String {
     let mut old = plan::old_contents(&*candidate.nodes, plan, None).await;
-    for (node, found) in found {
+    for (node, found) in &observed.found {
         let Found::Answers { texts, .. } = found else {
             continue;
         };
@@ -125,7 +125,12 @@ async fn differences(
     let key = uuid::Uuid::new_v4().into_bytes();
     let diffs = report::diff::of_plan(plan, &old, &candidate.rendered.bundle, &Fingerprints(&key));
     let nodes = report::alike::addresses(&candidate.rendered.model);
-    report::diff::text(&diffs, &nodes, session.output.colours())
+    let colours = session.output.colours();
+    let text = report::diff::text(&diffs, &nodes, colours);
+    match drift::changes(&candidate.nodes, observed).await.as_slice() {
+        [] => text,
+        edits => text + "Edited on the nodes:\n" + &report::drift::files(edits, colours),
+    }
 }
 
 pub(super) async fn roll(

@@ -15,7 +15,7 @@ use windlass_core::ids::NodeName;
 use windlass_core::model::{self, Model};
 use windlass_core::observed::{NodeObservation, Observed};
 use windlass_core::outcome::Outcome;
-use windlass_core::plan::Inventory;
+use windlass_core::plan::{Inventory, base_commit};
 use windlass_core::release::Bundle;
 use windlass_core::report::check;
 use windlass_core::report::findings::{self, Style};
@@ -25,6 +25,7 @@ use windlass_core::snapshot::Snapshot;
 use super::options::Global;
 use super::output::Output;
 use super::owner_line::led_to_owner;
+use super::worker_checkout::WorkerCheckout;
 use super::{Exit, examples};
 use crate::check::{Checker, Sandbox, SandboxLimits};
 use crate::deploy::moved_nodes;
@@ -42,6 +43,8 @@ const COMMITS_BACK: u32 = 20;
 
 pub(super) struct Checkout<'a> {
     global: &'a Global,
+    /// Set where the worker's mirror stands in for a checkout.
+    worker: Option<&'a WorkerCheckout>,
     pub(super) output: &'a Output,
     cache: PipelineCache,
     pub(super) cancel: CancellationToken,
@@ -51,9 +54,17 @@ impl<'a> Checkout<'a> {
     pub(super) fn new(global: &'a Global, output: &'a Output) -> Self {
         Self {
             global,
+            worker: None,
             output,
             cache: PipelineCache::default(),
             cancel: CancellationToken::new(),
+        }
+    }
+
+    pub(super) fn of_worker(worker: &'a WorkerCheckout, output: &'a Output) -> Self {
+        Self {
+            worker: Some(worker),
+            ..Self::new(&worker.global, output)
         }
     }
 
@@ -61,6 +72,7 @@ impl<'a> Checkout<'a> {
     pub(super) fn snapshot(&self, rev: Option<&str>) -> anyhow::Result<Arc<Snapshot>> {
         let dir = &self.global.repo;
         let snapshot = match rev {
+            None if self.worker.is_some() => checkout::snapshot_rev(dir, "HEAD")?,
             None => checkout::snapshot_worktree(dir)?,
             Some(rev) => checkout::snapshot_rev(dir, rev)?,
         };
@@ -201,7 +213,10 @@ impl<'a> Checkout<'a> {
     }
 
     pub(super) fn directories(&self) -> Directories {
-        self.global.access.directories()
+        match self.worker {
+            Some(worker) => worker.directories.clone(),
+            None => self.global.access.directories(),
+        }
     }
 
     pub(super) fn age_identities(&self) -> &[PathBuf] {
@@ -313,13 +328,27 @@ impl<'a> Checkout<'a> {
     }
 
     pub(super) fn prober(&self) -> anyhow::Result<NetProber> {
-        NetProber::new(self.global.access.ca_file.as_deref())
+        let ca_file = self.global.access.ca_file.as_deref();
+        match self.worker {
+            Some(worker) => NetProber::of_worker(ca_file, &worker.state),
+            None => NetProber::new(ca_file),
+        }
     }
 
     /// The model of another commit of this checkout; `None` if it cannot be read.
     pub(super) fn defined(&self, commit: &str) -> Option<Arc<Model>> {
         let snapshot = checkout::snapshot_rev(&self.global.repo, commit).ok()?;
         model::load(&snapshot).model
+    }
+
+    /// What a plan is compared with: the newest commit on the nodes, since a node whose files it did
+    /// not change names an older one.
+    pub(super) fn rolled_before<'o>(&self, observed: &'o Observed) -> Option<&'o str> {
+        let held = observed
+            .states()
+            .filter_map(|state| Some(state.current.as_ref()?.commit.as_str()))
+            .collect();
+        checkout::newest(self.repo(), &held).or_else(|| base_commit(observed))
     }
 
     /// The inventory of another commit, with removed machines that still serve.

@@ -15,6 +15,7 @@ const THREADS: usize = 2;
 
 /// In a shell, the service's configuration is read with the service's credentials.
 pub(super) fn read(path: &Path) -> anyhow::Result<Config> {
+    require_worker(path)?;
     let given = std::env::var_os("CREDENTIALS_DIRECTORY").map(PathBuf::from);
     let of_service = Some(Path::new(config::SERVICE_CREDENTIALS))
         .filter(|folder| path == Path::new(config::SERVICE_CONFIG) && folder.is_dir());
@@ -24,7 +25,17 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Config> {
 /// For commands that only use the worker's database. They need no key, and an operator's shell has
 /// no credentials directory.
 pub(super) fn read_without_keys(path: &Path) -> anyhow::Result<Config> {
+    require_worker(path)?;
     Ok(config::read(path, Some(Path::new(config::CREDENTIALS)))?)
+}
+
+fn require_worker(path: &Path) -> anyhow::Result<()> {
+    anyhow::ensure!(
+        path != Path::new(config::SERVICE_CONFIG) || path.try_exists().unwrap_or(true),
+        "this command works on the worker's machine, and this machine has no {}: run it there, or give --config FILE",
+        path.display()
+    );
+    Ok(())
 }
 
 pub(super) fn runtime() -> anyhow::Result<tokio::runtime::Runtime> {

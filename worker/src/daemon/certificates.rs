@@ -58,7 +58,7 @@ pub(super) fn manager_for(
     let name = &cluster.name;
     let at_rest = AtRest::new(&config.age_identities);
     let files = CertificateFiles::new(&config.state, name).at_rest(at_rest.clone());
-    let mut journal = OrderJournal::new(store.clone(), name.clone()).at_rest(at_rest.clone());
+    let mut journal = OrderJournal::new(store.clone(), name.clone()).at_rest(at_rest);
     if config.acme.is_some()
         && let Some(shared_store) = queues::strongbox(config, name)?
     {
@@ -69,15 +69,20 @@ pub(super) fn manager_for(
         source: source(config, cluster, ""),
         store: store.clone(),
         journal,
-        directories: Directories {
-            certificates: config.certificates.clone(),
-            secrets: config.secrets.clone(),
-            age_identities: config.age_identities.clone(),
-            ordered: config.acme.as_ref().map(|_| files.folder().to_path_buf()),
-            at_rest,
-        },
+        directories: directories(config, cluster),
         files,
     })
+}
+
+pub(crate) fn directories(config: &Config, cluster: &ClusterConfig) -> Directories {
+    let files = CertificateFiles::new(&config.state, &cluster.name);
+    Directories {
+        certificates: config.certificates.clone(),
+        secrets: config.secrets.clone(),
+        age_identities: config.age_identities.clone(),
+        ordered: config.acme.as_ref().map(|_| files.folder().to_path_buf()),
+        at_rest: AtRest::new(&config.age_identities),
+    }
 }
 
 /// A mirror of the cluster's repository. The suffix gives each mirror a folder of its own.

@@ -74,7 +74,7 @@ pub async fn accept_rewind(
 }
 
 /// For a command beside the worker, which has created the database: a new one would be of no use.
-pub(super) fn open_store(config: &Config) -> anyhow::Result<Store> {
+pub(crate) fn open_store(config: &Config) -> anyhow::Result<Store> {
     let path = config.state.join(DATABASE);
     if !path.exists() {
         bail!("there is no {}; has the worker ever run?", path.display());

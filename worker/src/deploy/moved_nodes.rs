@@ -16,6 +16,7 @@ use windlass_core::plan::{self, Inventory};
 use windlass_core::release::ReleaseMeta;
 
 use super::fleet::Fleet;
+use crate::git::mirror::BranchMove;
 use crate::node::SshTarget;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::prepare::RenderedCommit;
@@ -37,8 +38,32 @@ pub(super) async fn before<F: Fleet>(
     let before = pipeline.defined(&commit).await?;
     let nodes = |old: &Model| fleet.nodes(old).ok().map(Arc::new);
     let left = query_old_addresses(&before, now, observed, nodes).await;
-    let inventory = inventory_with_removed(&before, left);
+    let mut inventory = inventory_with_removed(&before, left);
+    if let Some(newest) = newest_held(pipeline, observed).await
+        && newest != commit
+        && let Some(model) = pipeline.defined(&newest).await
+    {
+        inventory.dns_records = Inventory::from_model(&model).dns_records;
+    }
     Some((before, inventory))
+}
+
+/// A commit that changes only a zone reaches only its primary, so most nodes name an older one.
+pub(super) async fn newest_held(pipeline: &Pipeline, observed: &Observed) -> Option<String> {
+    let mut newest = plan::base_commit(observed)?.to_owned();
+    let held: BTreeSet<String> = observed
+        .states()
+        .filter_map(|state| Some(state.current.as_ref()?.commit.clone()))
+        .collect();
+    for commit in held {
+        if matches!(
+            pipeline.source.step(&newest, &commit).await,
+            Ok(BranchMove::Forward)
+        ) {
+            newest = commit;
+        }
+    }
+    Some(newest)
 }
 
 /// A commit's inventory with its removed nodes that still serve.

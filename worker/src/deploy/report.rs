@@ -167,19 +167,20 @@ fn log(report: &Report, number: Option<u64>) {
     let commit = short_commit(&report.commit);
     let (cluster, subject, trigger) = (&report.cluster, &report.subject, &report.trigger);
     let outcome = report.outcome.word();
+    let page = format!("/clusters/{cluster}/rolls/{}", report.id);
     match &report.outcome {
         Outcome::Unchanged { skipped } | Outcome::RolledOut { skipped, .. } => {
             let behind = skipped.iter().map(|skipped| &skipped.node);
             let behind = (!skipped.is_empty()).then(|| node_list(behind));
             let roll = number;
-            tracing::info!(%cluster, roll, commit, subject, trigger, outcome, behind, "{outcome}");
+            tracing::info!(%cluster, roll, commit, subject, trigger, outcome, page, behind, "{outcome}");
         }
         Outcome::Overtaken { by, .. } => {
             let (roll, by) = (number, short_commit(by));
-            tracing::info!(%cluster, roll, commit, subject, trigger, outcome, by, "{outcome}");
+            tracing::info!(%cluster, roll, commit, subject, trigger, outcome, page, by, "{outcome}");
         }
         Outcome::TakenBack { .. } => {
-            tracing::info!(%cluster, commit, subject, trigger, outcome, "{outcome}");
+            tracing::info!(%cluster, commit, subject, trigger, outcome, page, "{outcome}");
         }
         Outcome::Refused { findings } if report.awaits_first_push() => {
             let why = findings.iter().next().map(|found| short(&found.message));
@@ -191,22 +192,22 @@ fn log(report: &Report, number: Option<u64>) {
             let (code, why) = first
                 .map(|found| (found.code.as_str(), short(&found.message)))
                 .unzip();
-            tracing::warn!(%cluster, commit, subject, trigger, outcome, code, why, "{outcome}");
+            tracing::warn!(%cluster, commit, subject, trigger, outcome, page, code, why, "{outcome}");
         }
         Outcome::RolledBack { failure, .. } if report.outcome.waits_for_action() => {
             let (roll, why) = (number, short(&failure.message));
-            tracing::warn!(%cluster, roll, commit, subject, trigger, outcome, why, "waiting");
+            tracing::warn!(%cluster, roll, commit, subject, trigger, outcome, page, why, "waiting");
         }
         Outcome::RolledBack { failure, .. } if !report.outcome.quarantines() => {
             let (roll, why) = (number, short(&failure.message));
-            tracing::info!(%cluster, roll, commit, subject, trigger, outcome, why, "{outcome}");
+            tracing::info!(%cluster, roll, commit, subject, trigger, outcome, page, why, "{outcome}");
         }
         Outcome::RolledBack { failure, .. } => {
             log_service(cluster, number, failure);
             let (roll, node, next) = (number, &failure.node, format!("windlass retry {cluster}"));
             let why = failure::reason(failure).plain();
             let (why, cause) = (short(&why), failure.causes.first().map(ToString::to_string));
-            tracing::error!(%cluster, roll, commit, subject, trigger, outcome, %node, why, cause, next, "{outcome}");
+            tracing::error!(%cluster, roll, commit, subject, trigger, outcome, page, %node, why, cause, next, "{outcome}");
         }
         Outcome::Stuck { nodes, failure } => {
             if let Some(failure) = failure {
@@ -214,7 +215,7 @@ fn log(report: &Report, number: Option<u64>) {
             }
             for StuckNode { node, why, mend } in nodes {
                 let (roll, why, next) = (number, short(why), hinted(mend).command);
-                tracing::error!(%cluster, roll, commit, subject, trigger, outcome, %node, why, next, "{outcome}");
+                tracing::error!(%cluster, roll, commit, subject, trigger, outcome, page, %node, why, next, "{outcome}");
             }
         }
     }

@@ -42,7 +42,8 @@ pub(super) enum RollResult {
 pub(super) struct ReportDraft {
     /// The roll's name where several workers may report it, so that it gets one report.
     pub(super) roll: Option<String>,
-    /// The generation of the roll's fences, which names it in the log. `None` if nothing was planned.
+    /// The generation of the roll's fences, which names it in the log. `None` if no node has
+    /// a turn: the next roll then gets the same generation.
     pub(super) number: Option<u64>,
     pub(super) commit: String,
     pub(super) subject: String,
@@ -57,7 +58,7 @@ impl ReportDraft {
     pub(super) fn of_plan(plan: &Plan, outcome: Outcome) -> Self {
         Self {
             roll: None,
-            number: Some(generation(plan.fence)),
+            number: (!plan.turns.is_empty()).then(|| generation(plan.fence)),
             commit: plan.commit.clone(),
             subject: plan.subject.clone(),
             bundle: Some(plan.bundle),

@@ -17,6 +17,7 @@ use windlass_core::report::alike;
 use windlass_core::report::commands::{self, CommandDiff};
 use windlass_core::report::diff::{self, Fingerprints};
 
+use super::moved_nodes::newest_held;
 use super::report::Reports;
 use crate::git::mirror::BranchMove;
 use crate::pipeline::branch::Pipeline;
@@ -259,7 +260,7 @@ impl<N: NodeReader> PlanContext<'_, N> {
         let key = uuid::Uuid::new_v4().into_bytes();
         let diffs = diff::of_plan(plan, &held, &rendered.bundle, &Fingerprints(&key));
         let (mut base, mut before) = (None, None);
-        if let Some(commit) = plan::base_commit(self.observed) {
+        if let Some(commit) = &newest_held(self.pipeline, self.observed).await {
             base = self.pipeline.defined(commit).await;
             before = self.pipeline.rendered_commit(commit).await;
         }

@@ -316,3 +316,16 @@ fn file(real: &Path, path: String, builder: &mut SnapshotBuilder) -> Result<(), 
     builder.put(path, SnapshotEntry::File(Arc::from(bytes)));
     Ok(())
 }
+
+/// Makes `dir` a repository without files that reads a mirror's objects, with `commit` as its `HEAD`.
+pub(crate) fn borrow(dir: &Path, mirror: &Path, commit: &str) -> anyhow::Result<()> {
+    libgit2::apply();
+    let alternates = Repository::init(dir)?
+        .path()
+        .join("objects/info/alternates");
+    fs::write(
+        alternates,
+        mirror.join("objects").as_os_str().as_encoded_bytes(),
+    )?;
+    Ok(Repository::open(dir)?.set_head_detached(commit.parse()?)?)
+}

@@ -1,5 +1,5 @@
-//! Reads from a node what was changed there by hand. Of secret files, and of those that others on
-//! the machine may not read, only the kind of change is known.
+//! Reads from a node what was changed there by hand. Of secret files, and of those that were made
+//! private on the node, only the kind of change is known.
 
 use std::collections::BTreeMap;
 

@@ -24,10 +24,11 @@ const JUMPS_AT_ONCE: usize = 8;
 
 pub(super) struct Pool {
     login: SshLogin,
+    /// Dropped before `dir`: a connection is closed through its control socket.
+    nodes: BTreeMap<NodeName, Slot>,
     /// Control sockets, known hosts and configurations. Its path must be short, because that of a
     /// Unix socket is limited.
     dir: TempDir,
-    nodes: BTreeMap<NodeName, Slot>,
     jumps: Semaphore,
 }
 

@@ -107,7 +107,7 @@ impl PendingPorts {
 }
 
 /// Whether a component of the bundle listens there.
-fn starts(bundle: &Bundle, node: &NodeName, port: u16) -> bool {
+pub(crate) fn starts(bundle: &Bundle, node: &NodeName, port: u16) -> bool {
     bundle.ports.iter().any(|offered| {
         offered.listens
             && offered.node == *node

@@ -11,6 +11,7 @@ use windlass_core::gate::{Gate, Probe, ProbeResult};
 use windlass_core::ids::{ComponentName, NodeName};
 use windlass_core::reason::{CommandEnd, ProbeFailure};
 use windlass_core::release::RemoteProbe;
+use windlass_core::report::log_excerpt::excerpt;
 use windlass_core::roll::gate_evaluator::{GateEvaluator, GateVerdict};
 use windlass_core::roll::{Hold, RollEvent};
 
@@ -28,7 +29,9 @@ const PROBES_AT_ONCE: usize = 32;
 /// Deadlines are checked this often, even while every probe hangs.
 const TICK: Duration = Duration::from_millis(250);
 
-const LOG_LINES: u32 = 20;
+/// For each unit: how many lines are searched for errors, and how many are kept.
+const SEARCHED_LINES: u32 = 300;
+const LOG_LINES: usize = 20;
 const MAX_LOG_LINES: usize = 60;
 const LOG_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -167,9 +170,9 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         let units: BTreeSet<&String> = units.flat_map(|(_, units)| units).collect();
         let mut lines = Vec::new();
         for unit in units {
-            let answer = timeout(LOG_TIMEOUT, self.nodes.logs(node, unit, LOG_LINES)).await;
+            let answer = timeout(LOG_TIMEOUT, self.nodes.logs(node, unit, SEARCHED_LINES)).await;
             if let Ok(Ok(log)) = answer {
-                lines.extend(log);
+                lines.extend(excerpt(&log, LOG_LINES));
             }
         }
         lines.truncate(MAX_LOG_LINES);

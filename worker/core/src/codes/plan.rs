@@ -65,4 +65,6 @@ super::codes! {
         "The commit takes a clustered service from a node that is a member now. Once all remaining members are healthy, the node leaves and the service is stopped there. Its data stays on its disk. If that is not intended, look for a misspelt or missing role in the node's file. `windlass help members` has the steps.";
     NOT_PROBED = "WL432", "gates are not probed, because the node that asks them is skipped",
         "A gate with `from` is probed from another node. While that node is unreachable the roll goes on, and the gate neither passes nor fails. It is probed again in the next turn of its own node. With `unreachable: refuse` in the policy, nothing is rolled instead.";
+    NOT_LISTENING = "WL440", "nothing listens on a site's port",
+        "The site is new on this node or has a new port, no program listens there, and no component offers the port. Unless the roll starts the application, the site's gate fails and the roll is rolled back. Start the application or correct `port`. If a component of yours starts it, list the port under that component's `offers.ports`.";
 }

@@ -21,6 +21,7 @@ mod note;
 pub mod policy;
 #[cfg(test)]
 mod policy_tests;
+mod resync;
 #[cfg(test)]
 mod search;
 pub mod shell;
@@ -41,6 +42,8 @@ pub use look::ComponentLook;
 pub use look_policy::{ComponentMemory, ComponentView, DueStep};
 pub use machines::Machines;
 pub use note::MembersNote;
+#[doc(hidden)]
+pub use resync::ResyncRefusal;
 pub use standing::{FailedStep, MachineStanding, Standing, Watched};
 pub use stored_note::StoredNote;
 pub use table::{Decision, MemberStep, Table, Verb, Wait};

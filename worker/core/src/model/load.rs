@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use super::cache::{ModelCache, ParsedFiles};
 use super::references::References;
 use super::{
-    Cluster, Defined, Model, Node, compose, conflicts, crosscheck, custom_kinds, files,
+    Cluster, Defined, Model, Node, accepted, compose, conflicts, crosscheck, custom_kinds, files,
     further_keys, jumps,
 };
 use crate::codes::definitions as codes;
@@ -58,7 +58,7 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
         let complete = !findings.has_errors();
         findings.extend(crosscheck::run(model, snapshot, complete));
     }
-    let findings = findings.sorted();
+    let findings = accepted::remove(findings, snapshot).sorted();
     let model = model.filter(|_| !findings.has_errors()).map(Arc::new);
     Loaded { model, findings }
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+mod accepted;
 pub mod acme;
 mod addresses;
 mod cache;

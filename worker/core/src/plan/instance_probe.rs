@@ -91,6 +91,12 @@ impl<'a> InstanceProbe<'a> {
         })
     }
 
+    pub(crate) fn port(&self) -> Option<u16> {
+        let (_, rest) = self.arguments.split_once("--connect-to '::")?;
+        let address: SocketAddr = rest.split_once('\'')?.0.parse().ok()?;
+        Some(address.port())
+    }
+
     /// Prints a line for each probe: its index, the status, and curl's exit code.
     pub fn script(probes: &[Self]) -> String {
         let mut script = format!(

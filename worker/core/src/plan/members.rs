@@ -210,7 +210,7 @@ impl<'a> System<'a> {
         let stays_whole = absent.is_empty() || inside > absent.len() + 2;
         let held = turns.iter().filter_map(|(node, turn)| {
             let why = if leavers.contains(&node) {
-                format!("until it has left {name}, which it does once all who stay are in")
+                format!("until it is removed from {name}, which happens once the other members are healthy")
             } else if leaves_now && self.is_in(node) {
                 format!("until {} has left {name}", names(leavers.clone()))
             } else if self.restarts(turn) && !stays_whole {

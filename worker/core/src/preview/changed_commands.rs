@@ -63,7 +63,11 @@ pub(super) fn to_read(preview: &Preview) -> Option<Text> {
     }
     let on: Vec<&NodeName> = runs.iter().flat_map(|it| &it.nodes).collect();
     let on = nodes(on, of_nodes(preview));
-    let text = Text::from(format!("Read what runs as root on {on}: "));
+    if runs.iter().all(|it| it.kind == ChangeKind::Remove) {
+        let text = Text::from(format!("Removed from {on}: "));
+        return Some(text.join(named(&runs).0).words("."));
+    }
+    let text = Text::from(format!("Review what runs as root on {on}: "));
     Some(text.join(changing(&runs)).words("."))
 }
 

@@ -95,7 +95,7 @@ pub(super) fn settled<'a>(nodes: impl IntoIterator<Item = &'a NodeName>) -> [Ste
     let adopt = format!("windlass adopt {}", names.join(" "));
     [
         Step::new("See what was changed:").command("windlass drift"),
-        Step::new("Commit the changes, or discard them:").command(adopt),
+        Step::new("Overwrite the edits (a copy is kept):").command(adopt),
     ]
 }
 
@@ -125,7 +125,9 @@ pub fn message(changes: &[HandChange], silent: &[&NodeName], all: usize, policy:
     let headline = format!("{files} on {on} {was} changed by hand.");
     let message = Message::new(Level::Attention, headline);
     let message = match policy {
-        Drift::Refuse => message.about("Until that is settled, no roll begins."),
+        Drift::Refuse => {
+            message.about("Rolls are blocked. To keep an edit, add it to the repository first.")
+        }
         Drift::Overwrite => {
             let them = if changes.len() == 1 { "it" } else { "them" };
             let kept = "what was there is kept on the node.";
@@ -180,7 +182,9 @@ fn in_words(change: &HandChange) -> String {
         (DriftKind::Missing, _) => "   was removed".to_owned(),
         (DriftKind::Attributes, Some(now)) => format!("   {}", clean(now)),
         (DriftKind::Attributes, None) => "   has another mode or owner".to_owned(),
-        (DriftKind::Modified, _) if change.lines.is_empty() => "   has another content".to_owned(),
+        (DriftKind::Modified, _) if change.lines.is_empty() => {
+            "   was edited (its lines are not shown)".to_owned()
+        }
         (DriftKind::Modified, _) => String::new(),
     }
 }

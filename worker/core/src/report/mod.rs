@@ -15,6 +15,8 @@ pub mod escape;
 pub mod failure;
 mod file_diff;
 pub mod findings;
+#[doc(hidden)]
+pub mod log_excerpt;
 pub mod machine;
 pub mod members;
 pub mod message;

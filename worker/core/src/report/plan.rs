@@ -102,7 +102,9 @@ fn message(plan: &Plan, of: &PlanSubject<'_>) -> Message {
         let headline = match turns {
             0 if waiting > 0 => {
                 let nodes = part(waiting, all);
-                commit.words(format!(" would change {nodes}, after steps of members."))
+                commit.words(format!(
+                    " would change {nodes}, once their clustered services are ready."
+                ))
             }
             0 => {
                 let hold = part_with_verb(all - skipped, all, "holds", "hold");
@@ -234,7 +236,12 @@ fn turns(plan: &Plan, reasons: bool, layout: &Layout) -> String {
         }
     }
     for skipped in &plan.skipped {
-        let why = Text::from("is left out: ").join(Text::told(&skipped.why));
+        let why = match SkipReason::parse(&skipped.why) {
+            SkipReason::WaitsForMembers(condition) => {
+                Text::from("waits ").join(Text::told(condition))
+            }
+            SkipReason::Other(why) => Text::from("is skipped: ").join(Text::told(why)),
+        };
         text.push_str(&columns.rows("", &skipped.node, &[why]));
     }
     text

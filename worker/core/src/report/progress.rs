@@ -114,7 +114,7 @@ pub fn waits_for(node: &NodeName, gate_of: &NodeName, label: &str, seen: &str) -
     } else {
         format!(": {seen}")
     };
-    format!("waits for {gate}{on}{seen}")
+    format!("checking: {gate}{on}{seen}")
 }
 
 /// Once every node has its files.

@@ -1,6 +1,7 @@
 //! Says how a roll ended: what the nodes hold, whether a site is down, and what a person must do.
 
 use super::failure::{failed, rolled_back, waiting};
+use super::log_excerpt::{about_site, excerpt};
 use super::message::{Level, Message, Step, Text};
 use super::node_list::{MOST_NAMES, part_with_verb, with_verb};
 use super::refusal::{hinted, refusal};
@@ -11,8 +12,9 @@ use crate::ids::NodeName;
 use crate::outcome::{Outcome, RollFailure, StuckNode};
 use crate::plan::Skipped;
 
-/// Lines of a service's log; earlier ones are counted.
+/// Lines of a service's log; the others are counted.
 const MOST_LINES: usize = 12;
+const MOST_SITE_LINES: usize = 4;
 /// Characters of a line; the rest is cut.
 const LONGEST_LINE: usize = 300;
 
@@ -190,7 +192,7 @@ fn explained(failure: &RollFailure) -> Option<Step> {
     let first = causes.next();
     let mut evidence: Vec<String> = causes.map(ToString::to_string).collect();
     evidence.extend(failure.attempts.iter().map(ToString::to_string));
-    let log = service_log(&failure.log);
+    let log = failure_log(failure);
     if !log.is_empty() {
         evidence.push(format!("{} logged:", failure.node));
         evidence.extend(log.into_iter().map(|line| format!("  {line}")));
@@ -198,7 +200,7 @@ fn explained(failure: &RollFailure) -> Option<Step> {
     let text = match first {
         Some(cause) => Text::from("Look here first: ").join(Text::told(&cause.to_string())),
         None if evidence.is_empty() => return None,
-        None => Text::from("See what went wrong."),
+        None => Text::from(format!("Check the log of {}.", failure.node)),
     };
     Some(Step::new(text.ended()).evidence(evidence))
 }
@@ -210,19 +212,36 @@ pub fn action_log(mut printed: Vec<String>, journal: Vec<String>) -> Vec<String>
         return journal;
     }
     let room = MOST_LINES.saturating_sub(printed.len());
-    let earlier = journal.len().saturating_sub(room);
-    printed.extend(journal.into_iter().skip(earlier));
+    printed.extend(excerpt(&journal, room));
     printed
 }
 
-/// The last lines, as people read them.
+/// Only the lines about the site, if a site is the probable cause and the log names it.
+fn failure_log(failure: &RollFailure) -> Vec<String> {
+    let file = failure.causes.first().map(|cause| cause.at.file.as_str());
+    let site = file.and_then(|file| file.strip_prefix("sites/")?.strip_suffix(".yaml"));
+    match site.map(|site| about_site(&failure.log, site)) {
+        Some(lines) if !lines.is_empty() => {
+            readable(&excerpt(&lines, MOST_SITE_LINES), failure.log.len())
+        }
+        _ => service_log(&failure.log),
+    }
+}
+
+/// The first errors and the last lines, as people read them.
 pub fn service_log(log: &[String]) -> Vec<String> {
-    let earlier = log.len().saturating_sub(MOST_LINES);
-    let shown = log.iter().skip(earlier).map(|line| {
-        let line = without_time(line);
-        line.chars().take(LONGEST_LINE).collect()
-    });
-    let count = (earlier > 0).then(|| format!("({earlier} earlier lines are in the JSON output)"));
+    readable(&excerpt(log, MOST_LINES), log.len())
+}
+
+fn readable(lines: &[String], total: usize) -> Vec<String> {
+    let count = match total - lines.len() {
+        0 => None,
+        1 => Some("(1 more line is in the JSON output)".to_owned()),
+        more => Some(format!("({more} more lines are in the JSON output)")),
+    };
+    let shown = lines
+        .iter()
+        .map(|line| without_time(line).chars().take(LONGEST_LINE).collect());
     count.into_iter().chain(shown).collect()
 }
 

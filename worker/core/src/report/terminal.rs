@@ -241,12 +241,14 @@ mod tests {
     fn commands_stand_in_one_column_where_they_fit() {
         let message = Message::new(Level::Attention, "2 files on vps1 were changed by hand.")
             .step(Step::new("See what was changed:").command("windlass drift"))
-            .step(Step::new("Commit the changes, or discard them:").command("windlass adopt vps1"));
+            .step(
+                Step::new("Overwrite the edits (a copy is kept):").command("windlass adopt vps1"),
+            );
         assert_eq!(
             at(80).message(&message),
             "2 files on vps1 were changed by hand.\n\n\
              1. See what was changed:                   windlass drift\n\
-             2. Commit the changes, or discard them:    windlass adopt vps1\n"
+             2. Overwrite the edits (a copy is kept):    windlass adopt vps1\n"
         );
         let narrow = at(40).message(&message);
         assert!(

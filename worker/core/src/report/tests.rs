@@ -344,7 +344,7 @@ fn a_services_log_is_shown_without_times_and_bounded() {
     let mut log: Vec<String> = (0..20).map(line).collect();
     log.push("not from journalctl ".repeat(50));
     let shown = roll::service_log(&log);
-    assert_eq!(shown[0], "(9 earlier lines are in the JSON output)");
+    assert_eq!(shown[0], "(9 more lines are in the JSON output)");
     assert_eq!(shown[1], "app: line 9");
     assert_eq!(shown.last().unwrap().len(), 300);
 }
@@ -395,6 +395,6 @@ fn steps_that_are_over_stay_and_what_is_waited_for_is_named() {
     let label = "haproxy: http://blog.example.org/ on vps1";
     assert_eq!(
         progress::waits_for(&vps2, &vps1, label, "503 Service Unavailable"),
-        "waits for http://blog.example.org/ on vps1: 503 Service Unavailable"
+        "checking: http://blog.example.org/ on vps1: 503 Service Unavailable"
     );
 }

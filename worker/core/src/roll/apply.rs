@@ -93,6 +93,8 @@ impl RollState {
                 failure.log.clone_from(log);
                 if act.only_looks() {
                     failure.causes = blame::of_gate(plan, &name, *act, &failure);
+                } else if *act == TurnAction::Activate && !failure.waits() {
+                    failure.causes = blame::of_action(plan, &failure);
                 }
                 self.failed(&name, *act, failure);
             }),

@@ -40,7 +40,7 @@ pub(super) fn of_gate(
         seen if is_instance && seen.is_silent() => ProbeFailure::Status(503),
         seen => seen,
     };
-    let lines = likely(sources, seen);
+    let lines = likely(sources, seen, port_of(plan, sources));
     if act == TurnAction::Before {
         // Nothing was changed on the node yet.
         return lines;
@@ -74,6 +74,47 @@ pub(super) fn of_gate(
     };
     let found = causes.into_iter().find(|causes| !causes.is_empty());
     found.unwrap_or_default()
+}
+
+/// The causes of a failed action: what the turn changed of its component, the node's own file first.
+pub(super) fn of_action(plan: &Plan, failure: &RollFailure) -> Vec<Cause> {
+    // On an empty machine every file is new.
+    let Some(turn) = plan
+        .turns
+        .get(&failure.node)
+        .filter(|turn| turn.base.is_some())
+    else {
+        return Vec::new();
+    };
+    let failed: BTreeSet<&ComponentName> = turn
+        .forward
+        .iter()
+        .filter(|action| failure.message.starts_with(&format!("{}:", action.label)))
+        .map(|action| &action.component)
+        .collect();
+    let changes = turn
+        .changes
+        .iter()
+        .filter(|change| failed.contains(&change.component));
+    let mut causes = changed(changes.map(|change| (change, 0)), usize::MAX);
+    let node_file = format!("nodes/{}.yaml", failure.node);
+    causes.sort_by_key(|cause| cause.at.file != node_file);
+    shortened(causes, MOST)
+}
+
+/// A site's port, as the probes of its instances have it.
+fn port_of(plan: &Plan, sources: &[Source]) -> Option<u16> {
+    let line = sources
+        .iter()
+        .find(|source| source.kind == SourceKind::Port)?;
+    plan.turns.values().find_map(|turn| {
+        turn.gates.iter().find_map(|gate| {
+            let sources = plan.sources.get(gate.subject(&turn.node))?;
+            InstanceProbe::of(&gate.probe)
+                .filter(|_| sources.contains(line))?
+                .port()
+        })
+    })
 }
 
 fn find_gate<'p>(plan: &'p Plan, node: &NodeName, label: &str) -> Option<&'p Gate> {
@@ -159,12 +200,15 @@ fn is_away(sources: &[Source], seen: ProbeFailure) -> bool {
 
 /// The probe's result shows which lines it may be: an edge that finds no healthy application
 /// answers 503, an application something else.
-fn likely(sources: &[Source], seen: ProbeFailure) -> Vec<Cause> {
+fn likely(sources: &[Source], seen: ProbeFailure, port: Option<u16>) -> Vec<Cause> {
     if is_away(sources, seen) {
         let is_asked =
             |source: &&Source| matches!(source.kind, SourceKind::Gate | SourceKind::Zone);
         let asked = sources.iter().find(is_asked);
-        return asked.map(|source| cause(source, "")).into_iter().collect();
+        return asked
+            .map(|source| cause(source, "", port))
+            .into_iter()
+            .collect();
     }
     let (kinds, most) = if seen.is_bad_gateway() || seen.is_silent() {
         ([SourceKind::Port, SourceKind::Health], 2)
@@ -179,24 +223,29 @@ fn likely(sources: &[Source], seen: ProbeFailure) -> Vec<Cause> {
         found.extend(sources.first());
     }
     let causes = found.iter().zip(["probably", "or"]);
-    causes.map(|(source, word)| cause(source, word)).collect()
+    causes
+        .map(|(source, word)| cause(source, word, port))
+        .collect()
 }
 
-fn cause(source: &Source, word: &str) -> Cause {
+fn cause(source: &Source, word: &str, port: Option<u16>) -> Cause {
     Cause {
         at: source.at.clone(),
-        why: why(source, word),
+        why: why(source, word, port),
     }
 }
 
-fn why(source: &Source, word: &str) -> String {
+fn why(source: &Source, word: &str, port: Option<u16>) -> String {
     match source.kind {
-        SourceKind::Port => format!("{word} this port: does the application listen there?"),
+        SourceKind::Port => {
+            let place = port.map_or_else(|| "there".to_owned(), |port| format!("on {port}"));
+            format!("{word} this port: does the application listen {place}?")
+        }
         SourceKind::Health if source.at.line == 0 => format!(
             "{word} `/` does not answer 200: an application with a login needs `health: {{ status: [200, 302] }}`"
         ),
         SourceKind::Health => format!(
-            "{word} this: does the application answer so? One with a login needs `status: [200, 302]`"
+            "{word} the health check is wrong: does its path return the expected status? A login page needs `status: [200, 302]`"
         ),
         SourceKind::Host => format!("{word} this name"),
         SourceKind::Tls => format!("{word} this certificate"),

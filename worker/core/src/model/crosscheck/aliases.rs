@@ -9,7 +9,7 @@ use crate::model::record_set::relative;
 pub(super) fn fail_over(view: &View<'_>, findings: &mut Findings) {
     for (host, why, at) in unaliased(view.model) {
         let message = format!("{host} keeps its addresses and does not fail over: {why}");
-        let hint = "while a node is down, some visitors wait for it before they try the next; send them to a name that is an alias";
+        let hint = "while a node is down, some visitors wait for it before they try the next; send them to a name that is an alias, or end this line with `# accept: WL166`";
         findings.push(
             Finding::warning(codes::NO_FAILOVER, message)
                 .at(at)
@@ -84,6 +84,22 @@ mod tests {
             .collect();
         assert_eq!(told.len(), 3, "{told:?}");
         assert!(told[0].ends_with("does not fail over: it is the apex of its zone"));
+        for (text, warns) in [
+            (site.replacen('\n', " # accept: WL166\n", 1), false),
+            (
+                format!("#accept: WL101, wl166 (old links)\r\n{site}"),
+                false,
+            ),
+            (format!("# accept: WL1660\n{site}"), true),
+            (format!("{site}# accept: WL166\n"), true),
+        ] {
+            put(&mut snapshot, "sites/shop.yaml", &text);
+            let found = load(&snapshot).findings;
+            let named = found
+                .iter()
+                .any(|it| it.message.contains("example.net keeps"));
+            assert_eq!(named, warns, "{text}");
+        }
     }
 
     #[test]
