@@ -64,12 +64,12 @@ remove:
     run: rm -f /etc/systemd/system/multi-user.target.wants/windlass-upgrade-backends.service
 
 watch:
-  #- { value: security updates, command: windlass-upgrade security-updates, alert: false }
-  #- { value: reboot required, unit: boolean, command: windlass-upgrade reboot-required, alert: false }
+  - { value: security updates, command: windlass-upgrade security-updates, alert: false }
+  - { value: reboot required, unit: boolean, command: windlass-upgrade reboot-required, alert: false }
   - label: no security update or reboot is overdue
     command: windlass-upgrade overdue
-    #impact: The node runs software with known vulnerabilities.
-    #advice: windlass run upgrades now
+    impact: The node may run software with known vulnerabilities.
+    advice: windlass run upgrades now
 
 tasks:
   check:

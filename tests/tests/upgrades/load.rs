@@ -50,7 +50,7 @@ fn visitor(platform: &Platform, first: usize, answers: Sender<String>) -> Backgr
             ])
             .args(["--output", "/dev/null", "--write-out"])
             .arg("%{http_code} %{remote_ip} %{errormsg}%header{x-error} %{url}\n")
-            .arg(format!("https://shop.{DOMAIN}/{first}-{round}-[1-8]"))
+            .arg(format!("https://shop.{DOMAIN}/{first}-{round}-[1-16]"))
             .output();
         let text = output.map_or_else(
             |error| error.to_string(),
@@ -86,6 +86,7 @@ fn no_request_fails_while_every_node_is_upgraded_and_rebooted() -> Result<()> {
     platform.serves("1")?;
     on_all(lab, "touch /run/reboot-required")?;
 
+    let logged = platform.worker.log()?.len();
     let (before, (sender, answers)) = (boot_ids(lab)?, mpsc::channel());
     let visitors = [0, 1, 2].map(|first| visitor(&platform, first, sender.clone()));
     explained(
@@ -118,5 +119,7 @@ fn no_request_fails_while_every_node_is_upgraded_and_rebooted() -> Result<()> {
             "lost on {node}"
         );
     }
+    let log = platform.worker.log()?.split_off(logged);
+    ensure!(!log.contains("alert: "), "{log}");
     says(cluster, "drift", 0, &[])
 }

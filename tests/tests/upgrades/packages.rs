@@ -67,7 +67,12 @@ fn updates_wait_for_their_turn() -> Result<()> {
 fn upgrade(lab: &Lab, cluster: &Cluster, mirror: &Mirror) -> Result<()> {
     let (node, before) = (lab.node("vps1"), boot_ids(lab)?);
     says(cluster, "run upgrades check", 0, &["widget 3 security"])?;
-    says(cluster, "status", 0, &[])?;
+    says(
+        cluster,
+        "status",
+        0,
+        &["security updates", "reboot required"],
+    )?;
     node.sh("touch -d '-15 days' /var/lib/windlass-upgrade/security-since")?;
     says(
         cluster,

@@ -46,6 +46,10 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
         nodes: &*nodes,
         prober: &prober,
     };
+    if let Some(task) = observed.rolling_task().map(report::escape::clean) {
+        let text = format!("The rolling task {task} is under way, so a node may be down.");
+        session.output.note(&text);
+    }
     let health = check_health(session, probes, reachable, &observed).await?;
     let alerts = HealthReport::of(&health).alerts;
     let listed = alerts.iter().map(|alert| StatusAlert {

@@ -17,6 +17,7 @@ use windlass_core::{component, model};
 
 use super::deploy_handler::DeployHandler;
 use crate::deploy::fleet::Fleet;
+use crate::periodic::PeriodicTask;
 use crate::ports::NodeWriter;
 use crate::roll::rolling_task::{
     RollingClient, RollingDriver, RollingError, RollingProgress, RollingSupervisor,
@@ -34,18 +35,9 @@ pub(super) struct RollingTaskScheduler<F: Fleet> {
     cluster: Option<(TurnConditions, F::Nodes)>,
 }
 
-impl<F: Fleet> RollingTaskScheduler<F> {
-    pub(super) async fn run(mut self, stop: tokio_util::sync::CancellationToken) {
-        let passes = async {
-            loop {
-                if let Err(error) = self.run_once(Timestamp::now()).await {
-                    tracing::warn!(%error, "cannot run the rolling tasks");
-                }
-                tokio::time::sleep(self.interval).await;
-            }
-        };
-        stop.run_until_cancelled(Box::pin(passes)).await;
-    }
+/// At a stop, a turn goes on on its node, and the next worker resumes the run.
+impl<F: Fleet> PeriodicTask for RollingTaskScheduler<F> {
+    const NAME: &'static str = "rolling_tasks";
 
     async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
         self.follow_rolled_commit().await?;

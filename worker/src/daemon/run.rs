@@ -22,6 +22,7 @@ use super::health_monitor::HealthMonitor;
 use super::lookout::Lookout;
 use super::operator_requests::DATABASE;
 use super::queue_survey::{BrokerSurvey, DeadEventSurvey};
+use super::rolling_tasks::RollingTaskScheduler;
 use super::systemd::{notify, watchdog};
 use super::watcher::{Pace, Watcher};
 use super::{certificates, keys, pull_requests, queues, shutdown, webhooks};
@@ -157,9 +158,7 @@ fn start_monitors(
         Lookout::new(Arc::clone(deployer), Arc::clone(&querying)),
     );
     let sweep = Duration::from_secs(config.sweep.get().max(1).into());
-    let scheduler = super::rolling_tasks::RollingTaskScheduler::new(Arc::clone(deployer), sweep);
-    let scheduling = scheduler.run(driver.stop.clone());
-    driver.tasks.spawn(end(scheduling));
+    driver.spawn(name, RollingTaskScheduler::new(Arc::clone(deployer), sweep));
     driver.spawn(
         name,
         HealthMonitor::new(Arc::clone(deployer), sweep, querying),
