@@ -121,6 +121,7 @@ suites:
       - worker/src/periodic.rs
       - worker/src/telemetry.rs
       - worker/src/web/
+      - worker/src/worker_state.rs
       - worker/tests/daemon/
 
   - name: previews
@@ -430,6 +431,7 @@ suites:
     needs: [page]
     tests:
       - windlass-tests::members members::incidents::of_sites
+      - windlass-tests::members members::incidents::of_dns
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
@@ -442,6 +444,7 @@ suites:
     needs: [page]
     tests:
       - windlass-tests::members members::incidents::of_members
+      - windlass-tests::members members::incidents::of_the_mesh
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs

@@ -36,7 +36,7 @@ const CORE_ORDER: [&[&str]; 22] = [
 
 /// Folders of the worker that are adapters to one outside system each, or are close to one, and
 /// what each may use of the worker. Adapters know neither each other nor their callers.
-const MAY_USE: [(&str, &[&str]); 13] = [
+const MAY_USE: [(&str, &[&str]); 18] = [
     ("ports", &[]),
     ("git", &["ports", "telemetry"]),
     ("check", &["ports"]),
@@ -57,9 +57,50 @@ const MAY_USE: [(&str, &[&str]); 13] = [
     ),
     ("periodic", &[]),
     (
-        "health",
-        &["ports", "node", "probe", "roll", "members", "secrets"],
+        "overview",
+        &["certificates", "queue", "roll", "store", "worker_state"],
     ),
+    (
+        "notify",
+        &[
+            "config",
+            "overview",
+            "periodic",
+            "ports",
+            "secrets",
+            "store",
+            "tls_client",
+            "worker_state",
+        ],
+    ),
+    (
+        "web",
+        &[
+            "certificates",
+            "git",
+            "overview",
+            "pipeline",
+            "queue",
+            "roll",
+            "secrets",
+            "store",
+            "worker_state",
+        ],
+    ),
+    (
+        "deploy",
+        &[
+            "acme", "git", "node", "pipeline", "ports", "preview", "probe", "queue", "roll",
+            "secrets", "store",
+        ],
+    ),
+    (
+        "preview",
+        &[
+            "check", "deploy", "git", "node", "pipeline", "ports", "roll", "secrets", "store",
+        ],
+    ),
+    ("health", &["ports", "node", "probe", "roll", "members"]),
     ("roll", &["ports", "store", "periodic"]),
     ("members", &["ports", "roll"]),
     (
@@ -70,6 +111,7 @@ const MAY_USE: [(&str, &[&str]); 13] = [
             "queue",
             "config",
             "web",
+            "worker_state",
             "http01_tokens",
             "secrets",
         ],

@@ -39,3 +39,4 @@ pub mod store;
 pub mod telemetry;
 mod tls_client;
 pub mod web;
+mod worker_state;

@@ -10,6 +10,7 @@ use super::on_call::Act::{On, With};
 use super::on_call::{Incident, OnCall};
 
 const EDGES: &[&str] = &["vps1", "vps2"];
+const HEALTHY: &str = "All healthy: 3 nodes, galera 3/3";
 const GALERA: &str = "components/galera/component.yaml";
 const TOY_FILE: &str = "components/toy/component.yaml";
 const TOY: &str = r#"name: toy
@@ -101,7 +102,7 @@ const OF_SITES: &[Incident] = &[
         urgent: false,
         alert: &[
             "haproxy is not running on vps2.",
-            "api.example.org fails at an address that DNS does not hand out",
+            "api.example.org is still up: refused at vps2, which DNS does not hand out.",
             "www.example.org is degraded: refused at vps2.",
             "systemctl restart haproxy",
         ],
@@ -132,6 +133,9 @@ const OF_SITES: &[Incident] = &[
         ],
         recovery: "www.example.org is up again.",
     },
+];
+
+const OF_DNS: &[Incident] = &[
     Incident {
         name: "name servers stopped",
         cause: On(EDGES, "systemctl stop named"),
@@ -185,35 +189,34 @@ const OF_SITES: &[Incident] = &[
 ];
 
 /// `www` runs only on vps3, and the edges reach it through the mesh.
-const OF_MEMBERS: &[Incident] = &[
-    Incident {
-        name: "dead mesh",
-        cause: On(
-            &["vps3"],
-            "iptables -t raw -I PREROUTING -p udp --dport 51820 -j DROP",
-        ),
-        repair: On(&["vps3"], "iptables -t raw -D PREROUTING 1"),
-        urgent: true,
-        alert: &[
-            "www.example.org fails for most visitors: vps3 is cut off from the wireguard network.",
-            "galera is degraded: 2 of 3 members are up, vps3 is down",
-            "journalctl -n 50 -u windlass-wireguard",
-        ],
-        recovery: "The wireguard network works again. www.example.org is up again.",
-    },
-    Incident {
-        name: "member stopped",
-        cause: On(&["vps2"], "systemctl stop mariadb"),
-        repair: On(&["vps2"], "systemctl start mariadb"),
-        urgent: false,
-        alert: &[
-            "galera is degraded: 2 of 3 members are up, vps2 is down",
-            "mariadb is not running on vps2.",
-            "journalctl -n 50 -u mariadb",
-        ],
-        recovery: "galera is up again, with all members.",
-    },
-];
+const OF_THE_MESH: &[Incident] = &[Incident {
+    name: "dead mesh",
+    cause: On(
+        &["vps3"],
+        "iptables -t raw -I PREROUTING -p udp --dport 51820 -j DROP",
+    ),
+    repair: On(&["vps3"], "iptables -t raw -D PREROUTING 1"),
+    urgent: true,
+    alert: &[
+        "www.example.org fails for most visitors: vps3 is cut off from the wireguard network.",
+        "galera is degraded: 2 of 3 members are up, vps3 is down",
+        "journalctl -n 50 -u windlass-wireguard",
+    ],
+    recovery: "The wireguard network works again. www.example.org is up again.",
+}];
+
+const OF_MEMBERS: &[Incident] = &[Incident {
+    name: "member stopped",
+    cause: On(&["vps2"], "systemctl stop mariadb"),
+    repair: On(&["vps2"], "systemctl start mariadb"),
+    urgent: false,
+    alert: &[
+        "galera is degraded: 2 of 3 members are up, vps2 is down",
+        "mariadb is not running on vps2.",
+        "journalctl -n 50 -u mariadb",
+    ],
+    recovery: "galera is up again, with all members.",
+}];
 
 const OF_DATA: &[Incident] = &[
     Incident {
@@ -289,6 +292,16 @@ fn of_one_node() -> Result<()> {
 #[test]
 #[ignore = "lab: needs root"]
 fn of_sites() -> Result<()> {
+    with_two_edges(OF_SITES)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn of_dns() -> Result<()> {
+    with_two_edges(OF_DNS)
+}
+
+fn with_two_edges(incidents: &[Incident]) -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&["vps1", "vps2", "homelab"]))?;
     let cluster = Cluster::make(&lab)?;
     cluster.write_site("api", 8082)?;
@@ -299,7 +312,7 @@ fn of_sites() -> Result<()> {
     )?;
     let mut on_call = OnCall::start(&lab, &cluster)?;
     on_call.rolls_quietly("Add two sites", "All healthy: 3 nodes, 2 sites")?;
-    on_call.handles(OF_SITES)
+    on_call.handles(incidents)
 }
 
 fn database(further: &[&str]) -> Result<(Lab, Cluster)> {
@@ -324,8 +337,7 @@ fn database(further: &[&str]) -> Result<(Lab, Cluster)> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn of_members() -> Result<()> {
-    const HEALTHY: &str = "All healthy: 3 nodes, 1 site, galera 3/3";
+fn of_the_mesh() -> Result<()> {
     let (lab, cluster) = database(&["haproxy", "hello"])?;
     cluster.append("cluster.yaml", "internal: mesh\n")?;
     cluster.replace(
@@ -338,7 +350,17 @@ fn of_members() -> Result<()> {
     cluster.write("sites/www.yaml", site)?;
     cluster.says(&["secret", "make"])?.ended(0);
     let mut on_call = OnCall::start(&lab, &cluster)?;
-    on_call.rolls_quietly("Add a database", HEALTHY)?;
+    on_call.rolls_quietly("Add a database", "All healthy: 3 nodes, 1 site, galera 3/3")?;
+    on_call.handles(OF_THE_MESH)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn of_members() -> Result<()> {
+    let (lab, cluster) = database(&[])?;
+    cluster.says(&["secret", "make"])?.ended(0);
+    let mut on_call = OnCall::start(&lab, &cluster)?;
+    on_call.rolls_quietly("Bootstrap", HEALTHY)?;
     on_call.handles(OF_MEMBERS)?;
     cluster.replace(GALERA, "memory: 32M", "memory: 40M")?;
     on_call.rolls_quietly("Restart every member", HEALTHY)
@@ -350,6 +372,6 @@ fn of_data() -> Result<()> {
     let (lab, cluster) = database(&[])?;
     cluster.says(&["secret", "make"])?.ended(0);
     let mut on_call = OnCall::start(&lab, &cluster)?;
-    on_call.rolls_quietly("Bootstrap", "All healthy: 3 nodes, galera 3/3")?;
+    on_call.rolls_quietly("Bootstrap", HEALTHY)?;
     on_call.handles(OF_DATA)
 }

@@ -12,15 +12,12 @@ use windlass_core::ids::Digest;
 use windlass_core::outcome::Outcome;
 use windlass_core::preview::repeats;
 use windlass_core::report::escape::clean;
-use windlass_core::report::message::{Level, Message, Text};
-use windlass_core::report::roll::{self, RollSubject};
+use windlass_core::report::message::Message;
 
 use super::notification::{Notification, NotificationChange};
-use super::printed::unquote;
+use super::wording::{self, ReminderReason, report_message};
 use crate::overview::concern::{Concern, ConcernKind, ConcernParts, ConcernRecoveries, Concerns};
-use crate::overview::known::rollback_message;
 use crate::overview::of_reports::is_about_nodes;
-use crate::store::latest_roll::ROLLBACK;
 use crate::store::reports::Report;
 
 pub(super) const DAY: SignedDuration = SignedDuration::from_hours(24);
@@ -257,7 +254,7 @@ impl OpenConcern {
             return None;
         }
         (self.parts, self.differs) = (parts, None);
-        let mut message = concern.message.clone();
+        let message = concern.message.clone();
         self.headline = message.headline.plain();
         self.path.clone_from(&concern.path);
         self.urgent |= concern.urgent;
@@ -270,20 +267,18 @@ impl OpenConcern {
             }
             return Some(opened);
         }
-        let opening = if is_due {
+        let reason = if is_due {
             self.due = later(poll.now, WEEK);
-            "Still open: "
+            ReminderReason::Due
         } else if became_urgent {
-            "Now urgent: "
+            ReminderReason::Urgent
         } else if has_eased {
             self.urgent = false;
-            "No longer urgent: "
+            ReminderReason::Eased
         } else {
-            "Changed: "
+            ReminderReason::Changed
         };
-        message.headline = Text::from(opening).join(message.headline);
-        let since = format!("It began {} ago.", self.age(poll.now));
-        message.about.insert(0, since.into());
+        let message = wording::reminder(message, reason, poll.now.duration_since(self.since));
         let mut reminder = self.announcement(NotificationChange::StillOpen, &message, poll);
         reminder.notification.urgent = concern.urgent || (has_eased && !is_due);
         if has_changed {
@@ -339,11 +334,10 @@ impl OpenConcern {
     /// As urgent as the concern was: an operator whom it woke must learn that it is over.
     fn resolved(&self, poll: &ClusterPoll<'_>) -> Announcement {
         let recovery = poll.recoveries.get(&(self.kind, self.subject.clone()));
-        let message = Message::new(
-            Level::Fine,
-            format!("Resolved: {}", recovery.unwrap_or(&self.headline)),
-        )
-        .about(format!("It lasted {}.", self.age(poll.now)));
+        let message = wording::resolved(
+            recovery.unwrap_or(&self.headline),
+            poll.now.duration_since(self.since),
+        );
         self.announcement(NotificationChange::Resolved, &message, poll)
     }
 
@@ -364,35 +358,6 @@ impl OpenConcern {
             notification: notification.linked(poll.public_url, &self.path),
         }
     }
-
-    fn age(&self, now: Timestamp) -> String {
-        match now.duration_since(self.since).as_mins() {
-            ..1 => "less than a minute".to_owned(),
-            1 => "1 minute".to_owned(),
-            minutes @ 2..120 => format!("{minutes} minutes"),
-            minutes @ 120..2880 => format!("{} hours", minutes / 60),
-            minutes => format!("{} days", minutes / 1440),
-        }
-    }
-}
-
-fn report_message(report: &Report, change: NotificationChange) -> Message {
-    let of = RollSubject {
-        commit: &report.commit,
-        subject: &report.subject,
-        retry: &format!("windlass retry {}", report.cluster),
-        ..RollSubject::default()
-    };
-    let mut outcome = report.outcome.clone();
-    unquote(&mut outcome);
-    let mut message = match report.trigger == ROLLBACK {
-        true => rollback_message(report, &outcome),
-        false => roll::message(&outcome, &of),
-    };
-    if change == NotificationChange::Resolved {
-        message.headline = Text::from("Resolved. ").join(message.headline);
-    }
-    message
 }
 
 /// A refusal that only repeats a rollback, or that a node's concern explains. That concern may be

@@ -22,3 +22,4 @@ pub(crate) mod target;
 pub mod targets;
 #[cfg(test)]
 mod tests;
+mod wording;

@@ -22,7 +22,7 @@ use crate::overview::known::KnownCluster;
 use crate::periodic::PeriodicTask;
 use crate::ports::SharedStore;
 use crate::store::notifications::NotificationBatch;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 const POLL: Duration = Duration::from_secs(2);
 

@@ -9,7 +9,7 @@ use super::concern::{Concern, ConcernKind, ConcernParts, ConcernRecoveries, Conc
 use super::known::KnownCluster;
 use super::{of_health, of_nodes, of_reports, of_services};
 use crate::roll::survey_details::RepositoryState;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 #[derive(Debug, Clone)]
 pub struct Overview {

@@ -21,7 +21,7 @@ use crate::store::StoreError;
 use crate::store::clusters::ClusterRecord;
 use crate::store::latest_roll::ROLLBACK;
 use crate::store::reports::Report;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 /// How far back the rollback is looked for that a refusal repeats.
 const LOOK_BACK: u32 = 20;

@@ -1,9 +1,8 @@
 //! `GET /api/v1/…`: the values that log and commands show, as JSON. Nothing here changes anything;
 //! what does is in `inbound/commands`.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
@@ -13,27 +12,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use windlass_core::ids::ClusterName;
 
-use crate::certificates::StatusCache;
-use crate::queue::{EventQueue as _, QueueBackend};
-use crate::roll::live_status::{LiveRoll, LiveStatus};
-use crate::store::Store;
+use crate::queue::EventQueue as _;
+use crate::roll::live_status::LiveRoll;
 use crate::store::clusters::{ClusterRecord, Quarantined};
 use crate::store::reports::Report;
+pub use crate::worker_state::Api;
 
 const DEFAULT_LIMIT: u32 = 50;
 const MAX_LIMIT: u32 = 500;
-
-/// What the handlers read from.
-#[derive(Debug)]
-pub struct Api {
-    pub store: Store,
-    pub queue: QueueBackend,
-    pub clusters: BTreeSet<ClusterName>,
-    pub live: LiveStatus,
-    pub status_cache: StatusCache,
-    /// Set when rolls that were under way at the last stop have been finished.
-    pub ready: AtomicBool,
-}
 
 /// One cluster as the API tells it.
 #[derive(Debug, Serialize, JsonSchema)]

@@ -74,6 +74,8 @@ pub struct HealthReport {
     pub(super) states: BTreeMap<String, HealthState>,
     /// Nodes whose items are missing from `states`.
     pub(super) unprobed: BTreeSet<NodeName>,
+    /// Whether a rolling task restarts nodes; `None` if no node answers.
+    pub(super) in_maintenance: Option<bool>,
 }
 
 #[derive(Default)]
@@ -108,8 +110,14 @@ impl HealthReport {
             .filter_map(|(key, group)| group.alert(key, facts));
         let mut alerts: Vec<HealthAlert> = alerts.collect();
         alerts.sort_by_key(|alert| !alert.is_urgent());
+        let task = facts.observed.rolling_task();
+        let remark = task.map(|task| Text::fill("The rolling task {} is under way.", [task]));
+        for alert in &mut alerts {
+            alert.message.about.extend(remark.clone());
+        }
         let nodes = facts.topology.order.iter();
         Self {
+            in_maintenance: facts.observed.states().next().map(|_| task.is_some()),
             alerts,
             states,
             unprobed: nodes
@@ -183,6 +191,7 @@ impl<'a> Group<'a> {
         for root in roots.iter().take(MOST_ADVISED) {
             message.steps.extend(advice::steps(root.item, facts));
         }
+        message.steps.dedup();
         let has_last_resort = self.add_services(&mut message, first.item, facts);
         let nodes: BTreeSet<NodeName> = self
             .roots

@@ -181,10 +181,8 @@ fn site_state(site: &SiteStatus) -> Text {
     let words = match site.state {
         HealthState::Down => "{} is DOWN",
         _ if site.mostly_fails => "{} fails for most visitors",
-        HealthState::Degraded => "{} is degraded",
-        HealthState::Unknown | HealthState::Up => {
-            "{} fails at an address that DNS does not hand out"
-        }
+        HealthState::Degraded | HealthState::Unknown => "{} is degraded",
+        HealthState::Up => "{} is still up",
     };
     Text::fill(words, [&site.name])
 }
@@ -208,8 +206,14 @@ impl SiteStatus {
             let edges = failing.iter().filter(|(_, seen)| *seen == answer);
             Text::told(answer).words(format!(" at {}", node_list(edges.map(|(node, _)| *node))))
         });
+        let remark = if self.state == HealthState::Up {
+            ", which DNS does not hand out"
+        } else {
+            ""
+        };
         parts
             .reduce(|text, part| text.words("; ").join(part))
+            .map(|text| text.words(remark))
             .unwrap_or_default()
     }
 }

@@ -46,6 +46,8 @@ pub struct AlertTracker {
     pub alerts: BTreeMap<AlertKey, TrackedAlert>,
     /// How alerts ended; without those whose subject was removed.
     pub recoveries: BTreeMap<AlertKey, String>,
+    /// As when a node last answered: the only one may be rebooting.
+    in_maintenance: bool,
 }
 
 impl AlertTracker {
@@ -67,6 +69,7 @@ impl AlertTracker {
             .filter(|it| it.is_open && it.is_repaired(report))
             .cloned()
             .collect();
+        self.in_maintenance = report.in_maintenance.unwrap_or(self.in_maintenance);
         let mut healing = BTreeSet::new();
         for tracked in self
             .alerts
@@ -77,14 +80,21 @@ impl AlertTracker {
                 .iter()
                 .filter(|earlier| earlier.left_behind(&tracked.alert));
             let earlier: Vec<&AlertKey> = earlier.map(|earlier| &earlier.alert.key).collect();
-            let may_heal =
-                !earlier.is_empty() && now.duration_since(tracked.since).abs() < patience * HEALING;
+            if report.in_maintenance == Some(true) && !tracked.alert.is_urgent() {
+                tracked.since = now;
+            }
+            let may_heal = (self.in_maintenance || !earlier.is_empty())
+                && now.duration_since(tracked.since).abs() < patience * HEALING;
             if !may_heal && tracked.is_due(now, patience) {
                 tracked.open();
             } else {
                 healing.extend(earlier);
             }
         }
+        self.end_recovered(report, &healing);
+    }
+
+    fn end_recovered(&mut self, report: &HealthReport, healing: &BTreeSet<&AlertKey>) {
         self.alerts.retain(|key, tracked| {
             let is_clean = if tracked.is_open {
                 tracked.is_repaired(report) && !healing.contains(key)
@@ -213,11 +223,11 @@ mod tests {
     use crate::report::message::{Level, Message};
 
     /// `d`: a full disk with a member down. `m`: the member alone. `j`: it joins. `?`: their node
-    /// is not probed. `.`: all is healthy.
+    /// is not probed. `r`: as `d`, in a rolling task. `.`: all is healthy.
     fn report(check: char) -> HealthReport {
         let node: NodeName = "vps1".parse().unwrap();
         let (faults, delay): (&[&str], _) = match check {
-            'd' => (&["D", "M"], AlertDelay::None),
+            'd' | 'r' => (&["D", "M"], AlertDelay::None),
             'm' => (&["M"], AlertDelay::Short),
             'j' => (&["M"], AlertDelay::Converging),
             _ => (&[], AlertDelay::None),
@@ -235,6 +245,7 @@ mod tests {
         });
         HealthReport {
             alerts: Vec::from_iter(alert),
+            in_maintenance: Some(check == 'r'),
             states: faults
                 .into_iter()
                 .map(|id| (id, HealthState::Down))
@@ -251,6 +262,7 @@ mod tests {
             ("dddd...", "..DDD.."),
             ("d.d.d.d..", "....DDDD."),
             ("ddd????..", "..DDDDDD."),
+            ("rrrrrrrrrrrrdd..", "............DDD."),
             ("mmmm..", "...MM."),
             ("jjjjjjjjmjjjj..", "..............."),
             ("dddmmmmjjjj..", "..DDDDDDDDDD."),
