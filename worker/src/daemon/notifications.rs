@@ -8,7 +8,7 @@ use futures_util::FutureExt as _;
 use super::queues;
 use crate::config::Config;
 use crate::notify::attempt::SendOptions;
-use crate::notify::heartbeat;
+use crate::notify::heartbeat::HeartbeatTask;
 use crate::notify::notifier::Notifier;
 use crate::notify::sender::OutboxSender;
 use crate::periodic::PeriodicDriver;
@@ -39,9 +39,14 @@ pub(super) fn start(
         };
         tasks.spawn(sender.run(notifier.polls(), stop.clone()).map(Ok));
     }
-    if let Some(own) = &notify.heartbeat {
-        let (own, store) = ((own.value.clone(), options), api.store.clone());
-        tasks.spawn(heartbeat::run(own, store, notifier.polls(), stop.clone()).map(Ok));
+    if let Some(heartbeat) = &notify.heartbeat {
+        let task = HeartbeatTask {
+            config: heartbeat.value.clone(),
+            options,
+            store: api.store.clone(),
+            polls: notifier.polls(),
+        };
+        driver.spawn(None, task);
     }
     driver.spawn(None, notifier);
     Ok(())

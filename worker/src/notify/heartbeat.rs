@@ -6,13 +6,14 @@ use std::time::Duration;
 use jiff::Timestamp;
 use reqwest::Method;
 use tokio::sync::watch;
-use tokio_util::sync::CancellationToken;
+use tokio::time::Instant;
 
 use super::attempt::{NotifyError, SendAttempt, SendOptions, SendRetry};
 use super::http::{self, HttpCall};
 use super::notifier::PollVerdict;
 use super::sender::LATE;
 use crate::config::HeartbeatConfig;
+use crate::periodic::PeriodicTask;
 use crate::store::Store;
 
 async fn call(config: &HeartbeatConfig, options: &SendOptions) -> Result<(), NotifyError> {
@@ -53,32 +54,38 @@ fn judge(body: &[u8]) -> Result<(), NotifyError> {
 }
 
 /// Each call follows a poll that has just ended, so a worker that hangs does not call.
-pub(crate) async fn run(
-    (config, options): (HeartbeatConfig, SendOptions),
-    store: Store,
-    mut polls: watch::Receiver<PollVerdict>,
-    stop: CancellationToken,
-) {
-    let allowed = match config.despite_concerns {
-        true => PollVerdict::Concerns,
-        false => PollVerdict::Well,
-    };
-    let beating = async {
-        while polls.changed().await.is_ok() {
-            let verdict = *polls.borrow_and_update();
-            if verdict > allowed || !delivers(&store).await {
-                continue;
-            }
-            let next = tokio::time::sleep(pause(config.every.get()));
-            if let Err(error) = call(&config, &options).await {
-                tracing::warn!(error = error.why, "cannot call the heartbeat");
-            }
-            next.await;
-            polls.mark_unchanged();
+pub(crate) struct HeartbeatTask {
+    pub(crate) config: HeartbeatConfig,
+    pub(crate) options: SendOptions,
+    pub(crate) store: Store,
+    pub(crate) polls: watch::Receiver<PollVerdict>,
+}
+
+impl PeriodicTask for HeartbeatTask {
+    const NAME: &'static str = "heartbeat";
+
+    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        let interval = pause(self.config.every.get());
+        self.polls.mark_unchanged();
+        if self.polls.changed().await.is_err() {
+            // The worker is stopping.
+            return Ok(interval);
         }
-    };
-    stop.run_until_cancelled(Box::pin(beating)).await;
-    stop.cancelled().await;
+        let allowed = if self.config.despite_concerns {
+            PollVerdict::Concerns
+        } else {
+            PollVerdict::Well
+        };
+        let verdict = *self.polls.borrow();
+        if verdict > allowed || !delivers(&self.store).await {
+            return Ok(Duration::ZERO);
+        }
+        let next = Instant::now() + interval;
+        if let Err(error) = call(&self.config, &self.options).await {
+            tracing::warn!(error = error.why, "cannot call the heartbeat");
+        }
+        Ok(next - Instant::now())
+    }
 }
 
 /// A monitor with the same interval raises the alarm for a call that is a second late.

@@ -44,7 +44,7 @@ pub(super) enum AlertDelay {
 pub struct HealthAlert {
     pub key: AlertKey,
     pub message: Message,
-    /// When these change, the operator should hear of it again. The nodes of the cause are among them.
+    /// When these change, the operator should hear of it again. The reachable nodes of the cause are among them.
     pub parts: BTreeSet<String>,
     pub(super) delay: AlertDelay,
     /// The ids of its causes, and of all its faults.
@@ -200,7 +200,10 @@ impl<'a> Group<'a> {
             .cloned()
             .collect();
         let mut parts = self.parts(facts);
-        parts.extend(nodes.iter().map(NodeName::to_string));
+        let reachable = nodes
+            .iter()
+            .filter(|node| facts.observed.state(node).is_some());
+        parts.extend(reachable.map(NodeName::to_string));
         parts.extend(has_last_resort.then(|| "last resort".to_owned()));
         Some(HealthAlert {
             key,

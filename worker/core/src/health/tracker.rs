@@ -63,6 +63,7 @@ impl AlertTracker {
                 .or_insert_with(|| TrackedAlert::new(alert, now))
                 .found(alert, now);
         }
+        self.hand_back(report);
         let repaired: Vec<TrackedAlert> = self
             .alerts
             .values()
@@ -92,6 +93,23 @@ impl AlertTracker {
             }
         }
         self.end_recovered(report, &healing);
+    }
+
+    /// Beside a node that has long been dead, a site's outage ends with the site degraded as before.
+    /// That is the older alert's impact again, and does not keep the newer one open.
+    fn hand_back(&mut self, report: &HealthReport) {
+        for alert in report.alerts.iter().filter(|alert| !alert.is_urgent()) {
+            let Some(since) = self.alerts.get(&alert.key).map(|older| older.since) else {
+                continue;
+            };
+            for newer in self
+                .alerts
+                .values_mut()
+                .filter(|it| !it.is_present && it.since > since)
+            {
+                newer.roots.retain(|id| !alert.faults.contains(id));
+            }
+        }
     }
 
     fn end_recovered(&mut self, report: &HealthReport, healing: &BTreeSet<&AlertKey>) {
@@ -251,6 +269,24 @@ mod tests {
                 .map(|id| (id, HealthState::Down))
                 .collect(),
             unprobed: BTreeSet::from_iter((check == '?').then_some(node)),
+        }
+    }
+
+    #[test]
+    fn an_alert_ends_when_only_the_impact_of_an_older_one_is_left() {
+        let (mut tracker, mut now) = (AlertTracker::default(), Timestamp::UNIX_EPOCH);
+        let mut both = report('d');
+        both.alerts[0].faults.remove("M");
+        both.alerts.extend(report('m').alerts);
+        for (found, open) in [(report('d'), 1), (both, 2), (report('d'), 1)] {
+            for _ in 0..CHECKS_TO_OPEN {
+                now += SignedDuration::from_mins(1);
+                tracker.advance(&found, now, SignedDuration::from_mins(1));
+            }
+            assert_eq!(
+                tracker.alerts.values().filter(|it| it.is_open).count(),
+                open
+            );
         }
     }
 
