@@ -44,14 +44,8 @@ impl HealthHistory {
 
     pub(super) async fn add(&mut self, facts: HealthFacts) -> HealthSnapshot {
         let (now, before) = (facts.now.timestamp(), self.tracker.clone());
-        let mut report = HealthReport::of(&facts);
-        if facts.observed.rolling_task().is_some() {
-            // Nodes are down on purpose, but that may take hours: an outage must still be reported.
-            report.alerts.retain(|alert| {
-                alert.is_urgent() || before.alerts.get(&alert.key).is_some_and(|it| it.is_open)
-            });
-        }
-        self.tracker.advance(&report, now, self.patience);
+        self.tracker
+            .advance(&HealthReport::of(&facts), now, self.patience);
         self.log(&before);
         self.availability.record(
             facts.sites.iter().map(|it| (it.name.as_str(), it.state)),
