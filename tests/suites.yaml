@@ -745,6 +745,43 @@ suites:
       - tests/src/applications/
       - tests/tests/applications
 
+  - name: backups-galera
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::backups backups::galera::"
+    inputs:
+      - repo-template/components/backup
+      - repo-template/components/galera/galera.cnf.tera
+      - tests/tests/backups
+
+  - name: backups-rebuild
+    image: stack
+    tests:
+      - "windlass-tests::backups backups::galera::three_lost"
+    inputs:
+      - repo-template/components/backup
+      - tests/tests/backups
+
+  - name: backups-store
+    image: stack
+    tests:
+      - "windlass-tests::backups backups::store::"
+    inputs:
+      - repo-template/components/backup
+      - worker/src/cli/task/
+      - tests/tests/backups
+
+  - name: backups-stacks
+    image: stack
+    tests:
+      - "windlass-tests::backups backups::stacks::"
+    inputs:
+      - repo-template/components/backup
+      - repo-template/components/stacks/windlass_stacks/services.py
+      - tests/lab/images/postgres.sh
+      - tests/tests/backups
+
   - name: swarm
     image: stack
     debian_13: true

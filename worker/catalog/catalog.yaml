@@ -18,12 +18,14 @@ init:
 
 # `add` also brings these, beside those in the component's `after`.
 needs:
+  backups: [backup-store]
   consul-dns: [consul]
   databases: [db-proxy]
   dnssec: [bind-primary]
 
 # `update` of one of these also updates the others that the repository has.
 together:
+  - [backups, backup-store, backup-offsite]
   - [firewall, netfilter, tinc, wireguard]
   - [consul, consul-dns]
   - [registry, registry-trust]

@@ -1,0 +1,57 @@
+name: backup-offsite
+description: Copies the store's newest snapshots to an encrypted restic repository. `windlass help backups` says how to begin.
+on: { role: backup-store }
+after: [backup-store]
+
+vars:
+  repository: ""
+  credentials: ""
+  copy_at: "06:05"
+  keep: { daily: 14, weekly: 8, monthly: 12 }
+  prune: true
+
+var_types:
+  repository:
+    description: The restic repository; required. It is created if it does not exist.
+    type: text
+    empty: true
+    example: s3:s3.example.org/backups
+    refuse: [{ pattern: '://[^/@]*:[^/@]*@', hint: 'leave the password out here, and set RESTIC_REPOSITORY in the secret of `credentials`' }]
+  credentials: { description: "The name of a secret with restic's environment, one NAME=VALUE a line.", type: text, empty: true, example: offsite_login }
+  copy_at: { description: "When the copy is made, as in systemd's `OnCalendar`.", type: text }
+  keep:
+    description: For how many days, weeks and months a copy stays.
+    keys:
+      daily: { type: integer, min: 0, default: 14 }
+      weekly: { type: integer, min: 0, default: 8 }
+      monthly: { type: integer, min: 0, default: 12 }
+  prune: { description: Whether old copies are deleted. Turn it off for an append-only repository., type: boolean }
+
+secrets: [{ name: backup_offsite, make: password }, offers.offsite_logins.secret]
+
+offers:
+  offsite_logins: [{ when: vars.credentials, secret: "{{ vars.credentials }}" }]
+
+packages: [restic, ca-certificates]
+
+files:
+  - path: /etc/windlass/backups/offsite.json
+    content: |
+      {% if not vars.repository %}{{ throw(message="set `components.backup-offsite.vars.repository` in cluster.yaml") }}{% endif -%}
+      {{ vars | json }}
+  - { path: /etc/windlass/backups/offsite.password, content: "{{ secrets.backup_offsite }}", secret: true }
+  - { path: /etc/windlass/backups/offsite.env, when: vars.credentials, content: "{{ secrets[vars.credentials] }}", secret: true }
+
+tasks:
+  copy:
+    description: Copy the newest snapshots, check a sample of the repository, and delete expired copies.
+    at: "{{ vars.copy_at }}"
+    timeout: 23h
+    run: windlass-backups copy
+  fetch:
+    description: Bring the snapshots of a copy back into the store.
+    args: { copy: { type: text, pattern: 'latest|[0-9a-f]+', default: latest } }
+    run: windlass-backups fetch "$copy"
+  restic:
+    description: Run restic on the repository, with the words after `--`.
+    run: windlass-backups restic "$@"

@@ -1,0 +1,81 @@
+name: backup-store
+description: Pulls snapshots of all backups, and tests them by restoring them. `windlass help backups` says how to begin.
+on: { role: backup-store }
+after: [backups]
+
+vars:
+  path: /srv/backups
+  pull_at: "*:1/15"
+  drill_at: "05:05"
+  keep: { last: 96, daily: 14, weekly: 8, monthly: 6 }
+  reserve: 2G
+  timeout: 6h
+  max_age: 1h
+  max_restored_age: 2d
+
+var_types:
+  path: { description: The folder of the snapshots. Its file system must support hard links., type: text, pattern: '(/[A-Za-z0-9_][A-Za-z0-9_.-]*)+/?' }
+  pull_at: { description: "When snapshots are pulled, as in systemd's `OnCalendar`.", type: text }
+  drill_at: { description: When the newest snapshots are restored as a test., type: text }
+  keep:
+    description: How many of the newest snapshots stay, and for how many days, weeks and months the last one does.
+    keys:
+      last: { type: integer, min: 1, default: 96 }
+      daily: { type: integer, min: 0, default: 14 }
+      weekly: { type: integer, min: 0, default: 8 }
+      monthly: { type: integer, min: 0, default: 6 }
+  reserve: { description: The disk space that pulls and drills leave free. The alert comes at twice as much., type: size, unit: B, min: 1M }
+  timeout: { description: The longest time for pulling or test-restoring one data set., type: duration, unit: s, min: 1m }
+  max_age: { description: An alert is raised when the newest backup of a data set is older., type: duration, unit: s, min: 1m }
+  max_restored_age: { description: The same for the newest backup that has passed a drill., type: duration, unit: s, min: 1m }
+
+# The scratch server; these packages install no service.
+packages: [openssh-client, mariadb-server-core, mariadb-client]
+
+files:
+  - { path: /etc/windlass/backups/store.json, template: store.json.tera }
+  - path: /etc/windlass/backups/known_hosts
+    content: |
+      {% for n in nodes %}{% for key in n.ssh.host_keys -%}
+      {{ n.name }} {{ key }}
+      {% endfor %}{% endfor -%}
+
+watch:
+  - label: the backups are recent
+    command: windlass-backups age pulled
+    value: last backup
+    unit: timestamp
+    impact: Newer data would be lost with its nodes.
+    advice: windlass run backup-store pull
+  - label: a recent backup was restored
+    command: windlass-backups age restored
+    value: last restored backup
+    unit: timestamp
+    impact: Newer backups are untested.
+    advice: windlass run backup-store drill
+  - label: no data set has lost data
+    command: windlass-backups losses
+    impact: Earlier snapshots are kept until you accept the change.
+    advice: windlass help backups
+  - label: the backup disk has room
+    command: windlass-backups room
+    impact: New snapshots stop when the disk is full. Existing snapshots stay.
+
+tasks:
+  pull:
+    description: Take a snapshot of every data set, and delete expired snapshots.
+    at: "{{ vars.pull_at }}"
+    run: windlass-backups pull
+  drill:
+    description: Test the newest snapshots by restoring them. Live data is not touched.
+    at: "{{ vars.drill_at }}"
+    run: windlass-backups drill
+  list:
+    description: List the data sets, or all times to which one can be restored.
+    args: { name: { type: text, example: galera/vps1 } }
+    run: windlass-backups list "$name"
+  accept:
+    description: Accept that a data set has shrunk or was started anew.
+    args: { name: { type: text, example: "galera/*", required: true } }
+    confirm: The snapshots from before the change will expire as usual.
+    run: windlass-backups accept "$name"

@@ -1,0 +1,161 @@
+name: backups
+description: Dumps databases, lets the store read them and the volumes, and restores them. `windlass help backups` says how to begin.
+on: { roles: [galera, swarm, backup, backup-store] }
+after: [base, sshd]
+wants: [galera]
+
+vars:
+  dump_at: "02:00"
+  logs_at: "*:0/5"
+  checksums_at: "04:00"
+  postgres_at: "*:55"
+  keep: 2d
+  reserve: 1G
+  folders: {}
+  exclude: []
+
+var_types:
+  dump_at: { description: "When each Galera node is dumped, as in systemd's `OnCalendar`.", type: text }
+  logs_at: { description: When the binary log is closed and set aside for the store., type: text }
+  checksums_at: { description: When the checksums for the drill are recorded; between the dump and the drill., type: text }
+  postgres_at: { description: When the PostgreSQL servers of stacks are dumped., type: text }
+  keep: { description: How long a Galera node keeps a dump and its logs after the next dump., type: duration, unit: s, min: 1h }
+  reserve: { description: The disk space that dumps and restores leave free on a node., type: size, unit: B, min: 1M }
+  folders:
+    description: Further folders to back up, by name.
+    example: { mail: /var/mail }
+    pattern: '[a-z0-9][a-z0-9_-]*'
+    map: { type: text, pattern: '/[^/].*', example: /var/mail }
+  exclude:
+    description: Data sets that are not backed up. `*` matches any text.
+    list: { type: text, pattern: '(galera|postgres|volume|folder)/.+', example: volume/shop_cache }
+
+# Only the keys of stores are installed and accepted. No other node is given a store's key.
+secrets: [{ name: backups, make: ssh, each: node }]
+
+offers:
+  binary_logs: [{ when: &galera '"galera" in node.roles', purpose: backups }]
+  backup_folders: [{ each: folder in vars.folders, name: "{{ folder.key }}", path: "{{ folder.value }}" }]
+  backup_exclusions: [{ each: pattern in vars.exclude, pattern: "{{ pattern }}" }]
+
+packages: [python3, sudo]
+
+files:
+  - { path: /usr/local/sbin/windlass-backups, source: windlass-backups, mode: "0755" }
+  - { path: /usr/local/lib/windlass/windlass_backups/__init__.py, source: windlass_backups/__init__.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/chains.py, source: windlass_backups/chains.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/cli.py, source: windlass_backups/cli.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/datasets.py, source: windlass_backups/datasets.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/errors.py, source: windlass_backups/errors.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_backup.py, source: windlass_backups/galera_backup.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_restore.py, source: windlass_backups/galera_restore.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/mariadb.py, source: windlass_backups/mariadb.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/offsite.py, source: windlass_backups/offsite.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/postgres.py, source: windlass_backups/postgres.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/pull.py, source: windlass_backups/pull.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/recovery.py, source: windlass_backups/recovery.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/reports.py, source: windlass_backups/reports.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/restore.py, source: windlass_backups/restore.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/sandbox.py, source: windlass_backups/sandbox.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/scratch.py, source: windlass_backups/scratch.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/store.py, source: windlass_backups/store.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/stream.py, source: windlass_backups/stream.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/swarm.py, source: windlass_backups/swarm.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/system.py, source: windlass_backups/system.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/units.py, source: windlass_backups/units.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/volumes.py, source: windlass_backups/volumes.py }
+  - { path: /etc/windlass/backups/node.json, template: node.json.tera }
+  - { path: /etc/systemd/system/windlass-backups-dump.service, source: windlass-backups-dump.service, when: *galera }
+  - { path: /etc/ssh/sshd_config.d/70-windlass-backups.conf, source: sshd.conf }
+  - path: /etc/ssh/windlass-backup.keys
+    content: |
+      {% for store in [n for n in members if "backup-store" in n.roles] -%}
+      restrict {{ keys.backups[store.name] | trim }}
+      {% endfor -%}
+  - path: /etc/sudoers.d/windlass-backups
+    mode: "0440"
+    content: |
+      windlass-backup ALL=(root) NOPASSWD: /usr/local/sbin/windlass-backups serve
+  - when: &store '"backup-store" in node.roles'
+    path: /etc/windlass/backups/key
+    content: "{{ secrets.backups | trim }}\n"
+    secret: true
+
+checks:
+  - { label: the data sets can be backed up, run: windlass-backups check, on: node, finding: 'error: (?<message>.+)' }
+  - label: MariaDB keeps binary logs
+    when: *galera
+    on: node
+    run: |
+      my_print_defaults --mysqld | grep -q '^--log.slave.updates' ||
+          { echo 'binary logs are off: run `windlass component update galera`'; exit 1; }
+
+apply:
+  - label: let the store log in
+    when: /etc/ssh/sshd_config.d/*
+    run: |
+      getent passwd windlass-backup >/dev/null ||
+          useradd --system --user-group --home-dir / --shell /bin/sh --password '*' windlass-backup
+      sshd -t
+      systemctl try-reload-or-restart ssh
+  - label: dump MariaDB whenever it starts
+    when: /etc/systemd/system/windlass-backups-dump.service
+    run: |
+      systemctl daemon-reload
+      {% if "galera" in node.roles -%}
+      systemctl enable --quiet --now --no-block windlass-backups-dump
+      {%- else -%}
+      rm -f /etc/systemd/system/mariadb.service.wants/windlass-backups-dump.service
+      {%- endif %}
+
+tasks:
+  dump:
+    description: Dump all databases of Galera.
+    when: *galera
+    at: "{{ vars.dump_at }}"
+    on_each: true
+    run: windlass-backups dump
+  logs:
+    description: Close the binary log and set it aside for the store.
+    when: *galera
+    at: "{{ vars.logs_at }}"
+    on_each: true
+    # A stopped server has an alert of its own, and is dumped when it starts.
+    run: |
+      systemctl is-active --quiet mariadb || exit 75
+      windlass-backups logs
+  checksums:
+    description: Record the checksums of the live tables, which the next drill must reproduce.
+    when: *galera
+    at: "{{ vars.checksums_at }}"
+    on_each: true
+    run: windlass-backups checksums
+  dump-postgres:
+    description: Dump the PostgreSQL servers of stacks.
+    when: '"swarm" in node.roles'
+    at: "{{ vars.postgres_at }}"
+    on_each: true
+    run: windlass-backups dump-postgres
+  restore:
+    description: Restore a table, a database, a volume or a folder. It shows what it will replace, and keeps that.
+    args:
+      what:
+        description: DATABASE, DATABASE.TABLE, or a name from `windlass run backup-store list`.
+        type: text
+        pattern: '[^./-](.*[^./])?'
+        example: shop.orders
+        required: true
+      until: { description: "A time in UTC, `latest` or `before-loss`.", type: text, example: "2026-03-01 14:30:00" }
+      from: { description: Use only backups of this node., type: text, example: vps2 }
+    input: { when: *store, run: 'exec windlass-backups extract "$what" "$until" "$from"' }
+    prepare: exec windlass-backups prepare "$what" "$WINDLASS_RUN"
+    confirm: This replaces the live data. The replaced data is kept.
+    run: exec windlass-backups apply "$what" "$WINDLASS_RUN"
+
+# Dumps and snapshots stay.
+remove:
+  - label: lock the store out
+    run: |
+      rm -f /etc/systemd/system/mariadb.service.wants/windlass-backups-dump.service
+      ! getent passwd windlass-backup >/dev/null || userdel --force windlass-backup
+      systemctl try-reload-or-restart ssh

@@ -1,0 +1,1 @@
+"""The program behind the components backups, backup-store and backup-offsite."""

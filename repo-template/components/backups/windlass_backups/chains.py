@@ -1,0 +1,54 @@
+"""A chain is a dump of MariaDB and the binary logs that follow it. Its files are written once.
+
+TIME-FIRSTLOG/   dump.sql.gz, dump.json, users.sql, log-NUMBER-CLOSED.gz, checksums-NUMBER-TIME.json
+
+The names alone say which times it can restore, so the store need not parse what a node has sent.
+"""
+
+import re
+from dataclasses import dataclass
+from pathlib import Path
+
+from .units import STAMP, parse_time
+
+
+def log_number(name: str) -> int:
+    return int(name.rpartition(".")[2])
+
+
+@dataclass(frozen=True)
+class Chain:
+    path: Path
+    start: int
+    first: int
+
+    def _numbered(self, kind: str) -> dict[int, Path]:
+        named = ((re.fullmatch(rf"{kind}-([0-9]+)-{STAMP}\.\w+", path.name), path) for path in sorted(self.path.iterdir()))
+        return {int(found[1]): path for found, path in named if found}
+
+    def logs(self) -> list[Path]:
+        """Up to the first that is missing."""
+        found, logs = self._numbered("log"), list[Path]()
+        while log := found.get(self.first + len(logs)):
+            logs.append(log)
+        return logs
+
+    def next_number(self) -> int:
+        return self.first + len(self.logs())
+
+    def has_gap(self) -> bool:
+        return len(self.logs()) != len(self._numbered("log"))
+
+    def end(self) -> int:
+        return max([self.start, *(parse_time(log.stem.rpartition("-")[2]) for log in self.logs()[-1:])])
+
+    def checksums(self) -> Path | None:
+        """The newest that the logs reach."""
+        found, limit = self._numbered("checksums"), self.next_number()
+        return found.get(max((number for number in found if number < limit), default=-1))
+
+
+def chains(folder: Path) -> list[Chain]:
+    """The oldest first."""
+    named = ((re.fullmatch(rf"({STAMP})-([0-9]+)", path.name), path) for path in sorted(folder.glob("*")))
+    return [Chain(path, parse_time(found[1]), int(found[2])) for found, path in named if found and path.is_dir()]

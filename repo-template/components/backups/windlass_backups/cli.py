@@ -1,0 +1,66 @@
+"""The command line, for the tasks, checks and units of the components."""
+
+import os
+import signal
+import sys
+from collections.abc import Callable
+
+from . import datasets, galera_backup, offsite, postgres, pull, recovery, reports, restore, scratch
+from .errors import EXPECTED, Failure, NotHere, printable
+from .system import read_json, settings
+
+
+def _dump_postgres() -> None:
+    datasets.for_each((it for it in datasets.defined() if it.kind == "postgres" and it.is_here), postgres.dump)
+
+
+def _check() -> None:
+    for dataset in datasets.defined():
+        if not {*dataset.nodes} <= {*settings()["members"]}:
+            raise Failure(f"{dataset.name} is on a node without the component backups; add the node, or use `exclude`")
+
+
+COMMANDS: dict[str, Callable[..., int | None]] = {
+    "check": _check,
+    "dump": galera_backup.dump,
+    "logs": galera_backup.logs,
+    "checksums": galera_backup.checksums,
+    "dump-postgres": _dump_postgres,
+    "serve": pull.serve,
+    "prepare": restore.prepare,
+    "apply": restore.apply,
+    "discard": restore.discard,
+    "pull": pull.pull,
+    "drill": recovery.drill,
+    "extract": recovery.extract,
+    "scratch": lambda: scratch.main(read_json(scratch.WORK / "request.json")),
+    "list": reports.show,
+    "accept": reports.accept,
+    "age": reports.age,
+    "losses": reports.check_losses,
+    "room": reports.check_room,
+    "copy": offsite.copy,
+    "fetch": offsite.fetch,
+    "restic": lambda *words: offsite.restic(list(words)),
+}
+
+
+def _terminate(*_: object) -> None:
+    # `timeout` repeats the signal, which would interrupt the cleanup.
+    signal.signal(signal.SIGTERM, lambda *_: None)
+    raise SystemExit(143)
+
+
+def main(words: list[str]) -> int:
+    os.umask(0o077)
+    signal.signal(signal.SIGTERM, _terminate)
+    try:
+        if not words or words[0] not in COMMANDS:
+            raise Failure(f"the commands are: {', '.join(COMMANDS)}")
+        return COMMANDS[words[0]](*words[1:]) or 0
+    except NotHere as error:
+        print(printable(error), file=sys.stderr)
+        return 75
+    except EXPECTED as error:
+        print(f"error: {printable(error)}", file=sys.stderr)
+        return 1

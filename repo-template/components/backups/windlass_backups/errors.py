@@ -1,0 +1,38 @@
+"""Failures that the operator sees as one line."""
+
+import subprocess
+import zlib
+
+
+class Failure(Exception):
+    """A message for the operator."""
+
+
+class NotHere(Failure):
+    """`windlass run` tries the next node."""
+
+
+# Also what damaged or malformed data raises, so that one bad backup does not stop the others.
+EXPECTED = (
+    Failure,
+    OSError,
+    ValueError,
+    LookupError,
+    TypeError,
+    ArithmeticError,
+    EOFError,
+    RecursionError,
+    zlib.error,
+    subprocess.SubprocessError,
+)
+
+
+def printable(text: object) -> str:
+    """For text from another machine: one short line without control characters."""
+    return "".join(c if c.isprintable() else " " for c in str(text)[:1000])
+
+
+def last_line(output: bytes) -> str:
+    lines = output.decode(errors="replace").strip().splitlines()
+    errors = [line for line in lines if line.startswith("ERROR") or "error: " in line]
+    return printable((errors or lines or ["no message"])[-1].removeprefix("error: "))

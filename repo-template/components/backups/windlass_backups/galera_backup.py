@@ -1,0 +1,153 @@
+"""Dumps, binary logs and checksums on a member of Galera."""
+
+import itertools
+import re
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+from .chains import Chain, chains, log_number
+from .errors import Failure
+from .mariadb import DATA, GALERA, compressed
+from .system import SPOOL, chunks, expire, lock, output, publish, read_json, run, save, save_json, settings, workspace
+from .units import moment, stamp
+
+FOLDER = SPOOL / "galera"
+POSITION = re.compile(rb"^-- CHANGE MASTER TO MASTER_LOG_FILE='(.+)', MASTER_LOG_POS=(\d+);", re.MULTILINE)
+
+
+class Gap(Failure):
+    """The chain cannot be continued."""
+
+
+def _server_run() -> str:
+    """Changes at each start. A state transfer or a crash changes data without logging it, and both involve a start."""
+    return run("systemctl", "show", "--property=InvocationID", "--value", "mariadb")
+
+
+def _log_path(number: int) -> Path:
+    base, is_complete = GALERA.select("@@log_bin_basename, @@log_bin AND @@log_slave_updates", "DUAL")[0]
+    if not is_complete:
+        raise Failure("MariaDB runs without log_bin or log_slave_updates")
+    return Path(f"{base}.{number:06}")
+
+
+def _identity(log: Path) -> str:
+    """With its time of creation, because numbers are used again after RESET MASTER or a state transfer."""
+    try:
+        with log.open("rb") as file:
+            return f"{log.name} {log.stat().st_ino} {file.read(8).hex()}"
+    except FileNotFoundError:
+        raise Gap(f"{log.name} was deleted before it was copied") from None
+
+
+def _copy_next(chain: Chain) -> None:
+    number = chain.next_number()
+    log = _log_path(number)
+    identity = _identity(log)
+    if chain.has_gap() or identity not in read_json(chain.path / ".next")["logs"]:
+        raise Gap(f"{log.name} does not continue the copied logs")
+    try:
+        for _ in output("mariadb-binlog", "--no-defaults", "--verify-binlog-checksum", "--skip-gtid-strict-mode", log):
+            pass
+    except Failure as error:
+        raise Gap(f"{log.name} is damaged: {error}") from error
+    save_json(chain.path / ".next", {"logs": [identity, _identity(log.with_suffix(f".{number + 1:06}"))]})
+    with log.open("rb") as file:
+        name = f"log-{number:06}-{stamp(log.stat().st_mtime)}.gz"
+        save(chain.path / name, compressed(chunks(file)), settings()["reserve"])
+
+
+def _extend() -> bool:
+    """Closes the active log and copies it. Returns false if the running server has no chain yet."""
+    with lock("logs"):
+        if not (found := chains(FOLDER)):
+            return False
+        chain = found[-1]
+        if read_json(chain.path / "dump.json")["run"] != _server_run():
+            # The log that was active at the stop still belongs to the chain; no later one does.
+            with suppress(Failure, FileExistsError):
+                (chain.path / ".closed").touch(exist_ok=False)
+                _copy_next(chain)
+            return False
+        # The query waits until this member has applied what the others have committed.
+        status = GALERA.sql("SELECT 1 FROM mysql.db LIMIT 0", "FLUSH LOCAL BINARY LOGS", "SHOW MASTER STATUS")
+        _copy_next(chain)
+        while chain.next_number() < log_number(status.split("\t")[0]):
+            _copy_next(chain)
+        return True
+
+
+def _patiently(step: Callable[[], object]) -> None:
+    """Galera aborts a reader whose table is altered, and refuses readers while it catches up."""
+    for pause in (5, 20):
+        with suppress(Failure):
+            step()
+            return
+        time.sleep(pause)
+    step()
+
+
+def _record_checksums(folder: Path) -> None:
+    found = GALERA.checksums()
+    save_json(folder / f"checksums-{log_number(found['log']):06}-{stamp(time.time())}.json", found)
+
+
+def _dump() -> None:
+    old = [chain.path for chain in chains(FOLDER)[:-1] if chain.end() < time.time() - settings()["keep"]]
+    expire("spool", old)
+    with workspace(FOLDER / ".new") as folder:
+        facts = {"run": _server_run(), "lower_case": GALERA.sql("SELECT @@lower_case_table_names")}
+        facts["cluster"] = GALERA.sql("SHOW STATUS LIKE 'wsrep_cluster_state_uuid'").split()[-1]
+        everything = ("--all-databases", "--ignore-database=mysql", "--ignore-database=sys", "--routines", "--events")
+        ignored = [f"--ignore-table={view}" for view in GALERA.broken_views()]
+        content = GALERA.dump(*DATA, "--master-data=2", *everything, *ignored)
+        head = next(content, b"")
+        # Rounded up: the dump must hold nothing that is later than its name says.
+        start = int(time.time()) + 1
+        save(folder / "dump.sql.gz", compressed(itertools.chain([head], content)), settings()["reserve"])
+        if not (position := POSITION.search(head)):
+            raise Failure("the dump names no position in the binary log")
+        first = log_number(position[1].decode())
+        save(folder / "users.sql", GALERA.dump("--system=users", "--insert-ignore"))
+        save_json(folder / "dump.json", {**facts, "position": int(position[2])})
+        save_json(folder / ".next", {"logs": [_identity(_log_path(first))]})
+        _record_checksums(folder)
+        time.sleep(max(start - time.time(), 0))
+        # So that the old chain reaches the new one.
+        with suppress(Gap):
+            _extend()
+        publish(folder, f"{stamp(start)}-{first:06}")
+    _extend()
+    print(f"dumped as of {moment(start)}")
+
+
+def dump() -> None:
+    with lock("dump"):
+        _patiently(_dump)
+
+
+def logs() -> None:
+    try:
+        if _extend():
+            return
+    except Gap as gap:
+        dump()
+        raise Failure(f"the binary logs have a gap: {gap}. A new dump was made") from gap
+    with lock("dump"):
+        # Another run may have dumped while this one waited.
+        _patiently(lambda: None if _extend() else _dump())
+
+
+def checksums() -> None:
+    logs()
+    with lock("dump"):
+        _patiently(lambda: _record_checksums(chains(FOLDER)[-1].path))
+    logs()
+
+
+def origin() -> str:
+    if not (found := chains(FOLDER)):
+        raise Failure("there is no dump yet; run `windlass run backups dump`")
+    return str(read_json(found[-1].path / "dump.json")["cluster"])

@@ -1,0 +1,91 @@
+"""What the store tells people and `windlass status`."""
+
+import time
+from fnmatch import fnmatchcase
+
+from . import datasets, store
+from .errors import Failure
+from .recovery import points
+from .store import Series
+from .system import STATE, reading, require_room, save_json, settings
+from .units import moment, size
+
+
+def _spans(series: Series) -> list[list[int]]:
+    spans: list[list[int]] = []
+    for start, end in sorted({(it.start, it.end) for snapshot in series.snapshots() for it in points(series, snapshot)}):
+        if spans and start <= spans[-1][1]:
+            spans[-1][1] = max(spans[-1][1], end)
+        else:
+            spans.append([start, end])
+    return spans
+
+
+def _matching(pattern: str) -> list[Series]:
+    names = {dataset.name for dataset in datasets.defined()} | {series.name for series in store.all_series()}
+    if not (found := [Series(name) for name in sorted(names) if fnmatchcase(name, pattern or "*")]) and pattern:
+        raise Failure(f"no backup is called {pattern}. There are: {', '.join(sorted(names))}")
+    return found
+
+
+def show(pattern: str) -> None:
+    defined = {dataset.name for dataset in datasets.defined()}
+    with reading("store"):
+        for series in _matching(pattern):
+            snapshots, spans, drill = series.snapshots(), _spans(series), series.record("drill")
+            facts = [f"{len(snapshots)} snapshots", *(size(it.facts["size"]) for it in snapshots[-1:])]
+            facts.append(f"verified as of {moment(drill['data'])}" if drill else "never verified")
+            print(f"{series.name}: {', '.join(facts)}" + ("" if series.name in defined else "; no longer backed up"))
+            for start, end in spans if pattern else spans[-1:]:
+                print(f"    {moment(start)}" + (f" to {moment(end)}" if end > start else ""))
+            for loss in series.losses():
+                print(f"    It {loss}.")
+
+
+def accept(pattern: str) -> None:
+    for series in _matching(pattern):
+        if losses := series.losses():
+            save_json(series.path / "accepted.json", {"snapshot": losses[-1].after.time})
+            print(f"{series.name}: earlier snapshots expire as usual again")
+
+
+def _newest(series: Series) -> int | None:
+    for snapshot in series.snapshots()[-1:]:
+        # The dumps of PostgreSQL have a schedule of their own, so the drill's limit covers them.
+        if series.name.startswith("galera/"):
+            return max((point.end for point in points(series, snapshot)), default=None)
+        return snapshot.time
+    return None
+
+
+def _defined_since(series: Series) -> float:
+    marker = STATE / "seen" / series.name
+    if not marker.exists():
+        marker.parent.mkdir(parents=True, exist_ok=True)
+        marker.touch()
+    return marker.stat().st_mtime
+
+
+def age(of: str) -> int:
+    """Prints the oldest time among all data sets. A new one has until the limit to get its first."""
+    found = [Series(dataset.name) for dataset in datasets.defined()]
+    times = {series: series.record("drill").get("data") if of == "restored" else _newest(series) for series in found}
+    if not times:
+        return 75
+    limit = time.time() - settings("store")["max_restored_age" if of == "restored" else "max_age"]
+    late = [series.name for series, when in times.items() if (when or _defined_since(series)) < limit]
+    missing = [series.name for series, when in times.items() if not when]
+    remarks = [f"{what} for {', '.join(names)}" for what, names in (("too old", late), ("none yet", missing)) if names]
+    print(min(filter(None, times.values()), default="never"), *(["; ".join(remarks)] if remarks else []), sep=": ")
+    return int(bool(late))
+
+
+def check_losses() -> None:
+    if found := [f"{series.name} {loss}" for series in store.all_series() for loss in series.losses()[-1:]]:
+        raise Failure("; ".join(found))
+
+
+def check_room() -> None:
+    """Before pulls begin to fail."""
+    reserve = settings("store")["reserve"]
+    require_room(store.root(), 2 * reserve)

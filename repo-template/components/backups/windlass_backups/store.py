@@ -1,0 +1,113 @@
+"""The snapshots on the store, and which of them are kept.
+
+KIND/NAME/TIME/   files/, manifest.jsonl.gz, snapshot.json
+KIND/NAME/        drill.json, accepted.json, and `damaged` until the next pull
+"""
+
+import re
+import time
+from dataclasses import dataclass
+from functools import cache, cached_property
+from pathlib import Path
+
+from .datasets import KINDS
+from .errors import Failure
+from .system import STATE, Json, read_json, save_json, settings
+from .units import STAMP, moment, parse_time, size
+
+PERIODS = {"last": "%F %T", "daily": "%F", "weekly": "%G %V", "monthly": "%Y %m"}
+# Smaller data halves too easily to mean anything.
+SIGNIFICANT = 1 << 20
+
+
+@cache
+def root() -> Path:
+    path, record = Path(settings("store")["path"]), STATE / "store.json"
+    marker = path / ".windlass-store"
+    is_known = record.exists() and read_json(record)["path"] == str(path)
+    if is_known and not marker.exists():
+        raise Failure(f"the snapshots in {path} are gone. Mount its disk, or delete {record} to start an empty store")
+    if not is_known:
+        for folder in (STATE, *(path / kind for kind in KINDS)):
+            folder.mkdir(parents=True, exist_ok=True)
+            folder.chmod(0o700)
+        marker.touch()
+        save_json(record, {"path": str(path)})
+    return path
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    path: Path
+
+    @property
+    def time(self) -> int:
+        return parse_time(self.path.name)
+
+    @property
+    def files(self) -> Path:
+        return self.path / "files"
+
+    @cached_property
+    def facts(self) -> Json:
+        return read_json(self.path / "snapshot.json")
+
+
+@dataclass(frozen=True)
+class Loss:
+    """The data shrank or was started anew between two snapshots."""
+
+    before: Snapshot
+    after: Snapshot
+    reason: str
+
+    def __str__(self) -> str:
+        return f"{self.reason} after {moment(self.before.time)}"
+
+
+@dataclass(frozen=True)
+class Series:
+    name: str
+
+    @property
+    def path(self) -> Path:
+        return root() / self.name
+
+    def snapshots(self) -> list[Snapshot]:
+        """The oldest first."""
+        return [Snapshot(path) for path in sorted(self.path.glob("*")) if re.fullmatch(STAMP, path.name)]
+
+    def record(self, name: str) -> Json:
+        path = self.path / f"{name}.json"
+        return read_json(path) if path.exists() else {}
+
+    def losses(self) -> list[Loss]:
+        """Those that the operator has not accepted. Sizes are compared with the peak, so shrinking in steps counts too."""
+        accepted, peak, found = self.record("accepted").get("snapshot", 0), 0, []
+        snapshots = [snapshot for snapshot in self.snapshots() if snapshot.time >= accepted]
+        for before, after in zip(snapshots, snapshots[1:], strict=False):
+            peak, now = max(peak, before.facts["size"]), after.facts["size"]
+            if peak and before.facts["origin"] != after.facts["origin"]:
+                found.append(Loss(before, after, "was started anew"))
+            elif now < peak / 2 and (peak >= SIGNIFICANT or not now):
+                found.append(Loss(before, after, f"shrank from {size(peak)} to {size(now)}"))
+            else:
+                continue
+            peak = 0
+        return found
+
+    def expired(self) -> list[Path]:
+        """Periods count only if they have a snapshot, so neither a silent node nor a wrong clock ages anything out."""
+        snapshots, losses = self.snapshots(), self.losses()
+        kept = {self.record("drill").get("snapshot")}
+        for period, pattern in PERIODS.items():
+            newest = {time.strftime(pattern, time.gmtime(snapshot.time)): snapshot.time for snapshot in snapshots}
+            kept.update(sorted(newest.values(), reverse=True)[: settings("store")["keep"][period]])
+        kept.update(snapshot.time for loss in losses for snapshot in (loss.before, loss.after))
+        held = losses[0].after.time if losses else 0
+        return [snapshot.path for snapshot in snapshots if snapshot.time > held and snapshot.time not in kept]
+
+
+def all_series() -> list[Series]:
+    """Also of what is no longer defined."""
+    return [Series(f"{kind}/{path.name}") for kind in KINDS for path in sorted((root() / kind).glob("*"))]

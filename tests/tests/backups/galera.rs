@@ -1,0 +1,167 @@
+//! Three members under write load, and a store.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use anyhow::Result;
+
+use super::fixture::{BackedUp, eventually, file};
+use crate::machines::THREE;
+
+const CHAINS: &str = "ls /var/backups/windlass/galera | wc -l";
+
+fn shop() -> Result<BackedUp> {
+    let it = BackedUp::new(
+        &["vps1", "vps2", "vps3", "homelab"],
+        "galera",
+        &["databases"],
+    )?;
+    it.cluster
+        .write("databases/shop.yaml", "password: shop_db\n")?;
+    it.roll()?;
+    it.sql("vps1", &fs::read_to_string(file("shop.sql"))?)?;
+    let writer = it.lab.node("vps2");
+    fs::copy(file("load.sh"), writer.root().join("root/load.sh"))?;
+    writer.sh("systemd-run --unit=load sh /root/load.sh")?;
+    more_orders(&it)?;
+    Ok(it)
+}
+
+fn more_orders(it: &BackedUp) -> Result<()> {
+    let (writer, count) = (it.lab.node("vps2"), "touch /run/orders; wc -l </run/orders");
+    let before: u32 = writer.sh(count)?.parse()?;
+    eventually(writer, &format!("[ $({count}) -gt {} ]", before + 20))
+}
+
+/// The acknowledged orders that meet a condition of awk.
+fn acknowledged(it: &BackedUp, condition: &str) -> Result<BTreeSet<String>> {
+    let ids = it
+        .lab
+        .node("vps2")
+        .sh(&format!("awk '{condition} {{ print $1 }}' /run/orders"))?;
+    assert!(!ids.is_empty(), "no order with {condition}");
+    Ok(ids.lines().map(str::to_owned).collect())
+}
+
+fn orders(it: &BackedUp, node: &str) -> Result<BTreeSet<String>> {
+    let ids = it.sql(node, "SELECT id FROM shop.orders")?;
+    Ok(ids.lines().map(str::to_owned).collect())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
+    let it = shop()?;
+    let writer = it.lab.node("vps2");
+    it.ok("backups dump")?;
+    it.sql(
+        "vps3",
+        "ALTER USER shop ACCOUNT UNLOCK; ALTER TABLE shop.customers ADD mail TEXT",
+    )?;
+    it.ok("backups checksums")?;
+    more_orders(&it)?;
+    let accident =
+        "SELECT UNIX_TIMESTAMP() - 1; SET foreign_key_checks = 0; DROP TABLE shop.orders";
+    let second = it.sql("vps1", accident)?;
+    let until = writer.sh(&format!("date -u -d @{second} +%FT%T"))?;
+    it.ok("backups logs")?;
+    writer.sh("systemctl stop load")?;
+    it.ok("backup-store pull")?;
+    it.ok("backup-store drill")?
+        .names(&["galera/vps3: 7 tables", "match their checksums"]);
+
+    it.run("backups restore shop.orders --yes")?
+        .ended(2)
+        .names(&["DROP TABLE `shop`.`orders` at"]);
+    let visits = it.sql("vps1", "SELECT COUNT(*) FROM shop.visits")?;
+    it.ok(&format!(
+        "backups restore shop.orders {until} from=vps3 --yes"
+    ))?
+    .names(&["shop.orders: missing now"]);
+    let before = acknowledged(&it, &format!("$3 < {second}"))?;
+    for node in THREE {
+        assert!(orders(&it, node)?.is_superset(&before), "{node}");
+        let later =
+            format!("SELECT COUNT(*) FROM shop.orders WHERE made >= FROM_UNIXTIME({second})");
+        assert_eq!(it.sql(node, &later)?, "0");
+    }
+    assert_eq!(it.sql("vps1", "SELECT COUNT(*) FROM shop.visits")?, visits);
+    a_live_table_is_kept(&it, &until)?;
+
+    // A state transfer.
+    let refilled = it.lab.node("vps3");
+    let chains = refilled.sh(CHAINS)?;
+    refilled
+        .sh("systemctl stop mariadb; rm /var/lib/mysql/grastate.dat; systemctl start mariadb")?;
+    eventually(refilled, &format!("[ $({CHAINS}) -gt {chains} ]"))
+}
+
+fn a_live_table_is_kept(it: &BackedUp, until: &str) -> Result<()> {
+    it.sql("vps1", "INSERT INTO shop.orders (id) VALUES (-1)")?;
+    it.ok(&format!("backups restore shop.orders {until} --yes"))?;
+    assert!(!orders(it, "vps3")?.contains("-1"));
+    let kept = it.sql("vps3", "SHOW DATABASES LIKE 'windlass_re%'")?;
+    assert_eq!(
+        it.sql(
+            "vps3",
+            &format!("SELECT note FROM {kept}.orders WHERE id = -1")
+        )?,
+        "order -1"
+    );
+    let keys = "SELECT CONCAT_WS(' ', constraint_schema, table_name, unique_constraint_schema, delete_rule) \
+                FROM information_schema.referential_constraints ORDER BY 1";
+    assert_eq!(
+        it.sql("vps3", keys)?,
+        "shop items shop CASCADE\nshop orders shop RESTRICT"
+    );
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn three_lost_machines_are_rebuilt_from_git_and_the_store() -> Result<()> {
+    let mut it = shop()?;
+    let saved = acknowledged(&it, "1")?;
+    let others = "USE shop; SELECT id, HEX(bytes), fraction, ST_AsText(place), address, old, twice FROM `odd ``näme`; \
+                  SELECT name, doubled(2), total > 9 FROM customers, totals; SELECT cents FROM prices FOR SYSTEM_TIME ALL";
+    let expected = it.sql("vps1", others)?;
+    it.ok("backups logs")?;
+    it.ok("backup-store pull")?;
+    for name in THREE {
+        it.lab.node(name).kill()?;
+    }
+    it.run("backup-store list")?
+        .ended(0)
+        .names(&["galera/vps3: 1 snapshots"]);
+    for name in THREE {
+        let old_key = it.lab.node(name).host_key().to_owned();
+        it.lab.reinstall(name)?;
+        it.cluster.replace(
+            &format!("nodes/{name}.yaml"),
+            &old_key,
+            it.lab.node(name).host_key(),
+        )?;
+    }
+    crate::machines::roll(&it.cluster, "Replace all VPSs")?;
+    it.cluster
+        .says(&["bootstrap", "galera", "vps1", "--confirm", "galera"])?
+        .ended(0);
+
+    // The store has pulled the empty cluster before anybody restores.
+    it.ok("backups logs")?;
+    it.ok("backup-store pull")?;
+    it.run("backups restore shop --yes")?
+        .ended(2)
+        .names(&["started anew"]);
+    it.ok("backups restore shop before-loss --yes")?;
+    for node in THREE {
+        assert!(orders(&it, node)?.is_superset(&saved), "{node}");
+        assert_eq!(it.sql(node, others)?, expected);
+    }
+    it.lab.node("vps3").sh("windlass-databases login shop")?;
+    it.ok("backup-store accept galera/* --yes")?;
+    it.lab
+        .node("homelab")
+        .sh("windlass-backups losses")
+        .map(drop)
+}
