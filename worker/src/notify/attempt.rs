@@ -61,7 +61,7 @@ pub(crate) enum SendRetry {
 }
 
 /// The recipients that have one notification already.
-pub(super) type Served = Arc<Mutex<BTreeSet<String>>>;
+pub(super) type ServedRecipients = Arc<Mutex<BTreeSet<String>>>;
 
 impl SendRetry {
     pub(super) fn because(self, why: impl Into<String>) -> NotifyError {
@@ -85,7 +85,7 @@ pub(super) struct SendAttempt {
     options: SendOptions,
     unencrypted: bool,
     secrets: Mutex<Vec<String>>,
-    pub(super) served: Served,
+    pub(super) served: ServedRecipients,
 }
 
 impl SendAttempt {
@@ -94,7 +94,7 @@ impl SendAttempt {
             options: options.clone(),
             unencrypted,
             secrets: Mutex::default(),
-            served: Served::default(),
+            served: ServedRecipients::default(),
         }
     }
 

@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::attempt::{NotifyError, SendOptions, SendRetry, Served};
+use super::attempt::{NotifyError, SendOptions, SendRetry, ServedRecipients};
 use super::notification::Notification;
 use super::notifier::PollVerdict;
 use super::targets::TargetConfig;
@@ -36,7 +36,7 @@ pub(crate) struct OutboxSender {
 /// What became of one notification so far.
 #[derive(Default)]
 struct Progress {
-    served: Served,
+    served: ServedRecipients,
     postponements: usize,
     /// A later notification went ahead of it.
     overtaken: bool,

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::attempt::{NotifyError, SendAttempt, SendOptions, Served};
+use super::attempt::{NotifyError, SendAttempt, SendOptions, ServedRecipients};
 use super::notification::Notification;
 use super::target::{TargetKind, TargetMistake};
 
@@ -86,7 +86,7 @@ impl TargetConfig {
         notification: &Notification,
         options: &SendOptions,
     ) -> Result<(), NotifyError> {
-        self.send_to_rest(notification, options, Served::default())
+        self.send_to_rest(notification, options, ServedRecipients::default())
             .await
     }
 
@@ -94,7 +94,7 @@ impl TargetConfig {
         &self,
         notification: &Notification,
         options: &SendOptions,
-        served: Served,
+        served: ServedRecipients,
     ) -> Result<(), NotifyError> {
         let kind = self.kinds().first().map(|(_, kind)| *kind);
         let kind = kind.ok_or_else(|| "the target has no kind".to_owned())?;
