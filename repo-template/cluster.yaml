@@ -18,8 +18,7 @@ edge: { role: edge, network: public, network6: public6 }
 policy:
   # One node first, then one after the other.
   serial: [1]
-  # How long everything must hold before the next node's turn.
-  min_healthy_time: 10s
+  min_healthy_time: 10s   # How long everything must hold before the next node's turn.
   healthy_deadline: 2m
   progress_deadline: 10m
   # How long a node waits for the worker's new connection before it goes back by itself.
@@ -27,6 +26,7 @@ policy:
   on_failure: rollback-all
   unreachable: skip
   drift: refuse
+  on_regression: refuse   # Roll back a turn that breaks or exposes something: `windlass help regressions`.
   # Never begin while fewer edge nodes than this are up.
   quorum: { edge: 2 }
   # freeze:

@@ -228,6 +228,49 @@ suites:
       - windlass-tests::crash
     inputs: [tests/tests/clock.rs, tests/tests/crash.rs, worker/core/src/roll/, worker/node/, worker/src/roll/]
 
+  - name: regressions-mistakes-1
+    image: core
+    tests: ["windlass-tests::regressions regressions::cases::mistakes_1"]
+    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
+
+  - name: regressions-mistakes-2
+    image: core
+    tests: ["windlass-tests::regressions regressions::cases::mistakes_2"]
+    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
+
+  - name: regressions-mistakes-3
+    image: core
+    tests: ["windlass-tests::regressions regressions::cases::mistakes_3"]
+    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
+
+  - name: regressions-valid-1
+    image: core
+    tests: ["windlass-tests::regressions regressions::cases::valid_changes_1"]
+    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
+
+  - name: regressions-valid-2
+    image: core
+    tests: ["windlass-tests::regressions regressions::cases::valid_changes_2"]
+    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
+
+  - name: regressions-valid-3
+    image: core
+    tests: ["windlass-tests::regressions regressions::cases::valid_changes_3"]
+    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
+
+  - name: regressions-policy
+    image: core
+    tests: ["windlass-tests::regressions regressions::rolls::"]
+    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/roll/baseline.rs, worker/src/roll/comparison.rs]
+
+  - name: regressions-crash
+    image: core
+    needs: [broker]
+    tests:
+      - "windlass-tests::regressions regressions::rolls::crash_"
+      - "windlass-tests::regressions regressions::rolls::workers_"
+    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/roll/baseline.rs, worker/src/roll/comparison.rs]
+
   - name: crash-worker
     image: core
     tests:

@@ -9,7 +9,7 @@ use sources::Sources;
 mod sources;
 
 /// In the core a module uses only modules of earlier rows (or of its own).
-const CORE_ORDER: [&[&str]; 22] = [
+const CORE_ORDER: [&[&str]; 23] = [
     &["ids"],
     &["reason"],
     &["fence"],
@@ -28,6 +28,7 @@ const CORE_ORDER: [&[&str]; 22] = [
     &["members"],
     &["plan"],
     &["outcome", "effects"],
+    &["regression"],
     &["roll"],
     &["report"],
     &["preview", "health"],

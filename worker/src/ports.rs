@@ -7,6 +7,7 @@ mod shared_store;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
 use tokio::io::DuplexStream;
 use windlass_core::gate::{Gate, ProbeResult};
@@ -15,6 +16,7 @@ use windlass_core::members::Job;
 use windlass_core::model::JumpedAddress;
 use windlass_core::observed::{Found, NodeState, StateReply};
 use windlass_core::plan::Turn;
+use windlass_core::regression::{ProbeAnswer, ProbeQuery};
 use windlass_core::release::{Questions, Release, ReleaseComponent};
 
 #[cfg(test)]
@@ -248,6 +250,15 @@ fn no_members(node: &NodeName) -> NodeError {
 pub trait Prober: Send + Sync {
     /// Probes once. A gate with `Probe::Command` is run on `node` by the caller instead.
     fn probe(&self, gate: &Gate) -> impl Future<Output = ProbeResult> + Send;
+    /// Names the place from which it sees the cluster. Without one, turns are not compared.
+    #[doc(hidden)]
+    fn vantage(&self) -> Option<String> {
+        None
+    }
+    #[doc(hidden)]
+    fn observe(&self, _: &ProbeQuery, _: Duration) -> impl Future<Output = ProbeAnswer> + Send {
+        std::future::ready(ProbeAnswer::NoRoute)
+    }
     /// The serial with which this server answers for the zone; `None` if it does not answer.
     fn serial(&self, _: SocketAddr, _: &str) -> impl Future<Output = Option<u32>> + Send {
         std::future::ready(None)

@@ -13,7 +13,8 @@ mod surface;
 
 pub use change::{Extent, PublicChange, PublicThing, SitePort};
 pub use listening::new_ports;
-pub(crate) use records::upwards;
+pub(crate) use ports::by_definition;
+pub(crate) use records::{absolute, upwards};
 #[doc(hidden)]
 pub use shown::shown_between;
 pub(crate) use shown::{ShownChange, ShownChangeKind, StoredEffects};

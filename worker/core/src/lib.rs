@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! ids ─ reason ─ fence ─ finding ─ snapshot ─ (encrypted_secrets) ─ model ─ (acme) ─ gates ─ component
-//!     ─ render ─► release ─ check ─ observed ─ members ─ plan ─ effects ─ roll ─ report ─ preview, health
+//!     ─ render ─► release ─ check ─ observed ─ members ─ plan ─ effects ─ regression ─ roll ─ report ─ preview, health
 //! ```
 
 pub mod acme;
@@ -27,6 +27,8 @@ pub mod plan;
 pub mod preview;
 #[doc(hidden)]
 pub mod reason;
+#[doc(hidden)]
+pub mod regression;
 pub mod release;
 pub mod render;
 pub mod report;

@@ -167,6 +167,16 @@ impl Candidate {
         plan
     }
 
+    pub(super) async fn add_baseline(&self, plan: &mut Plan, prober: &NetProber) {
+        let probes = Probes {
+            nodes: &*self.nodes,
+            prober,
+        };
+        probes
+            .add_baseline(plan, |plan| self.rendered.comparison(plan))
+            .await;
+    }
+
     pub(super) fn outlook(
         &self,
         session: &Checkout<'_>,

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use windlass_core::ids::NodeName;
 use windlass_core::plan::Plan;
+use windlass_core::regression::ComparisonWarning;
 use windlass_core::report::node_list::WIDEST_NAME;
 use windlass_core::report::progress::{self, OfNode};
 use windlass_core::roll::{JournalEntry, RollEvent, RollState};
@@ -66,6 +67,11 @@ impl Observer for LiveProgress {
         if let Some(awaited) = running.or_else(|| progress::awaited(state, &entry.event)) {
             self.wait_for(awaited);
         }
+    }
+
+    fn compared(&self, node: &NodeName, warning: &ComparisonWarning) {
+        self.output
+            .error(&format!("warning: turn of {node}: {warning}"));
     }
 
     fn waiting(&self, node: &NodeName, gate: Option<&AwaitedGate<'_>>) {

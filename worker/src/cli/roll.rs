@@ -232,6 +232,7 @@ pub(super) async fn carry_out(
                 false => not_wanted(session),
             };
         }
+        candidate.add_baseline(&mut plan, &driver.prober).await;
         let waiting = held_back(&plan, &observed);
         let of = (bundle, begun.clone());
         let rolled = carry_out_plan(session, &driver, (&permit, &store), plan, of).await?;

@@ -74,7 +74,7 @@ impl<F: Fleet> Turns<'_, F> {
         let opening = driver.open(
             permit,
             plan.clone(),
-            Arc::clone(&planned.bundle),
+            Arc::clone(&planned.rendered.bundle),
             &self.roller.holder,
             &roll,
         );

@@ -3,7 +3,6 @@
 //! the plan is complete.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_core::codes::plan as plan_codes;
@@ -31,7 +30,7 @@ use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::{EventError, of_git};
 use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
 use crate::queue::{Event, EventKind};
-use crate::roll::{RollPermit, observe, rolling_task};
+use crate::roll::{Probes, RollPermit, observe, rolling_task};
 use crate::store::Store;
 
 pub use super::results::EventResult;
@@ -96,11 +95,25 @@ impl<F: Fleet> Reconciler<F> {
         permit: &RollPermit,
         event: &Event,
     ) -> Result<RollResult, EventError> {
-        let planned = match self.plan_newest_commit(event.kind).await? {
+        let mut planned = match self.plan_newest_commit(event.kind).await? {
             PlanResult::Nothing => return Ok(RollResult::Nothing),
             PlanResult::Ended(ended) => return Ok(RollResult::Ended(ended)),
             PlanResult::Planned(planned) => planned,
         };
+        let prober = self.roller.fleet.prober();
+        let PlannedRoll {
+            plan,
+            rendered,
+            nodes,
+            ..
+        } = &mut *planned;
+        let probes = Probes {
+            nodes: &**nodes,
+            prober: &*prober,
+        };
+        probes
+            .add_baseline(plan, |plan| rendered.comparison(plan))
+            .await;
         if self.sharing.is_shared() {
             if let Some(abandoned) = &planned.abandoned {
                 let by = (self.roller.holder.as_str(), event.kind.word());
@@ -158,7 +171,7 @@ impl<F: Fleet> Reconciler<F> {
             tracing::warn!(cluster = %plan.cluster, "{warning}");
         }
         Ok(PlanResult::Planned(Box::new(PlannedRoll {
-            bundle: Arc::clone(&rendered.bundle),
+            rendered: rendered.clone(),
             plan,
             nodes,
             abandoned,

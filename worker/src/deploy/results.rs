@@ -7,9 +7,9 @@ use windlass_core::finding::Findings;
 use windlass_core::ids::Digest;
 use windlass_core::outcome::Outcome;
 use windlass_core::plan::Plan;
-use windlass_core::release::Bundle;
 
 use super::active_roll::AbandonedRoll;
+use crate::pipeline::prepare::RenderedCommit;
 use crate::queue::Event;
 use crate::store::reports::Report;
 
@@ -22,7 +22,7 @@ pub(super) enum PlanResult<N> {
 }
 
 pub(super) struct PlannedRoll<N> {
-    pub(super) bundle: Arc<Bundle>,
+    pub(super) rendered: RenderedCommit,
     pub(super) plan: Plan,
     pub(super) nodes: Arc<N>,
     /// Another roll that must be ended first.

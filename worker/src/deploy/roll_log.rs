@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use windlass_core::fence::{Claim, generation};
 use windlass_core::ids::{ClusterName, NodeName, short_commit};
 use windlass_core::plan::Plan;
+use windlass_core::regression::ComparisonWarning;
 use windlass_core::report::{failure, progress};
 use windlass_core::roll::{AttemptStatus, JournalEntry, RollEvent, RollState, TurnAction};
 
@@ -37,6 +38,14 @@ impl Observer for DeployObserver {
             let words = gate.map(|own| progress::waits_for(node, own.node, own.label, own.seen));
             self.live.awaits(cluster, node, words);
         }
+    }
+
+    fn compared(&self, node: &NodeName, warning: &ComparisonWarning) {
+        let (cluster, seen) = (
+            self.cluster.get().map(ClusterName::as_str),
+            warning.to_string(),
+        );
+        tracing::warn!(cluster, %node, seen, "comparison with the baseline");
     }
 
     fn stalls(&self, stalls: bool) {

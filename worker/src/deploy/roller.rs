@@ -54,7 +54,10 @@ impl<F: Fleet> Roller<F> {
         source: &GitSource,
         store: &Store,
     ) -> Result<Outcome, EventError> {
-        let (nodes, bundle) = (Arc::clone(&planned.nodes), Arc::clone(&planned.bundle));
+        let (nodes, bundle) = (
+            Arc::clone(&planned.nodes),
+            Arc::clone(&planned.rendered.bundle),
+        );
         let (plan, signals) = (&planned.plan, self.signals());
         let driver = self.driver(nodes, StoreJournal::new(store.clone()), &signals);
         let rolling = driver.drive(permit, plan.clone(), bundle, &self.holder);

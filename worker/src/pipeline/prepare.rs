@@ -11,6 +11,8 @@ use windlass_core::component::{self, Components};
 use windlass_core::finding::Findings;
 use windlass_core::members;
 use windlass_core::model::{self, Model};
+use windlass_core::plan::Plan;
+use windlass_core::regression::Comparison;
 use windlass_core::release::{Bundle, Remarks};
 use windlass_core::render::{self, component_test_runner};
 use windlass_core::snapshot::Snapshot;
@@ -48,6 +50,10 @@ pub struct RenderedCommit {
 }
 
 impl RenderedCommit {
+    pub(crate) fn comparison(&self, plan: &Plan) -> Comparison {
+        Comparison::new(&self.model, &self.components, &self.bundle, plan)
+    }
+
     /// Renders `offers.shows` and `offers.cautions`.
     pub(crate) fn remarks(&self) -> Remarks {
         render::remarks(&self.model, &self.components)

@@ -45,7 +45,7 @@ pub(super) async fn probe(
     }
 }
 
-fn record_type(name: &str) -> Result<RecordType, String> {
+pub(super) fn record_type(name: &str) -> Result<RecordType, String> {
     match name.parse::<model::RecordType>() {
         Ok(kind) => Ok(kind.number().into()),
         Err(why) => RecordType::from_str(&name.to_ascii_uppercase()).map_err(|_| why),
@@ -65,7 +65,7 @@ fn is_current(here: u32, there: u32) -> bool {
     here.wrapping_sub(there) < 1 << 31
 }
 
-async fn ask(
+pub(super) async fn ask(
     server: SocketAddr,
     name: &str,
     kind: RecordType,
@@ -94,7 +94,7 @@ fn serial(answer: &Message) -> Result<u32, String> {
 }
 
 /// Whether the answer has all expected records, compared as zone files write them.
-fn compare_records(
+pub(super) fn compare_records(
     answer: &Message,
     kind: RecordType,
     expected: &[String],

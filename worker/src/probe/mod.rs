@@ -2,6 +2,7 @@
 //! with a short text on the result. The roll decides how long a gate must hold and how long to
 //! wait.
 
+mod behaviour;
 mod certificate;
 mod dns;
 mod expired_certificate;
@@ -10,6 +11,7 @@ mod site_health;
 mod tcp;
 mod tls;
 mod trust;
+mod visitor;
 
 use std::future::Future;
 use std::net::SocketAddr;
@@ -17,6 +19,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use windlass_core::gate::{Gate, Probe, ProbeResult};
+use windlass_core::regression::{ProbeAnswer, ProbeQuery};
 
 use crate::ports::Prober;
 pub use certificate::ServedCertificate;
@@ -68,6 +71,14 @@ impl NetProber {
 }
 
 impl Prober for NetProber {
+    fn vantage(&self) -> Option<String> {
+        Some(behaviour::vantage())
+    }
+
+    async fn observe(&self, query: &ProbeQuery, limit: Duration) -> ProbeAnswer {
+        Box::pin(behaviour::observe(query, &self.trust, limit)).await
+    }
+
     async fn serial(&self, server: SocketAddr, zone: &str) -> Option<u32> {
         dns::serial_of(server, zone, self.timeout).await.ok()
     }

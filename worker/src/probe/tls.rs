@@ -61,7 +61,7 @@ pub(super) async fn probe(
     Ok(format!("valid for {days} more days"))
 }
 
-fn handshake(error: &std::io::Error) -> String {
+pub(super) fn handshake(error: &std::io::Error) -> String {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref());
     inner.map_or_else(|| tcp::error_text(error), trust::handshake_error_text)
 }

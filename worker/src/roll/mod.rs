@@ -2,8 +2,10 @@
 //! nothing itself. `journal` stores every step before it runs, so that after a crash the next
 //! worker finishes or reverts the roll. `permit` keeps two processes from rolling one cluster.
 
+mod baseline;
 mod clock;
 pub mod cluster_survey;
+mod comparison;
 pub mod driver;
 mod error;
 mod executor;

@@ -2,6 +2,7 @@
 
 use windlass_core::ids::NodeName;
 use windlass_core::plan::Plan;
+use windlass_core::regression::ComparisonWarning;
 use windlass_core::roll::{JournalEntry, RollState};
 
 /// A gate that a node's turn waits for.
@@ -23,6 +24,9 @@ pub trait Observer: Send + Sync {
     /// Called after probes: whether a gate has failed for so long that a newer commit should not
     /// wait for it.
     fn stalls(&self, _stalls: bool) {}
+    /// Called for what the comparison of a node's turn reports without failing it.
+    #[doc(hidden)]
+    fn compared(&self, _node: &NodeName, _warning: &ComparisonWarning) {}
 }
 
 /// Ignores all events.

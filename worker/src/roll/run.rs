@@ -7,8 +7,11 @@ use std::sync::Arc;
 use tokio::task::{AbortHandle, Id, JoinError, JoinSet};
 use windlass_core::ids::NodeName;
 use windlass_core::outcome::Outcome;
-use windlass_core::roll::{JournalEntry, RollEvent, RollState, RollStep, TurnAction, next};
+use windlass_core::roll::{
+    JournalEntry, RollEvent, RollState, RollStep, TurnAction, TurnPhase, next,
+};
 
+use super::comparison::ComparingExecutor;
 use super::error::RollError;
 use super::executor::StepExecutor;
 use super::journal::{Journal, RollId};
@@ -21,6 +24,7 @@ pub(super) struct Run<'a, N, P, J> {
     roll: RollId,
     state: RollState,
     executor: Arc<StepExecutor<N, P>>,
+    comparing: Arc<ComparingExecutor<N, P>>,
     tasks: JoinSet<(Option<NodeName>, RollEvent)>,
     /// The running step of each node, and under `None` the one that belongs to no single node.
     busy: BTreeMap<Option<NodeName>, UnderWay>,
@@ -70,12 +74,14 @@ where
         state: RollState,
         executor: StepExecutor<N, P>,
     ) -> Self {
+        let executor = Arc::new(executor);
         Self {
             journal,
             signals,
             roll,
             state,
-            executor: Arc::new(executor),
+            comparing: Arc::new(ComparingExecutor::new(Arc::clone(&executor))),
+            executor,
             tasks: JoinSet::new(),
             busy: BTreeMap::new(),
             pausing: false,
@@ -210,11 +216,18 @@ where
         if let (Some(act), Some(node)) = (act, node.clone()) {
             self.note(RollEvent::Begun { node, act }).await?;
         }
-        let executor = Arc::clone(&self.executor);
+        let executor = Arc::clone(&self.comparing);
+        let nodes = self.state.nodes.iter();
+        let pending = nodes
+            .filter(|(_, node)| {
+                node.phase < TurnPhase::InRotation && node.begun != Some(TurnAction::Soak)
+            })
+            .map(|(name, _)| name.clone())
+            .collect();
         let for_node = node.clone();
         let task = self
             .tasks
-            .spawn(async move { (for_node, executor.perform(step).await) });
+            .spawn(async move { (for_node, executor.perform(step, pending).await) });
         self.busy.insert(node, UnderWay { task, act });
         Ok(())
     }

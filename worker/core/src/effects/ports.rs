@@ -142,7 +142,7 @@ fn ssh_ports(model: &Model) -> Vec<(&NodeName, u16, Location)> {
 
 /// Other ports that follow from definitions alone: forwards, the edge, name servers. So a component
 /// that begins to say what it offers changes nothing.
-fn by_definition(model: &Model) -> Vec<(&NodeName, PortRange, Location)> {
+pub(crate) fn by_definition(model: &Model) -> Vec<(&NodeName, PortRange, Location)> {
     let mut ports = Vec::new();
     for forward in model.forwards.values() {
         let nodes = model.nodes_of(&forward.on);

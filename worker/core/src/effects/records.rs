@@ -142,7 +142,7 @@ fn parent(name: &str) -> Option<&str> {
 }
 
 /// The opposite of `record_set::relative`.
-fn absolute(owner: &str, zone: &DomainName) -> String {
+pub(crate) fn absolute(owner: &str, zone: &DomainName) -> String {
     match owner.strip_suffix('.') {
         Some(absolute) => absolute.to_owned(),
         None if owner == "@" => zone.to_string(),

@@ -14,6 +14,7 @@ use super::acme::Acme;
 use super::freeze::Freeze;
 use super::names::{DomainName, Label};
 use super::recipient::Recipient;
+use super::regressions::{OnRegression, RegressionId};
 use super::scalars::{OneOrMany, Percent, Seconds, Several};
 use super::selector::Selector;
 use crate::ids::{ClusterName, ComponentName, NodeName};
@@ -120,7 +121,7 @@ fn variables_only<'de, D: Deserializer<'de>>(
 
 /// How a roll goes, and what stops it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
+#[serde(from = "WrittenPolicy")]
 pub struct Policy {
     /// The sizes of the waves: a number of nodes, a share of them (`30%`) or named nodes. What is left goes one node at a time.
     pub serial: Vec<At<Wave>>,
@@ -145,6 +146,85 @@ pub struct Policy {
     /// Nothing is rolled while it is there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lock: Option<Lock>,
+}
+
+/// How a roll goes, and what stops it.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename = "Policy", deny_unknown_fields, default)]
+#[schemars(inline)]
+struct WrittenPolicy {
+    /// The sizes of the waves: a number of nodes, a share of them (`30%`) or named nodes. What is left goes one node at a time.
+    serial: Vec<At<Wave>>,
+    /// How long a node's gates must hold before it counts as healthy.
+    min_healthy_time: At<Seconds>,
+    /// How long a node may take to become healthy.
+    healthy_deadline: At<Seconds>,
+    /// How long the roll may go on without a node becoming healthy.
+    progress_deadline: At<Seconds>,
+    /// How long a node waits for a new connection after its change before it goes back by itself.
+    reconnect_deadline: At<Seconds>,
+    on_failure: OnFailure,
+    on_newer_commit: OnNewerCommit,
+    unreachable: Unreachable,
+    drift: Drift,
+    on_divergence: OnDivergence,
+    /// Role → how many of its nodes must be reachable before a roll begins.
+    quorum: BTreeMap<Label, At<u32>>,
+    limits: Limits,
+    /// Times in which nothing is rolled.
+    freeze: Vec<At<Freeze>>,
+    /// Nothing is rolled while it is there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lock: Option<Lock>,
+    // `further_keys` reads these two.
+    on_regression: OnRegression,
+    /// Regressions that are intended, as a roll's report names them.
+    accept: Vec<RegressionId>,
+}
+
+impl Default for WrittenPolicy {
+    fn default() -> Self {
+        let policy = Policy::default();
+        Self {
+            serial: policy.serial,
+            min_healthy_time: policy.min_healthy_time,
+            healthy_deadline: policy.healthy_deadline,
+            progress_deadline: policy.progress_deadline,
+            reconnect_deadline: policy.reconnect_deadline,
+            on_failure: policy.on_failure,
+            on_newer_commit: policy.on_newer_commit,
+            unreachable: policy.unreachable,
+            drift: policy.drift,
+            on_divergence: policy.on_divergence,
+            quorum: policy.quorum,
+            limits: policy.limits,
+            freeze: policy.freeze,
+            lock: policy.lock,
+            on_regression: OnRegression::default(),
+            accept: Vec::new(),
+        }
+    }
+}
+
+impl From<WrittenPolicy> for Policy {
+    fn from(written: WrittenPolicy) -> Self {
+        Self {
+            serial: written.serial,
+            min_healthy_time: written.min_healthy_time,
+            healthy_deadline: written.healthy_deadline,
+            progress_deadline: written.progress_deadline,
+            reconnect_deadline: written.reconnect_deadline,
+            on_failure: written.on_failure,
+            on_newer_commit: written.on_newer_commit,
+            unreachable: written.unreachable,
+            drift: written.drift,
+            on_divergence: written.on_divergence,
+            quorum: written.quorum,
+            limits: written.limits,
+            freeze: written.freeze,
+            lock: written.lock,
+        }
+    }
 }
 
 impl Default for Policy {

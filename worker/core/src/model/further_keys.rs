@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use super::cluster::WrittenOverride;
 use super::definitions::{PlacementForm, Upstream, UpstreamForm, WrittenForward};
 use super::names::Label;
+use super::regressions::RegressionPolicy;
 use super::scalars::Several;
 use super::{Defined, Model, Node, Placement};
 use crate::codes::definitions as codes;
@@ -23,6 +24,8 @@ struct OfCluster {
     internal: Option<Several<Label>>,
     #[serde(default)]
     components: BTreeMap<ComponentName, WrittenOverride>,
+    #[serde(default)]
+    policy: RegressionPolicy,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -56,9 +59,11 @@ pub(super) fn add(snapshot: &Snapshot, model: &mut Model, findings: &mut Finding
     if let Some(OfCluster {
         internal,
         components,
+        policy,
     }) = reading.parse(&model.cluster.file)
     {
         let further = &mut model.cluster.further;
+        further.regressions = policy;
         further.internals = internal.as_deref().unwrap_or_default().to_vec();
         further.placements = components
             .into_iter()

@@ -44,6 +44,7 @@ pub(crate) mod rdata;
 pub mod recipient;
 pub mod record_set;
 mod references;
+pub(crate) mod regressions;
 mod renamed;
 pub mod retired;
 pub mod scalars;
@@ -97,6 +98,8 @@ pub(crate) struct FurtherKeys {
     pub(crate) internals: Vec<At<Label>>,
     /// Of cluster.yaml: `components.NAME.on`.
     pub(crate) placements: BTreeMap<ComponentName, At<Selector>>,
+    /// Of cluster.yaml.
+    pub(crate) regressions: regressions::RegressionPolicy,
     /// Of a site, forward or zone: the `roles` from which its list of nodes was made.
     pub(crate) roles: Vec<At<Label>>,
     /// Of a node: its jump nodes after the first.

@@ -9,6 +9,7 @@ use super::instance_probe::HealthRequest;
 use super::outline::Outline;
 use crate::component::Components;
 use crate::ids::{ComponentName, NodeName};
+use crate::model::regressions::RegressionPolicy;
 use crate::model::{Model, Node, Site, held_address, peer_address};
 
 /// The variable in which an edge's component says where its node's own instances listen.
@@ -28,6 +29,7 @@ pub struct PlanningContext {
     pub(super) release_fences: BTreeMap<NodeName, u64>,
     /// Node → its jump nodes after the first.
     further_jumps: BTreeMap<NodeName, Vec<NodeName>>,
+    pub(super) regressions: RegressionPolicy,
     /// That of the commit which the nodes hold.
     base: Option<Box<Self>>,
 }
@@ -47,7 +49,10 @@ impl PlanningContext {
             || Components::default().proxies(model),
             |components| components.proxies(model),
         );
-        let mut context = Self::default();
+        let mut context = Self {
+            regressions: model.cluster.further.regressions.clone(),
+            ..Self::default()
+        };
         for (name, node) in &model.nodes {
             let routes: Vec<(&NodeName, IpAddr)> = edges
                 .iter()

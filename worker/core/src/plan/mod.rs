@@ -57,6 +57,7 @@ pub use held_addresses::ExpectedAddress;
 pub use input::{Adopt, Input, RollbackCount, base_commit};
 pub use outline::{Inventory, Outline};
 pub use planner::make;
+pub(crate) use port_probe::DIAL;
 pub use quarantine::{RETRIED, settled_by};
 pub use renaming::{claimed, refuse};
 pub use review::{Merge, ReviewState};

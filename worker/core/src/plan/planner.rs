@@ -55,7 +55,7 @@ fn with_turns(input: &Input<'_>, context: &PlanningContext, systems: &[System<'_
     let mut turns = BTreeMap::new();
     let mut unchanged = BTreeMap::new();
     let mut skipped = Vec::new();
-    let combination = quarantine::combination(input);
+    let combination = quarantine::combination(input, &context.regressions);
     for (node, release) in &input.bundle.releases {
         match part(input, node, release, &mut findings) {
             Part::Turn(mut turn) => {

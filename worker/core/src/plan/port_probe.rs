@@ -12,7 +12,7 @@ const OPEN_SECONDS: u32 = 4;
 /// Long enough for a lost first packet to be sent again.
 const SILENCE_SECONDS: u32 = 2;
 /// Prints the index, the exit status, and the reason; `dialling` where the attempt had no end.
-const DIAL: &str = r#"dial() {
+pub(crate) const DIAL: &str = r#"dial() {
 said=$(LC_ALL=C timeout "$4" bash -c 'echo dialling; exec 3<>"/dev/tcp/$1/$2"' bash "$2" "$3" 2>&1) && code=0 || code=$?
 echo "$1 $code ${said##*: }"
 }

@@ -16,6 +16,7 @@ use crate::codes::plan as codes;
 use crate::fence::generation;
 use crate::finding::Finding;
 use crate::ids::Digest;
+use crate::model::regressions::RegressionPolicy;
 use crate::observed::{Attempt, AttemptPhase, NodeObservation, NodeState, Observed};
 use crate::reason::RollbackReason;
 
@@ -31,8 +32,12 @@ pub fn settled_by(holder: &str) -> String {
 }
 
 /// The same for equal plans, whichever worker makes them: it depends on no node, time or commit.
-pub(super) fn combination(input: &Input<'_>) -> Digest {
+pub(super) fn combination(input: &Input<'_>, regressions: &RegressionPolicy) -> Digest {
     let mut parts = vec![json(&input.outline.policy), json(&input.outline.order)];
+    // Without these keys, the digest stays the one that earlier releases stored.
+    if *regressions != RegressionPolicy::default() {
+        parts.push(json(regressions));
+    }
     for (node, release) in &input.bundle.releases {
         let meta = &release.meta;
         parts.push(json(&(node, meta.digest, &meta.components, &meta.gates)));

@@ -80,3 +80,5 @@ pub use filters::shell_quote;
 pub use inputs::Inputs;
 #[doc(hidden)]
 pub use remarks::remarks;
+pub(crate) use typed_vars::typed_model;
+pub(crate) use vars::var;

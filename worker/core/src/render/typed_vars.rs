@@ -9,12 +9,14 @@ use serde_json::{Map, Value};
 
 use super::inputs::Inputs;
 use super::values::lines_of;
-use crate::component::Folder;
 use crate::component::definition_vars::{DefinitionVars, LineRules};
 use crate::component::variables::{Layer, VarReader, findings_in};
+use crate::component::{Components, Folder};
 use crate::finding::{Findings, Severity};
 use crate::model::definitions::OwnVars;
 use crate::model::{Defined, Model, Node};
+use crate::secrets::{RenderSecrets, SecretText};
+use crate::snapshot::Snapshot;
 
 type Vars = Map<String, Value>;
 type Declared = fn(&DefinitionVars) -> &BTreeMap<String, LineRules>;
@@ -62,6 +64,17 @@ pub(super) fn typed<'a>(inputs: &Inputs<'a>) -> (Cow<'a, Model>, Findings) {
         }
     }
     (model, typing.findings)
+}
+
+/// The same for a commit that is known to render.
+pub(crate) fn typed_model(model: &Model, components: &Components) -> Model {
+    let inputs = Inputs {
+        snapshot: &Snapshot::default(),
+        model,
+        components,
+        materials: &RenderSecrets::none(SecretText::new("")),
+    };
+    typed(&inputs).0.into_owned()
 }
 
 struct Typing<'a> {

@@ -59,7 +59,7 @@ fn like_defaults<'a>(
 }
 
 /// One variable, with the same precedence as in `vars`.
-pub(super) fn var<'a>(
+pub(crate) fn var<'a>(
     model: &'a Model,
     folder: &'a Folder,
     node: &'a Defined<Node>,

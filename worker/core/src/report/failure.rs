@@ -4,6 +4,7 @@ use super::message::Text;
 use crate::gate::subject;
 use crate::ids::{ComponentName, NodeName};
 use crate::outcome::{FailureKind, RollFailure};
+use crate::regression::Regression;
 use crate::roll::TurnAction;
 
 /// "Rolled back: http://blog.example.org/ answered 503 on vps1."
@@ -41,6 +42,10 @@ fn told(failure: &RollFailure, on: &str) -> Text {
     let (what, message) = (failure.what.as_str(), failure.message.as_str());
     if failure.waits() {
         return Text::told(message).words(on);
+    }
+    if what == Regression::FAILURE {
+        // The message begins with the node that shows it, which need not be the turn's.
+        return Text::from("regression on ").join(Text::told(message));
     }
     let mut probing = [TurnAction::Before, TurnAction::Gates, TurnAction::Soak].into_iter();
     if probing.any(|act| act.word() == failure.step) {

@@ -11,6 +11,7 @@ use crate::codes::nodes::FENCED;
 use crate::ids::NodeName;
 use crate::outcome::{Outcome, RollFailure, StuckNode};
 use crate::plan::Skipped;
+use crate::regression::Regression;
 
 /// Lines of a service's log; the others are counted.
 const MOST_LINES: usize = 12;
@@ -57,6 +58,7 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
                 false => held_before(kept, of.release()),
             });
             message.steps.extend(explained(failure));
+            message.steps.extend(acceptance(failure));
             let again = Step::new("Commit a correction, or try the same again:");
             message.step(again.command(of.retry))
         }
@@ -193,7 +195,7 @@ fn explained(failure: &RollFailure) -> Option<Step> {
     let mut evidence: Vec<String> = causes.map(ToString::to_string).collect();
     evidence.extend(failure.attempts.iter().map(ToString::to_string));
     let log = failure_log(failure);
-    if !log.is_empty() {
+    if !log.is_empty() && failure.what != Regression::FAILURE {
         evidence.push(format!("{} logged:", failure.node));
         evidence.extend(log.into_iter().map(|line| format!("  {line}")));
     }
@@ -203,6 +205,15 @@ fn explained(failure: &RollFailure) -> Option<Step> {
         None => Text::from(format!("Check the log of {}.", failure.node)),
     };
     Some(Step::new(text.ended()).evidence(evidence))
+}
+
+/// The log of a failed comparison has the entries that accept its regressions.
+fn acceptance(failure: &RollFailure) -> Option<Step> {
+    let text = Text::fill(
+        "If this is intended, add to {} in cluster.yaml:",
+        ["policy.accept"],
+    );
+    (failure.what == Regression::FAILURE).then(|| Step::new(text).evidence(failure.log.clone()))
 }
 
 /// What a failed action printed, then as much of its units' journal as a report shows beside it.

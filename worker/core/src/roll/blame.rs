@@ -10,6 +10,7 @@ use crate::ids::{ComponentName, NodeName};
 use crate::outcome::{Cause, RollFailure};
 use crate::plan::{BY_HAND, FileChange, InstanceProbe, Plan, Turn};
 use crate::reason::ProbeFailure;
+use crate::regression::Regression;
 use crate::release::RemoteProbe;
 
 /// How many places are named. More than that lead nowhere.
@@ -31,7 +32,7 @@ pub(super) fn of_gate(
         .get(subject(label, node))
         .map_or(&[][..], Vec::as_slice);
     let gate = find_gate(plan, node, label);
-    if gate.is_some_and(|gate| RemoteProbe::is_login(&gate.probe)) {
+    if label == Regression::FAILURE || gate.is_some_and(|gate| RemoteProbe::is_login(&gate.probe)) {
         return of_turn(plan, turn_of);
     }
     let is_instance = gate.is_some_and(|gate| InstanceProbe::of(&gate.probe).is_some());

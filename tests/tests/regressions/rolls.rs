@@ -1,0 +1,170 @@
+//! The policy, crashes, several workers, and what the comparison costs.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result};
+use jiff::Timestamp;
+use rusqlite::Connection;
+use windlass_core::roll::{JournalEntry, RollEvent, TurnAction};
+use windlass_tests::broker::Broker;
+use windlass_tests::cluster::{Said, Worker};
+use windlass_tests::lab::wait_until;
+
+use super::fixture::Trial;
+
+const OPEN_DATABASE: &str = "var firewall allow '[{ port: 3306, from: \"::/0\" }]'";
+const ENTRY: &str = "port-opened 3306 public6";
+
+fn journal(trial: &Trial) -> Result<Connection> {
+    Ok(Connection::open(
+        trial.cluster.dir().join("cli-state/rolls.db"),
+    )?)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn policy_accepts_exactly_what_it_names_and_warns_by_default() -> Result<()> {
+    let trial = Trial::rolled_out()?;
+    trial.edit(OPEN_DATABASE)?;
+    let said = trial.roll()?.ended(1);
+    println!("{said}");
+    said.names(&["regression on homelab", "policy.accept", ENTRY]);
+    trial.edit("policy accept '[port 3306]'")?;
+    trial
+        .roll()?
+        .ended(1)
+        .names(&["cluster.yaml:", "names no regression"]);
+    // An entry lifts the quarantine, and covers neither another node nor another network.
+    trial.edit(&format!(
+        "policy accept '[{ENTRY} on homelab, port-opened 3306 public]'"
+    ))?;
+    trial.roll()?.ended(1).names(&["regression on vps1"]);
+    trial.edit(&format!("policy accept '[{ENTRY}]'"))?;
+    trial.roll()?.ended(0).hides("regression");
+
+    trial.edit_base("sed -i /on_regression/d cluster.yaml; on_vps1 haproxy 'timeout: 300ms'")?;
+    trial
+        .roll()?
+        .ended(0)
+        .names(&["warning: turn of vps1: regression `slow-client"]);
+    // What was broken before is not held against the next commit.
+    trial.edit("policy on_regression refuse; var haproxy maxconn 900")?;
+    trial.roll()?.ended(0).hides("regression");
+    Ok(())
+}
+
+/// Kills a roll in a node's turn, changes the stored plan by an SQL expression, and resumes it.
+fn resumed(trial: &Trial, node: &str, plan: &str) -> Result<Said> {
+    trial.cluster.until_turn(trial.lab.node(node))?.kill()?;
+    let update = format!("UPDATE roll SET plan = {plan} WHERE outcome IS NULL");
+    assert_eq!(journal(trial)?.execute(&update, [])?, 1);
+    trial.roll()
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn crash_keeps_the_baseline_and_a_missing_one_is_only_reported() -> Result<()> {
+    let trial = Trial::rolled_out()?;
+    trial.edit_base(OPEN_DATABASE)?;
+    resumed(&trial, "homelab", "plan")?
+        .ended(1)
+        .names(&["An unfinished roll", ENTRY]);
+
+    // Another machine cannot judge the turn under way, and takes its own baseline for the next.
+    let elsewhere = r#"replace(plan, 'vantage\":\"', 'vantage\":\"other ')"#;
+    trial.edit_base("record new A 10.0.0.1; var haproxy timeout 300ms")?;
+    let words = [
+        "turn of homelab: not compared from the worker",
+        "- slow-client",
+    ];
+    resumed(&trial, "homelab", elsewhere)?
+        .ended(1)
+        .names(&words);
+
+    trial.edit_base("on_vps1 haproxy 'timeout: 310ms'")?;
+    let unreadable = "replace(plan, '# baseline', '# other')";
+    resumed(&trial, "vps1", unreadable)?
+        .ended(0)
+        .names(&["there is no baseline"]);
+    Ok(())
+}
+
+fn report_of(worker: &Worker, commit: &str) -> Result<String> {
+    let has_ended = || worker.report(commit).is_ok_and(|report| report.is_some());
+    wait_until(Duration::from_secs(150), has_ended).with_context(|| worker.log_tail(40))?;
+    Ok(worker.report(commit)?.context("a report")?.text)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn workers_compare_alone_and_with_the_baseline_of_one_that_died() -> Result<()> {
+    let trial = Trial::rolled_out()?;
+    let commit = trial.edit_base(OPEN_DATABASE)?;
+    trial.cluster.push()?;
+    let report = report_of(&trial.cluster.worker()?, &commit)?;
+    assert!(report.contains(ENTRY), "{report}");
+
+    let broker = Broker::start()?;
+    let commit = trial.edit_base("var haproxy timeout 300ms")?;
+    trial.cluster.push()?;
+    let mut first = trial.cluster.one_of_several(&broker, "v1", 1)?;
+    first.until("vps1", "must stay healthy")?;
+    first.kill()?;
+    let second = trial.cluster.one_of_several(&broker, "v1", 2)?;
+    let report = report_of(&second, &commit)?;
+    assert!(
+        report.contains("regression on vps1") && report.contains("- slow-client"),
+        "{report}"
+    );
+    Ok(())
+}
+
+/// In seconds, of each turn of the latest roll. The comparison is a part of this step.
+fn soak_times(trial: &Trial) -> Result<Vec<f64>> {
+    let journal = journal(trial)?;
+    let newest = "SELECT entry FROM roll_entry WHERE roll = (SELECT max(id) FROM roll) ORDER BY id";
+    let (mut times, mut began) = (Vec::new(), Timestamp::now());
+    for entry in journal
+        .prepare(newest)?
+        .query_map([], |row| row.get::<_, String>(0))?
+    {
+        let JournalEntry { at, event } = serde_json::from_str(&entry?)?;
+        match event {
+            RollEvent::Begun { .. } => began = at,
+            RollEvent::Done {
+                act: TurnAction::Soak,
+                ..
+            } => times.push(at.duration_since(began).as_secs_f64()),
+            _ => {}
+        }
+    }
+    Ok(times)
+}
+
+fn median(values: &mut [f64]) -> f64 {
+    values.sort_by(f64::total_cmp);
+    values[values.len() / 2]
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn time_added_to_a_turn_is_under_a_second() -> Result<()> {
+    let trial = Trial::rolled_out()?;
+    let (mut soaks, mut rolls) = ([vec![], vec![]], [vec![], vec![]]);
+    for round in 0..10 {
+        let mode = round % 2;
+        let policy = ["ignore", "refuse"][mode];
+        trial.edit_base(&format!(
+            "policy on_regression {policy}; var haproxy maxconn 10{round}0"
+        ))?;
+        let began = Instant::now();
+        trial.roll()?.ended(0).hides("not compared");
+        rolls[mode].push(began.elapsed().as_secs_f64());
+        soaks[mode].extend(soak_times(&trial)?);
+    }
+    let [without, with] = soaks.map(|mut times| median(&mut times));
+    let rolls = rolls.map(|mut times| median(&mut times));
+    println!("medians without and with: soak {without:.2} s, {with:.2} s; roll {rolls:.2?} s");
+    assert!(with - without < 1.0);
+    Ok(())
+}
