@@ -898,6 +898,17 @@ suites:
       - repo-template/components/registry
       - tests/tests/members/registry.rs
 
+  - name: icinga
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::members members::icinga::"
+    inputs:
+      - docs/icinga2.md
+      - repo-template/components/icinga2
+      - tests/tests/members/icinga.rs
+      - worker/core/src/render/gate_values.rs
+
   - name: databases
     image: stack
     debian_13: true

@@ -9,6 +9,7 @@ mod members {
     mod fixture;
     mod galera;
     mod gluster;
+    mod icinga;
     mod incidents;
     mod lifecycle;
     mod on_call;

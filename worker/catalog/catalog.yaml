@@ -28,6 +28,7 @@ together:
   - [backups, backup-store, backup-offsite]
   - [firewall, netfilter, tinc, wireguard]
   - [consul, consul-dns]
+  - [icinga2, icinga2-agent]
   - [registry, registry-trust]
 
 # What older copies lack. `after` is the last of releases/ without the fix: for a new entry, the newest there.

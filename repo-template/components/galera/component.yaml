@@ -65,6 +65,16 @@ offers:
   ports:
     - { port: [4444, 4567, 4568], on: "{{ vars.network }}" }
     - { port: 3306, on: "{{ vars.network }}", for: all }
+  checks:
+    - name: "galera: replication"
+      command: |
+        mariadb --connect-timeout=5 -NBe "SHOW GLOBAL STATUS LIKE 'wsrep%'" 2>/dev/null | awk -F '\t' -v all={{ [n for n in nodes if "galera" in n.roles] | length }} '
+            { v[substr($1, 7)] = $2 }
+            END {
+                if (!NR) { print "MariaDB does not respond"; exit 2 }
+                print v["cluster_status"] ", " v["local_state_comment"] ", " v["cluster_size"] " of " all " members"
+                exit v["cluster_status"] != "Primary" || v["ready"] != "ON" ? 2 : v["local_state"] != 4 || v["cluster_size"] < all
+            }'
 
 packages: [mariadb-server, mariadb-backup, galera-4]
 units: [mariadb]
