@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # A node's side of a rolling task: VERB RUN HOLDER [ARGUMENTS], sent through the agent's `run`. Every verb may be repeated.
-# Exit status 75 is a refusal. Otherwise the output is the node's record, as lines of "key value".
+# Exit status 75 is a refusal. Otherwise the output is the node's record, as lines of "key value", or "none".
 #
 # All state is on the nodes, so any worker can resume a run, also after its own machine has rebooted. Each node stores the
 # commands of its own turn, so no node can tell a worker what to run on another.
@@ -165,7 +165,7 @@ report)
 	fi
 	;;
 esac
-[ -e run/phase ] || exit 0
+[ -e run/phase ] || { echo none && exit; }
 # The phase first: the unit writes it last.
 (cd run && grep -asH -m 1 . phase id task only result failure | sed 's/:/ /')
 ! is_driven || echo 'driven yes'

@@ -25,8 +25,8 @@ services:
     ports: ['9001:8000']
     depends_on: { migrate: { condition: service_completed_successfully } }
 ";
-/// Makes Debian's current packages an update.
-const BACKDATE: &str = r"sed -i -E '/^Package: (haproxy|docker.io|mariadb-server)$/,/^$/ s/^Version: .*/&~/' /var/lib/dpkg/status";
+/// apt takes a package of the same version for an update if its installed size differs.
+const OUTDATE: &str = r"sed -i -E '/^Package: (haproxy|docker.io|mariadb-server)$/,/^$/ s/^Installed.*/&0/' /var/lib/dpkg/status";
 
 /// Prefers one edge. Like a browser, curl tries the next address only if it cannot connect.
 fn visitor(platform: &Platform, first: usize, answers: Sender<String>) -> Background {
@@ -77,7 +77,7 @@ fn no_request_fails_while_every_node_is_upgraded_and_rebooted() -> Result<()> {
     cluster.append("nodes/vps1.yaml", "vars: { upgrades: { reboot: false } }\n")?;
     platform.rolled_out("Start the shop")?;
     platform.push_shop(&["1"])?;
-    on_all(lab, BACKDATE)?;
+    on_all(lab, OUTDATE)?;
     mirror.fetch(
         "bookworm",
         lab.node("vps1"),
@@ -102,7 +102,7 @@ fn no_request_fails_while_every_node_is_upgraded_and_rebooted() -> Result<()> {
     ensure!(rebooted_since(lab, &before)? == [true; 3]);
     on_all(
         lab,
-        "! dpkg-query -W haproxy docker.io mariadb-server | grep '~$'",
+        "for name in haproxy docker.io mariadb-server; do tail -n 200 /var/log/dpkg.log | grep \" upgrade $name:\" || exit; done",
     )?;
 
     let (good, failed): (Vec<String>, Vec<String>) =

@@ -60,7 +60,7 @@ fn galera(lab: &Lab) -> Result<Cluster> {
 /// Offers each row to the members in turn, and reports whether one has acknowledged it.
 fn writer(lab: &Lab, results: Sender<(u32, bool)>) -> Background {
     let (mut nodes, mut id) = (lab.nodes().to_vec(), 0);
-    Background::every(Duration::from_millis(300), move || {
+    Background::every(Duration::from_millis(700), move || {
         id += 1;
         nodes.rotate_left(1);
         let insert = format!(

@@ -144,6 +144,10 @@ fn failures_stop_the_rest(lab: &Lab, cluster: &Cluster) -> Result<()> {
 fn reboots(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let before = boot_ids(lab)?;
     lab.node("vps2").sh("echo 'exit 194' >/var/script")?;
+    // As in a release upgrade, while awk's libraries are replaced.
+    let broken_awk = "ln -s /bin/false /usr/local/bin/awk; sleep 5; rm /usr/local/bin/awk";
+    lab.node("vps1")
+        .sh(&format!("echo '{broken_awk}' >/var/script"))?;
     says(cluster, RUN, 0, &["chores.work is done"])?;
     has_notes(lab, &turns(&THREE))?;
     ensure!(rebooted_since(lab, &before)? == [false, true, false]);

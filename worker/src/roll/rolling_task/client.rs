@@ -12,6 +12,7 @@ use crate::ports::{NodeError, NodeWriter};
 
 const SCRIPT: &str = include_str!("../../../node/rolling-task.sh");
 const CALL_SECONDS: u32 = 60;
+const NO_RECORD: &str = "none";
 const REFUSED: i32 = 75;
 
 pub(super) type RecordReply = Result<Option<RollingRecord>, RollingError>;
@@ -76,7 +77,13 @@ impl<N: NodeWriter> RollingClient<'_, N> {
         let words = Vec::from_iter(words.iter().map(|word| shell_quote(word)));
         let script = format!("{head}set -- {}\n{SCRIPT}", words.join(" "));
         let obstacle = match Box::pin(self.nodes.run(node, &script, CALL_SECONDS)).await {
-            Ok((Some(0), output)) => return Ok(RollingRecord::parse(node, &output)),
+            Ok((Some(0), output)) => match RollingRecord::parse(node, &output) {
+                // An upgrade may break the agent's own tools for a moment.
+                None if output.lines().last() != Some(NO_RECORD) => {
+                    Obstacle::Step(format!("cannot read the node's record: {}", output.trim()))
+                }
+                record => return Ok(record),
+            },
             Ok((Some(REFUSED), why)) => {
                 return Err(RollingError::Busy(node.clone(), why.trim().to_owned()));
             }
