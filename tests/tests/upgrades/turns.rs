@@ -20,6 +20,7 @@ drain: [{ run: note drain, always: true }, { run: test ! -e /var/undrainable }]
 undrain: [{ run: note undrain, always: true }]
 gates: [{ label: not broken, command: test ! -e /var/broken }]
 tasks:
+  restore: { confirm: Careful, run: "echo restoring >&2; sleep 600" }
   work:
     turn: true
     at: "{{ vars.at }}"
@@ -93,6 +94,7 @@ fn a_rolling_task_takes_one_node_at_a_time() -> Result<()> {
         reboots,
         keeps_the_quorum,
         excludes_others,
+        waits_for_other_tasks,
         heeds_a_freeze,
     ];
     let mut failures = Vec::new();
@@ -201,6 +203,15 @@ fn excludes_others(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let rolling = cluster.until_turn(lab.node("vps1"))?;
     let refused = says(cluster, RUN, 1, &["a roll is under way"]);
     ended(&rolling.finish()?, 0, &[]).and(refused)
+}
+
+fn waits_for_other_tasks(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let restore = ["run", "chores", "restore", "--node", "vps2", "--yes"];
+    let restore = cluster.until(&restore, "restoring")?;
+    let refused = says(cluster, RUN, 1, &["chores.restore is under way"]);
+    restore.interrupt()?;
+    restore.finish()?;
+    refused.and(has_notes(lab, ""))
 }
 
 fn heeds_a_freeze(lab: &Lab, cluster: &Cluster) -> Result<()> {
