@@ -790,7 +790,6 @@ suites:
 
   - name: backups-galera
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::backups backups::galera::"
     inputs:

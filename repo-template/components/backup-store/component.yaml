@@ -56,7 +56,7 @@ watch:
   - label: no data set has lost data
     command: windlass-backups losses
     impact: Earlier snapshots are kept until you accept the change.
-    advice: windlass help backups
+    advice: windlass run backup-store list
   - label: the backup disk has room
     command: windlass-backups room
     impact: New snapshots stop when the disk is full. Existing snapshots stay.
