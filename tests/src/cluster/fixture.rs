@@ -365,10 +365,15 @@ impl Cluster {
     /// The same with a token for API and page, a sweep every few seconds, and further keys.
     pub fn worker_with_token(&self, token: &str, more: &str) -> anyhow::Result<Worker> {
         private(&self.dir().join("token"), token.as_bytes())?;
+        let sweep = if more.contains("sweep:") {
+            ""
+        } else {
+            "sweep: 3s\n"
+        };
         Worker::start(
             self,
             &self.windlass,
-            &format!("api: {{ token_file: token }}\nsweep: 3s\n{more}"),
+            &format!("api: {{ token_file: token }}\n{sweep}{more}"),
             0,
         )
     }

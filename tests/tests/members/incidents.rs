@@ -11,6 +11,8 @@ use super::on_call::{Incident, OnCall};
 
 const EDGES: &[&str] = &["vps1", "vps2"];
 const HEALTHY: &str = "All healthy: 3 nodes, galera 3/3";
+/// Each drift check also queries the members, and more of them would slow the bootstrap down.
+const DATABASE_SWEEP: &str = "15s";
 const GALERA: &str = "components/galera/component.yaml";
 const TOY_FILE: &str = "components/toy/component.yaml";
 const TOY: &str = r#"name: toy
@@ -272,7 +274,7 @@ fn of_one_node() -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&["vps1"]))?;
     let cluster = bare(&lab, &[])?;
     cluster.write(TOY_FILE, TOY)?;
-    let mut on_call = OnCall::start(&lab, &cluster)?;
+    let mut on_call = OnCall::start(&lab, &cluster, "3s")?;
     on_call.rolls_quietly("Add a toy", "No alerts: 1 node")?;
     on_call.page_shows("&lt;b&gt;openssl")?;
     cluster
@@ -310,7 +312,7 @@ fn with_two_edges(incidents: &[Incident]) -> Result<()> {
         "zones/example.org.yaml",
         "  - { name: api, type: CNAME, value: ns1.example.org. }\n",
     )?;
-    let mut on_call = OnCall::start(&lab, &cluster)?;
+    let mut on_call = OnCall::start(&lab, &cluster, "3s")?;
     on_call.rolls_quietly("Add two sites", "All healthy: 3 nodes, 2 sites")?;
     on_call.handles(incidents)
 }
@@ -349,7 +351,7 @@ fn of_the_mesh() -> Result<()> {
         "hosts: [www.example.org]\non: { nodes: [vps3] }\nport: 8081\ndns: { manage: false }\n";
     cluster.write("sites/www.yaml", site)?;
     cluster.says(&["secret", "make"])?.ended(0);
-    let mut on_call = OnCall::start(&lab, &cluster)?;
+    let mut on_call = OnCall::start(&lab, &cluster, DATABASE_SWEEP)?;
     on_call.rolls_quietly("Add a database", "All healthy: 3 nodes, 1 site, galera 3/3")?;
     on_call.handles(OF_THE_MESH)
 }
@@ -359,7 +361,7 @@ fn of_the_mesh() -> Result<()> {
 fn of_members() -> Result<()> {
     let (lab, cluster) = database(&[])?;
     cluster.says(&["secret", "make"])?.ended(0);
-    let mut on_call = OnCall::start(&lab, &cluster)?;
+    let mut on_call = OnCall::start(&lab, &cluster, DATABASE_SWEEP)?;
     on_call.rolls_quietly("Bootstrap", HEALTHY)?;
     on_call.handles(OF_MEMBERS)?;
     cluster.replace(GALERA, "memory: 32M", "memory: 40M")?;
@@ -371,7 +373,7 @@ fn of_members() -> Result<()> {
 fn of_data() -> Result<()> {
     let (lab, cluster) = database(&[])?;
     cluster.says(&["secret", "make"])?.ended(0);
-    let mut on_call = OnCall::start(&lab, &cluster)?;
+    let mut on_call = OnCall::start(&lab, &cluster, DATABASE_SWEEP)?;
     on_call.rolls_quietly("Bootstrap", HEALTHY)?;
     on_call.handles(OF_DATA)
 }

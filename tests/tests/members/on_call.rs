@@ -15,7 +15,7 @@ use windlass_tests::lab::{Lab, wait_until};
 
 use super::fixture::PATIENCE;
 
-const NOTIFIED_WITHIN: Duration = Duration::from_secs(150);
+const NOTIFIED_WITHIN: Duration = Duration::from_secs(240);
 
 pub enum Act {
     On(&'static [&'static str], &'static str),
@@ -50,7 +50,7 @@ pub struct OnCall<'a> {
 
 impl<'a> OnCall<'a> {
     /// Starts the worker before the first push.
-    pub fn start(lab: &'a Lab, cluster: &'a Cluster) -> Result<Self> {
+    pub fn start(lab: &'a Lab, cluster: &'a Cluster, sweep: &str) -> Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let url = format!("http://{}", listener.local_addr()?);
         let (sender, notifications) = channel();
@@ -69,8 +69,9 @@ impl<'a> OnCall<'a> {
             }
             Ok(())
         });
-        let notify =
-            format!("notify: {{ per_hour: 100, targets: [{{ webhook: {{ url: '{url}' }} }}] }}\n");
+        let notify = format!(
+            "sweep: {sweep}\nnotify: {{ per_hour: 100, targets: [{{ webhook: {{ url: '{url}' }} }}] }}\n"
+        );
         let worker = cluster.worker_with_token("a-token-that-nobody-guesses", &notify)?;
         let on_call = Self {
             worker,

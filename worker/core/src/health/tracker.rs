@@ -13,9 +13,9 @@ use crate::report::message::Text;
 const CHECKS_TO_OPEN: u32 = 3;
 /// A service in a crash loop looks healthy now and then.
 const CHECKS_TO_END: u32 = 2;
-/// In multiples of the patience.
-const HEALING: i32 = 3;
-const CONVERGING: i32 = 10;
+/// For what remains of a repaired fault, and for an outage in a rolling task.
+const HEALING: SignedDuration = SignedDuration::from_mins(3);
+const CONVERGING: SignedDuration = SignedDuration::from_mins(15);
 
 #[derive(Debug, Clone)]
 pub struct TrackedAlert {
@@ -85,7 +85,7 @@ impl AlertTracker {
                 tracked.since = now;
             }
             let may_heal = (self.in_maintenance || !earlier.is_empty())
-                && now.duration_since(tracked.since).abs() < patience * HEALING;
+                && now.duration_since(tracked.since).abs() < HEALING;
             if !may_heal && tracked.is_due(now, patience) {
                 tracked.open();
             } else {
@@ -198,7 +198,7 @@ impl TrackedAlert {
 
     fn is_due(&self, now: Timestamp, patience: SignedDuration) -> bool {
         // A clock that was set back must not postpone an alert.
-        let has_waited = now.duration_since(self.since).abs() >= patience * CONVERGING
+        let has_waited = now.duration_since(self.since).abs() >= CONVERGING
             || match self.alert.delay {
                 AlertDelay::None => true,
                 AlertDelay::Short => now.duration_since(self.stalled_since).abs() >= patience,
