@@ -76,17 +76,13 @@ impl Cluster {
 
     /// Requires that nothing is half done: the program reports so, and no dead-man is armed.
     pub fn is_whole(&self, lab: &Lab) -> anyhow::Result<()> {
-        let said = self.says(&["status"])?;
-        // A rollback that no commit has corrected yet leaves the cluster whole, too.
-        let is_rolled_back = said.code == Some(1)
-            && ["Rolled back", "The last roll"]
-                .iter()
-                .any(|it| said.out.starts_with(it))
-            && !["(!)", "unknown", "changed by hand"]
-                .iter()
-                .any(|it| said.out.contains(it));
-        ensure!(said.code == Some(0) || is_rolled_back, "{said}");
+        // An uncorrected rollback exits with 1, and leaves the cluster whole too.
+        let said = self.says(&["status", "--format", "json"])?;
+        ensure!(matches!(said.code, Some(0 | 1)), "{said}");
+        let status = said.json()?;
         for node in lab.nodes() {
+            let drift = status["nodes"][node.name()]["state"]["drift"].as_object();
+            ensure!(drift.is_some_and(serde_json::Map::is_empty), "{said}");
             let timers = node.sh("systemctl list-timers --all --no-legend 'windlass-*'")?;
             ensure!(timers.trim().is_empty(), "{}: {timers}", node.name());
         }
