@@ -86,14 +86,8 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
     let has_trouble = messages
         .iter()
         .any(|message| message.level == Level::Trouble);
-    Ok(exit(
-        &status,
-        if has_trouble || !alerts.is_empty() {
-            Exit::Findings
-        } else {
-            best
-        },
-    ))
+    let is_fine = alerts.is_empty() && !has_trouble;
+    Ok(exit(&status, if is_fine { best } else { Exit::Findings }))
 }
 
 async fn check_health(

@@ -68,7 +68,8 @@ impl HealthGrid {
     pub fn of(facts: &HealthFacts) -> Self {
         let mut grid = Self::default();
         for node in &facts.topology.order {
-            grid.add_node(node, facts);
+            grid.add_resources(node, facts);
+            grid.add_units(node, facts);
         }
         for standing in &facts.standings {
             for member in &standing.machines {
@@ -101,7 +102,7 @@ impl HealthGrid {
         grid
     }
 
-    fn add_node(&mut self, node: &NodeName, facts: &HealthFacts) {
+    fn add_resources(&mut self, node: &NodeName, facts: &HealthFacts) {
         let vitals = facts.vitals_of(node);
         let disks = vitals.into_iter().flat_map(|vitals| &vitals.disks);
         let disk = disks
@@ -135,7 +136,10 @@ impl HealthGrid {
                 cell.unwrap_or_else(|| GridCell::plain(Unknown)),
             );
         }
-        let Some(vitals) = vitals else {
+    }
+
+    fn add_units(&mut self, node: &NodeName, facts: &HealthFacts) {
+        let Some(vitals) = facts.vitals_of(node) else {
             for (name, _) in facts
                 .topology
                 .placement

@@ -61,6 +61,10 @@ pub(super) fn write(text: &mut String, api: &Api) {
             values.sample(&labels, number);
         }
     }
+    write_tasks(text, api);
+}
+
+fn write_tasks(text: &mut String, api: &Api) {
     let help =
         "When each periodic task of this worker last ended a pass without an error; 0 if never.";
     let mut tasks = Family::new(
