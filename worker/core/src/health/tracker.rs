@@ -37,7 +37,7 @@ pub struct TrackedAlert {
     roots: BTreeSet<String>,
     faults: BTreeSet<String>,
     nodes: BTreeSet<NodeName>,
-    /// As when it opened, or became urgent.
+    /// As when it opened, or its urgency last changed.
     recoveries: Vec<(String, Text)>,
 }
 

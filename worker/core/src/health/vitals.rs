@@ -137,14 +137,14 @@ impl UnitActivity {
             .filter_map(|it| it.split_once('='))
             .collect();
         let get = |key: &str| all.get(key).copied().unwrap_or_default();
-        let is_idle = get("LoadState") == "not-found"
-            || get("UnitFileState") == "disabled"
+        let is_unused = get("LoadState") == "not-found" || get("UnitFileState") == "disabled";
+        let is_idle = is_unused
             || !get("TriggeredBy").is_empty()
             || (get("Type") == "oneshot" && get("RemainAfterExit") == "no")
             || (get("ConditionResult") == "no" && get("ConditionTimestampMonotonic") != "0");
         match get("ActiveState") {
             "active" | "reloading" => Some(Self::Running),
-            "failed" if get("LoadState") == "not-found" => None,
+            "failed" if is_unused => None,
             "failed" => Some(Self::Failed),
             "activating" if get("SubState").starts_with("auto-restart") => Some(Self::Failed),
             "inactive" => (!is_idle).then_some(Self::Stopped),
@@ -193,6 +193,7 @@ mod tests {
             ("inactive Type=oneshot RemainAfterExit=yes", Some(Stopped)),
             ("inactive Type=oneshot RemainAfterExit=no", None),
             ("inactive TriggeredBy=ssh.socket", None),
+            ("failed UnitFileState=disabled", None),
             ("inactive LoadState=not-found", None),
             ("activating SubState=auto-restart", Some(Failed)),
             ("activating SubState=start", Some(Unknown)),
