@@ -92,7 +92,7 @@ impl fmt::Display for Regression {
 /// What a comparison reports without failing the turn.
 #[derive(Debug, Clone)]
 pub enum ComparisonWarning {
-    Regression(Regression),
+    Regression(Box<Regression>),
     NoBaseline,
     /// The turn was begun on another machine.
     NoWorkerBaseline,
@@ -103,7 +103,10 @@ impl ComparisonWarning {
     /// One for each regression, however many probes show it.
     pub fn of_regressions(mut all: Vec<Regression>) -> Vec<Self> {
         all.dedup_by(|one, other| one.id == other.id);
-        all.into_iter().map(Self::Regression).collect()
+        all.into_iter()
+            .map(Box::new)
+            .map(Self::Regression)
+            .collect()
     }
 }
 
