@@ -247,7 +247,7 @@ mod tests {
         assert_eq!(
             at(80).message(&message),
             "2 files on vps1 were changed by hand.\n\n\
-             1. See what was changed:                   windlass drift\n\
+             1. See what was changed:                    windlass drift\n\
              2. Overwrite the edits (a copy is kept):    windlass adopt vps1\n"
         );
         let narrow = at(40).message(&message);
