@@ -369,6 +369,7 @@ suites:
 
   - name: upgrades-load
     image: stack
+    on_demand: true
     needs: [authority]
     tests:
       - "windlass-tests::upgrades upgrades::load::"
