@@ -220,12 +220,17 @@ const OF_MEMBERS: &[Incident] = &[Incident {
     recovery: "galera is up again, with all members.",
 }];
 
+/// A member can survive a small write on a full disk.
+const LARGE_WRITE: &str = "mariadb -e 'CREATE DATABASE shop; USE shop;
+    CREATE TABLE orders (id INT PRIMARY KEY, body LONGTEXT);
+    INSERT INTO orders SELECT seq, SPACE(1000000) FROM seq_1_to_10'";
+
 const OF_DATA: &[Incident] = &[
     Incident {
         name: "full disk",
         cause: With(|lab, _| {
             lab.node("vps2").fill_disk()?;
-            lab.node("vps1").sh("mariadb -e 'CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY)'").map(drop)
+            lab.node("vps1").sh(LARGE_WRITE).map(drop)
         }),
         repair: With(|lab, cluster| {
             lab.node("vps2").free_disk()?;
