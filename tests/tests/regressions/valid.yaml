@@ -25,7 +25,7 @@
       listener chat 6667; on_vps1 firewall 'open: [ircd]'
   - name: a user removed
     edit: >-
-      var base users "[$ADMIN]"; var sshd allow_users '[root, admin1, oncall]'
+      var base users "[$ADMIN]"; var sshd allow_users '[root, admin*, oncall]'
 
 - - name: a site renamed and moved
     edit: >-
@@ -162,7 +162,7 @@
 
 - - name: an edge less
     edit: >-
-      swap nodes/vps2.yaml 'edge, ' ''
+      swap nodes/vps2.yaml 'edge, ' ''; rm -r forwards
   - name: the primary last
     edit: >-
       swap cluster.yaml 'homelab, vps1, vps2' 'vps2, vps1, homelab'; site late 86$N
