@@ -83,7 +83,10 @@ fn volumes_and_postgres_are_restored() -> Result<()> {
         node.sh("cat /srv/shared/wiki/.windlass-replaced-*/file")?,
         "bad"
     );
+    restores_postgres(&it, node)
+}
 
+fn restores_postgres(it: &BackedUp, node: &Node) -> Result<()> {
     psql(
         node,
         "DROP TABLE debit; DROP DATABASE \"Other one\"; DROP ROLE reader; INSERT INTO credit VALUES (-1)",
