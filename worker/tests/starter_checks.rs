@@ -198,7 +198,9 @@ fn with_galera() -> Result<Snapshot> {
     let mesh = "\nnetworks:\n  mesh: 10.8.0.0/24\n";
     let mut snapshot = replaced(starter()?, "cluster.yaml", "\nnetworks:\n", mesh)?;
     let is_added_later = |path: &str| {
-        path.starts_with("components/db-proxy/") || path.starts_with("components/databases/")
+        ["backups", "databases", "db-proxy"]
+            .iter()
+            .any(|name| path.starts_with(&format!("components/{name}/")))
     };
     snapshot.entries.retain(|path, _| !is_added_later(path));
     for number in 1..=3 {

@@ -18,6 +18,7 @@ use crate::fixture::{Repository, lines, root};
 const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
 /// What the components' pages tell their owners to set. Only one can carry the network `mesh`.
 const VARIABLES: &str = "components:
+  backup-offsite: { vars: { repository: /mnt/offsite } }
   consul: { vars: { url: \"https://example.net/consul.zip\", sha256: SHA256 } }
   tinc: { vars: { network: second } }
 ";
@@ -45,7 +46,8 @@ fn with_networks(repository: Repository) -> Repository {
     let variables = VARIABLES.replace("SHA256", &"a".repeat(64));
     let mut repository = repository
         .edited("cluster.yaml", "\nnetworks:\n", networks)
-        .edited("cluster.yaml", "components:\n", &variables);
+        .edited("cluster.yaml", "components:\n", &variables)
+        .edited("nodes/homelab.yaml", "roles: [", "roles: [backup-store, ");
     for (number, node) in (1..).zip(NODES) {
         repository = with_address(repository, node, &format!("mesh: 10.83.0.{number}"));
         repository = with_address(repository, node, &format!("second: 10.84.0.{number}"));
@@ -159,7 +161,14 @@ fn a_role_that_nothing_uses_gets_a_warning() {
         "warning WL227 nodes/vps3.yaml:1 no component or definition uses the role `galara` | did you mean `galera`?\n"
     );
     let mut missing = database_cluster();
-    for component in ["galera", "databases", "db-proxy", "stacks"] {
+    for component in [
+        "galera",
+        "databases",
+        "db-proxy",
+        "stacks",
+        "backups",
+        "backup-store",
+    ] {
         let folder = format!("components/{component}/");
         missing
             .snapshot

@@ -63,7 +63,7 @@ fn origin_changes_no_release_even_when_it_is_broken() {
 fn the_role_of_a_missing_component_is_answered_with_add() {
     let checkout = Checkout::today();
     checkout.sh("rm -r components/galera");
-    checkout.edit("nodes/vps1.yaml", "roles: [", "roles: [galera, backup, ");
+    checkout.edit("nodes/vps1.yaml", "roles: [", "roles: [galera, printer, ");
     let findings = checkout.json("check");
     let hints: Vec<&str> = (findings.as_array().unwrap().iter())
         .filter(|finding| finding["code"] == "WL227")
