@@ -175,7 +175,8 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
         mut found: Vec<Regression>,
     ) -> Vec<Regression> {
         let end = Instant::now() + comparison.recovery_time(&self.executor.plan);
-        for round in 0.. {
+        let mut round = 0;
+        loop {
             let may_recover = Instant::now() < end && found.iter().all(Regression::may_recover);
             if found.is_empty() || round >= CONFIRMATIONS && !may_recover {
                 break;
@@ -192,6 +193,11 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
                 .probes()
                 .behaviour(comparison, &nodes, &queries)
                 .await;
+            if after.machines.len() < nodes.len() && Instant::now() < end {
+                // A busy node may respond next time.
+                continue;
+            }
+            round += 1;
             let mut again = comparison.regressions(scope, before, &after);
             // A node that is down altogether says nothing about this turn.
             again.retain(|it| {

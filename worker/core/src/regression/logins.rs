@@ -12,6 +12,9 @@ use crate::ids::NodeName;
 use crate::model::Node;
 use crate::model::regressions::RegressionKind as Kind;
 
+/// machine.sh reports no more, so beyond that an account that appears need not be new.
+const MOST_ACCOUNTS: usize = 32;
+
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct WantedLogins {
     worker: String,
@@ -82,7 +85,7 @@ impl WantedLogins {
         after: &MachineFacts,
     ) -> Vec<Regression> {
         let absent = Account {
-            sudo: Some(false),
+            sudo: (before.accounts.len() < MOST_ACCOUNTS).then_some(false),
             ..Account::default()
         };
         let mut found = Vec::new();
