@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::commit::Commit;
 use super::difference::Regression;
-use super::expectation::Expectation;
+use super::expectation::ExpectedBehaviour;
 use super::intent::{Intents, intents};
 use super::machine::MachineFacts;
 use super::names::{self, NameRule};
@@ -37,7 +37,7 @@ pub struct Comparison {
     policy: RegressionPolicy,
     intents: Intents,
     tunnel_turns: Vec<NodeName>,
-    names: Vec<Expectation<NameRule>>,
+    names: Vec<ExpectedBehaviour<NameRule>>,
     sites: SiteExpectations,
 }
 
@@ -65,7 +65,7 @@ impl TurnScope {
         }
     }
 
-    fn includes<R>(&self, expectation: &Expectation<R>) -> bool {
+    fn includes<R>(&self, expectation: &ExpectedBehaviour<R>) -> bool {
         expectation.nodes().any(|node| *node == self.node)
             && !expectation.nodes().any(|node| self.changing.contains(node))
             && !expectation
@@ -77,9 +77,9 @@ impl TurnScope {
 
 /// What a turn can make worse.
 struct Due<'a> {
-    ports: Vec<Expectation<PortRule<'a>>>,
-    names: Vec<&'a Expectation<NameRule>>,
-    sites: Vec<&'a Expectation<SiteRule>>,
+    ports: Vec<ExpectedBehaviour<PortRule<'a>>>,
+    names: Vec<&'a ExpectedBehaviour<NameRule>>,
+    sites: Vec<&'a ExpectedBehaviour<SiteRule>>,
 }
 
 impl Comparison {
@@ -134,7 +134,7 @@ impl Comparison {
     /// `before` has the machines' facts already.
     pub fn baseline_queries(&self, plan: &Plan, before: &Behaviour) -> Vec<TimedQuery> {
         fn of<'a, R>(
-            all: &'a [Expectation<R>],
+            all: &'a [ExpectedBehaviour<R>],
             plan: &'a Plan,
         ) -> impl Iterator<Item = &'a ProbeQuery> {
             all.iter()

@@ -6,7 +6,7 @@ use super::query::ProbeQuery;
 use crate::ids::NodeName;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Expectation<R> {
+pub(super) struct ExpectedBehaviour<R> {
     pub(super) query: ProbeQuery,
     pub(super) rule: R,
     /// It counts once these nodes have had their turns.
@@ -15,7 +15,7 @@ pub(super) struct Expectation<R> {
     pub(super) affected_by: Vec<NodeName>,
 }
 
-impl<R> Expectation<R> {
+impl<R> ExpectedBehaviour<R> {
     pub(super) fn nodes(&self) -> impl Iterator<Item = &NodeName> {
         let others = self.needs.iter().chain(&self.affected_by);
         others.chain([&self.query.node])

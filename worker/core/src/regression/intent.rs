@@ -53,7 +53,7 @@ pub(super) struct Grant {
     pub(super) ports: RangeInclusive<u16>,
     pub(super) network: Option<String>,
     pub(super) to: Grantee,
-    pub(super) promise: Promise,
+    pub(super) promise: PortIntent,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -64,7 +64,7 @@ pub(super) enum Grantee {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Promise {
+pub(super) enum PortIntent {
     MayBeOpen,
     Unfiltered,
     Listening,
@@ -150,7 +150,7 @@ fn add_definitions(commit: &Commit<'_>, intents: &mut Intents) {
     let model = commit.model;
     for (node, ports, _) in effects::by_definition(model) {
         if let (Some(intent), Some(ports)) = (intents.get_mut(node), tcp(ports)) {
-            intent.grant(ports, Grantee::Everyone, Promise::MayBeOpen);
+            intent.grant(ports, Grantee::Everyone, PortIntent::MayBeOpen);
         }
     }
     let proxies = Vec::from_iter(commit.components.proxies(model).into_iter().cloned());
@@ -158,7 +158,7 @@ fn add_definitions(commit: &Commit<'_>, intents: &mut Intents) {
         for node in model.instances(site) {
             if let (Some(intent), Some(port)) = (intents.get_mut(node), site.port) {
                 let to = Grantee::Nodes(proxies.clone());
-                intent.grant(port.get()..=port.get(), to, Promise::Unfiltered);
+                intent.grant(port.get()..=port.get(), to, PortIntent::Unfiltered);
             }
         }
     }
@@ -179,14 +179,14 @@ fn add_definitions(commit: &Commit<'_>, intents: &mut Intents) {
                     .to
                     .port
                     .map_or(ports, |port| port.get()..=port.get());
-                target.grant(ports, Grantee::Nodes(Vec::new()), Promise::MayBeOpen);
+                target.grant(ports, Grantee::Nodes(Vec::new()), PortIntent::MayBeOpen);
             }
         }
     }
 }
 
 impl NodeIntent {
-    fn grant(&mut self, ports: RangeInclusive<u16>, to: Grantee, promise: Promise) {
+    fn grant(&mut self, ports: RangeInclusive<u16>, to: Grantee, promise: PortIntent) {
         self.grants.push(Grant {
             ports,
             network: None,
@@ -199,10 +199,10 @@ impl NodeIntent {
         let offers = commit.bundle.ports.iter();
         for offer in offers.filter(|it| it.node == *node && it.on.as_deref() != Some(LOCAL)) {
             let (to, promise) = match &offer.to {
-                Audience::Everyone if offer.listens => (Grantee::Everyone, Promise::Listening),
-                Audience::Everyone => (Grantee::Everyone, Promise::Unfiltered),
+                Audience::Everyone if offer.listens => (Grantee::Everyone, PortIntent::Listening),
+                Audience::Everyone => (Grantee::Everyone, PortIntent::Unfiltered),
                 // A clustered service may be started only after the roll.
-                Audience::Nodes(nodes) => (Grantee::Nodes(nodes.clone()), Promise::Unfiltered),
+                Audience::Nodes(nodes) => (Grantee::Nodes(nodes.clone()), PortIntent::Unfiltered),
             };
             self.grants.extend(tcp(offer.range()).map(|ports| Grant {
                 ports,
@@ -237,7 +237,7 @@ impl NodeIntent {
             let to = Grantee::Sources(texts(rule.get("from")).iter().filter_map(network).collect());
             let ports = texts(rule.get("port"));
             if ports.is_empty() {
-                self.grant(1..=u16::MAX, to.clone(), Promise::MayBeOpen);
+                self.grant(1..=u16::MAX, to.clone(), PortIntent::MayBeOpen);
             }
             for port in ports {
                 self.allow(&port, to.clone());
@@ -247,7 +247,7 @@ impl NodeIntent {
 
     fn allow(&mut self, port: &str, to: Grantee) {
         match port.parse::<PortRange>().map(tcp) {
-            Ok(Some(ports)) => self.grant(ports, to, Promise::MayBeOpen),
+            Ok(Some(ports)) => self.grant(ports, to, PortIntent::MayBeOpen),
             Ok(None) => {}
             Err(_) => self.services.push(port.trim_end_matches("/tcp").to_owned()),
         }

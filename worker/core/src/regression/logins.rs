@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::commit::{Commit, items, texts};
 use super::difference::Regression;
-use super::machine::{Account, KeyLogin, MachineFacts};
+use super::machine::{KeyLogin, LocalAccount, MachineFacts};
 use crate::ids::NodeName;
 use crate::model::Node;
 use crate::model::regressions::RegressionKind as Kind;
@@ -84,9 +84,9 @@ impl WantedLogins {
         before: &MachineFacts,
         after: &MachineFacts,
     ) -> Vec<Regression> {
-        let absent = Account {
+        let absent = LocalAccount {
             sudo: (before.accounts.len() < MOST_ACCOUNTS).then_some(false),
-            ..Account::default()
+            ..LocalAccount::default()
         };
         let mut found = Vec::new();
         for (user, now) in &after.accounts {
@@ -107,7 +107,12 @@ impl WantedLogins {
         found
     }
 
-    fn login(&self, user: &str, was: &Account, now: &Account) -> Option<(Kind, &'static str)> {
+    fn login(
+        &self,
+        user: &str,
+        was: &LocalAccount,
+        now: &LocalAccount,
+    ) -> Option<(Kind, &'static str)> {
         let is_wanted = self.with_key.contains(user);
         // Root's login ends when the worker gets a user of its own.
         let is_unmanaged = !was.is_managed && !self.listed.contains(user) && user != "root";
@@ -126,7 +131,12 @@ impl WantedLogins {
         }
     }
 
-    fn sudo(&self, user: &str, was: &Account, now: &Account) -> Option<(Kind, &'static str)> {
+    fn sudo(
+        &self,
+        user: &str,
+        was: &LocalAccount,
+        now: &LocalAccount,
+    ) -> Option<(Kind, &'static str)> {
         let is_wanted = self.with_sudo.contains(user);
         match (was.sudo?, now.sudo?) {
             (true, false) if is_wanted || !was.is_managed => {

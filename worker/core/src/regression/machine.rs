@@ -16,7 +16,7 @@ pub struct MachineFacts {
     listeners: BTreeSet<(Option<IpAddr>, u16)>,
     /// The ports of the services that the firewall opens by name.
     pub(super) named_ports: BTreeSet<u16>,
-    pub(super) accounts: BTreeMap<String, Account>,
+    pub(super) accounts: BTreeMap<String, LocalAccount>,
     pub(super) running: BTreeSet<String>,
     /// Only enabled services.
     pub(super) failed: BTreeSet<String>,
@@ -24,7 +24,7 @@ pub struct MachineFacts {
 
 /// `None`: the node could not tell.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Account {
+pub(super) struct LocalAccount {
     pub(super) login: Option<KeyLogin>,
     pub(super) password: Option<bool>,
     pub(super) sudo: Option<bool>,
@@ -78,7 +78,7 @@ impl MachineFacts {
         None
     }
 
-    fn account(&mut self, user: &str) -> &mut Account {
+    fn account(&mut self, user: &str) -> &mut LocalAccount {
         self.accounts.entry(user.to_owned()).or_default()
     }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::commit::Commit;
 use super::difference::Regression;
-use super::expectation::Expectation;
+use super::expectation::ExpectedBehaviour;
 use super::intent::{Intents, NodeAddress};
 use super::query::{Behaviour, DnsPrivilege, ProbeAnswer, ProbeQuery, ProbeRequest};
 use crate::effects::absolute;
@@ -40,7 +40,7 @@ struct Builder<'a> {
     intents: &'a Intents,
     /// A zone is added, split or removed, so a server may be right only once its primary is.
     moves_zones: bool,
-    all: Vec<Expectation<NameRule>>,
+    all: Vec<ExpectedBehaviour<NameRule>>,
 }
 
 fn records(name: &str, kind: &str, defined: &[String]) -> ProbeRequest {
@@ -51,7 +51,10 @@ fn records(name: &str, kind: &str, defined: &[String]) -> ProbeRequest {
     }
 }
 
-pub(super) fn expectations(commit: &Commit<'_>, intents: &Intents) -> Vec<Expectation<NameRule>> {
+pub(super) fn expectations(
+    commit: &Commit<'_>,
+    intents: &Intents,
+) -> Vec<ExpectedBehaviour<NameRule>> {
     let model = commit.model;
     let mut builder = Builder {
         commit,
@@ -121,7 +124,7 @@ impl Builder<'_> {
             let needs = primary.iter().chain([node]).filter(|_| self.moves_zones);
             let needs = Vec::from_iter(needs.cloned());
             self.all
-                .extend(addresses.take(count).map(|address| Expectation {
+                .extend(addresses.take(count).map(|address| ExpectedBehaviour {
                     query: query(None, node, address, request.clone()),
                     rule: rule.clone(),
                     needs: needs.clone(),
@@ -211,7 +214,7 @@ impl Builder<'_> {
                     .observers()
                     .filter(|from| from_nodes || from.is_none())
                 {
-                    self.all.push(Expectation {
+                    self.all.push(ExpectedBehaviour {
                         query: query(from, node, address, records(name.as_str(), "SOA", &[])),
                         rule: NameRule::Delegated {
                             server: server.clone(),

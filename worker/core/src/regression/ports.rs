@@ -4,8 +4,8 @@
 use std::net::{IpAddr, SocketAddr};
 
 use super::difference::Regression;
-use super::expectation::Expectation;
-use super::intent::{Grant, Grantee, Intents, NodeAddress, NodeIntent, Promise};
+use super::expectation::ExpectedBehaviour;
+use super::intent::{Grant, Grantee, Intents, NodeAddress, NodeIntent, PortIntent};
 use super::machine::MachineFacts;
 use super::query::{Behaviour, ProbeAnswer, ProbeQuery, ProbeRequest};
 use crate::ids::NodeName;
@@ -28,7 +28,7 @@ const SHORTEST_PREFIX: u8 = 8;
 pub(super) struct PortRule<'a> {
     address: &'a NodeAddress,
     /// `None`: it must not open.
-    promise: Option<Promise>,
+    promise: Option<PortIntent>,
     /// The definitions give the port to someone, if not to this observer.
     is_defined: bool,
     /// Nothing listened there before the roll.
@@ -49,7 +49,7 @@ pub(super) fn expectations<'a>(
     tunnel_turns: &[NodeName],
     before: &Behaviour,
     after: &Behaviour,
-) -> Vec<Expectation<PortRule<'a>>> {
+) -> Vec<ExpectedBehaviour<PortRule<'a>>> {
     let mut all = Vec::new();
     for (node, intent) in intents {
         let Some(facts) = before.machines.get(node) else {
@@ -152,21 +152,21 @@ impl<'a> Target<'a, '_> {
         port: u16,
         is_new: bool,
         tunnel_turns: &[NodeName],
-    ) -> Option<Expectation<PortRule<'a>>> {
+    ) -> Option<ExpectedBehaviour<PortRule<'a>>> {
         let address = self.address;
         let promise = self
             .grants(port)
             .filter_map(|grant| self.promise(grant, from))
             .max();
         let is_probed = match promise {
-            Some(promise) => promise > Promise::MayBeOpen && !is_new && port != MARIADB,
+            Some(promise) => promise > PortIntent::MayBeOpen && !is_new && port != MARIADB,
             None => {
                 (from.is_none() || from == address.peers.first())
                     && (address.is_public || self.intent.filters_private)
             }
         };
         let needs_tunnel = promise.is_some() && !address.is_public;
-        is_probed.then(|| Expectation {
+        is_probed.then(|| ExpectedBehaviour {
             query: ProbeQuery {
                 from: from.cloned(),
                 node: self.node.clone(),
@@ -191,13 +191,13 @@ impl<'a> Target<'a, '_> {
     }
 
     /// What the grant means for this observer.
-    fn promise(&self, grant: &Grant, from: Option<&NodeName>) -> Option<Promise> {
+    fn promise(&self, grant: &Grant, from: Option<&NodeName>) -> Option<PortIntent> {
         let address = self.address;
         let is_here = |it: &NodeAddress| {
             it.held == address.held && grant.network.as_ref() == Some(&it.network)
         };
         if grant.network.is_some() && !self.intent.addresses.iter().any(is_here) {
-            return (!address.is_public).then_some(Promise::MayBeOpen);
+            return (!address.is_public).then_some(PortIntent::MayBeOpen);
         }
         let source = from.map_or(self.facts.worker, |peer| {
             Some(self.address_of(peer)?.dialled)
@@ -218,7 +218,7 @@ impl<'a> Target<'a, '_> {
                 })
             }
         };
-        may_be_open.then_some(Promise::MayBeOpen)
+        may_be_open.then_some(PortIntent::MayBeOpen)
     }
 
     fn is_of_node(&self, ip: IpAddr) -> bool {
@@ -264,7 +264,7 @@ impl PortRule<'_> {
             (Some(_), ProbeAnswer::NoRoute) if query.from.is_some() => {
                 (Kind::PortClosed, "no longer has a route")
             }
-            (Some(Promise::Listening), ProbeAnswer::Refused) if self.address.is_public => {
+            (Some(PortIntent::Listening), ProbeAnswer::Refused) if self.address.is_public => {
                 (Kind::PortClosed, "now refuses connections")
             }
             _ => return None,

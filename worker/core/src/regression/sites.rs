@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::commit::Commit;
 use super::difference::Regression;
-use super::expectation::Expectation;
+use super::expectation::ExpectedBehaviour;
 use super::intent::{Intents, NodeAddress};
 use super::query::{Behaviour, PageAnswer, PageClient, ProbeAnswer, ProbeQuery, ProbeRequest};
 use crate::ids::NodeName;
@@ -48,7 +48,7 @@ pub(super) struct WantedPage {
 /// What shows that an edge answers in the place of an application.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct SiteExpectations {
-    pub(super) all: Vec<Expectation<SiteRule>>,
+    pub(super) all: Vec<ExpectedBehaviour<SiteRule>>,
     /// Fingerprints of the proxy's own files, and of the texts quoted in them.
     proxy_pages: BTreeSet<String>,
     /// The roll changes no application.
@@ -63,14 +63,19 @@ struct Entrance<'a> {
 }
 
 impl Entrance<'_> {
-    fn page(&self, url: &str, client: PageClient, rule: SiteRule) -> Expectation<SiteRule> {
+    fn page(&self, url: &str, client: PageClient, rule: SiteRule) -> ExpectedBehaviour<SiteRule> {
         let port = if url.starts_with("https:") { 443 } else { 80 };
         let url = url.to_owned();
         self.expect(port, ProbeRequest::Page { url, client }, rule)
     }
 
-    fn expect(&self, port: u16, request: ProbeRequest, rule: SiteRule) -> Expectation<SiteRule> {
-        Expectation {
+    fn expect(
+        &self,
+        port: u16,
+        request: ProbeRequest,
+        rule: SiteRule,
+    ) -> ExpectedBehaviour<SiteRule> {
+        ExpectedBehaviour {
             query: ProbeQuery {
                 from: None,
                 node: self.node.clone(),
@@ -145,7 +150,11 @@ impl<'a> Visit<'a> {
         }
     }
 
-    fn at(&self, entrance: &Entrance<'_>, changes_only_proxy: bool) -> Vec<Expectation<SiteRule>> {
+    fn at(
+        &self,
+        entrance: &Entrance<'_>,
+        changes_only_proxy: bool,
+    ) -> Vec<ExpectedBehaviour<SiteRule>> {
         let page = |client| entrance.page(&self.url, client, SiteRule::Served(self.wanted.clone()));
         let is_thorough = self.rank < MOST_THOROUGH;
         let mut all = Vec::new();
@@ -225,7 +234,7 @@ impl SiteExpectations {
                     visit
                         .at(entrance, changes_only_proxy)
                         .into_iter()
-                        .map(|it| Expectation {
+                        .map(|it| ExpectedBehaviour {
                             needs: needs.clone(),
                             affected_by: behind.clone(),
                             ..it
@@ -249,7 +258,7 @@ impl SiteExpectations {
 
     pub(super) fn judge(
         &self,
-        Expectation { query, rule, .. }: &Expectation<SiteRule>,
+        ExpectedBehaviour { query, rule, .. }: &ExpectedBehaviour<SiteRule>,
         before: &Behaviour,
         now: &ProbeAnswer,
     ) -> Option<Regression> {
@@ -395,7 +404,7 @@ fn forwards(
     commit: &Commit<'_>,
     intents: &Intents,
     tunnel_turns: &[NodeName],
-) -> Vec<Expectation<SiteRule>> {
+) -> Vec<ExpectedBehaviour<SiteRule>> {
     let mut all = Vec::new();
     for forward in commit
         .model
@@ -419,7 +428,7 @@ fn forwards(
         }
         let entrances = entrances(intents, &commit.model.nodes_of(&forward.on));
         all.extend(entrances.iter().filter(|it| it.is_first).map(|entrance| {
-            Expectation {
+            ExpectedBehaviour {
                 needs: tunnel_turns
                     .iter()
                     .chain([target, entrance.node])
