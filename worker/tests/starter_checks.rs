@@ -198,9 +198,9 @@ fn with_galera() -> Result<Snapshot> {
     let mesh = "\nnetworks:\n  mesh: 10.8.0.0/24\n";
     let mut snapshot = replaced(starter()?, "cluster.yaml", "\nnetworks:\n", mesh)?;
     let is_added_later = |path: &str| {
-        ["backups", "databases", "db-proxy"]
+        ["backup", "databases/", "db-proxy/"]
             .iter()
-            .any(|name| path.starts_with(&format!("components/{name}/")))
+            .any(|name| path.starts_with(&format!("components/{name}")))
     };
     snapshot.entries.retain(|path, _| !is_added_later(path));
     for number in 1..=3 {

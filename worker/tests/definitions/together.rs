@@ -168,6 +168,7 @@ fn a_role_that_nothing_uses_gets_a_warning() {
         "stacks",
         "backups",
         "backup-store",
+        "backup-offsite",
     ] {
         let folder = format!("components/{component}/");
         missing
