@@ -70,7 +70,9 @@ impl TargetKind for AppriseTarget {
                 }
                 Ok(_) if is_notify => Ok(()),
                 // Its other pages answer 200 too. A proxy may have rewritten the path, so no retry.
-                Ok(_) => Err(SendRetry::Misconfigured.because("Apprise sends only what is posted to /notify/KEY; correct the address")),
+                Ok(_) => Err(SendRetry::Misconfigured.because(
+                    "Apprise sends only what is posted to /notify/KEY; correct the address",
+                )),
                 Err(refusal) if refusal.status == StatusCode::FAILED_DEPENDENCY => {
                     let hint = "one of Apprise's services failed, or none matches `tag`";
                     Err(SendRetry::Sparingly.because(format!("{}; {hint}", refusal.error.why)))

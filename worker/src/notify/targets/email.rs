@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use lettre::address::Envelope;
-use lettre::transport::smtp::Error as SmtpError;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, SinglePart};
+use lettre::transport::smtp::Error as SmtpError;
 use lettre::transport::smtp::authentication::Credentials;
 use lettre::transport::smtp::client::{Certificate, Tls, TlsParameters};
 use lettre::transport::smtp::extension::ClientId;
@@ -113,7 +113,12 @@ impl EmailTarget {
     }
 
     /// lettre gives a mail up at the first recipient that the server refuses.
-    async fn deliver_to_each(&self, server: &AsyncSmtpTransport<Tokio1Executor>, mail: &Message, attempt: &SendAttempt) -> Result<(), NotifyError> {
+    async fn deliver_to_each(
+        &self,
+        server: &AsyncSmtpTransport<Tokio1Executor>,
+        mail: &Message,
+        attempt: &SendAttempt,
+    ) -> Result<(), NotifyError> {
         let (mut reasons, mut is_final) = (Vec::new(), true);
         for to in mail.envelope().to() {
             if attempt.served.lock().contains(&to.to_string()) {
@@ -151,7 +156,10 @@ impl EmailTarget {
 }
 
 fn may_be_of_recipient(error: &SmtpError) -> bool {
-    matches!(error.status().map(u16::from), Some(450..=455 | 501 | 504 | 550..=556))
+    matches!(
+        error.status().map(u16::from),
+        Some(450..=455 | 501 | 504 | 550..=556)
+    )
 }
 
 impl TargetKind for EmailTarget {

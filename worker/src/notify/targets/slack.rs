@@ -43,7 +43,9 @@ impl TargetKind for SlackTarget {
             let call = HttpCall::json(Method::POST, url, &body);
             match http::send(attempt, call).await {
                 // Mattermost also answers 400 while its database is down.
-                Err(error) if error.retry == SendRetry::Refused => Err(SendRetry::Sparingly.because(error.why)),
+                Err(error) if error.retry == SendRetry::Refused => {
+                    Err(SendRetry::Sparingly.because(error.why))
+                }
                 sent => sent.map(drop),
             }
         })
