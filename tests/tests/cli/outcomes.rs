@@ -43,12 +43,12 @@ impl Failed {
         failed
     }
 
-    /// Texts that each report must contain, without characters that some reports escape.
+    /// Texts that each report must contain.
     fn words(&self) -> Vec<&str> {
-        let last = self.log.last().map(String::as_str).unwrap_or_default();
-        let text = last.split_once("]: ").map_or(last, |(_, text)| text);
-        let plain = text.split(['"', '\\']).next().unwrap_or_default();
-        vec![&self.node, &self.url, &self.place, plain]
+        let cause = "Server site-blog/vps1 is DOWN";
+        let log = &self.log;
+        assert!(log.iter().any(|line| line.contains(cause)), "{log:#?}");
+        vec![&self.node, &self.url, &self.place, cause]
     }
 }
 
