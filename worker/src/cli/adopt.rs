@@ -11,7 +11,8 @@ use windlass_core::plan::Adopt;
 use windlass_core::report::message::Text;
 
 use super::Exit;
-use super::roll::{Begun, Looked, broken, candidate, carry_out};
+use super::candidate::{Looked, candidate};
+use super::roll::{Begun, broken, carry_out};
 use super::session::Checkout;
 use super::typed::quoted;
 use crate::pipeline::plan::PlanOptions;

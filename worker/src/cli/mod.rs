@@ -32,12 +32,14 @@ mod outdated;
 mod outlook;
 mod output;
 mod owner_line;
+mod plan;
 mod program;
 mod progress;
 mod recovery;
 mod recovery_text;
 mod render;
 mod roll;
+mod roll_driver;
 mod rollback;
 mod schema;
 mod screen;
@@ -191,7 +193,7 @@ async fn on_checkout(
         CliCommand::Diff { base, head } => {
             diff::run(session, files, base.as_deref(), head.as_deref()).await
         }
-        CliCommand::Plan { what, diff } => roll::plan(session, what, *diff).await,
+        CliCommand::Plan { what, diff } => plan::plan(session, what, *diff).await,
         CliCommand::Roll { what, yes } => roll::roll(session, what, *yes).await,
         CliCommand::Rollback { nodes, yes } => rollback::run(session, nodes, *yes).await,
         CliCommand::Bootstrap {

@@ -1,5 +1,4 @@
-//! `windlass plan` and `windlass roll`, and what all commands that roll share. A permit keeps two
-//! of them from rolling one cluster at the same time.
+//! `windlass roll`. A permit keeps two commands from rolling one cluster at the same time.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,32 +9,31 @@ use windlass_core::codes::plan::CANCELLED;
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::ids::NodeName;
 use windlass_core::model;
-use windlass_core::observed::{Found, Observed};
+use windlass_core::observed::Observed;
 use windlass_core::outcome::Outcome;
 use windlass_core::plan::Plan;
 use windlass_core::release::Bundle;
 use windlass_core::report;
-use windlass_core::report::diff::Fingerprints;
-use windlass_core::report::message::{Step, Text};
+use windlass_core::report::message::Text;
 use windlass_core::report::refusal::refusal;
 use windlass_core::report::roll::RollSubject;
 use windlass_core::report::site_health::SiteHealth;
 
+use super::Exit;
 use super::args::RollArgs;
-use super::candidate::HEAD;
-pub(super) use super::candidate::{Candidate, Looked, candidate};
+use super::candidate::{Candidate, Looked, candidate};
 use super::history::{self, ReportSubject};
 use super::members::Kept;
 use super::progress::LiveProgress;
+use super::roll_driver::{
+    CliDriver, driver, finish_unfinished, holder, not_wanted, stopped, typed,
+};
 use super::session::{Checkout, bundle_of};
-use super::typed::quoted;
-use super::{Exit, drift, stop};
 use crate::deploy::zone_serials;
-use crate::node::Nodes;
-use crate::pipeline::plan::{self, PlanOptions};
+use crate::pipeline::plan::PlanOptions;
 use crate::pipeline::prepare::PreparedCommit;
 use crate::probe::NetProber;
-use crate::roll::{Driver, Journal as _, RollPermit, RollSignals, StoreJournal};
+use crate::roll::{Driver, RollPermit};
 use crate::store::Store;
 
 /// A command that rolls, and when it began.
@@ -47,90 +45,6 @@ pub(super) struct Begun {
     /// What to type to roll the same, and to try it again after it went back.
     again: String,
     retry: String,
-}
-
-pub(super) async fn plan(
-    session: &Checkout<'_>,
-    what: &RollArgs,
-    diff: bool,
-) -> anyhow::Result<Exit> {
-    let options = PlanOptions {
-        retry: what.retry,
-        ..PlanOptions::default()
-    };
-    let mut candidate = match candidate(session, &what.rev)? {
-        Looked::Sound(candidate) => candidate,
-        Looked::Broken(prepared) => return session.broken(&prepared),
-    };
-    let Some(observed) = candidate.examine(session).await? else {
-        return session.broken(&candidate.prepared);
-    };
-    let plan = candidate.plan(session, &observed, &options);
-    let differences = match diff && !session.output.is_json() {
-        true => Some(differences(session, &candidate, &plan, &observed).await),
-        false => None,
-    };
-    let value = plan.clone().without_secret_digests();
-    session.output.result(&value, || {
-        let outlook = candidate.outlook(session, &plan, &observed);
-        let (differences, options) = (differences.as_deref(), next_commands(what, &plan, diff));
-        let (retry, layout) = (typed("roll", &what.rev, true), session.output.layout());
-        outlook.text(&plan, &retry, differences, &options, &layout)
-    })?;
-    let refused = plan.findings.has_errors();
-    Ok(if refused { Exit::Findings } else { Exit::Done })
-}
-
-/// What a person may type after a plan.
-fn next_commands(what: &RollArgs, plan: &Plan, diff: bool) -> Vec<Step> {
-    let mut steps = Vec::new();
-    if plan.turns.is_empty() {
-        return steps;
-    }
-    if !diff {
-        let command = typed("plan", &what.rev, what.retry) + " --diff";
-        steps.push(Step::new("Show the lines:").command(command));
-    }
-    if !plan.findings.has_errors() {
-        let command = typed("roll", &what.rev, what.retry);
-        steps.push(Step::new("Roll it out:").command(command));
-    }
-    steps
-}
-
-/// "windlass roll", with the revision where it is not the newest commit.
-fn typed(verb: &str, rev: &str, retry: bool) -> String {
-    let rev = match rev {
-        HEAD => String::new(),
-        rev => format!(" {}", quoted(rev)),
-    };
-    let retry = if retry { " --retry" } else { "" };
-    format!("windlass {verb}{rev}{retry}")
-}
-
-/// The differences of the plan's files, and the edits made on the nodes.
-async fn differences(
-    session: &Checkout<'_>,
-    candidate: &Candidate,
-    plan: &Plan,
-    observed: &Observed,
-) -> String {
-    let mut old = plan::old_contents(&*candidate.nodes, plan, None).await;
-    for (node, found) in &observed.found {
-        let Found::Answers { texts, .. } = found else {
-            continue;
-        };
-        old.entry(node.clone()).or_default().extend(texts.clone());
-    }
-    let key = uuid::Uuid::new_v4().into_bytes();
-    let diffs = report::diff::of_plan(plan, &old, &candidate.rendered.bundle, &Fingerprints(&key));
-    let nodes = report::alike::addresses(&candidate.rendered.model);
-    let colours = session.output.colours();
-    let text = report::diff::text(&diffs, &nodes, colours);
-    match drift::changes(&candidate.nodes, observed).await.as_slice() {
-        [] => text,
-        edits => text + "Edited on the nodes:\n" + &report::drift::files(edits, colours),
-    }
 }
 
 pub(super) async fn roll(
@@ -411,105 +325,4 @@ fn describe_gates(all: usize, excused: usize) -> Option<Text> {
             Some(words.into())
         }
     }
-}
-
-/// The operator said no, or could not be asked.
-pub(super) fn not_wanted(session: &Checkout<'_>) -> anyhow::Result<Exit> {
-    if session.cancel.is_cancelled() {
-        return stopped(session);
-    }
-    session.output.error("No node was touched.");
-    let finding = Finding::error(CANCELLED, "nobody said yes").hint("give --yes to go on unasked");
-    session.refuse(&[finding].into_iter().collect())
-}
-
-/// Ctrl-C before a node was touched.
-pub(super) fn stopped(session: &Checkout<'_>) -> anyhow::Result<Exit> {
-    session.output.error("Stopped: no node was touched.");
-    let finding = Finding::error(CANCELLED, "it was stopped before any node was touched");
-    session.refuse(&[finding].into_iter().collect())
-}
-
-pub(super) type CliDriver = Driver<Nodes, NetProber, StoreJournal>;
-
-pub(super) fn driver(
-    session: &Checkout<'_>,
-    nodes: &Arc<Nodes>,
-    store: &Store,
-) -> anyhow::Result<CliDriver> {
-    stop::on_signals(session.cancel.clone(), session.output.clone());
-    Ok(Driver {
-        signals: RollSignals {
-            call_off: session.cancel.clone(),
-            ..RollSignals::default()
-        },
-        ..Driver::new(
-            Arc::clone(nodes),
-            Arc::new(session.prober()?),
-            StoreJournal::new(store.clone()),
-            Arc::new(LiveProgress::new(session.output)),
-        )
-    })
-}
-
-/// Finishes a roll that a crashed command left behind, or takes it back, before anything else
-/// happens.
-pub(super) async fn finish_unfinished(
-    session: &Checkout<'_>,
-    driver: &CliDriver,
-    store: &Store,
-    permit: &RollPermit,
-) -> anyhow::Result<()> {
-    let Some(open) = driver.journal.unfinished(permit.cluster()).await? else {
-        return Ok(());
-    };
-    session.ssh_key().map_err(anyhow::Error::msg)?;
-    let of = ReportSubject::plan(&open.plan, "resumed", Timestamp::now());
-    let driver = driver_of_commit(session, driver, &open.plan.commit)?;
-    if let Some(outcome) = driver.resume(permit, permit.cluster()).await? {
-        let [again, retry] = [false, true].map(|retry| typed("roll", HEAD, retry));
-        let subject = RollSubject {
-            commit: &of.commit,
-            subject: &of.subject,
-            roll: Some(&again),
-            retry: &retry,
-            ..RollSubject::default()
-        };
-        let message = report::roll::message(&outcome, &subject);
-        let text = session.output.layout_of_errors().message(&message);
-        let note = format!("An unfinished roll was ended first:\n{text}");
-        match Exit::from(&outcome) {
-            Exit::Done => session.output.note(&note),
-            _ => session.output.error(&note),
-        }
-        history::store_report(session, store, of, outcome).await;
-    }
-    Ok(())
-}
-
-/// The driver for an unfinished roll, with the nodes of its own commit: in the new one a machine
-/// may have another name or address.
-fn driver_of_commit(
-    session: &Checkout<'_>,
-    driver: &CliDriver,
-    commit: &str,
-) -> anyhow::Result<CliDriver> {
-    let nodes = match session.defined(commit) {
-        Some(model) => session.nodes(&model)?,
-        None => Arc::clone(&driver.nodes),
-    };
-    Ok(Driver {
-        signals: driver.signals.clone(),
-        ..Driver::new(
-            nodes,
-            Arc::clone(&driver.prober),
-            driver.journal.clone(),
-            Arc::clone(&driver.observer),
-        )
-    })
-}
-
-/// Names this run. The nodes store the name beside the fence.
-pub(super) fn holder() -> String {
-    format!("cli-{}", uuid::Uuid::new_v4())
 }

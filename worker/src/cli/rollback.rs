@@ -17,7 +17,7 @@ use windlass_core::report::rollback::TakenCommit;
 use super::history::{self, ReportSubject};
 use super::session::Checkout;
 use super::taken_commit::BeforeRollback;
-use super::{Exit, roll, stop};
+use super::{Exit, roll_driver, stop};
 use crate::node::Nodes;
 use crate::ports::Fence;
 use crate::roll::RollPermit;
@@ -44,11 +44,11 @@ pub(super) async fn run(
     };
     let nodes = session.nodes(&model)?;
     let store = history::open(&state)?;
-    let driver = roll::driver(session, &nodes, &store)?;
-    roll::finish_unfinished(session, &driver, &store, &permit).await?;
+    let driver = roll_driver::driver(session, &nodes, &store)?;
+    roll_driver::finish_unfinished(session, &driver, &store, &permit).await?;
     let observing = session.observe(&nodes, &model);
     let Some(observed) = session.cancel.run_until_cancelled(observing).await else {
-        return roll::stopped(session);
+        return roll_driver::stopped(session);
     };
     let latest = store.reports(Some(&cluster), 1).await?.pop();
     let seen = BeforeRollback {
@@ -64,12 +64,12 @@ pub(super) async fn run(
         Err(findings) => Outcome::Refused { findings },
         Ok(taking) => {
             if !taking.turns.is_empty() && !agreed(session, &taken, &taking.turns, yes).await {
-                return roll::not_wanted(session);
+                return roll_driver::not_wanted(session);
             }
             let fence = Fence {
                 cluster: cluster.clone(),
                 number: next_generation(observed.highest_fence()),
-                holder: roll::holder(),
+                holder: roll_driver::holder(),
             };
             let back = TakeBack {
                 nodes: &*nodes,
