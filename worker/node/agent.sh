@@ -1312,10 +1312,12 @@ set -- sh -eu "$_in/script" "$@"
 [ "$_limit" = 0 ] || exec timeout --foreground "$_limit" "$@"
 exec "$@"'
 
-start_task() {
-	sh -c "$task_starter" task "$in" 3>&- 8>&-
-	echo $? 2>/dev/null >"$in/exit"
-}
+start_task() { # only the task gets standard error: this shell would add "Terminated" when it is stopped
+	(exec sh -c "$task_starter" task "$in" 2>&4 3>&- 4>&- 8>&-)
+	set -- $?
+	echo "$1" >"$in/exit"
+	[ "$1" != 137 ] || echo 'windlass: the task was killed' >&4
+} 4>&2 2>/dev/null
 
 # Unlike `scrub`, it passes each line on at once, and all other bytes as they are.
 scrub_stream() { stdbuf -oL sed -f "$scratch/scrub.sed"; }

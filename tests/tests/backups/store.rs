@@ -125,7 +125,8 @@ fn the_drill_finds_faults(it: &BackedUp) -> Result<()> {
     let before = vps.sh(LISTING)?;
     it.run("backups restore folder/vps1_mail --yes")?
         .ended(2)
-        .names(&["is damaged"]);
+        .names(&["is damaged"])
+        .hides("Terminated");
     assert_eq!(vps.sh(LISTING)?, before);
 
     home.sh("mkdir -m 777 /open")?;
