@@ -4,6 +4,7 @@
 
 mod at_forge;
 mod authority;
+mod bare;
 pub mod button;
 mod client;
 mod command_output;
@@ -17,6 +18,7 @@ mod resolver;
 mod worker;
 
 pub use authority::Authority;
+pub use bare::bare;
 pub use client::Client;
 pub use command_output::{PREPARED, Said, UnderWay};
 pub use fixture::{Cluster, DOMAIN, program};

@@ -1,11 +1,11 @@
 //! Machines for systems with members, and what tests wait for there.
 
-use std::fs;
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+pub use windlass_tests::cluster::bare;
 use windlass_tests::cluster::{Cluster, Said, Worker};
 use windlass_tests::lab::{Base, Disk, Lab, LabSpec, Node, wait_until};
 
@@ -36,21 +36,6 @@ pub fn add(cluster: &Cluster, components: &[&str]) -> Result<()> {
         cluster.says(&["component", "add", component])?.ended(0);
     }
     Ok(())
-}
-
-/// The starter with these components alone, and without sites: quick to roll.
-pub fn bare(lab: &Lab, kept: &[&str]) -> Result<Cluster> {
-    let cluster = Cluster::make(lab)?;
-    for folder in ["sites", "zones", "certificates"] {
-        fs::remove_dir_all(cluster.checkout().join(folder))?;
-    }
-    for entry in fs::read_dir(cluster.checkout().join("components"))? {
-        let entry = entry?;
-        if !kept.iter().any(|name| entry.file_name() == *name) {
-            fs::remove_dir_all(entry.path())?;
-        }
-    }
-    Ok(cluster)
 }
 
 pub fn give(cluster: &Cluster, role: &str, nodes: &[&str]) -> Result<()> {

@@ -1,11 +1,11 @@
 //! Machines that come back when they reboot, and small clusters for them.
 
-use std::fs;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+pub use windlass_tests::cluster::bare;
 use windlass_tests::cluster::{Cluster, Said};
 use windlass_tests::lab::{Lab, wait_until};
 
@@ -43,21 +43,6 @@ pub fn firmware(lab: &Lab) -> Background {
             }
         }
     })
-}
-
-/// The starter with these components alone, and without sites.
-pub fn bare(lab: &Lab, kept: &[&str]) -> Result<Cluster> {
-    let cluster = Cluster::make(lab)?;
-    for folder in ["sites", "zones", "certificates"] {
-        fs::remove_dir_all(cluster.checkout().join(folder))?;
-    }
-    for entry in fs::read_dir(cluster.checkout().join("components"))? {
-        let entry = entry?;
-        if !kept.iter().any(|name| entry.file_name() == *name) {
-            fs::remove_dir_all(entry.path())?;
-        }
-    }
-    Ok(cluster)
 }
 
 /// Without its schedules, which would depend on when the test runs.

@@ -2,13 +2,11 @@
 //! that reports a run which failed or was abandoned.
 
 use super::tasks::RenderedTask;
-use super::timers::calendar_check;
-use crate::gate::{Gate, GateScope, Probe};
+use super::timers::{add_watch, calendar_check};
 use crate::ids::NodeName;
 use crate::release::ReleaseComponent;
 
 const WATCH: &str = include_str!("rolling_task_watch.sh");
-const PROBE_SECONDS: u32 = 30;
 
 pub(super) fn supervise(
     tasks: &[RenderedTask<'_>],
@@ -25,18 +23,7 @@ pub(super) fn supervise(
             .as_ref()
             .map(|at| calendar_check(name, &task.name, at));
         component.checks.extend(check);
-        component.watch.push(Gate {
-            label: format!("{name}: rolling task {} on {node}", task.name),
-            component: name.clone(),
-            probe: Probe::Command {
-                run: format!("task={}\n{WATCH}", task.id()),
-                timeout: PROBE_SECONDS,
-            },
-            hold: 0,
-            deadline: None,
-            scope: GateScope::Node,
-            needs: Vec::new(),
-            before: false,
-        });
+        let subject = format!("rolling task {} on {node}", task.name);
+        add_watch(component, &subject, format!("task={}\n{WATCH}", task.id()));
     }
 }

@@ -95,20 +95,25 @@ impl<'a> TaskTimer<'a> {
         component.checks.push(calendar_check(name, task, self.at));
         let (record, timer) = (self.record(), self.unit("timer"));
         let late = self.of.entry.late.map_or(0, |late| late.get());
-        component.watch.push(Gate {
-            label: format!("{name}: scheduled task {task} on {node}"),
-            component: name.clone(),
-            probe: Probe::Command {
-                run: format!("record={record} timer={timer} late={late}\n{WATCH}"),
-                timeout: PROBE_SECONDS,
-            },
-            hold: 0,
-            deadline: None,
-            scope: GateScope::Node,
-            needs: Vec::new(),
-            before: false,
-        });
+        let run = format!("record={record} timer={timer} late={late}\n{WATCH}");
+        add_watch(component, &format!("scheduled task {task} on {node}"), run);
     }
+}
+
+pub(super) fn add_watch(component: &mut ReleaseComponent, subject: &str, run: String) {
+    component.watch.push(Gate {
+        label: format!("{}: {subject}", component.name),
+        component: component.name.clone(),
+        probe: Probe::Command {
+            run,
+            timeout: PROBE_SECONDS,
+        },
+        hold: 0,
+        deadline: None,
+        scope: GateScope::Node,
+        needs: Vec::new(),
+        before: false,
+    });
 }
 
 pub(super) fn calendar_check(name: &ComponentName, task: &str, at: &str) -> Check {
