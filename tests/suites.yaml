@@ -483,6 +483,18 @@ suites:
       - worker/core/src/health/sites.rs
       - worker/src/health/visitors.rs
 
+  - name: incidents-addresses
+    image: core
+    needs: [page]
+    tests:
+      - windlass-tests::members members::incidents::of_addresses
+    inputs:
+      - tests/tests/members/incidents.rs
+      - worker/core/src/health/sites.rs
+      - worker/core/src/health/topology.rs
+      - worker/core/src/health/zones.rs
+      - worker/src/health/visitors.rs
+
   - name: incidents-members
     image: members
     needs: [page]
@@ -692,6 +704,7 @@ suites:
       - tests/tests/members/lifecycle.rs
       - worker/core/src/plan/members.rs
       - worker/src/daemon/lookout.rs
+      - worker/src/daemon/rolled_commit.rs
       - worker/core/src/members/
       - worker/src/members/
       - tests/tests/members/fixture.rs

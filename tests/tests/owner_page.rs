@@ -236,6 +236,7 @@ fn rolling(owner: &mut Owner) -> Result<()> {
         .value("first === document.querySelector('#steps-vps1 li')")?;
     ensure!(is_kept == true && owner.browser.text("#steps-vps1").starts_with(&before));
     owner.browser.until("#about", SHOWN)?;
+    owner.browser.until("#about", "Roll 2 of ")?;
     owner.browser.until("#about", r"&amp;\u{202e}")?;
     owner.browser.press("What it changes")?;
     owner.browser.until(".diff .new", "second")?;

@@ -1,6 +1,8 @@
 //! Each incident raises exactly one alert, which names its cause, its impact and a command, and ends
 //! with exactly one recovery message. A first start and a roll raise none.
 
+use std::process::Command;
+
 use anyhow::{Result, ensure};
 use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::{Base, Disk, Lab, LabSpec};
@@ -190,6 +192,68 @@ const OF_DNS: &[Incident] = &[
     },
 ];
 
+/// Every service runs and answers, but some visitors are sent astray.
+const OF_ADDRESSES: &[Incident] = &[
+    Incident {
+        name: "ipv6 blocked",
+        cause: On(
+            &["vps2"],
+            "ip6tables -I INPUT -p tcp --dport 443 -j REJECT --reject-with tcp-reset",
+        ),
+        repair: On(&["vps2"], "ip6tables -D INPUT 1"),
+        urgent: false,
+        alert: &[
+            "www.example.org is degraded: refused over IPv6 at vps2.",
+            "firewall",
+            "ssh root@",
+        ],
+        recovery: "www.example.org is up again.",
+    },
+    Incident {
+        name: "wrong address",
+        cause: With(|lab, _| edit_zone_copy(lab, r#"/^www/ && $4 == "A" { sub(/12$/, "99") }"#)),
+        repair: On(&["vps1"], "rndc retransfer example.org"),
+        urgent: false,
+        alert: &[
+            "www.example.org is degraded: its name resolves to the wrong address",
+            ".99 at vps1.",
+            "dig @",
+        ],
+        recovery: "www.example.org is up again.",
+    },
+    Incident {
+        name: "outdated serial",
+        cause: With(|lab, _| {
+            lab.node("vps1").sh(
+                "for t in iptables ip6tables; do $t -I OUTPUT -p tcp --dport 53 -j REJECT; done",
+            )?;
+            edit_zone_copy(lab, r#"$4 == "SOA" { $7 = sprintf("%.0f", $7 - 1) }"#)
+        }),
+        repair: On(
+            &["vps1"],
+            "iptables -D OUTPUT 1; ip6tables -D OUTPUT 1; systemctl restart named; rndc refresh example.org",
+        ),
+        urgent: false,
+        alert: &[
+            "DNS is degraded: vps1 serves an outdated copy of example.org.",
+            "All sites are up.",
+            "journalctl -n 50 -u named",
+        ],
+        recovery: "All name servers have the current serial of example.org.",
+    },
+];
+
+/// Changes what vps1 has transferred. That file is not managed, so this is no drift.
+fn edit_zone_copy(lab: &Lab, awk: &str) -> Result<()> {
+    let script = format!(
+        "set -e; copy=/var/cache/bind/example.org.db
+        named-compilezone -q -i none -f raw -o - example.org $copy | awk '{awk} 1' >/run/zone
+        named-compilezone -i none -F raw -o $copy example.org /run/zone
+        systemctl restart named"
+    );
+    lab.node("vps1").sh(&script).map(drop)
+}
+
 /// `www` runs only on vps3, and the edges reach it through the mesh.
 const OF_THE_MESH: &[Incident] = &[Incident {
     name: "dead mesh",
@@ -234,11 +298,12 @@ const OF_DATA: &[Incident] = &[
         }),
         repair: With(|lab, cluster| {
             lab.node("vps2").free_disk()?;
-            let resync = ["resync", "galera", "vps2", "--confirm", "galera"];
+            let resync = ["resync", "galera", "vps2", "--confirm", "vps2"];
             cluster
                 .says(&["status"])?
                 .names(&["ERASES", "windlass resync galera vps2"]);
-            cluster.says(&resync).map(|said| eprintln!("{said}"))
+            eprintln!("{}", cluster.says(&resync)?.ended(0));
+            Ok(())
         }),
         urgent: true,
         alert: &[
@@ -306,6 +371,42 @@ fn of_sites() -> Result<()> {
 #[ignore = "lab: needs root"]
 fn of_dns() -> Result<()> {
     with_two_edges(OF_DNS)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn of_addresses() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::only(&["vps1", "vps2", "homelab"]))?;
+    let cluster = Cluster::make(&lab)?;
+    let (prefix, link) = (
+        format!("fd81:{}::", lab.number()),
+        format!("wl{}", lab.number()),
+    );
+    let add = [
+        "address",
+        "add",
+        &format!("{prefix}2/64"),
+        "dev",
+        &link,
+        "nodad",
+    ];
+    ensure!(Command::new("ip").args(add).status()?.success());
+    for name in EDGES {
+        let address = format!("{prefix}{}", lab.node(name).ip().octets()[3]);
+        lab.node(name).sh(&format!("sysctl -qw net.ipv6.conf.host0.disable_ipv6=0; ip address add {address}/64 dev host0 nodad"))?;
+        let addresses = format!("addresses: {{ public6: '{address}',");
+        cluster.replace(&format!("nodes/{name}.yaml"), "addresses: {", &addresses)?;
+    }
+    let networks = format!("networks: {{ public6: '{prefix}/64',");
+    cluster.replace("cluster.yaml", "networks: {", &networks)?;
+    cluster.replace(
+        "cluster.yaml",
+        "network: public",
+        "network: public, network6: public6",
+    )?;
+    let mut on_call = OnCall::start(&lab, &cluster, "5s")?;
+    on_call.rolls_quietly("Publish on IPv6", "All healthy: 3 nodes, 1 site")?;
+    on_call.handles(OF_ADDRESSES)
 }
 
 fn with_two_edges(incidents: &[Incident]) -> Result<()> {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use jiff::Zoned;
 use windlass_core::ids::{NodeName, is_full_commit};
+use windlass_core::model::Model;
 use windlass_core::observed::Observed;
 use windlass_core::outcome::Outcome;
 use windlass_core::report::commands::of_nodes;
@@ -51,6 +52,13 @@ pub(super) async fn held_commit(
         nodes,
         since,
     })
+}
+
+/// The definitions of the newest commit that the nodes name. The checkout may be ahead or behind.
+pub(super) fn rolled_model(session: &Checkout<'_>, observed: &Observed) -> Option<Arc<Model>> {
+    let held = of_nodes(observed);
+    let named: BTreeSet<&str> = held.values().map(|it| it.commit.as_str()).collect();
+    session.defined(checkout::newest(session.repo(), &named).filter(|it| is_full_commit(it))?)
 }
 
 /// After a rollback: the checkout's commit, if it is newer than what the nodes name and needs no

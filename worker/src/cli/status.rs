@@ -7,7 +7,7 @@ use jiff::{Timestamp, Zoned};
 use tokio::sync::Mutex;
 use windlass_core::finding::Findings;
 use windlass_core::health::{
-    AlertKind, HealthAlert, HealthFacts, HealthGrid, HealthReport, HealthTopology,
+    AlertKind, HealthAlert, HealthFacts, HealthGrid, HealthReport, HealthTopology, published_hosts,
 };
 use windlass_core::members::Standing;
 use windlass_core::model::{Drift, Model};
@@ -20,7 +20,7 @@ use windlass_core::report::status::{self, ClusterFacts, first_to_end};
 use windlass_core::{component, report};
 
 use super::cert::report_findings;
-use super::held::{correction, held_commit};
+use super::held::{correction, held_commit, rolled_model};
 use super::session::Checkout;
 use super::{BuiltInFiles, Exit, examples, history, outdated};
 use crate::certificates::{self, CertificateView};
@@ -101,12 +101,14 @@ async fn check_health(
     let logins = SshTarget::logins(&SshTarget::all(&model));
     let is_rolled_out = observed.states().map(|state| state.current.is_some()).max();
     let no_gates = BTreeMap::new();
+    let records = rolled_model(session, observed).map(|rolled| published_hosts(&rolled));
     let check = HealthCheck {
         probes,
         topology: &Arc::new(HealthTopology::new(Arc::new(model), &components, logins)),
         wanted: wanted.as_ref(),
         roller: latest::roller(observed),
         rendered: (is_rolled_out != Some(false)).then_some(&no_gates),
+        records: records.as_ref(),
         querying: &Mutex::new(()),
     };
     Ok(check.run(observed.clone()).await)

@@ -31,7 +31,7 @@ pub(super) struct DeployHandler<F> {
     /// Notified when the watched branch may have moved, before the roll, for the pull request
     /// poller.
     pub(super) moved: Arc<Notify>,
-    /// For the lookout, after each roll or sweep that ended well.
+    /// After each roll or sweep that ended well.
     pub(super) rolled_out: watch::Sender<Option<RolledOut>>,
     /// Held for an event, or for a step of a member.
     pub(super) rolling: Mutex<()>,

@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use futures_util::future::join_all;
 use jiff::Timestamp;
 use tokio::sync::Mutex;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use windlass_core::gate::{Gate, Probe};
 use windlass_core::health::{HealthFacts, HealthTopology};
 use windlass_core::ids::{NodeName, is_full_commit};
@@ -18,11 +18,11 @@ use windlass_core::model::Drift;
 use windlass_core::observed::{AttemptPhase, NodeState, Observed};
 use windlass_core::report::site_health::SiteHealth;
 use windlass_core::report::status::{ClusterFacts, RolledBy};
-use windlass_core::{component, model};
 
 use super::deploy_handler::DeployHandler;
 use super::health_history::HealthHistory;
 use super::history_digest::HistoryDigest;
+use super::rolled_commit::{LoadedCommit, RolledCommit};
 use crate::deploy::fleet::{Fleet as _, SshFleet};
 use crate::health::{HealthCheck, hand_changes, node_system};
 use crate::members::Wanted;
@@ -43,6 +43,7 @@ const TICK: Duration = Duration::from_millis(500);
 
 pub(super) struct HealthMonitor {
     deployer: Arc<DeployHandler<SshFleet>>,
+    rolled: RolledCommit,
     surveys: SurveyCache,
     interval: Duration,
     querying: Arc<Mutex<()>>,
@@ -97,6 +98,7 @@ impl PeriodicTask for HealthMonitor {
 impl HealthMonitor {
     pub(super) fn new(
         deployer: Arc<DeployHandler<SshFleet>>,
+        rolled: RolledCommit,
         sweep: Duration,
         querying: Arc<Mutex<()>>,
     ) -> Self {
@@ -105,6 +107,7 @@ impl HealthMonitor {
             surveys: reconciler.roller.live.surveys().clone(),
             health: HealthHistory::new(&reconciler.cluster, &reconciler.roller.state, interval),
             deployer,
+            rolled,
             interval,
             querying,
             history: HistoryDigest::default(),
@@ -163,6 +166,10 @@ impl HealthMonitor {
             wanted: defined.wanted.as_ref(),
             roller: RolledBy::Worker,
             rendered: self.history.is_settled().then_some(&defined.site_gates),
+            records: self
+                .history
+                .held(&observed, &before.credits)
+                .map(|_| &defined.topology.published),
             querying: &self.querying,
         };
         let mut facts = check.run(observed).await;
@@ -257,11 +264,21 @@ impl HealthMonitor {
             return Ok(());
         };
         let reconciler = &self.deployer.reconciler;
-        let Ok(snapshot) = reconciler.pipeline.source.snapshot(commit).await else {
-            return Ok(());
+        let is_wanted = |rolled: &Option<LoadedCommit>| rolled.iter().any(|it| it.id == commit);
+        let shared = timeout(TICK, self.rolled.wait_for(is_wanted))
+            .await
+            .ok()
+            .and_then(|rolled| rolled.ok()?.clone());
+        let loaded = match shared {
+            Some(loaded) => Some(loaded),
+            // Until a roll succeeds, the nodes are known only from a commit that was planned.
+            None => LoadedCommit::load(&self.deployer, commit.to_owned())
+                .await
+                .ok(),
         };
         let loading = tokio::task::spawn_blocking(move || {
-            let (model, components) = (model::load(&snapshot).model?, component::load(&snapshot).0);
+            let loaded = loaded?;
+            let (model, components) = (loaded.model?, loaded.components);
             let wanted = Wanted::new(&model, &components, Timestamp::UNIX_EPOCH);
             let logins = SshTarget::logins(&SshTarget::all(&model));
             Some((HealthTopology::new(model, &components, logins), wanted))

@@ -7,13 +7,14 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use jiff::{Timestamp, Zoned};
-use tokio::sync::{Mutex, watch};
+use tokio::sync::Mutex;
 use windlass_core::ids::{ClusterName, ComponentName};
 use windlass_core::members::{Machines, Standing};
-use windlass_core::model::{self, Model};
-use windlass_core::{component, report};
+use windlass_core::model::Model;
+use windlass_core::report;
 
-use super::deploy_handler::{DeployHandler, RolledOut};
+use super::deploy_handler::DeployHandler;
+use super::rolled_commit::RolledCommit;
 use crate::deploy::fleet::{Fleet as _, SshFleet};
 use crate::deploy::report::short;
 use crate::members::{Keeper, Listener, Memory, Round, Wanted};
@@ -21,81 +22,59 @@ use crate::node::Nodes;
 use crate::periodic::PeriodicTask;
 use crate::roll::Probes;
 
-/// How often a worker with nothing to look after checks what others have rolled.
-const IDLE_PAUSE: Duration = Duration::from_secs(5);
+/// Without clustered services, only another commit gives the task work.
+const IDLE_PAUSE: Duration = Duration::from_secs(60);
 
 pub(super) struct Lookout {
     deployer: Arc<DeployHandler<SshFleet>>,
-    known: Option<RolledCommit>,
+    rolled: RolledCommit,
+    commit: Option<String>,
+    /// `None` where nothing needs looks.
+    looks: Option<(Arc<Model>, Wanted)>,
     /// The connections to the nodes of the known commit.
     nodes: Option<Nodes>,
-    rolled_out: watch::Receiver<Option<RolledOut>>,
     memory: Memory,
     /// The sentences that were logged last.
     told: BTreeMap<ComponentName, String>,
-    /// The commit that was last logged as unreadable.
-    unreadable: Option<String>,
-}
-
-struct RolledCommit {
-    id: String,
-    /// `None` where nothing needs looks.
-    looks: Option<(Arc<Model>, Wanted)>,
 }
 
 impl Lookout {
-    pub(super) fn new(deployer: Arc<DeployHandler<SshFleet>>, querying: Arc<Mutex<()>>) -> Self {
+    pub(super) fn new(
+        deployer: Arc<DeployHandler<SshFleet>>,
+        rolled: RolledCommit,
+        querying: Arc<Mutex<()>>,
+    ) -> Self {
         Self {
-            rolled_out: deployer.rolled_out.subscribe(),
             deployer,
-            known: None,
+            rolled,
+            commit: None,
+            looks: None,
             nodes: None,
             memory: Memory::beside_health_monitor(querying),
             told: BTreeMap::new(),
-            unreadable: None,
         }
     }
 
-    /// The commit that is rolled out, if it is not the known one. Any worker may have rolled it, and that
-    /// one may be lost together with the members.
-    async fn other_commit(&self, known: Option<&RolledCommit>) -> Option<String> {
-        let reconciler = &self.deployer.reconciler;
-        let record = reconciler.store.cluster(&reconciler.cluster).await;
-        let rolled = record.ok()?.rolled;
-        rolled.filter(|id| known.is_none_or(|known| known.id != *id))
-    }
-
-    /// Until this worker has seen the commit rolled out, who is wanted in it does not count: another
-    /// worker may have rolled a later one.
-    async fn read(&mut self, id: String) -> Option<RolledCommit> {
-        let reconciler = &self.deployer.reconciler;
-        let snapshot = match reconciler.pipeline.source.snapshot(&id).await {
-            Ok(snapshot) => snapshot,
-            Err(error) => {
-                if self.unreadable.replace(id.clone()) != Some(id) {
-                    let cluster = &reconciler.cluster;
-                    tracing::warn!(%cluster, %error, "cannot read the commit that was rolled out yet; looks go by the one before, if any");
-                }
-                return None;
-            }
+    fn follow_rolled_commit(&mut self) {
+        let Some(commit) = self.rolled.borrow_and_update().clone() else {
+            return;
         };
-        self.memory.forget_failures();
-        let loading = tokio::task::spawn_blocking(move || {
-            let model = model::load(&snapshot).model?;
-            let wanted = Wanted::new(&model, &component::load(&snapshot).0, Timestamp::UNIX_EPOCH)?;
+        self.looks = commit.model.and_then(|model| {
+            let wanted = Wanted::new(&model, &commit.components, commit.confirmed)?;
             Some((model, wanted))
         });
-        let looks = loading.await.ok().flatten();
-        Some(RolledCommit { id, looks })
+        if self.commit.as_ref() != Some(&commit.id) {
+            self.memory.forget_failures();
+            (self.commit, self.nodes) = (Some(commit.id), None);
+            if self.looks.is_none() {
+                self.publish(&Round::default());
+            }
+        }
     }
 
     /// `None` where nothing needs looks.
     async fn look(&mut self) -> anyhow::Result<Option<Round>> {
-        let Some(RolledCommit {
-            looks: Some((model, wanted)),
-            ..
-        }) = &self.known
-        else {
+        let Some((model, wanted)) = &self.looks else {
             return Ok(None);
         };
         let reconciler = &self.deployer.reconciler;
@@ -149,20 +128,7 @@ impl PeriodicTask for Lookout {
     const RETRY: Duration = Duration::from_secs(60);
 
     async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
-        let ended = self.rolled_out.borrow_and_update().clone();
-        if let Some(other) = self.other_commit(self.known.as_ref()).await
-            && let Some(commit) = self.read(other).await
-        {
-            if commit.looks.is_none() {
-                self.publish(&Round::default());
-            }
-            (self.known, self.nodes) = (Some(commit), None);
-        }
-        if let (Some(known), Some(ended)) = (&mut self.known, ended)
-            && let Some((_, wanted)) = known.looks.as_mut().filter(|_| known.id == ended.commit)
-        {
-            wanted.rolled_out = ended.ended;
-        }
+        self.follow_rolled_commit();
         let Some(round) = self.look().await? else {
             return Ok(IDLE_PAUSE);
         };
@@ -178,8 +144,7 @@ impl PeriodicTask for Lookout {
     }
 
     async fn woken(&mut self) {
-        // The deployer, which this task keeps alive, has the sender.
-        _ = self.rolled_out.changed().await;
+        _ = self.rolled.changed().await;
     }
 }
 

@@ -17,6 +17,7 @@ mod pull_requests;
 pub mod queue_admin;
 mod queue_survey;
 mod queues;
+mod rolled_commit;
 mod rolling_tasks;
 mod run;
 mod shutdown;

@@ -13,9 +13,9 @@ use windlass_core::plan::rolling_task::{
     Obstacle, RollingRequest, TurnConditions, policy_obstacle,
 };
 use windlass_core::release::ReleaseTask;
-use windlass_core::{component, model};
 
 use super::deploy_handler::DeployHandler;
+use super::rolled_commit::RolledCommit;
 use crate::deploy::fleet::Fleet;
 use crate::periodic::PeriodicTask;
 use crate::ports::NodeWriter;
@@ -29,6 +29,7 @@ const CLOCK_SKEW: Duration = Duration::from_secs(3);
 
 pub(super) struct RollingTaskScheduler<F: Fleet> {
     deployer: Arc<DeployHandler<F>>,
+    rolled: RolledCommit,
     interval: Duration,
     commit: Option<String>,
     /// `None` if that commit has no rolling task.
@@ -40,45 +41,53 @@ impl<F: Fleet> PeriodicTask for RollingTaskScheduler<F> {
     const NAME: &'static str = "rolling_tasks";
 
     async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
-        self.follow_rolled_commit().await?;
+        self.follow_rolled_commit()?;
         if let Some((conditions, nodes)) = &self.cluster {
             Box::pin(self.resume_or_start(conditions, nodes)).await;
         }
         Ok(self.interval)
     }
+
+    async fn woken(&mut self) {
+        let known = self.commit.as_ref();
+        while self.rolled.changed().await.is_ok()
+            && self.rolled.borrow().as_ref().map(|it| &it.id) == known
+        {}
+    }
 }
 
 impl<F: Fleet> RollingTaskScheduler<F> {
-    pub(super) fn new(deployer: Arc<DeployHandler<F>>, sweep: Duration) -> Self {
+    pub(super) fn new(
+        deployer: Arc<DeployHandler<F>>,
+        rolled: RolledCommit,
+        sweep: Duration,
+    ) -> Self {
         Self {
             deployer,
+            rolled,
             interval: sweep.min(LONGEST_INTERVAL),
             commit: None,
             cluster: None,
         }
     }
 
-    async fn follow_rolled_commit(&mut self) -> anyhow::Result<()> {
-        let reconciler = &self.deployer.reconciler;
-        let record = reconciler.store.cluster(&reconciler.cluster).await?;
-        let Some(commit) = record.rolled.filter(|id| self.commit.as_ref() != Some(id)) else {
+    fn follow_rolled_commit(&mut self) -> anyhow::Result<()> {
+        let rolled = self.rolled.borrow_and_update().clone();
+        let Some(commit) = rolled.filter(|it| self.commit.as_ref() != Some(&it.id)) else {
             return Ok(());
         };
-        let snapshot = reconciler.pipeline.source.snapshot(&commit).await?;
-        let loading = tokio::task::spawn_blocking(move || {
-            let (components, _) = component::load(&snapshot);
-            components.iter().find(|it| it.has_rolling_tasks())?;
-            let model = model::load(&snapshot).model?;
-            Some((TurnConditions::new(&model, &components), model))
-        });
-        self.cluster = match loading.await? {
-            Some((conditions, model)) => {
-                let nodes = reconciler.roller.fleet.nodes(&model);
-                Some((conditions, nodes.context("cannot set up ssh")?))
+        let has_tasks = commit.components.iter().any(|it| it.has_rolling_tasks());
+        self.cluster = match commit.model.filter(|_| has_tasks) {
+            Some(model) => {
+                let nodes = self.deployer.reconciler.roller.fleet.nodes(&model);
+                Some((
+                    TurnConditions::new(&model, &commit.components),
+                    nodes.context("cannot set up ssh")?,
+                ))
             }
             None => None,
         };
-        self.commit = Some(commit);
+        self.commit = Some(commit.id);
         Ok(())
     }
 

@@ -22,6 +22,7 @@ use super::health_monitor::HealthMonitor;
 use super::lookout::Lookout;
 use super::operator_requests::DATABASE;
 use super::queue_survey::{BrokerSurvey, DeadEventSurvey};
+use super::rolled_commit::RolledCommitTask;
 use super::rolling_tasks::RollingTaskScheduler;
 use super::systemd::{notify, watchdog};
 use super::watcher::{Pace, Watcher};
@@ -153,15 +154,20 @@ fn start_monitors(
     };
     let (name, querying) = (Some(&cluster.name), Arc::default());
     driver.spawn(name, monitor);
+    let (loader, rolled) = RolledCommitTask::new(Arc::clone(deployer));
+    driver.spawn(name, loader);
     driver.spawn(
         name,
-        Lookout::new(Arc::clone(deployer), Arc::clone(&querying)),
+        Lookout::new(Arc::clone(deployer), rolled.clone(), Arc::clone(&querying)),
     );
     let sweep = Duration::from_secs(config.sweep.get().max(1).into());
-    driver.spawn(name, RollingTaskScheduler::new(Arc::clone(deployer), sweep));
     driver.spawn(
         name,
-        HealthMonitor::new(Arc::clone(deployer), sweep, querying),
+        RollingTaskScheduler::new(Arc::clone(deployer), rolled.clone(), sweep),
+    );
+    driver.spawn(
+        name,
+        HealthMonitor::new(Arc::clone(deployer), rolled, sweep, querying),
     );
     // A worker that orders no certificates has no resolvers that are known to see public DNS.
     if config.acme.is_some() {

@@ -7,7 +7,7 @@ use futures_util::FutureExt as _;
 use jiff::Zoned;
 use tokio::sync::Mutex;
 use windlass_core::gate::Gate;
-use windlass_core::health::{HealthFacts, HealthTopology};
+use windlass_core::health::{HealthFacts, HealthTopology, PublishedHosts};
 use windlass_core::ids::NodeName;
 use windlass_core::members::Machines;
 use windlass_core::observed::{NodeObservation, Observed};
@@ -27,6 +27,8 @@ pub(crate) struct HealthCheck<'a> {
     /// The site gates of unreachable nodes, as far as they are known. `None` before the first roll,
     /// when such nodes are not expected to serve.
     pub(crate) rendered: Option<&'a BTreeMap<NodeName, Vec<Gate>>>,
+    /// What the name servers should answer. `None` if it is not known which commit they run.
+    pub(crate) records: Option<&'a PublishedHosts>,
     /// Held while members are queried.
     pub(crate) querying: &'a Mutex<()>,
 }
@@ -52,7 +54,14 @@ impl HealthCheck<'_> {
         let ((standings, choices), (vitals, watches), (zones, sites)) = tokio::join!(
             membership.boxed(),
             nodes::query(&self.probes, &machines, &observed).boxed(),
-            visitors::probe(&self.probes, self.topology, &observed, self.rendered).boxed(),
+            visitors::probe(
+                &self.probes,
+                self.topology,
+                &observed,
+                self.rendered,
+                self.records
+            )
+            .boxed(),
         );
         HealthFacts {
             now: Zoned::now(),

@@ -2,7 +2,7 @@
 //! connects only to the nodes' addresses, never to one that DNS returns.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -10,12 +10,13 @@ use futures_util::stream::{self, StreamExt as _};
 use tokio::time::sleep;
 use windlass_core::gate::{DnsExpect, Gate, GateScope, Probe, ProbeResult};
 use windlass_core::health::{
-    HealthTopology, HostAnswer, HostAnswers, SiteStatus, ZoneStatus, split_url,
+    HealthTopology, HostAnswer, HostAnswers, PublishedHosts, SiteStatus, VisitorResults,
+    ZoneStatus, split_url,
 };
 use windlass_core::ids::NodeName;
 use windlass_core::members::Machines;
 use windlass_core::model::{Model, Placement, published_address};
-use windlass_core::observed::Observed;
+use windlass_core::observed::{NodeState, Observed};
 use windlass_core::report::site_health::SiteAnswer;
 use windlass_core::report::status::ClusterFacts;
 
@@ -32,6 +33,7 @@ pub(super) async fn probe<P: SiteProber>(
     topology: &HealthTopology,
     observed: &Observed,
     rendered: Option<&BTreeMap<NodeName, Vec<Gate>>>,
+    records: Option<&PublishedHosts>,
 ) -> (Vec<ZoneStatus>, Vec<SiteStatus>) {
     let (model, none) = (&*topology.model, BTreeMap::new());
     let dark: Vec<&NodeName> = topology
@@ -48,9 +50,60 @@ pub(super) async fn probe<P: SiteProber>(
         dark_edges(prober, model, &dark),
         probe_zones(prober, &mut zones),
     );
-    let hosts = resolve_hosts(prober, topology, &zones, &answers).await;
-    let sites = SiteStatus::all(model, &answers, &dark_edges, &zones, &hosts);
-    (zones, sites)
+    let (hosts, ipv6) = tokio::join!(
+        resolve_hosts(prober, topology, &zones, &answers),
+        probe_ipv6(prober, topology, &answers),
+    );
+    // In a roll, or without its primary, a zone may be of another commit.
+    let is_rolling = observed.states().any(NodeState::is_changing);
+    let mut records = records.filter(|_| !is_rolling).cloned().unwrap_or_default();
+    records.retain(|host, _| {
+        ZoneStatus::of_host(&zones, model, host)
+            .and_then(|zone| observed.state(zone.primary.as_ref()?))
+            .is_some()
+    });
+    let found = VisitorResults {
+        zones,
+        hosts,
+        answers,
+        dark_edges,
+        ipv6,
+    };
+    let sites = SiteStatus::all(topology, &found, &records);
+    (found.zones, sites)
+}
+
+/// One connection for each edge and port: behind it, the proxy treats both families alike.
+async fn probe_ipv6<P: SiteProber>(
+    prober: &P,
+    topology: &HealthTopology,
+    answers: &[SiteAnswer],
+) -> BTreeMap<SocketAddr, ProbeResult> {
+    let sockets: BTreeSet<SocketAddr> = answers
+        .iter()
+        .filter_map(|it| topology.ipv6_socket(it))
+        .collect();
+    let mut queries = Vec::new();
+    for connect in sockets.into_iter().filter(|it| has_ipv6_for(*it)) {
+        queries.push(async move {
+            let mut result = once(prober, Probe::Tcp { connect }).await?;
+            result.seen += " over IPv6";
+            Some((connect, result))
+        });
+    }
+    join_all(queries).await.into_iter().flatten().collect()
+}
+
+/// A route alone proves nothing: containers and home networks often have one, and no global
+/// address. Connecting a UDP socket chooses the source address and sends nothing.
+fn has_ipv6_for(target: SocketAddr) -> bool {
+    let source = UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0))
+        .and_then(|socket| socket.connect(target).and_then(|()| socket.local_addr()));
+    let (Ok(SocketAddr::V6(source)), IpAddr::V6(target)) = (source, target.ip()) else {
+        return false;
+    };
+    !source.ip().is_unicast_link_local()
+        && source.ip().is_unique_local() == target.is_unique_local()
 }
 
 async fn once<P: SiteProber>(prober: &P, probe: Probe) -> Option<ProbeResult> {
@@ -74,6 +127,20 @@ fn dns(server: SocketAddr, name: &str, rtype: &str, expect: DnsExpect) -> Probe 
         rtype: rtype.to_owned(),
         expect,
     }
+}
+
+/// Where no record is expected, the result lists those of the answer.
+async fn lookup<P: SiteProber>(
+    prober: &P,
+    server: SocketAddr,
+    name: &str,
+    rtype: &str,
+) -> Option<ProbeResult> {
+    once(
+        prober,
+        dns(server, name, rtype, DnsExpect::Answer(Vec::new())),
+    )
+    .await
 }
 
 async fn in_time<F: Future>(queries: Vec<F>) -> Vec<F::Output> {
@@ -109,8 +176,17 @@ async fn probe_zones<P: SiteProber>(prober: &P, zones: &mut [ZoneStatus]) {
     for zone in zones {
         for server in zone.servers.values_mut() {
             if let Some(address) = server.address {
-                let probe = dns(address, &zone.name, "SOA", DnsExpect::Authoritative);
-                queries.push(async move { server.result = once(prober, probe).await });
+                let name = zone.name.as_str();
+                queries.push(async move {
+                    server.result =
+                        once(prober, dns(address, name, "SOA", DnsExpect::Authoritative)).await;
+                    if server.result.as_ref().is_some_and(|it| it.ok) {
+                        let soa = lookup(prober, address, name, "SOA")
+                            .await
+                            .filter(|it| it.ok);
+                        server.serial = soa.and_then(|it| it.seen.split(' ').nth(2)?.parse().ok());
+                    }
+                });
             }
         }
     }
@@ -125,7 +201,7 @@ async fn resolve_hosts<P: SiteProber>(
     answers: &[SiteAnswer],
 ) -> HostAnswers {
     let mut hosts: BTreeSet<&str> = answers.iter().map(|it| split_url(&it.url).0).collect();
-    hosts.retain(|host| topology.published.contains(*host));
+    hosts.retain(|host| topology.published.contains_key(*host));
     let (model, mut all, mut queries) = (&*topology.model, HostAnswers::new(), Vec::new());
     for host in hosts {
         all.insert(host.to_owned(), BTreeMap::new());
@@ -158,28 +234,24 @@ async fn resolve<P: SiteProber>(
 ) -> Option<HostAnswer> {
     let (mut name, below) = (host.to_owned(), format!(".{zone}"));
     for _ in 0..MOST_ALIASES {
-        // Where no record is expected, the result lists those of the answer.
-        let found = once(
-            prober,
-            dns(server, &name, "A", DnsExpect::Answer(Vec::new())),
-        )
-        .await?;
+        let found = lookup(prober, server, &name, "A").await?;
         if !found.ok {
             let is_final = !found.is_silent() && (name == zone || name.ends_with(&below));
             return is_final.then_some(Err(found.seen));
         }
-        if !found.seen.is_empty() {
-            return Some(Ok(found
-                .seen
-                .split(", ")
-                .filter_map(|it| it.parse().ok())
-                .collect()));
+        let ipv6 = lookup(prober, server, &name, "AAAA")
+            .await
+            .filter(|it| it.ok);
+        let addresses: Vec<IpAddr> = ipv6
+            .iter()
+            .chain([&found])
+            .flat_map(|it| it.seen.split(", "))
+            .filter_map(|it| it.parse().ok())
+            .collect();
+        if !addresses.is_empty() {
+            return Some(Ok(addresses));
         }
-        let alias = once(
-            prober,
-            dns(server, &name, "CNAME", DnsExpect::Answer(Vec::new())),
-        )
-        .await;
+        let alias = lookup(prober, server, &name, "CNAME").await;
         let alias = alias.filter(|it| it.ok && !it.seen.is_empty())?;
         name = alias.seen.trim_end_matches('.').to_owned();
     }

@@ -7,8 +7,10 @@ use super::facts::HealthFacts;
 use super::item::HealthItem::{
     self, Disk, Link, Node, Service, Site, Turn, Unit, Vitals, Watch, Zone,
 };
-use super::sites::{SiteStatus, split_url};
+use super::sites::{SiteStatus, servers, split_url};
 use super::watch::WatchReading;
+use super::zones::ZoneStatus;
+use crate::gate::Probe;
 use crate::ids::{ComponentName, NodeName};
 use crate::members::Standing;
 use crate::observed::Observed;
@@ -70,20 +72,7 @@ pub(super) fn steps(fault: HealthItem<'_>, facts: &HealthFacts) -> Vec<Step> {
             )]
         }
         Service(standing) => service(standing, facts),
-        Zone(zone) => {
-            let first = zone
-                .failing()
-                .first()
-                .and_then(|node| zone.servers.get(*node));
-            Vec::from_iter(first.and_then(|server| {
-                let command = format!("dig @{} {} SOA", server.address?.ip(), word(&zone.name));
-                let step = Step::new("Query the name server, and check its firewall:");
-                Some(
-                    step.command(command)
-                        .evidence([server.result.as_ref()?.seen.clone()]),
-                )
-            }))
-        }
+        Zone(status) => Vec::from_iter(zone(status, facts)),
         Site(status) => Vec::from_iter(site(status, facts)),
     }
 }
@@ -142,6 +131,22 @@ fn service(standing: &Standing, facts: &HealthFacts) -> Vec<Step> {
     steps
 }
 
+fn zone(zone: &ZoneStatus, facts: &HealthFacts) -> Option<Step> {
+    let node = *zone.failing().first()?;
+    let server = zone.servers.get(node)?;
+    let command = format!("dig @{} {} SOA", server.address?.ip(), word(&zone.name));
+    let query = Step::new("Query the name server, and check its firewall:").command(command);
+    // The log has the reason why transfers fail.
+    let step = servers(&facts.observed, node, |probe| {
+        matches!(probe, Probe::Dns { .. })
+    })
+    .into_iter()
+    .find_map(|component| log(component, node, facts))
+    .filter(|_| zone.not_answering().is_empty())
+    .unwrap_or(query);
+    Some(step.evidence([server.result.as_ref()?.seen.clone()]))
+}
+
 fn site(status: &SiteStatus, facts: &HealthFacts) -> Option<Step> {
     let topology = &facts.topology;
     if let Some(node) = status.unresolved.first() {
@@ -149,7 +154,16 @@ fn site(status: &SiteStatus, facts: &HealthFacts) -> Option<Step> {
             .zones
             .iter()
             .find_map(|zone| zone.servers.get(node)?.address)?;
-        let command = format!("dig @{} {}", server.ip(), word(split_url(&status.url).0));
+        let kind = if status.wrong_address.is_some_and(|it| it.is_ipv6()) {
+            " AAAA"
+        } else {
+            ""
+        };
+        let command = format!(
+            "dig @{} {}{kind}",
+            server.ip(),
+            word(split_url(&status.url).0)
+        );
         return Some(Step::new("Query the name server:").command(command));
     }
     let (edge, seen) = status.failing().first().copied()?;

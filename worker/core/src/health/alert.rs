@@ -278,6 +278,7 @@ impl<'a> Group<'a> {
         match root {
             Service(standing) if facts.is_converging(standing) => AlertDelay::Converging,
             Service(_) | Vitals(_) => AlertDelay::Short,
+            Zone(zone) if zone.not_answering().is_empty() => AlertDelay::Short,
             Link(_) | Watch(_) if self.level(facts) != Level::Trouble => AlertDelay::Short,
             _ if is_starting => AlertDelay::Short,
             _ => AlertDelay::None,

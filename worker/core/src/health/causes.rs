@@ -5,8 +5,9 @@ use super::facts::HealthFacts;
 use super::item::HealthItem::{
     self, Disk, Link, Node, Service, Site, Turn, Unit, Vitals, Watch, Zone,
 };
-use super::sites::{SiteStatus, servers};
+use super::sites::{SiteStatus, servers, split_url};
 use super::state::HealthState;
+use super::zones::ZoneStatus;
 use crate::gate::Probe;
 use crate::ids::{ComponentName, NodeName};
 use crate::members::Standing;
@@ -115,6 +116,15 @@ impl<'a> FaultGraph<'a> {
             Zone(zone) => on_all(&zone.failing(), |node| {
                 self.machine(node)
                     .or_else(|| self.unit(node, |it| self.name_servers.contains(&(node, it))))
+                    .or_else(|| {
+                        let primary = zone
+                            .primary
+                            .as_ref()
+                            .filter(|_| zone.outdated().contains(&node))?;
+                        self.machine(primary)
+                            .or_else(|| self.network(node))
+                            .or_else(|| self.network(primary))
+                    })
             }),
             Site(site) => self.cause_of_site(site),
         }
@@ -171,7 +181,14 @@ impl<'a> FaultGraph<'a> {
             return self.find(|fault| matches!(fault, Zone(zone) if zone.name == *name));
         }
         if !site.unresolved.is_empty() {
-            return on_all(&Vec::from_iter(&site.unresolved), |node| self.machine(node));
+            return on_all(&Vec::from_iter(&site.unresolved), |node| {
+                let host = split_url(&site.url).0;
+                self.machine(node).or_else(|| {
+                    let zone =
+                        ZoneStatus::of_host(&self.facts.zones, &self.facts.topology.model, host)?;
+                    zone.outdated().contains(&node).then_some(Zone(zone))
+                })
+            });
         }
         let backend = self.backend(site);
         let causes = site.failing().into_iter().map(|(edge, seen)| {

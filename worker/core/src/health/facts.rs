@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use jiff::Zoned;
 
-use super::sites::{SiteStatus, ZoneStatus};
+use super::sites::SiteStatus;
 use super::state::HealthState;
 use super::topology::HealthTopology;
 use super::vitals::{NodeVitals, is_deferred};
 use super::watch::WatchReading;
+use super::zones::ZoneStatus;
 use crate::ids::{ComponentName, NodeName};
 use crate::members::{Standing, Watched};
 use crate::observed::{Observed, StateReply};
@@ -110,7 +111,7 @@ impl HealthFacts {
             failing.extend(
                 site.unresolved
                     .iter()
-                    .map(|node| (node, "its name does not resolve")),
+                    .map(|node| (node, "its name does not resolve correctly")),
             );
             match site.state {
                 HealthState::Unknown => health.unasked += usize::from(!site.edges.is_empty()),

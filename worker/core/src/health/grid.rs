@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use super::facts::HealthFacts;
 use super::item::HealthItem;
-use super::sites::state_of;
 use super::state::HealthState::{self, Degraded, Down, Unknown, Up};
+use super::state::state_of;
 use super::vitals::UnitActivity;
 use crate::ids::NodeName;
 use crate::report::escape::clean;
@@ -89,10 +89,20 @@ impl HealthGrid {
             for (node, server) in &zone.servers {
                 let cell = match state_of(server.result.as_ref()) {
                     Down => GridCell::new(Down, "failing", &zone.name),
+                    _ if zone.outdated().contains(&node) => {
+                        GridCell::new(Degraded, "outdated", &zone.name)
+                    }
                     state => GridCell::plain(state),
                 };
                 put(&mut grid.services, "DNS answers", node, cell);
             }
+        }
+        for (node, result) in facts.sites.iter().flat_map(|site| &site.ipv6) {
+            let cell = match state_of(result.as_ref()) {
+                Unknown => GridCell::new(Unknown, "unknown", "the worker has no IPv6"),
+                state => GridCell::plain(state),
+            };
+            put(&mut grid.services, "sites over IPv6", node, cell);
         }
         grid.sites = facts
             .sites

@@ -1,10 +1,11 @@
 //! One monitored thing. One that fails is a fault.
 
 use super::facts::HealthFacts;
-use super::sites::{SiteStatus, ZoneStatus};
+use super::sites::SiteStatus;
 use super::state::HealthState;
 use super::vitals::{DiskUsage, UnitStatus};
 use super::watch::WatchReading;
+use super::zones::ZoneStatus;
 use crate::ids::NodeName;
 use crate::members::{Standing, Wait};
 use crate::observed::AttemptPhase;

@@ -15,14 +15,16 @@ mod topology;
 mod tracker;
 mod vitals;
 mod watch;
+mod zones;
 
 pub use alert::{AlertKey, AlertKind, HealthAlert, HealthReport};
 pub use availability::{Availability, AvailabilitySlot};
 pub use facts::HealthFacts;
 pub use grid::{GridCell, GridRow, HealthGrid};
-pub use sites::{HostAnswer, HostAnswers, NameServer, SiteStatus, ZoneStatus, split_url};
+pub use sites::{HostAnswer, HostAnswers, SiteStatus, VisitorResults, split_url};
 pub use state::HealthState;
-pub use topology::HealthTopology;
+pub use topology::{HealthTopology, PublishedHosts, published_hosts};
 pub use tracker::{AlertTracker, TrackedAlert};
 pub use vitals::{DiskUsage, NodeVitals, UnitStatus};
 pub use watch::WatchReading;
+pub use zones::{NameServer, ZoneStatus};

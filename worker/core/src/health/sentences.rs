@@ -10,6 +10,7 @@ use super::item::HealthItem::{
 use super::sites::SiteStatus;
 use super::state::HealthState;
 use super::watch::WatchReading;
+use super::zones::ZoneStatus;
 use crate::ids::NodeName;
 use crate::members::Standing;
 use crate::report::members;
@@ -78,8 +79,9 @@ impl<'a> SharedFault<'a> {
             Zone(zone) if zone.state() == HealthState::Down => {
                 Text::fill("DNS is DOWN: no name server answers for {}.", [&zone.name])
             }
+            Zone(zone) if zone.not_answering().is_empty() => outdated(zone),
             Zone(zone) => {
-                let servers = with_verb(self.nodes.iter().copied(), "does", "do");
+                let servers = with_verb(zone.not_answering(), "does", "do");
                 Text::fill(
                     &format!("DNS is degraded: {servers} not answer for {{}}."),
                     [&zone.name],
@@ -127,6 +129,10 @@ impl<'a> SharedFault<'a> {
             Disk(_, disk) if disk.state() == HealthState::Down => {
                 vec!["Services cannot write there.".into()]
             }
+            Zone(zone) if zone.not_answering().is_empty() => {
+                vec!["Resolvers get old records there, and none once the copy expires.".into()]
+            }
+            Zone(zone) if !zone.outdated().is_empty() => vec![outdated(zone)],
             Disk(..) => vec!["Writes there will fail when it is full.".into()],
             _ => Vec::new(),
         }
@@ -171,10 +177,22 @@ impl<'a> SharedFault<'a> {
             Service(standing) => {
                 format!("{} is up again, with all members.", standing.component).into()
             }
+            Zone(zone) if zone.not_answering().is_empty() => Text::fill(
+                "All name servers have the current serial of {}.",
+                [&zone.name],
+            ),
             Zone(zone) => Text::fill("DNS is up again for {}.", [&zone.name]),
             Site(site) => Text::fill("{} is up again.", [&site.name]),
         }
     }
+}
+
+fn outdated(zone: &ZoneStatus) -> Text {
+    let servers = with_verb(zone.outdated(), "serves", "serve");
+    Text::fill(
+        &format!("DNS is degraded: {servers} an outdated copy of {{}}."),
+        [&zone.name],
+    )
 }
 
 fn site_state(site: &SiteStatus) -> Text {
@@ -192,6 +210,10 @@ impl SiteStatus {
     pub fn reason(&self) -> Text {
         if self.dead_zone.is_some() {
             return "its name does not resolve".into();
+        }
+        if let Some(address) = self.wrong_address {
+            let servers = node_list(&self.unresolved);
+            return format!("its name resolves to the wrong address {address} at {servers}").into();
         }
         if !self.unresolved.is_empty() {
             return format!(

@@ -1,37 +1,34 @@
-//! Zones and sites as visitors find them: through the name servers, then through each edge whose
+//! Sites as visitors find them: through the name servers, then through each edge whose
 //! address those hand out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
-use super::state::HealthState;
-use crate::gate::{DnsExpect, Probe, ProbeResult};
+use super::state::{HealthState, state_of};
+use super::topology::{HealthTopology, PublishedHosts};
+use super::zones::ZoneStatus;
+use crate::gate::{Probe, ProbeResult};
 use crate::ids::{ComponentName, NodeName};
-use crate::members::Machines;
-use crate::model::names::{HostName, Label};
-use crate::model::{Model, SitesByHost, published_address, zone_of};
+use crate::model::names::Label;
+use crate::model::{Model, SitesByHost};
 use crate::observed::Observed;
 use crate::report::site_health::SiteAnswer;
-
-#[derive(Debug, Clone)]
-pub struct ZoneStatus {
-    pub name: String,
-    pub servers: BTreeMap<NodeName, NameServer>,
-    /// It also has secondaries that are no nodes, which are not probed.
-    has_other_servers: bool,
-}
-
-#[derive(Debug, Clone)]
-pub struct NameServer {
-    pub address: Option<SocketAddr>,
-    /// Resolvers query it; false for a hidden primary.
-    pub is_public: bool,
-    pub result: Option<ProbeResult>,
-}
 
 /// What a name server answers for a host: its addresses, or an error such as NXDOMAIN.
 pub type HostAnswer = Result<Vec<IpAddr>, String>;
 pub type HostAnswers = BTreeMap<String, BTreeMap<NodeName, HostAnswer>>;
+
+/// What the probes along a visitor's way found.
+#[derive(Debug)]
+pub struct VisitorResults {
+    pub zones: Vec<ZoneStatus>,
+    pub hosts: HostAnswers,
+    pub answers: Vec<SiteAnswer>,
+    /// For edges that cannot report their sites: why port 80 fails there, if it does.
+    pub dark_edges: BTreeMap<NodeName, Option<ProbeResult>>,
+    /// Connections to the edges' IPv6 addresses, as far as this machine can try them.
+    pub ipv6: BTreeMap<SocketAddr, ProbeResult>,
+}
 
 /// A site by the worst of its URLs, or a component's own URL.
 #[derive(Debug, Clone)]
@@ -42,21 +39,16 @@ pub struct SiteStatus {
     pub state: HealthState,
     /// `None` where an edge was not probed.
     pub edges: BTreeMap<NodeName, Option<ProbeResult>>,
+    /// The same over IPv6, for the edges at which it works otherwise.
+    pub(super) ipv6: BTreeMap<NodeName, Option<ProbeResult>>,
     pub(super) url: String,
     /// It fails at most of the addresses that visitors get.
     pub(super) mostly_fails: bool,
     /// Its zone, if no name server answers for that.
     pub(super) dead_zone: Option<String>,
-    /// The name servers that have the zone and not the host.
+    /// The name servers that have the zone, and no address or a wrong one for the host.
     pub(super) unresolved: Vec<NodeName>,
-}
-
-pub(super) fn state_of(result: Option<&ProbeResult>) -> HealthState {
-    match result {
-        Some(result) if result.ok => HealthState::Up,
-        Some(_) => HealthState::Down,
-        None => HealthState::Unknown,
-    }
+    pub(super) wrong_address: Option<IpAddr>,
 }
 
 /// Host and path.
@@ -82,109 +74,33 @@ pub(super) fn servers<'a>(
         .collect()
 }
 
-impl ZoneStatus {
-    /// The zones that are rolled out, without results. `dark`: nodes that should serve and cannot
-    /// report their gates.
-    pub fn unprobed(model: &Model, observed: &Observed, dark: &[&NodeName]) -> Vec<Self> {
-        let reported = reported_servers(model, observed);
-        let zones = model.zones.iter().filter_map(|(name, zone)| {
-            let public = model.nodes_of(zone.answering());
-            let mut nodes = model.nodes_of(&zone.primary);
-            nodes.extend(&public);
-            let address = |node: &NodeName| reported.get(&(name.as_str(), node.clone())).copied();
-            let is_rolled_out = nodes.iter().any(|node| address(node).is_some())
-                || (!nodes.is_empty() && nodes.iter().all(|node| dark.contains(node)));
-            let servers = nodes.iter().map(|node| {
-                let is_public = public.contains(node);
-                let assumed = published_address(model, node)
-                    .filter(|_| is_public && dark.contains(node))
-                    .map(|ip| SocketAddr::new(ip, 53));
-                let server = NameServer {
-                    address: address(node).or(assumed),
-                    is_public,
-                    result: None,
-                };
-                ((*node).clone(), server)
-            });
-            is_rolled_out.then(|| Self {
-                name: name.as_str().to_owned(),
-                servers: servers.collect(),
-                has_other_servers: !zone.secondaries.address.is_empty(),
-            })
-        });
-        zones.collect()
-    }
-
-    pub fn of_host<'a>(zones: &'a [Self], model: &Model, host: &str) -> Option<&'a Self> {
-        let (name, _) = zone_of(model, &host.parse::<HostName>().ok()?)?;
-        zones.iter().find(|zone| zone.name == name.as_str())
-    }
-
-    pub(super) fn failing(&self) -> Vec<&NodeName> {
-        let servers = self.servers.iter();
-        let failing = servers.filter(|(_, server)| state_of(server.result.as_ref()).is_failing());
-        failing.map(|(node, _)| node).collect()
-    }
-
-    pub(super) fn state(&self) -> HealthState {
-        let public = self.servers.values().filter(|server| server.is_public);
-        match public.map(|server| state_of(server.result.as_ref())).max() {
-            Some(HealthState::Down) if !self.has_other_servers => HealthState::Down,
-            _ if !self.failing().is_empty() => HealthState::Degraded,
-            best => best.unwrap_or(HealthState::Unknown),
-        }
-    }
-}
-
-/// By zone and node: where the node's gates query it.
-fn reported_servers<'a>(
-    model: &Model,
-    observed: &'a Observed,
-) -> BTreeMap<(&'a str, NodeName), SocketAddr> {
-    let (machines, mut found) = (Machines::from_model(model), BTreeMap::new());
-    for node in observed.nodes.keys() {
-        let release = observed
-            .state(node)
-            .and_then(|state| state.current.as_ref());
-        for gate in release.into_iter().flat_map(|release| &release.gates) {
-            if let Probe::Dns {
-                server,
-                name,
-                expect,
-                ..
-            } = &gate.probe
-                && !matches!(expect, DnsExpect::Answer(_))
-                && machines.may_probe(node, gate)
-            {
-                found
-                    .entry((name.as_str(), node.clone()))
-                    .or_insert(*server);
-            }
-        }
-    }
-    found
-}
-
 impl SiteStatus {
-    /// `dark_edges`: for edges that cannot report their sites, why port 80 fails there, if it does.
+    /// `records`: the right addresses, of the hosts for which they are known.
     pub fn all(
-        model: &Model,
-        answers: &[SiteAnswer],
-        dark_edges: &BTreeMap<NodeName, Option<ProbeResult>>,
-        zones: &[ZoneStatus],
-        hosts: &HostAnswers,
+        topology: &HealthTopology,
+        found: &VisitorResults,
+        records: &PublishedHosts,
     ) -> Vec<Self> {
+        let (model, answers, dark_edges) = (&*topology.model, &found.answers, &found.dark_edges);
         let by_host = SitesByHost::new(model);
         let site_of = |url: &str| {
             let (host, path) = split_url(url);
             by_host.site_at(host, path).map(|(name, _)| name)
         };
         let mut urls: BTreeMap<&str, Self> = BTreeMap::new();
-        for SiteAnswer { node, url, result } in answers {
+        for answer @ SiteAnswer { node, url, result } in answers {
             let status = urls
                 .entry(url.as_str())
                 .or_insert_with(|| Self::unknown(model, site_of(url), url));
             status.edges.insert(node.clone(), result.clone());
+            if let Some(socket) = topology
+                .ipv6_socket(answer)
+                .filter(|_| status.site.is_some())
+            {
+                status
+                    .ipv6
+                    .insert(node.clone(), found.ipv6.get(&socket).cloned());
+            }
         }
         let probed: BTreeSet<&Label> = urls.keys().filter_map(|url| site_of(url)).collect();
         let others = model.sites.keys().filter(|name| !probed.contains(name));
@@ -202,7 +118,7 @@ impl SiteStatus {
                 let known = status.edges.entry(node.clone()).or_default();
                 *known = known.take().or_else(|| result.clone());
             }
-            status.judge(model, zones, hosts);
+            status.judge(model, found, records);
         }
         all.sort_by_key(|it| {
             (
@@ -233,21 +149,29 @@ impl SiteStatus {
             name,
             state: HealthState::Unknown,
             edges: BTreeMap::new(),
+            ipv6: BTreeMap::new(),
+            wrong_address: None,
             mostly_fails: false,
             dead_zone: None,
             unresolved: Vec::new(),
         }
     }
 
-    fn judge(&mut self, model: &Model, zones: &[ZoneStatus], hosts: &HostAnswers) {
+    fn judge(&mut self, model: &Model, found: &VisitorResults, records: &PublishedHosts) {
+        let (zones, hosts) = (&found.zones, &found.hosts);
         let (host, none) = (split_url(&self.url).0, BTreeMap::new());
         self.dead_zone = ZoneStatus::of_host(zones, model, host)
             .filter(|zone| hosts.contains_key(host) && zone.state() == HealthState::Down)
             .map(|zone| zone.name.clone());
         let answers = hosts.get(host).unwrap_or(&none);
-        let errors = answers.iter().filter(|(_, answer)| answer.is_err());
+        let right = records.get(host);
+        let is_wrong = |address: &IpAddr| right.is_some_and(|right| !right.contains(address));
+        let errors = answers
+            .iter()
+            .filter(|(_, answer)| answer.is_err() || answer.iter().flatten().any(is_wrong));
         self.unresolved = errors.map(|(node, _)| node.clone()).collect();
         let addresses: BTreeSet<&IpAddr> = answers.values().flatten().flatten().collect();
+        self.wrong_address = addresses.iter().map(|it| **it).find(is_wrong);
         let is_handed_out = |name: &NodeName| {
             let node = model.nodes.get(name);
             node.is_some_and(|node| {
@@ -265,13 +189,14 @@ impl SiteStatus {
             .map(|(_, result)| state_of(result.as_ref()))
             .collect();
         let failing = visited.iter().filter(|state| state.is_failing()).count();
-        let is_unresolved = !answers.is_empty() && self.unresolved.len() == answers.len();
+        let is_unresolved = !answers.is_empty() && addresses.iter().copied().all(is_wrong);
         self.mostly_fails =
             failing * 2 > visited.len() || self.unresolved.len() * 2 > answers.len();
         self.state = match visited.into_iter().max() {
             _ if self.dead_zone.is_some() || is_unresolved => HealthState::Down,
             Some(HealthState::Down) => HealthState::Down,
             _ if failing > 0 || !self.unresolved.is_empty() => HealthState::Degraded,
+            _ if self.ipv6.values().flatten().any(|result| !result.ok) => HealthState::Degraded,
             best => best.unwrap_or(HealthState::Unknown),
         };
     }
@@ -281,6 +206,7 @@ impl SiteStatus {
         let results = self
             .edges
             .iter()
+            .chain(&self.ipv6)
             .filter_map(|(node, result)| Some((node, result.as_ref()?)));
         let failing = results.filter(|(_, result)| !result.ok);
         failing

@@ -3,6 +3,8 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::gate::ProbeResult;
+
 /// The worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
@@ -11,6 +13,14 @@ pub enum HealthState {
     Degraded,
     Unknown,
     Up,
+}
+
+pub(super) fn state_of(result: Option<&ProbeResult>) -> HealthState {
+    match result {
+        Some(result) if result.ok => HealthState::Up,
+        Some(_) => HealthState::Down,
+        None => HealthState::Unknown,
+    }
 }
 
 impl HealthState {

@@ -1,14 +1,19 @@
 //! What the repository defines: where each component runs, and what it depends on.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use crate::component::Components;
 use crate::ids::{ComponentName, NodeName};
-use crate::model::Model;
 use crate::model::derive;
 use crate::model::http_routing::{Routing, reach};
 use crate::model::names::HostName;
+use crate::model::{Model, address_of, published_address};
+use crate::report::site_health::SiteAnswer;
+
+/// The sites' hosts for which the cluster's own zones have addresses.
+pub type PublishedHosts = BTreeMap<String, BTreeSet<IpAddr>>;
 
 #[derive(Debug)]
 pub struct HealthTopology {
@@ -16,8 +21,7 @@ pub struct HealthTopology {
     pub order: Vec<NodeName>,
     /// What an operator types to log in.
     pub(super) logins: BTreeMap<NodeName, String>,
-    /// The sites' hosts for which the cluster's own zones have an address.
-    pub published: BTreeSet<String>,
+    pub published: PublishedHosts,
     /// Of the components that have something to monitor.
     pub(super) placement: BTreeMap<ComponentName, Vec<NodeName>>,
     /// Pairs of a component and one that it depends on.
@@ -51,12 +55,29 @@ impl HealthTopology {
         }
         Self {
             order: model.in_order().map(|(name, _)| name.clone()).collect(),
-            published: published(&model),
+            published: published_hosts(&model),
             model,
             logins,
             placement,
             dependencies,
         }
+    }
+
+    /// Where visitors with IPv6 reach a site that works at its edge's other address.
+    pub fn ipv6_socket(&self, answer: &SiteAnswer) -> Option<SocketAddr> {
+        let (edge, node) = (
+            &self.model.cluster.edge,
+            self.model.nodes.get(&answer.node)?,
+        );
+        let ip = address_of(node, edge.network6.as_ref()?)?;
+        let (scheme, rest) = answer.url.split_once("://")?;
+        let host = rest.split('/').next().filter(|host| !host.contains(':'))?;
+        let is_visited = answer.result.as_ref()?.ok
+            && ip.is_ipv6()
+            && node.has_role(edge.role.as_str())
+            && published_address(&self.model, &answer.node) != Some(ip)
+            && self.published.get(host).is_none_or(|all| all.contains(&ip));
+        is_visited.then(|| SocketAddr::new(ip, if scheme == "https" { 443 } else { 80 }))
     }
 
     /// Also true for the component itself.
@@ -79,14 +100,19 @@ impl HealthTopology {
     }
 }
 
-fn published(model: &Model) -> BTreeSet<String> {
+pub fn published_hosts(model: &Model) -> PublishedHosts {
     let zones = derive::zones(model);
     model
         .sites
         .values()
         .flat_map(|site| site.names())
         .filter_map(|name| name.example().parse::<HostName>().ok())
-        .filter(|host| matches!(reach(model, &zones, host), Routing::Ways(_)))
-        .map(|host| host.as_str().to_owned())
+        .filter_map(|host| match reach(model, &zones, &host) {
+            Routing::Ways(ways) => Some((
+                host.as_str().to_owned(),
+                ways.iter().map(|way| way.address).collect(),
+            )),
+            Routing::Elsewhere | Routing::Nowhere => None,
+        })
         .collect()
 }

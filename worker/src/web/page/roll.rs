@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::response::Response;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
+use windlass_core::fence::generation;
 use windlass_core::finding::Severity;
 use windlass_core::outcome::Outcome;
 use windlass_core::report::escape::clean;
@@ -45,7 +46,7 @@ pub(super) fn mark(stand: TraceStand) -> StateMark {
 }
 
 pub(super) async fn show(view: PageView) -> Response {
-    let (report, trace) = match find(&view).await {
+    let (report, trace, number) = match find(&view).await {
         Ok(found) => found,
         Err(error) => return layout::failed(&error),
     };
@@ -57,11 +58,14 @@ pub(super) async fn show(view: PageView) -> Response {
         }
         (None, None) => return missing("There is no such roll, or it was too old to be kept."),
     };
-    let main = main(&view, &top, report.as_ref(), trace.as_deref());
+    let main = main(&view, &top, report.as_ref(), trace.as_deref(), number);
     view.respond("history", &message.headline, main)
 }
 
-async fn find(view: &PageView) -> anyhow::Result<(Option<Report>, Option<Arc<RollTrace>>)> {
+/// With the roll's number in the log, where the journal has it.
+type FoundRoll = (Option<Report>, Option<Arc<RollTrace>>, Option<u64>);
+
+async fn find(view: &PageView) -> anyhow::Result<FoundRoll> {
     let (api, known) = (&view.api, view.known());
     let began = view
         .name
@@ -76,13 +80,17 @@ async fn find(view: &PageView) -> anyhow::Result<(Option<Report>, Option<Arc<Rol
                 .clone()
                 .filter(|own| (began..end).contains(&own.began));
             if active.is_some() {
-                return Ok((None, active));
+                return Ok((None, active, None));
             }
             let reports = api.store.reports(Some(&known.cluster), LOOK_BACK).await?;
             let mut reports = reports.into_iter();
             let Some(report) = reports.find(|own| own.started <= end && began <= own.ended) else {
                 // Its report is about to be stored, or another worker has the next turn.
-                return Ok((None, api.live.earlier_trace(&known.cluster, (began, end))));
+                return Ok((
+                    None,
+                    api.live.earlier_trace(&known.cluster, (began, end)),
+                    None,
+                ));
             };
             Some(report)
         }
@@ -90,7 +98,7 @@ async fn find(view: &PageView) -> anyhow::Result<(Option<Report>, Option<Arc<Rol
         (None, Err(_)) => None,
     };
     let Some(report) = report.filter(|own| own.cluster == known.cluster) else {
-        return Ok((None, None));
+        return Ok((None, None, None));
     };
     // The search for a roll that does not exist would read all of them.
     let is_idle = matches!(
@@ -98,16 +106,21 @@ async fn find(view: &PageView) -> anyhow::Result<(Option<Report>, Option<Arc<Rol
         Outcome::Refused { .. } | Outcome::Unchanged { .. }
     );
     if is_idle || report.trigger == ROLLBACK {
-        return Ok((Some(report), None));
+        return Ok((Some(report), None, None));
     }
     let time = (report.started, report.ended);
     let journal = StoreJournal::new(api.store.clone());
-    let trace = match journal.begun_between(&known.cluster, time).await? {
+    let stored = journal.begun_between(&known.cluster, time).await?;
+    let number = stored
+        .as_ref()
+        .filter(|(plan, _)| plan.commit == report.commit)
+        .map(|(plan, _)| generation(plan.fence));
+    let trace = match stored {
         Some((plan, entries)) => RollTrace::of_journal(&plan, &entries).map(Arc::new),
         None => api.live.earlier_trace(&known.cluster, time),
     };
     let trace = trace.filter(|own| own.commit == report.commit);
-    Ok((Some(report), trace))
+    Ok((Some(report), trace, number))
 }
 
 fn ended(view: &PageView, report: &Report) -> (Top, Message) {
@@ -144,6 +157,7 @@ fn main(
     top: &Top,
     report: Option<&Report>,
     trace: Option<&RollTrace>,
+    number: Option<u64>,
 ) -> anyhow::Result<String> {
     let clock = |at| view.time(at, "%H:%M:%S");
     let about = match (report, trace) {
@@ -183,6 +197,7 @@ fn main(
     ROLL.render(&json!({
         "top_html": top.render()?,
         "about_html": about,
+        "number": number,
         "root": view.known().path(""),
         "changes": changes.map(|own| own.id),
         "findings": report.map(findings).unwrap_or_default(),
