@@ -41,6 +41,11 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         let mut before = self.behaviour(comparison, &nodes, &[]).await;
         let queries = comparison.baseline_queries(plan, &before);
         before.answers.extend(self.answers(&queries).await);
+        let again: Vec<TimedQuery> = before
+            .doubtful()
+            .map(|query| (query.clone(), Comparison::RETRY_LIMIT))
+            .collect();
+        before.answers.extend(self.answers(&again).await);
         before
     }
 

@@ -85,6 +85,8 @@ struct Due<'a> {
 impl Comparison {
     /// For what must answer. Much longer than before the roll, so that a busy node does not fail.
     pub const ANSWER_LIMIT: Duration = Duration::from_secs(4);
+    /// For the baseline's second try of what failed.
+    pub const RETRY_LIMIT: Duration = Duration::from_secs(2);
 
     pub fn new(model: &Model, components: &Components, bundle: &Bundle, plan: &Plan) -> Self {
         let policy = model.cluster.further.regressions.clone();

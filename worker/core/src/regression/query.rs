@@ -1,6 +1,6 @@
 //! What a comparison asks, and what it can be answered.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -124,6 +124,27 @@ impl Behaviour {
             .any(|(_, answer)| matches!(answer, ProbeAnswer::Open | ProbeAnswer::Refused))
     }
 
+    /// The queries that failed at a port that answered another one. A lost packet or a busy moment
+    /// before the roll would otherwise exempt them from every comparison.
+    pub fn doubtful(&self) -> impl Iterator<Item = &ProbeQuery> {
+        use ProbeAnswer::{Failed, Open, Page, Records};
+        let responsive: BTreeSet<_> = self
+            .answers
+            .iter()
+            .filter(|(_, answer)| matches!(answer, Open | Page(_) | Records { .. }))
+            .map(|(query, _)| (&query.from, query.to))
+            .collect();
+        self.answers
+            .iter()
+            .filter(move |(query, answer)| {
+                matches!(answer, Failed(_))
+                    // Most servers never speak first.
+                    && query.request != ProbeRequest::Greeting
+                    && responsive.contains(&(&query.from, query.to))
+            })
+            .map(|(query, _)| query)
+    }
+
     /// Forgets what depends on where the worker stands.
     #[must_use]
     pub fn without_worker(mut self) -> Self {
@@ -140,5 +161,34 @@ impl Behaviour {
         for (query, answer) in later.answers {
             self.answers.entry(query).or_insert(answer);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_failures_at_a_responsive_port_are_doubtful() {
+        let query = |port, request| ProbeQuery {
+            from: None,
+            node: "vps1".parse().unwrap(),
+            to: SocketAddr::from(([192, 0, 2, 1], port)),
+            request,
+        };
+        let page = ProbeRequest::Page {
+            url: "https://example.org/".to_owned(),
+            client: PageClient::Plain,
+        };
+        let failed = ProbeAnswer::Failed("timeout".to_owned());
+        let mut before = Behaviour::default();
+        before.answers.extend([
+            (query(443, ProbeRequest::Connect), ProbeAnswer::Open),
+            (query(443, ProbeRequest::Greeting), failed.clone()),
+            (query(443, page.clone()), failed.clone()),
+            (query(8443, ProbeRequest::Connect), ProbeAnswer::Dropped),
+            (query(8443, page.clone()), failed),
+        ]);
+        assert_eq!(Vec::from_iter(before.doubtful()), [&query(443, page)]);
     }
 }
