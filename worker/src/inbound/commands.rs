@@ -27,8 +27,6 @@ use crate::web::api::problem;
 
 /// A list of ids is all that a body holds.
 const MAX_BODY_BYTES: usize = 64 * 1024;
-/// Bodies being read at once.
-const MAX_READING: usize = 32;
 const MAX_PER_MINUTE: u32 = 240;
 /// How many dead letters of each kind are listed at most.
 const MOST: u32 = 1000;
@@ -94,7 +92,7 @@ impl CommandApi {
             queue,
             clusters,
             token,
-            reader: Reader::new(MAX_BODY_BYTES, MAX_READING),
+            reader: Reader::new(MAX_BODY_BYTES),
             rate: Rate::per_minute(MAX_PER_MINUTE),
         }
     }

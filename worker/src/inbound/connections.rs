@@ -15,8 +15,10 @@ use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
 use hyper_util::service::TowerToHyperService;
+use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 /// Request line and headers together. Forges send less than 4 KiB.
@@ -25,6 +27,9 @@ const MAX_HEADERS: usize = 64;
 /// Also how long a connection may be kept open between two requests.
 const HEADER_TIME: Duration = Duration::from_secs(15);
 pub(super) const MAX_CONNECTIONS: usize = 256;
+/// For so long after it opens or sends a request, a connection is not closed for a new one.
+const EVICTION_GRACE: Duration = Duration::from_secs(1);
+const FULL_RETRY: Duration = Duration::from_millis(20);
 /// How long running requests may still take when the worker stops.
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
 /// The pause after a failure: if the process has no more file descriptors, one must become free.
@@ -40,17 +45,44 @@ pub(super) struct Accepted {
     pub(super) stop: CancellationToken,
 }
 
+struct OpenConnection {
+    last_used: Arc<Mutex<Instant>>,
+    task: JoinHandle<()>,
+}
+
+/// At the limit, closes the connection whose last request is the oldest. Meanwhile further ones
+/// wait in the kernel's queue.
+async fn make_room(connections: &mut Vec<OpenConnection>) {
+    loop {
+        connections.retain(|connection| !connection.task.is_finished());
+        if connections.len() < MAX_CONNECTIONS {
+            return;
+        }
+        let oldest = connections
+            .iter()
+            .enumerate()
+            .map(|(index, connection)| (*connection.last_used.lock(), index))
+            .min();
+        match oldest {
+            Some((used, index)) if used.elapsed() >= EVICTION_GRACE => {
+                connections.swap_remove(index).task.abort();
+            }
+            _ => tokio::time::sleep(FULL_RETRY).await,
+        }
+    }
+}
+
 /// Serves until `stop`.
 pub async fn serve(listener: TcpListener, router: Router, stop: CancellationToken) {
-    let room = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    let mut connections = Vec::new();
     let open = GracefulShutdown::new();
     loop {
         let next = async {
-            // If all places are taken, new connections wait in the kernel's queue.
-            let place = Arc::clone(&room).acquire_owned().await;
-            (accept(&listener).await, place)
+            let accepted = accept(&listener).await;
+            make_room(&mut connections).await;
+            accepted
         };
-        let ((stream, peer), place) = tokio::select! {
+        let (stream, peer) = tokio::select! {
             () = stop.cancelled() => break,
             next = next => next,
         };
@@ -60,18 +92,21 @@ pub async fn serve(listener: TcpListener, router: Router, stop: CancellationToke
             stop: stop.clone(),
         };
         let router = TowerToHyperService::new(router.clone());
+        let last_used = Arc::new(Mutex::new(Instant::now()));
+        let used = Arc::clone(&last_used);
         let service = service_fn(move |mut request: Request<Incoming>| {
+            *used.lock() = Instant::now();
             request.extensions_mut().insert(accepted.clone());
             router.call(request)
         });
         let connection = http1().serve_connection(TokioIo::new(stream), service);
         let connection = open.watch(connection);
-        tokio::spawn(async move {
-            let _place: Result<OwnedSemaphorePermit, _> = place;
+        let task = tokio::spawn(async move {
             if let Err(error) = connection.await {
                 tracing::debug!(%error, "connection failed");
             }
         });
+        connections.push(OpenConnection { last_used, task });
     }
     drop(listener);
     _ = tokio::time::timeout(LAST_ANSWERS, open.shutdown()).await;
@@ -111,7 +146,6 @@ fn is_of_the_client(error: &io::Error) -> bool {
 mod tests {
     use axum::routing::get;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-    use tokio::task::JoinHandle;
 
     use super::*;
 
@@ -186,21 +220,18 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn silent_connections_keep_nobody_out_for_long() {
+    async fn the_oldest_idle_connection_makes_room() {
         let server = server().await;
-        let mut silent = Vec::new();
+        let oldest = server.connect().await;
+        let mut idle = Vec::new();
         for _ in 0..MAX_CONNECTIONS {
-            silent.push(server.connect().await);
+            idle.push(server.connect().await);
+            // Lets the server accept it, so that the kernel's queue never overflows.
+            tokio::task::yield_now().await;
         }
-        let request = request("");
-        let answer = server.ask(&request);
-        tokio::pin!(answer);
-        // No other client is accepted while all places are taken.
-        let early = tokio::time::timeout(Duration::from_millis(50), &mut answer).await;
-        assert!(early.is_err());
-        silent.pop();
-        let response = tokio::time::timeout(Duration::from_secs(30), answer).await;
-        assert!(response.unwrap().starts_with("HTTP/1.1 200"));
+        let both = async { (server.ask(&request("")).await, rest(oldest).await) };
+        let (response, _) = tokio::time::timeout(HEADER_TIME / 2, both).await.unwrap();
+        assert!(response.starts_with("HTTP/1.1 200"), "{response}");
     }
 
     #[tokio::test]

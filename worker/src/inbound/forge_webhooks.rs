@@ -24,7 +24,6 @@ use crate::queue::{Event, EventKind, EventQueue as _, Published, QueueBackend};
 
 /// A push of two thousand commits has megabytes. Polling finds what is larger.
 pub const MAX_BODY_BYTES: usize = 4 * 1024 * 1024;
-const MAX_READING: usize = 8;
 const MAX_PER_MINUTE: u32 = 240;
 const MAX_DELIVERY_BYTES: usize = 128;
 
@@ -64,7 +63,7 @@ impl WebhookContext {
             queue,
             secrets,
             watched,
-            reader: Reader::new(MAX_BODY_BYTES, MAX_READING),
+            reader: Reader::new(MAX_BODY_BYTES),
             rate: Rate::per_minute(MAX_PER_MINUTE),
             state: None,
         }

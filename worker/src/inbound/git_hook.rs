@@ -18,8 +18,6 @@ use crate::queue::{Event, EventKind, EventQueue as _, Published, QueueBackend};
 
 /// The body names a few refs; anything larger is not from our hook.
 pub const MAX_BODY_BYTES: usize = 64 * 1024;
-/// Requests being read at once, authenticated or not.
-const MAX_READING: usize = 32;
 const MAX_PER_MINUTE: u32 = 240;
 const MAX_DELIVERY_BYTES: usize = 128;
 
@@ -50,7 +48,7 @@ impl Hook {
             queue,
             secrets,
             watched,
-            reader: Reader::new(MAX_BODY_BYTES, MAX_READING),
+            reader: Reader::new(MAX_BODY_BYTES),
             rate: Rate::per_minute(MAX_PER_MINUTE),
         }
     }

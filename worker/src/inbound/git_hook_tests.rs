@@ -158,19 +158,6 @@ async fn a_mad_sender_is_slowed_down() {
     );
 }
 
-#[tokio::test]
-async fn too_many_at_once_are_turned_away() {
-    let world = HookFixture::new();
-    let _all = world
-        .hook
-        .reader
-        .reading
-        .acquire_many(MAX_READING as u32)
-        .await
-        .unwrap();
-    assert_eq!(world.push("1", "{}").await, StatusCode::TOO_MANY_REQUESTS);
-}
-
 proptest! {
     #![proptest_config(ProptestConfig { cases: 256, failure_persistence: None, ..ProptestConfig::default() })]
 

@@ -12,15 +12,13 @@ use crate::inbound::body::Reader;
 use crate::web::page::layout::HEADERS;
 
 const MAX_BODY_BYTES: usize = 8 * 1024;
-/// Bodies being read at once.
-const MAX_READING: usize = 16;
 
 #[derive(Debug)]
 pub(super) struct FormReader(Reader);
 
 impl FormReader {
     pub(super) fn new() -> Self {
-        Self(Reader::new(MAX_BODY_BYTES, MAX_READING))
+        Self(Reader::new(MAX_BODY_BYTES))
     }
 
     pub(super) async fn read<T: DeserializeOwned>(&self, request: Request) -> Result<T, Response> {
