@@ -8,6 +8,7 @@ use sd_notify::NotifyState;
 use tokio::sync::{Mutex, Notify, watch};
 use windlass_core::outcome::Outcome;
 
+use super::last_pass::LastPass;
 use super::operator_requests;
 use super::systemd::notify;
 use super::waiting_roll::WaitingRoll;
@@ -35,6 +36,7 @@ pub(super) struct DeployHandler<F> {
     pub(super) rolled_out: watch::Sender<Option<RolledOut>>,
     /// Held for an event, or for a step of a member.
     pub(super) rolling: Mutex<()>,
+    last_pass: parking_lot::Mutex<Option<LastPass>>,
 }
 
 #[derive(Debug, Clone)]
@@ -55,7 +57,18 @@ impl<F: Fleet> DeployHandler<F> {
             moved,
             rolled_out: watch::Sender::new(None),
             rolling: Mutex::new(()),
+            last_pass: parking_lot::Mutex::new(None),
         }
+    }
+
+    /// Also fetches the branch, because the event's time may be from another worker's clock.
+    async fn is_handled(&self, event: &Event) -> bool {
+        let pass = self.last_pass.lock().clone();
+        let Some(pass) = pass.filter(|pass| pass.covers(event)) else {
+            return false;
+        };
+        let head = self.reconciler.pipeline.source.fetch().await;
+        head.is_ok_and(|head| head == pass.commit)
     }
 
     pub(super) async fn recover(&self) {
@@ -80,10 +93,18 @@ impl<F: Fleet> Handler for DeployHandler<F> {
         if event.kind == EventKind::Moved {
             self.moved.notify_one();
         }
+        if self.is_handled(&event).await {
+            return Disposition::Ack;
+        }
         let _no_step = self.rolling.lock().await;
+        let started = Timestamp::now();
         match self.reconciler.run(&event).await {
             Ok(EventResult { report, then }) => {
                 if let Some(report) = report {
+                    if event.kind == EventKind::Moved {
+                        let commit = report.commit.clone();
+                        *self.last_pass.lock() = Some(LastPass { started, commit });
+                    }
                     self.waiting.record(&report);
                     self.rolled.notify_one();
                     self.changed.notify_one();

@@ -10,6 +10,7 @@ mod health_history;
 mod health_monitor;
 mod history_digest;
 mod keys;
+mod last_pass;
 mod lookout;
 mod notifications;
 pub mod operator_requests;
