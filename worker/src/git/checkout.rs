@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use git2::{Commit, Index, IndexAddOption, Repository, Tree};
+use windlass_core::model::UnreadPaths;
 use windlass_core::snapshot::{MAX_FILE_BYTES, Snapshot, SnapshotEntry};
 
 use super::merge::{self, Merged};
@@ -26,6 +27,7 @@ pub fn snapshot_worktree(dir: &Path) -> Result<Snapshot, GitError> {
     let dir = canonical(dir)?;
     let (name, subject) = WORKTREE;
     let mut builder = SnapshotBuilder::new(name.to_owned(), subject.to_owned());
+    builder.unread = UnreadPaths::new(&read_small(&dir.join("cluster.yaml")).unwrap_or_default());
     let worktree = Worktree::open(&dir);
     worktree.read(&dir, "", 1, &mut builder)?;
     let above = tree::attributes_above(&worktree.prefix, |path| worktree.small_file(path));
@@ -222,10 +224,7 @@ impl Worktree {
 
     /// A regular file, by its path from the repository's root.
     fn small_file(&self, path: &str) -> Option<Vec<u8>> {
-        let path = self.repository.as_ref()?.0.workdir()?.join(path);
-        let about = fs::symlink_metadata(&path).ok()?;
-        let fits = about.is_file() && about.len() <= MAX_FILE_BYTES;
-        fits.then(|| fs::read(path).ok()).flatten()
+        read_small(&self.repository.as_ref()?.0.workdir()?.join(path))
     }
 
     fn ignores(&self, path: &str, is_dir: bool) -> bool {
@@ -283,7 +282,7 @@ impl Worktree {
         let kind = entry
             .file_type()
             .map_err(|error| unreadable(&entry.path(), &error))?;
-        if self.ignores(&path, kind.is_dir()) {
+        if builder.unread.contains(&path) || self.ignores(&path, kind.is_dir()) {
             return Ok(());
         }
         if kind.is_symlink() {
@@ -299,6 +298,12 @@ impl Worktree {
         }
         Ok(())
     }
+}
+
+fn read_small(path: &Path) -> Option<Vec<u8>> {
+    let about = fs::symlink_metadata(path).ok()?;
+    let fits = about.is_file() && about.len() <= MAX_FILE_BYTES;
+    fits.then(|| fs::read(path).ok()).flatten()
 }
 
 fn file(real: &Path, path: String, builder: &mut SnapshotBuilder) -> Result<(), GitError> {

@@ -359,3 +359,30 @@ fn a_checkout_and_its_commit_have_the_same_text() {
         assert_eq!(checkout.file(name), Some(read), "{name}");
     }
 }
+
+#[test]
+fn the_owners_folders_are_not_read_except_for_a_named_root() {
+    let world = GitFixture::new();
+    world.write(
+        "cluster.yaml",
+        "# docs/photo.jpg\nca: { root: docs/ca/my root.pem }\n",
+    );
+    for path in ["docs/photo.jpg", ".idea/index", "tests/a/dump.sql"] {
+        world.write(path, vec![b'x'; MAX_FILE_BYTES as usize + 1]);
+    }
+    let read = [
+        ".gitattributes",
+        "components/a/tests/b.yaml",
+        "docs/ca/my root.pem",
+    ];
+    for path in read {
+        world.write(path, "");
+    }
+    world.commit("files");
+    let origin = world.origin();
+    for snapshot in [snapshot_worktree(&origin), snapshot_rev(&origin, "HEAD")] {
+        let mut entries = snapshot.unwrap().entries;
+        entries.remove("cluster.yaml").unwrap();
+        assert_eq!(entries.into_keys().collect::<Vec<_>>(), read);
+    }
+}

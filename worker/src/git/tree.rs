@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use git2::{Commit, ObjectType, Oid, Repository, Tree, TreeEntry};
+use windlass_core::model::UnreadPaths;
 use windlass_core::snapshot::{
     ATTRIBUTES_FILE, MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TOTAL_BYTES, Snapshot, SnapshotEntry,
 };
@@ -30,16 +31,20 @@ pub(super) fn snapshot_of_tree<'repo>(
     folder: &str,
 ) -> Result<Snapshot, git2::Error> {
     let mut builder = SnapshotBuilder::new(commit, subject);
-    let above = attributes_above(folder, |path| {
-        let entry = tree.get_path(std::path::Path::new(path)).ok()?;
-        let fits = size_of(repository, entry.id()).ok()? <= MAX_FILE_BYTES;
-        let id = (fits && entry.filemode() != SYMLINK).then(|| entry.id())?;
-        Some(repository.find_blob(id).ok()?.content().to_vec())
-    });
+    let above = attributes_above(folder, |path| small_file(repository, &tree, path));
     if let Some(tree) = subtree(repository, tree, folder)? {
+        let cluster = small_file(repository, &tree, "cluster.yaml").unwrap_or_default();
+        builder.unread = UnreadPaths::new(&cluster);
         read(repository, &tree, "", 1, &mut builder)?;
     }
     Ok(builder.snapshot.with_plain_text(&above))
+}
+
+fn small_file(repository: &Repository, tree: &Tree<'_>, path: &str) -> Option<Vec<u8>> {
+    let entry = tree.get_path(std::path::Path::new(path)).ok()?;
+    let fits = size_of(repository, entry.id()).ok()? <= MAX_FILE_BYTES;
+    let id = (fits && entry.filemode() != SYMLINK).then(|| entry.id())?;
+    Some(repository.find_blob(id).ok()?.content().to_vec())
 }
 
 /// The `.gitattributes` of the folders around `folder`, as `Snapshot::with_plain_text` takes them.
@@ -61,6 +66,7 @@ pub(super) fn attributes_above(
 /// A snapshot that is being read, within the limits.
 pub(super) struct SnapshotBuilder {
     pub(super) snapshot: Snapshot,
+    pub(super) unread: UnreadPaths,
     bytes: u64,
 }
 
@@ -71,7 +77,11 @@ impl SnapshotBuilder {
             subject,
             ..Snapshot::default()
         };
-        Self { snapshot, bytes: 0 }
+        Self {
+            snapshot,
+            unread: UnreadPaths::default(),
+            bytes: 0,
+        }
     }
 
     /// Whether the reading must end.
@@ -156,6 +166,9 @@ fn read(
             return Ok(());
         };
         let path = format!("{prefix}{name}");
+        if builder.unread.contains(&path) {
+            continue;
+        }
         match entry.kind() {
             Some(ObjectType::Tree) => {
                 if !builder.too_deep(&path, depth + 1) {

@@ -8,7 +8,7 @@ use super::names::is_classless;
 use crate::codes::definitions as codes;
 use crate::encrypted_secrets;
 use crate::finding::{Finding, Findings, Location};
-use crate::snapshot::{Snapshot, SnapshotEntry, not_text};
+use crate::snapshot::{MAX_FILE_BYTES, Snapshot, SnapshotEntry, not_text};
 use crate::yaml::{did_you_mean, nearest};
 
 /// Folders with one definition a file.
@@ -17,7 +17,7 @@ pub(super) const DEFINITION_FOLDERS: [&str; 5] =
 /// Folders that other parts read.
 const OTHER_FOLDERS: [&str; 5] = ["components", "definitions", "errors", "keys", "secrets"];
 /// Folders for people and their tools, which Windlass ignores.
-const IGNORED_FOLDERS: [&str; 5] = ["docs", "scripts", "hooks", "schemas", "tests"];
+pub(super) const IGNORED_FOLDERS: [&str; 5] = ["docs", "scripts", "hooks", "schemas", "tests"];
 
 /// How a pointer of Git LFS begins. A checkout replaces it with the file, a commit keeps it.
 const POINTER: &[u8] = b"version https://git-lfs.github.com/spec/v1\n";
@@ -60,16 +60,22 @@ pub(super) fn survey(snapshot: &Snapshot, findings: &mut Findings) {
             SnapshotEntry::File(_) => findings.extend(misplaced(path, &mut reported_folder)),
             SnapshotEntry::Symlink => findings.push(unfollowed(path, "a symbolic link")),
             SnapshotEntry::Submodule => findings.push(unfollowed(path, "a submodule")),
-            SnapshotEntry::TooLarge(bytes) => findings.push(
-                Finding::error(
-                    codes::TOO_MUCH,
-                    format!("the file has {bytes} bytes, more than Windlass reads"),
-                )
-                .at(Location::file(path))
-                .hint("split the file, or keep it elsewhere"),
-            ),
+            SnapshotEntry::TooLarge(bytes) => findings.push(too_large(path, *bytes)),
         }
     }
+}
+
+fn too_large(path: &str, bytes: u64) -> Finding {
+    let limit = MAX_FILE_BYTES >> 20;
+    let message = format!("the file has {bytes} bytes; the limit is {limit} MiB");
+    let hint = match folder(path) {
+        "zones" => "move the records of a subdomain into a zone of its own",
+        "components" => "have the nodes download it: give its entry in `files` a `url`",
+        _ => "make it smaller, or move it to `docs/` if the cluster does not need it",
+    };
+    Finding::error(codes::TOO_MUCH, message)
+        .at(Location::file(path))
+        .hint(hint)
 }
 
 /// The one finding for a repository whose cluster.yaml is misnamed or in a folder below. All else
@@ -379,5 +385,12 @@ mod tests {
             hints(&["cluster.yml"]),
             ["rename this file to `cluster.yaml`"]
         );
+    }
+
+    #[test]
+    fn an_oversized_zone_gets_the_limit_and_a_way_out() {
+        let finding = too_large("zones/example.org.yaml", 2_000_000);
+        assert!(finding.message.ends_with("the limit is 1 MiB"));
+        assert!(finding.hint.unwrap().contains("subdomain"));
     }
 }

@@ -24,6 +24,7 @@ pub mod derive;
 #[cfg(test)]
 pub(crate) mod example;
 mod files;
+mod unread_paths;
 pub mod freeze;
 mod further_keys;
 mod holders;
@@ -64,6 +65,8 @@ pub use crosscheck::caa_exclusions;
 #[doc(hidden)]
 pub use definition_secrets::SecretRecipe;
 pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placement, Site, Target};
+#[doc(hidden)]
+pub use unread_paths::UnreadPaths;
 pub use files::{brought_folders, is_read};
 pub(crate) use files::{brought_kinds, is_taken as is_taken_kind};
 pub use holders::SitesByHost;

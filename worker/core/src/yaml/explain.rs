@@ -1,9 +1,11 @@
 //! Turns the parser's errors into findings that the author of the file can follow.
 
+use serde_yaml::budget::BudgetBreach;
 use serde_yaml::{Error, MessageFormatter as _, UserMessageFormatter};
 
 use super::at::small;
 use super::nearest::did_you_mean;
+use super::read::{MAX_ALIASES, MAX_DEPTH, MAX_NODES};
 use super::tree::range;
 use super::words::{expected, found};
 use crate::codes::{Code, definitions as codes};
@@ -173,11 +175,27 @@ fn limit(error: &Error) -> Option<Words> {
         | Error::AliasExpansionLimitExceeded { .. }
         | Error::AliasReplayStackDepthExceeded { .. } => (
             codes::TOO_MUCH,
-            format!("the file exceeds a limit: {}", plain(error)),
+            format!("the file exceeds a limit: {}", exceeded(error)),
             Some("split the file, and avoid deep nesting and chains of aliases".to_owned()),
         ),
         _ => return None,
     })
+}
+
+fn exceeded(error: &Error) -> String {
+    let Error::Budget { breach, .. } = error else {
+        return "its aliases expand to too much data".to_owned();
+    };
+    match breach {
+        BudgetBreach::Depth { .. } => format!("more than {MAX_DEPTH} levels of nesting"),
+        BudgetBreach::Aliases { .. } => format!("more than {MAX_ALIASES} aliases"),
+        BudgetBreach::Anchors { .. } => format!("more than {MAX_ALIASES} anchors"),
+        BudgetBreach::Nodes { .. } | BudgetBreach::Events { .. } => {
+            format!("more than {MAX_NODES} keys and values")
+        }
+        BudgetBreach::Documents { .. } => "more than one YAML document".to_owned(),
+        _ => "its anchors and aliases repeat too much data".to_owned(),
+    }
 }
 
 fn plain(error: &Error) -> String {

@@ -7,6 +7,10 @@ use crate::codes::definitions as codes;
 use crate::finding::{Finding, Location};
 use crate::snapshot::not_text;
 
+pub(super) const MAX_DEPTH: usize = 32;
+pub(super) const MAX_NODES: usize = 200_000;
+pub(super) const MAX_ALIASES: usize = 100;
+
 pub(super) fn read<T: DeserializeOwned>(text: &str) -> Result<T, serde_yaml::Error> {
     serde_yaml::from_str_with_options(text, options())
 }
@@ -42,11 +46,11 @@ pub(super) fn options() -> Options {
         duplicate_keys: DuplicateKeyPolicy::Error,
         reject_tagged_field_names: true,
         budget: serde_yaml::budget! {
-            max_depth: 32,
-            max_nodes: 200_000,
+            max_depth: MAX_DEPTH,
+            max_nodes: MAX_NODES,
             max_events: 500_000,
-            max_aliases: 100,
-            max_anchors: 100,
+            max_aliases: MAX_ALIASES,
+            max_anchors: MAX_ALIASES,
             max_documents: 2,
         },
     }

@@ -296,3 +296,14 @@ proptest! {
         let _ = locate("x.yaml", &bytes, "/a/0");
     }
 }
+
+#[test]
+fn an_exceeded_limit_is_named() {
+    let nested = format!("map: {}1{}", "{a: ".repeat(40), "}".repeat(40));
+    let aliases = format!("a: &a 1\nb: [{}]", "*a, ".repeat(101));
+    for (text, limit) in [(nested, "32 levels of nesting"), (aliases, "100 aliases")] {
+        let findings = parse::<serde_json::Value>("x.yaml", text.as_bytes()).unwrap_err();
+        let message = &findings.iter().next().unwrap().message;
+        assert!(message.contains(limit), "{message}");
+    }
+}
