@@ -20,9 +20,15 @@ use super::prepare::{self, PipelineCache, PreparedCommit};
 use crate::secrets::Directories;
 
 /// Rendering a thousand sites on three nodes takes a fifth of a second.
-const CPU_SECONDS: u32 = 10;
+const CPU_SECONDS: usize = 10;
 /// Rendering five thousand sites on three nodes takes a fourth of it.
-const MIB: u64 = 512;
+const MIB: usize = 512;
+
+/// Each node's files list the other nodes and all sites. For so many such pairs the limits are
+/// granted once more, so that a large cluster does not pass or fail by the machine's load.
+const PAIRS_PER_STEP: usize = 5000;
+const MAX_CPU_STEPS: usize = 12;
+const MAX_MEMORY_STEPS: usize = 4;
 
 const SIGXCPU: i32 = 24;
 
@@ -56,7 +62,7 @@ impl RenderGuard {
         // located.
         let none = with_only(snapshot, |_| false);
         if let Some(signal) = self.end(&none, directories)?.signal() {
-            return Ok(Some(endless(signal)));
+            return Ok(Some(endless(snapshot, signal)));
         }
         let (components, _) = component::load(snapshot);
         for folder in components.iter() {
@@ -65,10 +71,14 @@ impl RenderGuard {
             if let Some(signal) = self.end(&alone, directories)?.signal() {
                 let template = self.endless_template(snapshot, directories, folder, &own)?;
                 let place = Location::file(template.unwrap_or_else(|| folder.file.clone()));
-                return Ok(Some(endless(signal).at(place).in_component(folder.name())));
+                return Ok(Some(
+                    endless(snapshot, signal)
+                        .at(place)
+                        .in_component(folder.name()),
+                ));
             }
         }
-        Ok(Some(endless(signal)))
+        Ok(Some(endless(snapshot, signal)))
     }
 
     /// Finds the component's template that exceeds the limits. Each is rendered alone with the
@@ -96,10 +106,11 @@ impl RenderGuard {
     }
 
     fn end(&self, snapshot: &Snapshot, directories: &Directories) -> anyhow::Result<ExitStatus> {
+        let (seconds, mib) = limits(snapshot);
         let mut command = Command::new("prlimit");
         // The first limit sends SIGXCPU, which nothing else does.
-        command.arg(format!("--cpu={CPU_SECONDS}:{}", CPU_SECONDS + 1));
-        command.arg(format!("--data={0}:{0}", MIB * 1024 * 1024));
+        command.arg(format!("--cpu={seconds}:{}", seconds + 1));
+        command.arg(format!("--data={0}:{0}", mib * 1024 * 1024));
         command.arg("--core=0:0").arg(&self.program).arg(COMMAND);
         let given = [
             ("--certificates", &directories.certificates),
@@ -163,11 +174,29 @@ pub fn render(input: impl Read, directories: &Directories) -> anyhow::Result<()>
     prepare::render(Arc::new(snapshot), directories, &PipelineCache::default()).map(drop)
 }
 
-fn endless(signal: i32) -> Finding {
+/// Seconds of processor time, and MiB of memory.
+fn limits(snapshot: &Snapshot) -> (usize, usize) {
+    let count = |folder: &str| {
+        snapshot
+            .entries
+            .keys()
+            .filter(|path| path.starts_with(folder))
+            .count()
+    };
+    let nodes = count("nodes/");
+    let steps = 1 + nodes * (nodes + count("sites/")) / PAIRS_PER_STEP;
+    (
+        CPU_SECONDS * steps.min(MAX_CPU_STEPS),
+        MIB * steps.min(MAX_MEMORY_STEPS),
+    )
+}
+
+fn endless(snapshot: &Snapshot, signal: i32) -> Finding {
+    let (seconds, mib) = limits(snapshot);
     let limit = if signal == SIGXCPU {
-        format!("{CPU_SECONDS} s of processor time")
+        format!("{seconds} s of processor time")
     } else {
-        format!("{MIB} MiB of memory")
+        format!("{mib} MiB of memory")
     };
     let message = format!("rendering its templates takes more than {limit}, and was ended");
     Finding::error(ENDLESS, message).hint(
@@ -236,5 +265,21 @@ mod tests {
         let alone = with_only(&Snapshot::of_texts("trial", given), |path| path == a);
         let expected = [(a, "1"), (ab, ""), ("components/ab/component.yaml", "3")];
         assert_eq!(alone, Snapshot::of_texts("trial", expected));
+    }
+
+    #[test]
+    fn limits_grow_with_the_cluster_up_to_a_cap() {
+        for (nodes, sites, expected) in [
+            (4, 1000, (10, 512)),
+            (7, 1000, (20, 1024)),
+            (100, 1000, (120, 2048)),
+        ] {
+            let paths: Vec<String> = (0..nodes)
+                .map(|n| format!("nodes/{n}.yaml"))
+                .chain((0..sites).map(|n| format!("sites/{n}.yaml")))
+                .collect();
+            let snapshot = Snapshot::of_texts("c", paths.iter().map(|path| (path.as_str(), "")));
+            assert_eq!(limits(&snapshot), expected);
+        }
     }
 }
