@@ -28,6 +28,8 @@ pub struct PipelineCache {
     render: Mutex<render::RenderCache>,
     checks: CheckCache,
     decrypted: DecryptedCache,
+    /// The last snapshot whose component tests all passed.
+    tested: Mutex<Option<Arc<Snapshot>>>,
     /// The last commit whose rendering was completed.
     pub(super) ended: Mutex<Option<String>>,
 }
@@ -126,8 +128,11 @@ pub async fn check(
         return Ok(());
     };
     let snapshot = Arc::clone(&prepared.snapshot);
-    let tested =
-        tokio::task::spawn_blocking(move || component_test_runner::run_component_tests(&snapshot));
+    let components = Arc::clone(&rendered.components);
+    let passed = cache.tested.lock().clone();
+    let tested = tokio::task::spawn_blocking(move || {
+        component_test_runner::run_changed(&snapshot, &components, passed.as_deref())
+    });
     let found = checker
         .run(&rendered.bundle, &cache.checks, progress, cancel)
         .await?;
@@ -141,6 +146,9 @@ pub async fn check(
         prepared.findings.extend(trial.judge(&found));
     }
     match tested.await {
+        Ok(found) if found.is_empty() => {
+            *cache.tested.lock() = Some(Arc::clone(&prepared.snapshot))
+        }
         Ok(found) => prepared.findings.extend(found),
         Err(gone) if gone.is_panic() => std::panic::resume_unwind(gone.into_panic()),
         Err(_) => return Err(Cancelled),

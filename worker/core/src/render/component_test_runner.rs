@@ -69,12 +69,43 @@ pub fn run_component_tests(snapshot: &Snapshot) -> Findings {
 
 /// Like `run_component_tests`, for components that loaded without an error.
 pub fn run_loaded(snapshot: &Snapshot, components: &Components) -> Findings {
+    run_changed(snapshot, components, None)
+}
+
+/// Leaves out the tests whose inputs are as in `passed`, a snapshot in which all tests passed.
+#[doc(hidden)]
+pub fn run_changed(
+    snapshot: &Snapshot,
+    components: &Components,
+    passed: Option<&Snapshot>,
+) -> Findings {
+    let is_unchanged = passed.is_some_and(|passed| fixed_inputs(passed).eq(fixed_inputs(snapshot)));
     let files: Vec<(&String, &Arc<[u8]>)> = snapshot.entries.iter().filter_map(test_file).collect();
     let results: Vec<Findings> = files
-        .into_par_iter()
-        .map(|(file, bytes)| one(snapshot, components, file, bytes))
+        .par_chunk_by(|a, b| a.0.split('/').nth(1) == b.0.split('/').nth(1))
+        .map(|of_component| {
+            // Shared, so that the component's templates are compiled once.
+            let mut cache = RenderCache::default();
+            let mut findings = Findings::default();
+            for (file, bytes) in of_component {
+                match yaml::parse::<TestCase>(file, bytes) {
+                    Ok(case) if is_unchanged && case.given.definitions.is_some() => {}
+                    Ok(case) => findings.extend(one(snapshot, components, file, &case, &mut cache)),
+                    Err(found) => findings.extend(found),
+                }
+            }
+            findings
+        })
         .collect();
     results.into_iter().flatten().collect::<Findings>().sorted()
+}
+
+/// All that a test with definitions of its own reads of the repository.
+fn fixed_inputs(snapshot: &Snapshot) -> impl Iterator<Item = (&String, &SnapshotEntry)> {
+    snapshot
+        .entries
+        .iter()
+        .filter(|(path, _)| path.starts_with("components/") || path.ends_with("/schema.json"))
 }
 
 fn test_file<'a>(
@@ -87,20 +118,22 @@ fn test_file<'a>(
     (name.starts_with("tests/") && name.ends_with(".yaml")).then_some((path, bytes))
 }
 
-fn one(snapshot: &Snapshot, components: &Components, file: &str, bytes: &[u8]) -> Findings {
-    let case: TestCase = match yaml::parse(file, bytes) {
-        Ok(case) => case,
-        Err(findings) => return findings,
-    };
+fn one(
+    snapshot: &Snapshot,
+    components: &Components,
+    file: &str,
+    case: &TestCase,
+    cache: &mut RenderCache,
+) -> Findings {
     let name = file.split('/').nth(1).unwrap_or_default();
     let components = components.only(name);
-    let test = Test { file, case: &case };
+    let test = Test { file, case };
     let of_files = || case.expect.iter().filter(|own| is_of_a_file(own));
     if !case.expect.is_empty() && of_files().next().is_none() {
         // `members` runs the others.
         return Findings::default();
     }
-    let rendered = match test.rendered(snapshot, &components) {
+    let rendered = match test.rendered(snapshot, &components, cache) {
         Ok(release) => release,
         Err(findings) => return findings,
     };
@@ -135,6 +168,7 @@ impl Test<'_> {
         &self,
         own: &Snapshot,
         components: &Components,
+        cache: &mut RenderCache,
     ) -> Result<Release, Findings> {
         let snapshot = self.snapshot(own);
         let loaded = model::load(&snapshot);
@@ -148,7 +182,7 @@ impl Test<'_> {
             components,
             materials: &materials,
         };
-        let rendered = render(inputs, &mut RenderCache::default());
+        let rendered = render(inputs, cache);
         let Some(mut bundle) = rendered.bundle else {
             let line = |error: &Finding| self.line_of_variable(own, &snapshot, error);
             return Err(self.cannot(&rendered.findings, line));
@@ -450,5 +484,23 @@ expect:
             );
         }
         assert!(reported("expect:", "expct:")[0].starts_with("WL1"));
+    }
+
+    #[test]
+    fn a_test_runs_again_only_if_its_inputs_changed() {
+        let fails = |given: &str, changed: &str| {
+            let mut before = Snapshot::of_texts("c", BASE);
+            let definition = "name: a\non: all\nfiles: [{ path: /etc/a, content: a }]\n";
+            put(&mut before, "components/a/component.yaml", definition);
+            let case = format!("name: t\ngiven: {given}\nexpect: [{{ file: /etc/b }}]\n");
+            put(&mut before, "components/a/tests/t.yaml", &case);
+            let mut after = before.clone();
+            put(&mut after, changed, "text");
+            run_changed(&after, &component::load(&after).0, Some(&before)).has_errors()
+        };
+        let isolated = "{ node: vps1, definitions: {} }";
+        assert!(!fails(isolated, "README.md"));
+        assert!(fails(isolated, "components/a/other.tera"));
+        assert!(fails("{ node: vps1 }", "README.md"));
     }
 }

@@ -12,10 +12,14 @@ pub fn did_you_mean(found: &str, expected: &[&str]) -> String {
 /// The candidate that is most like `found`, if any is like it at all.
 pub fn nearest<'a>(found: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let short: String = found.chars().take(64).collect();
+    let length = short.chars().count();
+    let allowed = |candidate: &str| 1 + candidate.chars().count() / 4;
     candidates
         .into_iter()
+        // The distance is costly, and at least the difference in length.
+        .filter(|candidate| candidate.chars().count().abs_diff(length) <= allowed(candidate))
         .map(|candidate| (strsim::damerau_levenshtein(&short, candidate), candidate))
-        .filter(|(distance, candidate)| *distance <= 1 + candidate.chars().count() / 4)
+        .filter(|(distance, candidate)| *distance <= allowed(candidate))
         .min()
         .map(|(_, candidate)| candidate)
 }
