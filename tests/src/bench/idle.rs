@@ -1,4 +1,4 @@
-//! What a waiting worker costs: its memory when it has found nothing to do, some seconds later.
+//! What a waiting worker costs: its memory, and processor time here and on the nodes.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -12,9 +12,14 @@ use serde::Serialize;
 use super::scale::status_mib;
 use super::tool::{Scenario, Tool};
 use super::workspace::{Workspace, succeed};
+use crate::lab::Lab;
 
 /// For its first check of the nodes, and ten seconds more.
 const WAIT: Duration = Duration::from_secs(20);
+/// Long enough for one drift check.
+const WINDOW: Duration = Duration::from_secs(300);
+/// For what the nodes use without a worker.
+const BASELINE: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Serialize)]
 pub struct Idle {
@@ -23,6 +28,10 @@ pub struct Idle {
     pub own_mib: f64,
     pub peak_mib: f64,
     pub binary_mib: f64,
+    /// Of one core, with the programs that it ran, but without SSH's lasting connections.
+    pub worker_cpu_percent: f64,
+    /// What the worker adds on the node where it adds the most.
+    pub node_cpu_percent: f64,
 }
 
 struct Worker(Child);
@@ -36,9 +45,10 @@ impl Drop for Worker {
 
 /// Starts `windlass worker` on the benchmark's repository, whose newest commit the nodes hold, and
 /// reads its memory.
-pub fn idle(work: &Workspace, logs: &Path) -> Result<Idle> {
+pub fn idle(lab: &Lab, work: &Workspace, logs: &Path) -> Result<Idle> {
     // The benchmark has only diffed the last commit, not rolled it.
     succeed(&mut Tool::Windlass.command(Scenario::Change, work))?;
+    let baseline = node_loads(lab, BASELINE)?;
     let config = work.dir().join("worker.yaml");
     let text = format!(
         "state: {}\nssh: {{ identity_file: {} }}\nclusters:\n  - name: bench\n    repository: {{ url: {} }}\n",
@@ -56,6 +66,12 @@ pub fn idle(work: &Workspace, logs: &Path) -> Result<Idle> {
         .stderr(log);
     let mut worker = Worker(command.spawn().context("cannot start the worker")?);
     sleep(WAIT);
+    let before = ticks(worker.0.id());
+    let loads = node_loads(lab, WINDOW)?;
+    let added = loads
+        .iter()
+        .zip(baseline)
+        .map(|(with, without)| with - without);
     if let Some(status) = worker.0.try_wait()? {
         bail!(
             "the worker ended ({status}), see {}",
@@ -66,9 +82,40 @@ pub fn idle(work: &Workspace, logs: &Path) -> Result<Idle> {
     let of = |key| status_mib(&process, key).context("the worker's memory cannot be read");
     let size = fs::metadata(&work.windlass)?.len();
     Ok(Idle {
+        worker_cpu_percent: (ticks(worker.0.id()) - before) / WINDOW.as_secs_f64(),
+        node_cpu_percent: added.fold(0.0, f64::max),
         resident_mib: of("VmRSS")?,
         own_mib: of("RssAnon")?,
         peak_mib: of("VmHWM")?,
         binary_mib: f64::from(u32::try_from(size / 1024)?) / 1024.0,
     })
+}
+
+/// Waits, and returns the percent of a core that each node used meanwhile.
+fn node_loads(lab: &Lab, time: Duration) -> Result<Vec<f64>> {
+    let sample = || -> Result<Vec<f64>> {
+        lab.nodes()
+            .iter()
+            .map(|node| Ok(node.processes()?.into_iter().map(ticks).sum::<f64>()))
+            .collect()
+    };
+    let before = sample()?;
+    sleep(time);
+    Ok(sample()?
+        .iter()
+        .zip(before)
+        .map(|(after, before)| (after - before) / time.as_secs_f64())
+        .collect())
+}
+
+/// Hundredths of a second that a process and its ended children have used: fields 14 to 17.
+fn ticks(process: u32) -> f64 {
+    let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
+    let (_, fields) = stat.rsplit_once(')').unwrap_or_default();
+    fields
+        .split_whitespace()
+        .skip(11)
+        .take(4)
+        .filter_map(|field| field.parse::<f64>().ok())
+        .sum()
 }

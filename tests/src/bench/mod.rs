@@ -2,6 +2,8 @@
 //! the same minutes, and measures the core alone. Times on a shared machine vary, so the tools take
 //! turns and only ratios count.
 
+mod aims;
+mod checks;
 mod cluster;
 mod content;
 mod hooks;
@@ -20,6 +22,8 @@ mod tool;
 mod views;
 mod workspace;
 
+pub use aims::aims;
+pub use checks::{CheckTime, RepositorySize, check_time};
 pub use hooks::{Hooks, hooks};
 pub use idle::{Idle, idle};
 pub use machine::Machine;

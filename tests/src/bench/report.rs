@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use serde::Serialize;
 
+use super::checks::{self, CheckTime};
 use super::hooks::Hooks;
 use super::idle::Idle;
 use super::machine::Machine;
@@ -21,6 +22,7 @@ pub struct Report {
     pub machine: Machine,
     pub nodes: Vec<Measured>,
     pub core: Vec<Scale>,
+    pub checks: Vec<CheckTime>,
     pub idle: Option<Idle>,
     pub hooks: Option<Hooks>,
     pub pushes: Option<Pushes>,
@@ -31,6 +33,17 @@ pub struct Report {
     pub missing: Vec<String>,
 }
 
+impl Report {
+    /// Every part and every tool that failed. A missed aim is no failure.
+    pub fn failures(&self) -> Vec<String> {
+        let tools = self.nodes.iter().filter_map(|row| {
+            let (tool, scenario) = (row.tool.title(), row.scenario.word());
+            Some(format!("{tool}, {scenario}: {}", row.why.as_ref()?))
+        });
+        tools.chain(self.missing.iter().cloned()).collect()
+    }
+}
+
 /// The tables as `docs/benchmarks.md` shows them.
 pub fn markdown(report: &Report) -> String {
     let mut text = String::new();
@@ -39,6 +52,7 @@ pub fn markdown(report: &Report) -> String {
         nodes(&mut text, scenario, &report.nodes);
     }
     core(&mut text, &report.core);
+    checks::table(&mut text, &report.checks);
     if let Some(idle) = &report.idle {
         _ = writeln!(
             text,

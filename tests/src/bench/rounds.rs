@@ -96,9 +96,8 @@ pub fn compare(
 /// Windlass adopts new nodes; every other tool finds its files there already.
 fn first_roll(lab: &Lab, work: &Workspace, logs: &Path) -> Result<()> {
     let log = logs.join("windlass-first.log");
-    if let Err(error) = run(lab, work, Tool::Windlass, Scenario::Change, &log) {
-        eprintln!("bench: Windlass cannot take the nodes over: {error:#}");
-    }
+    run(lab, work, Tool::Windlass, Scenario::Change, &log)
+        .context("Windlass cannot take the nodes over")?;
     Ok(())
 }
 

@@ -1,14 +1,15 @@
-//! `bench`: what `make bench` runs. Measures, prints tables, writes JSON; it never fails because of a time.
+//! `bench`: what `make bench` runs. Measures, prints tables, writes JSON; it fails if a tool does,
+//! but never because of a time.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::{Args, Parser, Subcommand};
 use windlass_tests::bench::{
-    Machine, Report, Tool, Workspace, compare, hooks, idle, markdown, measure_here, new_tag,
-    previews, pushes, scales, views,
+    Machine, Report, RepositorySize, Tool, Workspace, aims, check_time, compare, hooks, idle,
+    markdown, measure_here, new_tag, previews, pushes, scales, views,
 };
 use windlass_tests::lab::{Lab, LabSpec};
 
@@ -38,6 +39,9 @@ struct Run {
     /// How many processes measure each size of the core; 0: leave it out.
     #[arg(long, default_value_t = 5, env = "BENCH_CORE_ROUNDS")]
     core_rounds: usize,
+    /// How often each generated repository is checked; 0: leave it out.
+    #[arg(long, default_value_t = 3, env = "BENCH_CHECK_ROUNDS")]
+    check_rounds: usize,
     /// How often hooks are sent through RabbitMQ; 0: leave it out.
     #[arg(long, default_value_t = 5, env = "BENCH_HOOK_ROUNDS")]
     hook_rounds: usize,
@@ -95,6 +99,7 @@ fn measure(run: &Run) -> Result<()> {
         machine: Machine::here(),
         nodes: Vec::new(),
         core: Vec::new(),
+        checks: Vec::new(),
         idle: None,
         hooks: None,
         pushes: None,
@@ -106,6 +111,14 @@ fn measure(run: &Run) -> Result<()> {
     match scales(&std::env::current_exe()?, run.core_rounds) {
         Ok(core) => report.core = core,
         Err(error) => report.missing.push(format!("the core: {error:#}")),
+    }
+    if run.check_rounds > 0 {
+        for size in RepositorySize::ALL {
+            match check_time(&run.windlass, size, run.check_rounds) {
+                Ok(row) => report.checks.push(row),
+                Err(error) => report.missing.push(format!("{size:?}: {error:#}")),
+            }
+        }
     }
     fs::create_dir_all(&run.logs)?;
     if run.hook_rounds > 0 {
@@ -124,12 +137,14 @@ fn measure(run: &Run) -> Result<()> {
     through_a_worker(run, &mut report);
     report.machine.finished();
     write(&run.json, &serde_json::to_string_pretty(&report)?)?;
-    println!("{}", markdown(&report));
+    println!("{}{}", markdown(&report), aims(&report));
     eprintln!(
         "bench: {} has all figures, {} what the tools said",
         run.json.display(),
         run.logs.display()
     );
+    let failures = report.failures();
+    ensure!(failures.is_empty(), "failed:\n{}", failures.join("\n"));
     Ok(())
 }
 
@@ -172,7 +187,7 @@ fn on_nodes(run: &Run, report: &mut Report) -> Result<()> {
     let mut work = Workspace::create(&lab, folder.path(), &run.windlass, &run.venv)?;
     report.nodes = compare(&lab, &mut work, &tools, run.rounds, &run.logs)?;
     if tools.contains(&Tool::Windlass) {
-        match idle(&work, &run.logs) {
+        match idle(&lab, &work, &run.logs) {
             Ok(idle) => report.idle = Some(idle),
             Err(error) => report.missing.push(format!("the idle worker: {error:#}")),
         }

@@ -1,0 +1,86 @@
+//! Each aim beside what this run measured.
+
+use std::fmt::Write as _;
+
+use super::checks::{CheckTime, RepositorySize};
+use super::report::Report;
+use super::tool::{Scenario, Tool};
+
+/// The name, the highest value that meets it, and the measured value.
+type Aim = (&'static str, f64, fn(&Report) -> Option<f64>);
+
+const AIMS: &[Aim] = &[
+    ("all files, × the floor", 1.5, |it| {
+        to_floor(it, Scenario::Change)
+    }),
+    ("nothing changed, × the floor", 1.2, |it| {
+        to_floor(it, Scenario::Nothing)
+    }),
+    ("push to the first node, s", 1.0, |it| {
+        Some(it.pushes.as_ref()?.embedded.median / 1000.0)
+    }),
+    ("through RabbitMQ, × that", 1.2, |it| {
+        let pushes = it.pushes.as_ref()?;
+        Some(pushes.amqp.median / pushes.embedded.median)
+    }),
+    (
+        "one line among 1000 sites, × the first render",
+        0.25,
+        |it| {
+            let scale = it.core.iter().find(|scale| scale.sites == 1000)?;
+            Some(scale.change.median / scale.first.median)
+        },
+    ),
+    ("a preview, × the checkers", 1.5, |it| {
+        Some(it.previews.as_ref()?.ratio)
+    }),
+    ("check with clustered services, s", 2.0, |it| {
+        Some(checked(it, RepositorySize::FULL_STACK)?.time.median / 1000.0)
+    }),
+    ("check of 100 nodes, s", 10.0, |it| {
+        Some(checked(it, RepositorySize::HUNDRED_NODES)?.time.median / 1000.0)
+    }),
+    (
+        "its time per rendered byte, × that of 10 nodes",
+        1.0,
+        |it| {
+            let cost =
+                |size| checked(it, size).map(|row| row.time.median / row.rendered_bytes as f64);
+            Some(cost(RepositorySize::HUNDRED_NODES)? / cost(RepositorySize::TEN_NODES)?)
+        },
+    ),
+    ("idle worker, MiB", 25.0, |it| {
+        Some(it.idle.as_ref()?.resident_mib)
+    }),
+    ("idle worker, % of a core", 1.0, |it| {
+        Some(it.idle.as_ref()?.worker_cpu_percent)
+    }),
+    ("its load on a node, % of a core", 1.0, |it| {
+        Some(it.idle.as_ref()?.node_cpu_percent)
+    }),
+];
+
+fn to_floor(report: &Report, scenario: Scenario) -> Option<f64> {
+    report
+        .nodes
+        .iter()
+        .find(|row| row.tool == Tool::Windlass && row.scenario == scenario)?
+        .ratio
+}
+
+fn checked(report: &Report, size: RepositorySize) -> Option<&CheckTime> {
+    report.checks.iter().find(|row| row.size == size)
+}
+
+pub fn aims(report: &Report) -> String {
+    let mut text = String::from("| aim | at most | measured | result |\n|---|--:|--:|---|\n");
+    for (name, limit, measure) in AIMS {
+        let cells = match measure(report) {
+            Some(value) if value <= *limit => format!("{value:.2} | met"),
+            Some(value) => format!("{value:.2} | missed, × {:.2}", value / limit),
+            None => "| not measured".to_owned(),
+        };
+        _ = writeln!(text, "| {name} | {limit} | {cells} |");
+    }
+    text
+}
