@@ -33,7 +33,7 @@ if ((stacks > 0)); then
         -e "s|^components:|&\n  consul: { vars: { url: 'https://example.net/consul.zip', sha256: $(printf 'a%.0s' {1..64}) } }|" cluster.yaml
     n=0
     for node in vps1 vps2 vps3 homelab; do
-        n=$((n + 1)) roles='swarm, galera, consul, gluster'
+        n=$((n + 1)) roles='swarm, galera, consul, gluster, fail2ban, monitored'
         if [ $node = homelab ]; then roles='registry, backup-store, monitor'; fi
         sed -i -e "s/^roles: \[/&tinc, $roles, /" -e "s/^addresses:\$/&\n  mesh: 10.8.0.$n/" \
             -e "s/^addresses: {/& mesh: 10.8.0.$n,/" "nodes/$node.yaml"

@@ -17,7 +17,7 @@ use crate::lab::Lab;
 /// For its first check of the nodes, and ten seconds more.
 const WAIT: Duration = Duration::from_secs(20);
 /// Long enough for one drift check.
-const WINDOW: Duration = Duration::from_secs(300);
+const WINDOW: Duration = Duration::from_secs(600);
 /// For what the nodes use without a worker.
 const BASELINE: Duration = Duration::from_secs(60);
 

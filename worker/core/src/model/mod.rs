@@ -24,7 +24,6 @@ pub mod derive;
 #[cfg(test)]
 pub(crate) mod example;
 mod files;
-mod unread_paths;
 pub mod freeze;
 mod further_keys;
 mod holders;
@@ -52,6 +51,7 @@ pub mod scalars;
 pub(crate) mod selector;
 mod site_certificates;
 pub(crate) mod spelling;
+mod unread_paths;
 pub mod zone;
 
 pub use acme::{Acme, Authority, Challenge, Eab, KeyType};
@@ -65,8 +65,6 @@ pub use crosscheck::caa_exclusions;
 #[doc(hidden)]
 pub use definition_secrets::SecretRecipe;
 pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placement, Site, Target};
-#[doc(hidden)]
-pub use unread_paths::UnreadPaths;
 pub use files::{brought_folders, is_read};
 pub(crate) use files::{brought_kinds, is_taken as is_taken_kind};
 pub use holders::SitesByHost;
@@ -74,6 +72,8 @@ pub use load::{Loaded, cluster_name, load, load_cached};
 pub use named_secrets::SECRET_KEYS;
 pub use recipient::Recipient;
 pub use retired::Retired;
+#[doc(hidden)]
+pub use unread_paths::UnreadPaths;
 pub use zone::{Record, RecordType, Zone};
 
 use crate::finding::Location;
