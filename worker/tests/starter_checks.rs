@@ -332,3 +332,15 @@ async fn rules_of_firewalld_and_saved_rules_count_for_their_protocol_and_interfa
     assert_closed(&closed, &expected);
     Ok(())
 }
+
+#[tokio::test]
+async fn a_long_firewall_loads_in_the_sandbox() -> Result<()> {
+    let last = "# Everything else that is new.";
+    let rules =
+        "-A WINDLASS-IN -s 192.0.2.1 -p tcp -m multiport --dports 1,2 -j ACCEPT\n".repeat(1000);
+    let long = format!("{{% if not family6 %}}{rules}{{% endif %}}{last}");
+    let snapshot = replaced(starter()?, "components/firewall/rules.tera", last, &long)?;
+    let (findings, ..) = checked(&snapshot, &CheckCache::default()).await?;
+    ensure!(!findings.has_errors(), "{findings:#?}");
+    Ok(())
+}

@@ -18,14 +18,14 @@ ports() {
     awk -v ssh="${WINDLASS_SSH_PORT:-}/tcp" '
         $1 == "address" || $1 == "interface" { is_public = 1 }
         $1 == "private" { sub(/:[0-9]+/, "", $2); private[$2] = 1; print $2, ($4 == "" ? "outside" : $4), $3 }
-        /^-A WINDLASS-IN .*--dports? .*-j ACCEPT$/ {
+        /^-A WINDLASS-IN .*--dports? .*(-j ACCEPT|-g WINDLASS-PROXIES)$/ {
             for (i = 1; i < NF; i++) if ($i == "-p") protocol = $(i + 1); else if ($i ~ /^--dports?$/) list = $(i + 1)
             number = split(list, part, ",")
             for (i = 1; i <= number; i++) {
                 sub(/:.*/, "", part[i])
                 port = part[i] "/" protocol
                 # Single sources and the worker may come through a mesh.
-                if (is_public && !/ -s / && port != ssh) print port, "outside"
+                if (is_public && !/ -[sg] / && port != ssh) print port, "outside"
                 else if (!(port in private)) print port, "any"
             }
         }' "$interfaces" /etc/windlass/firewall.v4 | while read -r entry way; do

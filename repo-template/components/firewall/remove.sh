@@ -1,7 +1,7 @@
 #!/bin/sh
 # Takes the firewall's chains out of the packet filter. Other components have chains WINDLASS-… too, which stay.
 systemctl stop windlass-firewall 2>/dev/null || true
-ours='WINDLASS-(PUBLIC|IN|PRIVATE|SOURCES|THROUGH|PREROUTING|FORWARD|OUTPUT|POSTROUTING)'
+ours='WINDLASS-(PUBLIC|IN|PRIVATE|PROXIES|SOURCES|THROUGH|PREROUTING|FORWARD|OUTPUT|POSTROUTING)'
 for filter in iptables ip6tables; do
     "$filter-save" 2>/dev/null | awk -v ours="^:?$ours\$" '
         /^[*]/ { print; flush = remove = "" }

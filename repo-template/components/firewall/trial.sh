@@ -5,10 +5,24 @@ set -u
 ports=$*
 bad=0
 
+# Without real root the kernel takes only some hundred rules in one transaction, so every 100th rule ends one.
+# The file `lines` gets the original number of each line.
+lines=$(mktemp)
+trap 'rm -f "$lines"' EXIT
+in_batches() {
+    awk -v lines="$lines" '
+        function emit(text) { print text; print NR >lines }
+        /^[*]/ { table = $0 }
+        { emit($0) }
+        /^-A / && ++rules % 100 == 0 { emit("COMMIT"); emit(table) }' "$1"
+}
+
 try() {
     command=$1 file=$2
-    if ! error=$("$command-restore" --noflush <"$file" 2>&1); then
+    batches=$(in_batches "$file")
+    if ! error=$(printf '%s\n' "$batches" | "$command-restore" --noflush 2>&1); then
         line=$(printf '%s\n' "$error" | sed -n 's/.*line:\{0,1\} \([0-9][0-9]*\).*/\1/p' | head -n 1)
+        line=$(sed -n "${line:-1}p" "$lines")
         printf '%s\n' "$error" | sed -n "s|^[^:]*: *|$file:${line:-1}: |p" | head -n 1
         bad=1
         return
