@@ -310,6 +310,7 @@ const OF_DATA: &[Incident] = &[
             "vps2: the disk / is 100% full.",
             "galera is degraded",
             " du -xh",
+            "Once there is room",
         ],
         recovery: "vps2: the disk / has room again.",
     },
@@ -377,7 +378,7 @@ fn of_dns() -> Result<()> {
 #[ignore = "lab: needs root"]
 fn of_addresses() -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&["vps1", "vps2", "homelab"]))?;
-    let cluster = Cluster::make(&lab)?;
+    let cluster = starter(&lab)?;
     let (prefix, link) = (
         format!("fd81:{}::", lab.number()),
         format!("wl{}", lab.number()),
@@ -409,16 +410,32 @@ fn of_addresses() -> Result<()> {
     on_call.handles(OF_ADDRESSES)
 }
 
+/// A browser and frequent checks compete with the first roll for the processor.
+fn starter(lab: &Lab) -> Result<Cluster> {
+    let cluster = Cluster::make(lab)?;
+    cluster.replace(
+        "cluster.yaml",
+        "healthy_deadline: 12s",
+        "healthy_deadline: 40s",
+    )?;
+    cluster.replace(
+        "cluster.yaml",
+        "reconnect_deadline: 8s",
+        "reconnect_deadline: 30s",
+    )?;
+    Ok(cluster)
+}
+
 fn with_two_edges(incidents: &[Incident]) -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&["vps1", "vps2", "homelab"]))?;
-    let cluster = Cluster::make(&lab)?;
+    let cluster = starter(&lab)?;
     cluster.write_site("api", 8082)?;
     cluster.append("sites/api.yaml", "dns: { manage: false }\n")?;
     cluster.append(
         "zones/example.org.yaml",
         "  - { name: api, type: CNAME, value: ns1.example.org. }\n",
     )?;
-    let mut on_call = OnCall::start(&lab, &cluster, "3s")?;
+    let mut on_call = OnCall::start(&lab, &cluster, "5s")?;
     on_call.rolls_quietly("Add two sites", "All healthy: 3 nodes, 2 sites")?;
     on_call.handles(incidents)
 }

@@ -48,7 +48,10 @@ pub(super) fn steps(fault: HealthItem<'_>, facts: &HealthFacts) -> Vec<Step> {
             } else {
                 ""
             };
-            let command = format!("du -xh -d 3{inodes} {} | sort -h | tail", word(&disk.mount));
+            let command = format!(
+                "du -xha -d 3{inodes} {} | sort -h | tail",
+                word(&disk.mount)
+            );
             vec![on(node, "Find what fills it", &command)]
         }
         Unit(node, unit) => vec![
@@ -184,6 +187,15 @@ fn site(status: &SiteStatus, facts: &HealthFacts) -> Option<Step> {
         .command(topology.remote(edge, "ss -ltnp")),
         _ => Step::new("Repeat the request:").command(format!("curl -v {}", word(&status.url))),
     })
+}
+
+/// A member that ran out of space may not rejoin unaided.
+pub(super) fn after_full_disk(standing: &Standing) -> Step {
+    let name = &standing.component;
+    Step::new(format!(
+        "Once there is room, see whether {name} needs a repair:"
+    ))
+    .command("windlass status")
 }
 
 /// The step that discards data. A broken network or a full disk is repaired without it.

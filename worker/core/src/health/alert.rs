@@ -233,6 +233,9 @@ impl<'a> Group<'a> {
             if fault.id() != root.id() && (standing.is_down() || !standing.failed.is_empty()) {
                 message.steps.extend(advice::steps(fault, facts));
             }
+            if matches!(root, Disk(..)) {
+                message.steps.push(advice::after_full_disk(standing));
+            }
             last.extend(advice::last_resort(standing, root, facts));
         }
         let has_any = !last.is_empty();
