@@ -25,7 +25,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: The members of a component of {{ $labels.cluster }} need a person.
+          summary: The members of a component of {{ $labels.cluster }} need attention.
           description: The worker's page names the component and what it lacks.
 
       - alert: WindlassCommitRefused
@@ -41,8 +41,8 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: A commit of {{ $labels.cluster }} was rolled back and is not tried again.
-          description: Push a correction, or run `windlass retry {{ $labels.cluster }}`.
+          summary: A commit of {{ $labels.cluster }} was rolled back and is quarantined.
+          description: Push a fix, or run `windlass retry {{ $labels.cluster }}`.
 
       # Of several workers, the one that asked the nodes last is right. A roll leaves nodes behind for a while.
       - alert: WindlassNodeNotCurrent
@@ -55,7 +55,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.node }} of {{ $labels.cluster }} is not current: {{ $labels.state }}."
-          description: "`windlass status` shows what it holds."
+          description: "`windlass status` shows what it runs."
 
       # Three times `sweep` of worker.yaml, which is 10 minutes unless you set it.
       - alert: WindlassNotComparing
@@ -64,7 +64,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: No worker compares the nodes of {{ $labels.cluster }} with the repository.
-          description: Drift goes unnoticed. The worker's log says why; often the repository is unreachable.
+          description: Drift goes unnoticed. The worker's log shows why; often the repository is unreachable.
 
       # The worker measures a certificate's age by its lifetime, which may be 6 days or 90.
       - alert: WindlassCertificateNeedsAttention
@@ -107,7 +107,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The worker {{ $labels.instance }} has no session with RabbitMQ.
-          description: Its events wait in the outbox. Its log says why it cannot connect.
+          description: Its events wait in the outbox. Its log shows why it cannot connect.
 
       - alert: WindlassDeadEvents
         expr: max by (queue) (windlass_queue_messages{queue=~"(windlass[.]v1[.])?dead[.].*"}) > 0

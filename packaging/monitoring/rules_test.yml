@@ -47,7 +47,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: example }
             exp_annotations:
-              summary: The members of a component of example need a person.
+              summary: The members of a component of example need attention.
               description: The worker's page names the component and what it lacks.
       - { alertname: WindlassCommitRefused, eval_time: 59m, exp_alerts: [] }
       - alertname: WindlassCommitRefused
@@ -70,8 +70,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: example }
             exp_annotations:
-              summary: A commit of example was rolled back and is not tried again.
-              description: Push a correction, or run `windlass retry example`.
+              summary: A commit of example was rolled back and is quarantined.
+              description: Push a fix, or run `windlass retry example`.
       - { alertname: WindlassCommitQuarantined, eval_time: 67m, exp_alerts: [] }
 
   - name: the worker that asked the nodes last is believed
@@ -91,7 +91,7 @@ tests:
           - exp_labels: { severity: warning, cluster: example, node: vps1, state: away }
             exp_annotations:
               summary: "vps1 of example is not current: away."
-              description: "`windlass status` shows what it holds."
+              description: "`windlass status` shows what it runs."
       - { alertname: WindlassNodeNotCurrent, eval_time: 21m, exp_alerts: [] }
 
   - name: a node may be behind during a roll
@@ -108,7 +108,7 @@ tests:
           - exp_labels: { severity: warning, cluster: example, node: vps1, state: behind }
             exp_annotations:
               summary: "vps1 of example is not current: behind."
-              description: "`windlass status` shows what it holds."
+              description: "`windlass status` shows what it runs."
 
   - name: one worker that compares is enough
     interval: 1m
@@ -124,7 +124,7 @@ tests:
           - exp_labels: { severity: warning, cluster: example }
             exp_annotations:
               summary: No worker compares the nodes of example with the repository.
-              description: Drift goes unnoticed. The worker's log says why; often the repository is unreachable.
+              description: Drift goes unnoticed. The worker's log shows why; often the repository is unreachable.
 
   - name: a certificate that is overdue, and then ends
     interval: 1m
@@ -190,7 +190,7 @@ tests:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
               summary: The worker a has no session with RabbitMQ.
-              description: Its events wait in the outbox. Its log says why it cannot connect.
+              description: Its events wait in the outbox. Its log shows why it cannot connect.
 
   - name: dead events of both kinds of queue
     interval: 1m

@@ -225,7 +225,7 @@ fn at_once(lab: &Lab, cluster: &Cluster) -> anyhow::Result<()> {
     let first = cluster.until_turn(lab.node("homelab"))?;
     roll(cluster)?
         .ended(2)
-        .names(&["another windlass rolls demo"]);
+        .names(&["another windlass is rolling demo"]);
     let elsewhere = cluster.dir().join("elsewhere").display().to_string();
     cluster
         .says(&["roll", "--yes", "--state", &elsewhere])?
@@ -354,7 +354,7 @@ fn a_service_that_does_not_come_back_takes_the_roll_back() -> anyhow::Result<()>
         said.names(&[
             "Rolled back: ",
             " on vps1",
-            "Every node holds what it held before ",
+            "Every node runs the release from before ",
         ])
         .names(words);
         expect(&lab, &["first", "first"]);

@@ -175,7 +175,7 @@ fn no_node_is_asked_before_the_right_to_roll_is_held() -> anyhow::Result<()> {
     let roll = ["roll", "--yes", "--state", &state];
     windlass(&repo, &roll)?
         .ended(2)
-        .names(&["another windlass rolls example right now"]);
+        .names(&["another windlass is rolling example"]);
     assert_eq!(callers.load(Ordering::SeqCst), 0, "it planned first");
     another.unlock()?;
     windlass(&repo, &roll)?
@@ -218,8 +218,8 @@ fn first_roll(lab: &Lab, cluster: &Cluster) -> anyhow::Result<Vec<String>> {
     }
     let done = shown(cluster, &["roll", "--yes"])?;
     assert_eq!(done.code, Some(0), "{done}");
-    done.has_once(&format!("Rolled out: 2 of 2 nodes hold {commit}."))
-        .ends_with("gates hold.")
+    done.has_once(&format!("Rolled out: 2 of 2 nodes run {commit}."))
+        .ends_with("gates pass.")
         .has_sentence("Rolled out: ");
     let again = cluster
         .says(&["roll", "--yes", "--format", "json"])?
@@ -234,8 +234,8 @@ fn first_roll(lab: &Lab, cluster: &Cluster) -> anyhow::Result<Vec<String>> {
         let state = &status["nodes"][node.name()]["state"];
         assert_eq!(state["current"]["commit"], cluster.head()?.as_str());
     }
-    let hold = format!("2 of 2 nodes hold {commit}");
-    begins(cluster, &["status"], 0, &hold)?.names(&["No site is down. Nothing needs you."]);
+    let hold = format!("2 of 2 nodes run {commit}");
+    begins(cluster, &["status"], 0, &hold)?.names(&["No site is down. Nothing needs attention."]);
     let nothing = "No file was changed by hand on 2 of 2 nodes.";
     begins(cluster, &["drift"], 0, nothing)?;
     let nothing = format!("Nothing to do: {hold} already.");
@@ -309,7 +309,7 @@ fn changed_by_hand(lab: &Lab, cluster: &Cluster) -> anyhow::Result<()> {
     cluster
         .says(&["roll", "--yes"])?
         .ended(0)
-        .names(&["Nothing to do: 2 of 2 nodes hold "]);
+        .names(&["Nothing to do: 2 of 2 nodes run "]);
     Ok(())
 }
 
@@ -326,9 +326,9 @@ fn taken_back(lab: &Lab, cluster: &Cluster) -> anyhow::Result<()> {
     cluster.says(&["rollback", "nobody", "--yes"])?.ended(2);
     let back = Shown::of(&cluster.windlass(&["rollback", "--yes"]), 24, 40)?;
     assert_eq!(back.code, Some(0), "{back}");
-    back.has_once("Taken back: 2 of 2 nodes hold")
+    back.has_once("Rolled back manually: 2 of 2 nodes run")
         .has_once("windlass roll --retry");
-    let nothing = "Nothing to take back: ";
+    let nothing = "Nothing to roll back: ";
     begins(cluster, &["rollback", "--yes"], 0, nothing)?;
     assert_eq!(current(lab), before);
     let vps1 = lab.node("vps1");
@@ -350,8 +350,8 @@ fn interrupted(lab: &Lab, cluster: &Cluster) -> anyhow::Result<()> {
     cluster.write_site("wiki", 8084)?;
     cluster.commit("Add the wiki")?;
     for (node, expected) in [
-        ("homelab", "Stopping: homelab goes back."),
-        ("vps1", "Stopping: vps1 goes back, then homelab."),
+        ("homelab", "Stopping: homelab rolls back."),
+        ("vps1", "Stopping: vps1 rolls back, then homelab."),
     ] {
         let mut roll = cluster.until_turn(lab.node(node))?;
         roll.interrupt()?;
@@ -360,7 +360,7 @@ fn interrupted(lab: &Lab, cluster: &Cluster) -> anyhow::Result<()> {
         roll.finish()?.ended(1).names(&[
             expected,
             "Ctrl-C again changes nothing",
-            "Stopped: every node holds what it held before.",
+            "Stopped: every node runs its previous release.",
         ]);
         assert_eq!(current(lab), before, "interrupted in the turn of {node}");
         cluster.says(&["status"])?.ended(0);

@@ -71,7 +71,7 @@ fn a_worker_killed_on_the_way_out_is_followed_by_one_that_ends_the_roll() -> any
         ("vps1", "checks it", true),
         ("homelab", "is changed", false),
         ("homelab", "must stay healthy", false),
-        ("homelab", "holds the new release", false),
+        ("homelab", "runs the new release", false),
         ("vps1", "is changed", false),
         ("vps1", "is probed", false),
     ] {
@@ -97,7 +97,7 @@ fn a_worker_killed_on_the_way_back_is_followed_by_one_that_goes_all_the_way() ->
     lab.node("vps1").sh("touch /root/bad")?;
     for node in ["vps1", "homelab"] {
         let text = format!("bad-{node}");
-        let outcome = killed_when(&cluster, &mut worker, node, "goes back", &text)?;
+        let outcome = killed_when(&cluster, &mut worker, node, "rolls back", &text)?;
         assert_eq!(outcome, "rolled-back", "{node}");
         cluster.notes(&lab, "slow")?;
         cluster.is_whole(&lab)?;

@@ -217,7 +217,7 @@ fn commands_work_without_a_checkout(lab: &Lab, worker: &Node) -> anyhow::Result<
         // The worker may be checking the nodes just now.
         wait_for(worker, "the permit", || {
             said = run(command).expect("a shell");
-            !said.contains("right now")
+            !said.contains("another windlass is rolling")
         });
         assert!(said.contains(words), "{command}: {said}");
     }
@@ -273,7 +273,7 @@ fn stopped_in_mid_turn_it_takes_the_turn_back(
     // A person's command reaches the database without the unit's credentials, as the worker's own
     // user.
     let said = worker.sh("runuser -u windlass -- /usr/local/bin/windlass retry demo 2>&1")?;
-    assert!(said.contains("looks at it again"), "{said}");
+    assert!(said.contains("checks it again"), "{said}");
     worker.sh("systemctl start windlass")?;
     wait_for(worker, "the roll that was stopped", || {
         held(lab) == ["third aloud", "third aloud"]

@@ -174,7 +174,7 @@ fn well(owner: &mut Owner) -> Result<()> {
         .value("document.getElementById('token').focus()")?;
     owner.browser.write(TOKEN)?;
     owner.browser.press("Sign in")?;
-    owner.browser.until("main", "Look now…")?;
+    owner.browser.until("main", "Check now…")?;
     owner.browser.until("main", "<img src=x> holidays")?;
     owner.look("now")?;
     wait_until(Duration::from_secs(60), || {
@@ -186,7 +186,7 @@ fn well(owner: &mut Owner) -> Result<()> {
         ("vps1", "up since"),
         ("Sites", "No site is down"),
         ("Certificates", "wildcard"),
-        ("Waiting", "Nothing waits for you"),
+        ("Waiting", "Nothing is waiting"),
     ] {
         owner.browser.press(link)?;
         owner.browser.until("main", words)?;
@@ -227,10 +227,8 @@ fn rolling(owner: &mut Owner) -> Result<()> {
         .value("window.first = document.querySelector('#steps-vps1 li'); 0")?;
     let before = owner.browser.text("#steps-vps1");
     owner.lab.node("vps1").sh("rm /root/wait")?;
-    owner.browser.until("h1", "Rolled out: 2 of 2 nodes hold")?;
-    owner
-        .browser
-        .until("#steps-vps1", "holds the new release")?;
+    owner.browser.until("h1", "Rolled out: 2 of 2 nodes run")?;
+    owner.browser.until("#steps-vps1", "runs the new release")?;
     let is_kept = owner
         .browser
         .value("first === document.querySelector('#steps-vps1 li')")?;
@@ -259,7 +257,7 @@ fn going_back(owner: &mut Owner) -> Result<()> {
     owner.browser.until("#steps-vps1", "gate failed")?;
     owner
         .browser
-        .until("#steps-homelab", "holds its old release again")?;
+        .until("#steps-homelab", "runs its old release again")?;
     owner.look("roll-back")?;
     owner.lab.node("vps1").sh("rm /root/unwell")?;
     owner.browser.press("Retry…")?;
@@ -275,7 +273,7 @@ fn stuck(owner: &mut Owner) -> Result<()> {
     owner.open("/")?;
     owner
         .browser
-        .until("h1.stop", "vps1 is stuck between two releases since")?;
+        .until("h1.stop", "vps1 has been stuck between two releases since")?;
     owner.open("/")?;
     owner.browser.until(".steps", "ssh root@")?;
     ensure!(owner.summary()?["state"] == "trouble");
@@ -293,7 +291,7 @@ fn stuck(owner: &mut Owner) -> Result<()> {
     owner.look("roll-stuck")?;
     owner.lab.node("vps1").sh("rm /root/broken")?;
     owner.open("/")?;
-    owner.browser.press("Take vps1 back…")?;
+    owner.browser.press("Roll vps1 back…")?;
     owner.confirm()?;
     wait_until(Duration::from_secs(90), || {
         owner.summary().is_ok_and(|own| own["state"] != "trouble")
@@ -313,14 +311,16 @@ fn taken_back(owner: &mut Owner) -> Result<()> {
     owner.browser.press(" back…")?;
     owner.lab.node("homelab").sh("touch /root/wait")?;
     owner.confirm()?;
-    let turn = "is being taken back; homelab has its turn";
+    let turn = "is being rolled back; homelab has its turn";
     owner.browser.until("h1", turn)?;
     owner
         .browser
         .until("#state-vps1", "its old release again")?;
     owner.look("now-taking-back")?;
     owner.lab.node("homelab").sh("rm /root/wait")?;
-    owner.browser.until("h1", "Taken back: 2 of 2 nodes hold")?;
+    owner
+        .browser
+        .until("h1", "Rolled back manually: 2 of 2 nodes run")?;
     owner.cluster.notes(&owner.lab, "third")?;
     owner.browser.press("Waiting")?;
     owner.browser.until("main", "is still on the branch")?;

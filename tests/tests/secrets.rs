@@ -144,7 +144,7 @@ fn a_secret_is_written_rendered_and_never_shown() -> anyhow::Result<()> {
     std::fs::remove_file(place.identity("stranger"))?;
     let said = place.windlass(&["check"], Some("stranger"))?.ended(1);
     said.names(&[
-        "an identity of age cannot be used",
+        "an age identity cannot be used",
         "stranger.key does not exist",
     ])
     .hides("windlass secret set");
@@ -291,7 +291,7 @@ fn new_recipients_can_read_after_a_rotation() -> anyhow::Result<()> {
     place
         .windlass(&["secret", "rotate"], Some("worker"))?
         .ended(0)
-        .names(&["2 secrets are encrypted anew for 2 recipients"]);
+        .names(&["2 secrets are re-encrypted for 2 recipients"]);
     place.windlass(&["secret", "check"], Some("ann"))?.ended(0);
     assert_eq!(place.rendered(Some("ann"))?, VALUE);
     Ok(())
@@ -325,7 +325,7 @@ fn an_editor_sees_the_text_and_leaves_none_behind() -> anyhow::Result<()> {
     let before = place.encrypted("vault_key")?;
     edit("printf lost >\"$1\"; exit 1\n")?.ended(2);
     edit(": >\"$1\"\n")?.ended(2);
-    edit("true\n")?.ended(0).names(&["as it was"]);
+    edit("true\n")?.ended(0).names(&["unchanged"]);
     assert_eq!(place.encrypted("vault_key")?, before);
     Ok(())
 }
@@ -492,7 +492,7 @@ fn a_public_half_follows_its_secret() -> anyhow::Result<()> {
 
     std::fs::write(&half, earlier)?;
     let said = place.windlass(&["secret", "check"], Some("worker"))?;
-    said.ended(1).names(&["not the public half of `link.vps1`"]);
+    said.ended(1).names(&["not the public key of `link.vps1`"]);
     std::fs::remove_file(&half)?;
     let said = place.windlass(&["secret", "make"], None)?.ended(2);
     said.names(&["--age-identity"]);
@@ -503,7 +503,7 @@ fn a_public_half_follows_its_secret() -> anyhow::Result<()> {
 
     std::fs::remove_file(place.repo().join("secrets/link.vps1.age"))?;
     let said = place.windlass(&["secret", "make"], None)?.ended(2);
-    said.names(&["keys/link.vps1.pub is there without secrets/link.vps1.age"]);
+    said.names(&["keys/link.vps1.pub exists without secrets/link.vps1.age"]);
     assert_eq!(std::fs::read_to_string(&half)?, PUBLIC);
     Ok(())
 }

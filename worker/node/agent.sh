@@ -283,7 +283,7 @@ lock() { # lock [SECONDS]: one call at a time; children are not given the lock
 	mkdir -p "$root" 2>"$scratch/err" && true 2>>"$scratch/err" >>"$root/lock" ||
 		end failed "cannot write to $root: $(last_words)"
 	exec 9>>"$root/lock"
-	flock ${1:+-w "$1"} 9 || end busy "another call has been at work on this node for ${1-} seconds"
+	flock ${1:+-w "$1"} 9 || end busy "another call has been running on this node for ${1-} seconds"
 	true >"$in_use"
 	restore_policy
 }
@@ -302,7 +302,7 @@ guard() { # the lock, the cluster and the fence, in this order, before anything 
 	of=$got
 	case $of in
 	'' | "$cluster" | "$was") ;;
-	*) end refused "this node belongs to cluster $of, not to $cluster; \`windlass explain WL409\` says how a machine moves" ;;
+	*) end refused "this node belongs to cluster $of, not to $cluster; \`windlass explain WL409\` explains how to move a machine" ;;
 	esac
 	highest=0 by=''
 	[ ! -f "$root/fence" ] || IFS=$tab read -r highest by <"$root/fence"
@@ -401,7 +401,7 @@ expected() { # expected MANIFEST: the same, sorted
 }
 
 drift() { # drift DIGEST: lines "drift path kind" for files that are not as this release says
-	wanted "$root/releases/$1/manifest" >"$scratch/want" || end failed "cannot read what release $1 consists of"
+	wanted "$root/releases/$1/manifest" >"$scratch/want" || end failed "cannot read the manifest of release $1"
 	cut -f 1 "$scratch/want" >"$scratch/paths"
 	look "$scratch/paths"
 	# Two digests that are digits and one "e" would be compared as numbers, if they were not made strings.
@@ -431,12 +431,12 @@ lists() { # the paths that this turn changes, as files in $scratch
 
 refuse_foreign() { # nothing that was changed by hand or is not ours is overwritten, unless adopted
 	expected "$root/releases/$base/manifest" >"$scratch/want.base" ||
-		end failed "cannot read what release $base consists of"
+		end failed "cannot read the manifest of release $base"
 	adopt=" $(of_turn adopt | tr '\n' ' ')"
 	find_foreign
 	[ -s "$scratch/refused" ] || return 0
 	cat "$scratch/refused"
-	end refused "files on the node are not as the last release left them, or are not ours: $(cut -f 2 "$scratch/refused" | head -n 5 | tr '\n' ' ')"
+	end refused "files on the node differ from the last release, or are unmanaged: $(cut -f 2 "$scratch/refused" | head -n 5 | tr '\n' ' ')"
 }
 
 find_foreign() { # compares $scratch/change with what want.base and want.target say of it: refused and adopted, in $scratch
@@ -885,7 +885,7 @@ go_back() { # go_back REASON: as it was before this attempt. Every part of it ma
 	}
 	undo || {
 		[ -z "$will_retry" ] || [ "$(uptime_seconds)" -ge "$give_up" ] || return 1
-		put "$at/reason" "$cause; going back failed: $(printf %s "$failed" | scrub)"
+		put "$at/reason" "$cause; rollback failed: $(printf %s "$failed" | scrub)"
 		set_phase stuck
 		return 1
 	}
@@ -953,7 +953,7 @@ failed_back() { # failed_back WHAT: the end of an activation that did not work
 	if go_back "$why"; then
 		quoted=$first_quoted failed_script=$first_script failed_code=$first_code
 	else
-		what="$what; going back failed: $failed" waits=''
+		what="$what; rollback failed: $failed" waits=''
 	fi
 	tell_log
 	printf 'phase\t%s\n' "$phase"
@@ -1092,7 +1092,7 @@ fetch() { # fetch WHERE-FROM FILE
 	}
 	if [ -n "$inside" ]; then
 		unpacked >"$download.inside" 2>"$scratch/err" && [ -s "$download.inside" ] ||
-			end failed "cannot take $inside out of $url: $(last_words)"
+			end failed "cannot extract $inside from $url: $(last_words)"
 		mv -f "$download.inside" "$download"
 	fi
 	sync "$download" && mv -f "$download" "$2" || unwritable
@@ -1126,7 +1126,7 @@ tell_components() {
 
 alone() { # `state` may open the data, so it runs neither twice at once nor beside a job
 	exec 8>>"/run/windlass-$name.lock"
-	flock -w 10 8 || end busy "a step of $name is under way"
+	flock -w 10 8 || end busy "a step of $name is in progress"
 }
 
 ask() { # ask SCRIPT: sets said, or fails
@@ -1176,7 +1176,7 @@ verb_state() { # verb_state NAME UNIT…
 refuse_other_note() { # refuse_other_note DIGEST
 	sum=-
 	[ ! -f "$at/note" ] || sum=$(sha256sum <"$at/note")
-	[ "${sum%% *}" = "$1" ] || end refused "the note of $name has changed since it was read"
+	[ "${sum%% *}" = "$1" ] || end refused "the membership record of $name has changed since it was read"
 }
 
 keep_note() { # from stdin
@@ -1186,7 +1186,7 @@ keep_note() { # from stdin
 verb_note() { # verb_note NAME DIGEST
 	component "$1"
 	# A note that broke off must not take the place of a whole one.
-	cat >"$scratch/note" && [ "$(tail -n 1 "$scratch/note")" = '}' ] || end failed "the stream broke off"
+	cat >"$scratch/note" && [ "$(tail -n 1 "$scratch/note")" = '}' ] || end failed "the upload was interrupted"
 	lock 5
 	refuse_other_note "$2"
 	keep_note <"$scratch/note"
@@ -1206,15 +1206,15 @@ verb_job() { # stdin: job, variables, input, script/; state and said, if it must
 	alone
 	get "$root/attempt"
 	get "$root/attempts/$got/phase"
-	case $got in activating | activated | rolling-back) end refused "a turn is under way" ;; esac
-	! systemctl -q is-active windlass-rolling-task || end refused "a turn is under way"
+	case $got in activating | activated | rolling-back) end refused "a turn is in progress" ;; esac
+	! systemctl -q is-active windlass-rolling-task || end refused "a turn is in progress"
 	pointed current
-	[ "$got" = "$(of_job release)" ] || end refused "this node holds another release by now"
+	[ "$got" = "$(of_job release)" ] || end refused "this node now runs a different release"
 	refuse_other_note "$(of_job note)"
 	case $(of_job kind) in apply | once) [ -e "$at/due-$(of_job kind)" ] || end refused "it is done already" ;; esac
-	[ "$(of_job kind)" != apply ] || ! roll_is_near || end refused "a roll is under way"
+	[ "$(of_job kind)" != apply ] || ! roll_is_near || end refused "a roll is in progress"
 	[ ! -f "$in/state" ] || { ask "$in/state" && [ "$said" = "$(cat "$in/said")" ]; } ||
-		end refused "this machine says something else by now"
+		end refused "the state of this member has changed"
 	mkdir -p "$at" && true >"$at/log" || unwritable
 	if job_steps; then
 		[ ! -f "$in/note" ] || keep_note <"$in/note"
@@ -1291,7 +1291,7 @@ verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; w
 			end refused "it is in a roll; try again when that has ended"
 	fi
 	rm -rf "$in"
-	try "cannot keep the task" mv "$scratch/in" "$in"
+	try "cannot store the task" mv "$scratch/in" "$in"
 	end ok
 }
 
@@ -1435,7 +1435,7 @@ verb_inspect() { # stdin: files ("path TAB sha256 TAB secret|-"), questions ("nu
 		printf 'text\t%s\t%s\n' "$path" "$(sed -E "/$confidential/I s/.*/(not shown: it may hold a password)/" "$path" | scrub | base64 -w 0)"
 	done
 	[ ! -s "$in/questions" ] || unshare -m --propagation private sh "$self" asked "$in" 2>"$scratch/err" ||
-		end failed "cannot look at this machine: $(last_words)"
+		end failed "cannot inspect this machine: $(last_words)"
 	end ok
 }
 
@@ -1515,9 +1515,9 @@ verb_stage() { # verb_stage TOKEN
 
 verify() { # nothing counts before every file is what the manifest says, and nothing else is there
 	[ -f "$in/manifest" ] && [ -f "$in/turn" ] && [ -f "$in/release.json" ] && [ -d "$in/files" ] ||
-		end failed "the stream broke off: parts of the release are missing"
+		end failed "the upload was interrupted: parts of the release are missing"
 	[ -z "$(find "$in" ! -type f ! -type d | head -n 1)" ] && [ "$(find "$in/files" -type f | wc -l)" = "$(wc -l <"$in/manifest")" ] ||
-		end failed "the stream holds other files than its manifest"
+		end failed "the upload does not match its manifest"
 	[ -s "$in/manifest" ] || return 0
 	sed "s,^\([0-9a-f]\{64\}\)$tab.*$tab/\(.*\)\$,\1  ./\2," "$in/manifest" >"$scratch/sums"
 	(cd "$in/files" && sha256sum --quiet --strict -c "$scratch/sums") >"$scratch/err" 2>&1 ||
@@ -1541,15 +1541,15 @@ shelve() { # moves what has arrived to where it counts
 		mv "$in/manifest" "$in/release.json" "$in/files" "$in/secrets" "$in/release/"
 		[ ! -f "$root/releases/$target/fence" ] || save "$in/release/fence" <"$root/releases/$target/fence"
 		[ ! -d "$root/releases/$target" ] || mv "$root/releases/$target" "$root/releases/$target.old"
-		try "cannot keep the release" mv "$in/release" "$root/releases/$target"
+		try "cannot store the release" mv "$in/release" "$root/releases/$target"
 		rm -rf "$root/releases/$target.old"
 	else
 		# What it says of itself may be new (the node's name), and counts from the confirmation on.
 		rm -rf "$in/manifest" "$in/files"
-		try "cannot keep the release" mv -f "$in/secrets" "$root/releases/$target/"
+		try "cannot store the release" mv -f "$in/secrets" "$root/releases/$target/"
 	fi
 	rm -rf "$at"
-	try "cannot keep the attempt" mv "$in" "$at"
+	try "cannot store the attempt" mv "$in" "$at"
 }
 
 install_recover() { # at boot: go back if the machine went down before the release was confirmed
@@ -1617,7 +1617,7 @@ verb_check() {
 	load "$1"
 	grep -q "^check$tab" "$at/turn" || end ok
 	unshare -m -n --propagation private sh "$self" inside "$token" 2>"$scratch/err" 9>&- ||
-		end failed "cannot try the release out in namespaces of its own: $(last_words)"
+		end failed "cannot check the release in separate namespaces: $(last_words)"
 	end ok
 }
 
@@ -1705,15 +1705,15 @@ verb_activate() { # verb_activate TOKEN SECONDS
 	esac
 	refuse_beside_another "$token"
 	pointed current
-	[ "$got" = "$base" ] || end refused "this node holds release $got, but the turn was planned over $base"
+	[ "$got" = "$base" ] || end refused "this node runs release $got, but the turn was planned over $base"
 	pointed previous
 	printf '%s\n' "$got" >"$at/previous"
 	connection
 	printf '%s\n' "$got" >"$at/came"
-	lists || end failed "cannot read what release $target consists of"
+	lists || end failed "cannot read the manifest of release $target"
 	refuse_foreign
 	prepare
-	arm "$2" || end failed "cannot arm the dead-man: systemd-run failed"
+	arm "$2" || end failed "cannot arm the rollback timer: systemd-run failed"
 	set_phase activating || unwritable
 	mark_log
 	change_files 2>>"$at/log" || {
@@ -1723,7 +1723,7 @@ verb_activate() { # verb_activate TOKEN SECONDS
 	steps forward || failed_back "$failed"
 	changed_links "$at/links" | save "$at/relinked" || failed_back "cannot write to $root"
 	# The worker's time to come back begins now, however long the steps took.
-	arm "$2" || failed_back "cannot arm the dead-man"
+	arm "$2" || failed_back "cannot arm the rollback timer"
 	set_phase activated || failed_back "cannot write to $root"
 	printf 'phase\tactivated\n'
 	end ok
@@ -1767,7 +1767,7 @@ verb_extend() { # verb_extend TOKEN SECONDS
 	[ "$phase" = activated ] || [ "$phase" = confirmed ] || refuse_phase
 	if [ "$phase" = activated ]; then
 		refuse_same_connection
-		arm "$2" && true >"$at/met" || end failed "cannot arm the dead-man"
+		arm "$2" && true >"$at/met" || end failed "cannot arm the rollback timer"
 	fi
 	printf 'phase\t%s\n' "$phase"
 	end ok
@@ -1865,7 +1865,7 @@ back_or_stuck() {
 	go_back "$1" && return 0
 	tell_log
 	printf 'phase\t%s\n' "$phase"
-	end failed "going back: $failed"
+	end failed "rollback: $failed"
 }
 
 verb_deadman() { # verb_deadman TOKEN UNIT: a timer that was replaced by a later one counts no more
@@ -1877,13 +1877,13 @@ verb_deadman() { # verb_deadman TOKEN UNIT: a timer that was replaced by a later
 		[ "$got" = "$2" ] || end ok "another timer is armed"
 		# The release let the worker in: that it did not come again is not the release's fault.
 		if [ -e "$at/met" ]; then
-			back_or_stuck "cancelled: the worker came back, and then no more"
+			back_or_stuck "cancelled: the worker reconnected, then stopped responding"
 		else
-			back_or_stuck "nobody confirmed in time"
+			back_or_stuck "the release was not confirmed in time"
 		fi
 		;;
-	rolling-back) back_or_stuck "going back was interrupted" ;;
-	staged) retire "nobody confirmed in time" ;;
+	rolling-back) back_or_stuck "the rollback was interrupted" ;;
+	staged) retire "the release was not confirmed in time" ;;
 	esac
 	end ok "$phase"
 }
@@ -1895,11 +1895,11 @@ is_unfinished() { # loads the latest attempt: whether it must go back, and in $w
 	get "$at/armed"
 	case $phase in
 	activated)
-		systemctl -q is-active "${got:-none}.timer" && end ok "the dead-man is armed"
+		systemctl -q is-active "${got:-none}.timer" && end ok "the rollback timer is armed"
 		why="the node went down before the release was confirmed"
 		;;
 	activating) why="the activation was interrupted" ;;
-	rolling-back | stuck) why="going back was interrupted" ;;
+	rolling-back | stuck) why="the rollback was interrupted" ;;
 	*) return 1 ;;
 	esac
 }
@@ -2031,7 +2031,7 @@ verb_listening() {
 
 verb_read() { # verb_read '!p'|p: secret files are left out (!p), or nothing else is taken (p)
 	sort -u >"$scratch/paths"
-	expected "$root/current/manifest" >"$scratch/want" || end failed "cannot read what the current release consists of"
+	expected "$root/current/manifest" >"$scratch/want" || end failed "cannot read the manifest of the current release"
 	sed -n "/${tab}[^$tab]*secret[^$tab]*\$/$1" "$scratch/want" | grep -v "fetch\$" |
 		join -t "$tab" -o 0 "$scratch/paths" - | sed 's,^,.,' >"$scratch/list"
 	[ ! -s "$scratch/list" ] ||

@@ -47,7 +47,7 @@ pub enum NodeError {
     #[error("{node} cannot be reached: {why}")]
     Unreachable { node: NodeName, why: String },
     /// The host key is not the one pinned in the repository.
-    #[error("{node} answers with another SSH host key than its file pins: {why}")]
+    #[error("{node} presents an SSH host key that is not pinned: {why}")]
     HostKey { node: NodeName, why: String },
     /// The node refused before changing anything.
     #[error("{node} refused: {why}")]
@@ -66,10 +66,10 @@ pub enum NodeError {
         log: Vec<String>,
     },
     /// Another roll holds a higher fence.
-    #[error("{node} follows a newer roll: {why}")]
+    #[error("{node} was taken over by a newer roll: {why}")]
     Fenced { node: NodeName, why: String },
     /// The node could not restore its old release.
-    #[error("{node} is stuck half way: {why}")]
+    #[error("{node} is stuck: {why}")]
     Stuck { node: NodeName, why: String },
 }
 
@@ -243,7 +243,7 @@ pub trait NodeWriter: NodeReader {
 fn no_members(node: &NodeName) -> NodeError {
     NodeError::Unreachable {
         node: node.clone(),
-        why: "this way to it carries no steps of members".to_owned(),
+        why: "this connection does not support membership steps".to_owned(),
     }
 }
 

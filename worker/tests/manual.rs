@@ -97,7 +97,7 @@ fn every_command_for_people_has_a_man_page() -> Result<()> {
     let dir = tempfile::tempdir()?;
     printed(dir.path(), &["man", "--out", "."])?;
     let page = |name: &str| fs::read_to_string(dir.path().join(name));
-    assert!(page("windlass.1")?.contains("stuck: a person must act"));
+    assert!(page("windlass.1")?.contains("stuck: needs manual repair"));
     assert!(page("windlass-event-dead-replay.1")?.contains("\\-\\-all"));
     assert!(page("windlass-component-update.1")?.contains("\\-\\-base"));
     assert!(page("windlass-help-topic.1").is_err());

@@ -127,7 +127,7 @@ async fn rules_that_lock_the_worker_out_are_refused() -> Result<()> {
         "{% for port in ssh -%}\n-A WINDLASS-IN -p tcp --dport 1{{ port }}",
     )?;
     let (findings, ..) = checked(&broken, &CheckCache::default()).await?;
-    let words = "the worker's way in, port 22, is not accepted";
+    let words = "the worker's SSH access, port 22, is not accepted";
     let excerpt = quoted(&findings, words)?;
     assert_eq!(excerpt.path, "/etc/windlass/firewall.v4");
     Ok(())

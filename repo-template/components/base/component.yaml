@@ -1,5 +1,5 @@
 name: base
-description: What every machine has; packages, people and kernel settings.
+description: Packages, users and kernel settings for every machine.
 on: all
 
 vars:

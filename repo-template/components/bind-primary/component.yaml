@@ -1,5 +1,5 @@
 name: bind-primary
-description: The primary. Holds the zone files and hands them to the secondaries; the world asks it only for a zone that has none.
+description: The primary name server. Transfers the zones to the secondaries, and answers public queries only for zones without secondaries.
 on: { role: dns-primary }
 after: [base, firewall]
 # Zones may travel through its tunnels.
@@ -33,7 +33,7 @@ definition_vars:
   zones:
     # Lines of its `zone` statement in named.conf.
     zone:
-      refuse: [{ pattern: '^(zone|view|options|key|acl|logging)\s.*\{', hint: it begins a statement of its own. These belong into components/bind-primary/named.conf.tera }]
+      refuse: [{ pattern: '^(zone|view|options|key|acl|logging)\s.*\{', hint: it begins a statement of its own. These belong in components/bind-primary/named.conf.tera }]
 
 offers:
   # Only where named listens, so that a resolver may have port 53 in another network.
@@ -255,7 +255,7 @@ before:
           if printf '%s\n' "$held" | grep -qxF "$address"; then exit 0; fi
       done
       own=$(ip -4 route get 192.0.2.1 2>/dev/null | sed -n 's/.* src \([0-9.]*\).*/\1/p')
-      echo "this machine has no address for named; where a router or provider translates addresses, write in nodes/{{ node.name }}.yaml: listen: { {% if cluster.edge.network in node.addresses %}{{ cluster.edge.network }}{% else %}NETWORK{% endif %}: ${own:-its own address} }"
+      echo "this machine has no address for named; behind NAT, write in nodes/{{ node.name }}.yaml: listen: { {% if cluster.edge.network in node.addresses %}{{ cluster.edge.network }}{% else %}NETWORK{% endif %}: ${own:-its own address} }"
       exit 1
     deadline: 5s
 

@@ -1,5 +1,5 @@
 name: bind-secondary
-description: A name server that the world asks. Fetches every zone from the hidden primary.
+description: A public name server. Transfers every zone from the hidden primary.
 on: { role: dns-secondary }
 after: [base, firewall]
 # Zones may travel through its tunnels.
@@ -29,7 +29,7 @@ definition_vars:
   zones:
     # Lines of its `zone` statement in named.conf.
     zone:
-      refuse: [{ pattern: '^(zone|view|options|key|acl|logging)\s.*\{', hint: it begins a statement of its own. These belong into components/bind-secondary/named.conf.tera }]
+      refuse: [{ pattern: '^(zone|view|options|key|acl|logging)\s.*\{', hint: it begins a statement of its own. These belong in components/bind-secondary/named.conf.tera }]
 
 offers:
   # Only where named listens, so that a resolver may have port 53 in another network.
@@ -139,7 +139,7 @@ before:
           if printf '%s\n' "$held" | grep -qxF "$address"; then exit 0; fi
       done
       own=$(ip -4 route get 192.0.2.1 2>/dev/null | sed -n 's/.* src \([0-9.]*\).*/\1/p')
-      echo "this machine has no address for named; where a router or provider translates addresses, write in nodes/{{ node.name }}.yaml: listen: { {% if cluster.edge.network in node.addresses %}{{ cluster.edge.network }}{% else %}NETWORK{% endif %}: ${own:-its own address} }"
+      echo "this machine has no address for named; behind NAT, write in nodes/{{ node.name }}.yaml: listen: { {% if cluster.edge.network in node.addresses %}{{ cluster.edge.network }}{% else %}NETWORK{% endif %}: ${own:-its own address} }"
       exit 1
     deadline: 5s
 

@@ -1,5 +1,5 @@
 name: consul-dns
-description: Lets BIND answer for each site and forward with the nodes that Consul knows to be up. `windlass help consul` says how to begin.
+description: DNS failover. BIND resolves each site and forward to the nodes that Consul reports as up. `windlass help consul` describes the setup.
 on: { role: consul-dns }
 # Not after consul: while that knows nothing, the names have all nodes.
 after: [bind-secondary]
@@ -51,5 +51,5 @@ watch:
 
 remove:
   - stop: windlass-consul-dns
-  - label: take the zone from named
+  - label: remove the zone from named
     run: rndc delzone -clean {{ (vars.domain if vars.domain else "cluster." ~ cluster.domain) | shell_quote }} || true

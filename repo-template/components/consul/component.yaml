@@ -1,5 +1,5 @@
 name: consul
-description: Three Consul servers or more, which know which nodes are up. `windlass help consul` says how to begin.
+description: A Consul cluster of three or more servers that tracks which nodes are up. `windlass help consul` describes the setup.
 on: { role: consul }
 after: [base, firewall]
 
@@ -70,7 +70,7 @@ checks:
 members:
   state: sh state.sh {{ node.addresses[vars.network] | default(value="") }}
   address: '{{ node.addresses[vars.network] | default(value="") }}'
-  bootstrap: [{ label: begin the cluster, run: 'sh start.sh first {{ node.addresses[vars.network] | default(value="") }}', timeout: 2m }]
+  bootstrap: [{ label: bootstrap the cluster, run: 'sh start.sh first {{ node.addresses[vars.network] | default(value="") }}', timeout: 2m }]
   forget: |
     if consul operator raft list-peers | grep -qF " $WINDLASS_ADDRESS:8300 "; then
         consul operator raft remove-peer -address="$WINDLASS_ADDRESS:8300"
@@ -80,7 +80,7 @@ members:
 
 drain:
   # Consul before 1.15 cannot: the others then elect a leader once it is stopped, which takes a second or two.
-  - label: hand the leadership over
+  - label: transfer leadership
     run: if consul info | grep -q 'leader = true'; then consul operator raft transfer-leader 2>/dev/null || true; fi
 
 apply:
@@ -93,7 +93,7 @@ apply:
     timeout: 3m
   - when: /etc/windlass/consul/gossip.json
     once: true
-    label: bring the gossip key into use
+    label: install the gossip key
     run: sh keyring.sh {{ members | length }}
     timeout: 2m
 

@@ -1,5 +1,5 @@
 name: databases
-description: A database in Galera and its users for each file in databases/. It never drops data. `windlass help databases` says how to begin.
+description: A database in Galera and its users for each file in databases/. It never drops data. `windlass help databases` describes the setup.
 on: { role: galera }
 after: [galera]
 

@@ -1,5 +1,5 @@
 name: dnssec
-description: Signs zones on the primary with keys that are secrets of the repository. `windlass help dnssec` says how to begin.
+description: Signs zones on the primary with keys that are secrets of the repository. `windlass help dnssec` describes the setup.
 on: { role: dns-primary }
 after: [base]
 # named loads what this component has signed.

@@ -84,7 +84,7 @@ checks:
     finding: '^broken: (?<message>.+)'
 
 takeover:
-  - label: the settings of a fail2ban that is there
+  - label: existing fail2ban settings
     run: sh takeover.sh
     given: |
       {{ vars.never | join(sep=" ") }}{% for other in nodes %}{% for network, address in other.addresses %} {{ address }}{% endfor %}{% endfor %}

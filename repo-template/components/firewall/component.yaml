@@ -1,5 +1,5 @@
 name: firewall
-description: Lets in what components offer and the definitions call for, on every interface, and nothing else that is new, to containers neither. Works in chains of its own.
+description: Allows the ports that components and definitions need, and blocks other inbound connections on every interface, including those to containers. Uses its own chains.
 on: all
 after: [base, netfilter]
 
@@ -113,7 +113,7 @@ files:
     source: windlass-firewall.service
 
 checks:
-  - label: load the rules in a network of their own
+  - label: load the rules in a test namespace
     run: sh trial.sh {{ vars.ssh_port | default(value=node.ssh.listen | join(sep=" ")) }}
     finding: '(?<file>/etc/windlass/firewall\.v[46]):(?<line>\d+): (?<message>.+)'
   # ufw, firewalld and rules made by hand are asked as well. Without a word of them a gate would fail, and nobody knew why.
@@ -122,7 +122,7 @@ checks:
     on: node
     finding: '(?<message>.+ lets nobody in on port .+)'
   # With a name that is not there everything would be open.
-  - label: the public interfaces are there
+  - label: the public interfaces exist
     when: vars.interfaces | length > 0
     run: |
       for name in{% for name in vars.interfaces %} {{ name | shell_quote }}{% endfor %}; do

@@ -36,7 +36,7 @@ try() {
 -A WINDLASS-IN -p tcp -m tcp --dport $port -j ACCEPT
 "*) ;;
             *)
-                echo "$file:1: the worker's way in, port $port, is not accepted"
+                echo "$file:1: the worker's SSH access, port $port, is not accepted"
                 bad=1
                 ;;
         esac

@@ -1,5 +1,5 @@
 name: galera
-description: MariaDB on three nodes or more, each with all data. `windlass help galera` says how to begin.
+description: A MariaDB Galera cluster of three or more nodes. `windlass help galera` describes the setup.
 on: { role: galera }
 after: [base, firewall]
 
@@ -103,7 +103,7 @@ checks:
     finding: '(?<message>(unknown (variable|option)|Unknown suffix|Wrong group|Error while setting).*)'
 
 takeover:
-  - label: the database that is there
+  - label: existing database
     run: |
       data=$(sh datadir.sh 2>&1) || { echo "blocks: $data"; exit 0; }
       sh unreplicated.sh "$data"
@@ -112,7 +112,7 @@ members:
   state: data=$(sh datadir.sh) && sh state.sh "$data"
   address: '{{ node.addresses[vars.network] | default(value="") }}'
   bootstrap:
-    - label: begin the cluster
+    - label: bootstrap the cluster
       run: data=$(sh datadir.sh) && sh start.sh first "$data"
       timeout: 15m
   settle: 60s

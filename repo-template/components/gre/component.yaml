@@ -1,5 +1,5 @@
 name: gre
-description: "Carries the forwards with `by: gre` through a tunnel, so that the target sees the client's address. `windlass help forwards` says how to begin."
+description: "Carries the forwards with `by: gre` through a tunnel, so that the target sees the client's address. `windlass help forwards` describes the setup."
 on: { role: gre }
 after: [base, firewall]
 # Their sockets are closed before flows are moved here.

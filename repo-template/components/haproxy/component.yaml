@@ -1,5 +1,5 @@
 name: haproxy
-description: The edge. Takes HTTP and HTTPS for every site, sends it to a healthy instance, and forwards TCP ports.
+description: The edge proxy. Routes each site's HTTP and HTTPS requests to a healthy instance, and forwards TCP ports.
 on: { role: edge }
 after: [base, firewall]
 wants: [hello]
@@ -76,7 +76,7 @@ definition_vars:
       refuse:
         - &section
           pattern: '^(global|defaults|frontend|backend|listen|resolvers|userlist|peers|mailers|program|ring|cache|http-errors|log-forward|fcgi-app|crt-store|traces)(\s|$)'
-          hint: it begins a section, which would swallow the lines after it. Sections belong into components/haproxy/haproxy.cfg.tera
+          hint: it begins a section, which would swallow the lines after it. Sections belong in components/haproxy/haproxy.cfg.tera
         - &acl
           pattern: '^acl\s+(acme|windlass-\S*)(\s|$)'
           hint: choose another name, because HAProxy would join it with an acl of the component

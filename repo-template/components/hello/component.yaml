@@ -1,5 +1,5 @@
 name: hello
-description: An application to begin with, so that sites/www.yaml has something to show. Replace it by your own.
+description: A sample application for sites/www.yaml. Replace it with your own.
 on: { role: web }
 after: [base, firewall]
 
@@ -12,7 +12,7 @@ var_types:
   text:
     description: The greeting.
     type: text
-    refuse: [{ pattern: '^([^"\\]|\\.)*(["$]|\\$)', hint: 'put a backslash before each `"`, `$` and `\`, because the text stands in quotes in HAProxy''s configuration' }]
+    refuse: [{ pattern: '^([^"\\]|\\.)*(["$]|\\$)', hint: 'put a backslash before each `"`, `$` and `\`, because the text is quoted in HAProxy''s configuration' }]
 
 offers:
   # Other nodes of the edge ask it as a site, which the firewall knows by itself.

@@ -1,5 +1,5 @@
 name: home-dns
-description: The resolver at home. Sites that run there resolve to the shim, the others to the edge's VPN addresses. `windlass help split-dns` says how to begin.
+description: The resolver at home. Sites that run there resolve to the shim, the others to the edge's VPN addresses. `windlass help split-dns` describes the setup.
 on: { role: home-dns }
 after: [base, firewall]
 # On a shared machine, named gives up an address before Unbound takes it.

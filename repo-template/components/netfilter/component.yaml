@@ -1,5 +1,5 @@
 name: netfilter
-description: Keeps the firewall's chains in the kernel while they are wanted, and takes them out when they are not.
+description: Keeps the firewall's chains loaded, and removes them when the firewall is removed.
 on: all
 after: [base]
 

@@ -1,5 +1,5 @@
 name: registry
-description: A private Docker registry with TLS, and optionally a mirror of Docker Hub. `windlass help registry` says how to begin.
+description: A private Docker registry with TLS, and optionally a mirror of Docker Hub. `windlass help registry` describes the setup.
 on: { role: registry }
 after: [base, firewall, registry-trust]
 

@@ -31,11 +31,11 @@ files:
 
 checks:
   # On the worker only our own files are known. They are asked with a host key made for the occasion.
-  - label: sshd takes it, lets the worker in and takes no passwords
+  - label: sshd accepts the file, admits the worker and refuses passwords
     run: sh may-log-in.sh '/etc/ssh/sshd_config.d/*-windlass.conf' {{ node.ssh.user }} trial
     on: worker
     finding: '(?:(?<file>/etc/ssh/[^:\s]+):? line (?<line>\d+): )?(?<message>.+)'
-  - label: sshd takes it all, lets the worker in and takes no passwords
+  - label: sshd accepts its full configuration, admits the worker and refuses passwords
     run: DIALLED={{ node.ssh.port }} sh may-log-in.sh /etc/ssh/sshd_config {{ node.ssh.user }}
     on: node
     finding: '(?:(?<file>/etc/ssh/[^:\s]+):? line (?<line>\d+): )?(?<message>.+)'

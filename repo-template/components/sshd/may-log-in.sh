@@ -66,9 +66,9 @@ for setting in PasswordAuthentication KbdInteractiveAuthentication; do
     for file in "$config" /etc/ssh/sshd_config.d/*.conf; do
         case $file in */00-windlass.conf) break ;; esac
         grep -qiE "^[[:space:]]*${setting}[[:space:]=]+\"?yes" "$file" || continue
-        echo "passwords are still taken: $file says $setting yes, and sshd reads it before ours"
+        echo "passwords are still accepted: $file says $setting yes, and sshd reads it before ours"
         exit 1
     done
-    echo "passwords are still taken: $config must begin with: Include /etc/ssh/sshd_config.d/*.conf"
+    echo "passwords are still accepted: $config must begin with: Include /etc/ssh/sshd_config.d/*.conf"
     exit 1
 done

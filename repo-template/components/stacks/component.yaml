@@ -1,5 +1,5 @@
 name: stacks
-description: Runs the Compose files of stacks/ in the swarm. `windlass help applications` says how to begin.
+description: Runs the Compose files of stacks/ in the swarm. `windlass help applications` describes the setup.
 on: { role: swarm }
 after: [swarm]
 wants: [galera, databases, db-proxy, gluster, registry, registry-trust]

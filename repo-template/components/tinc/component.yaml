@@ -1,5 +1,5 @@
 name: tinc
-description: A private network between its nodes that relays where two cannot reach each other. `windlass help mesh` says how to begin.
+description: A tinc mesh VPN, which relays traffic between nodes that cannot connect directly. `windlass help mesh` describes the setup.
 on: { role: tinc }
 after: [base]
 # Services come after the firewall, and may listen on the mesh's addresses.
@@ -61,7 +61,7 @@ files:
     source: windlass-tinc.service
 
 checks:
-  - label: set the interface up in a network of its own
+  - label: create the interface in a test namespace
     run: windlass-tinc && ip link delete tinc-mesh
     on: node
 

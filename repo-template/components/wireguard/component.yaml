@@ -1,5 +1,5 @@
 name: wireguard
-description: A private network between its nodes, each connected to each. `windlass help mesh` says how to begin.
+description: A full-mesh WireGuard VPN between its nodes. `windlass help mesh` describes the setup.
 on: { role: wireguard }
 after: [base]
 # Services come after the firewall, and may listen on the mesh's addresses.
@@ -71,7 +71,7 @@ files:
     source: windlass-wireguard-repair.service
 
 checks:
-  - label: set the interface up in a network of its own
+  - label: create the interface in a test namespace
     run: windlass-wireguard && ip link delete wg-mesh
     on: node
 

@@ -168,7 +168,7 @@ impl<'a> Stage<'a> {
         let report = self.push_and_wait(screen)?;
         screen.claim(
             report.outcome == "unchanged",
-            "nothing to do: every node holds that already",
+            "nothing to do: every node runs that already",
         )
     }
 

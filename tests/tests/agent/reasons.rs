@@ -43,12 +43,12 @@ async fn an_answer_quotes_the_step_that_failed_and_no_other() {
         Err(NodeError::Stuck { why, .. }) => why,
         other => panic!("{other:?}"),
     };
-    let both = "migrate: exit status 3; going back failed: stop named: exit status 4";
+    let both = "migrate: exit status 3; rollback failed: stop named: exit status 4";
     assert_eq!(why(bench.activate("1-b", 60).await), both);
     bench.sh("echo it hangs >/root/words");
     assert_eq!(
         why(bench.rollback("1-b").await),
-        "going back: stop named: exit status 4: it hangs"
+        "rollback: stop named: exit status 4: it hangs"
     );
     assert_eq!(bench.status().await.attempt.unwrap().reason, both);
 }

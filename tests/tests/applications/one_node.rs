@@ -107,7 +107,7 @@ fn a_lost_swarm_is_deployed_again(platform: &Platform) -> Result<()> {
     let bootstrap = ["bootstrap", "swarm", "vps1", "--confirm", "swarm"];
     platform.until("the swarm is bootstrapped again", || {
         let said = platform.cluster.says(&bootstrap);
-        said.is_ok_and(|said| said.out.contains("begun again on vps1"))
+        said.is_ok_and(|said| said.out.contains("bootstrapped again on vps1"))
     })?;
     platform.serves("1")?;
     ensure!(swarm()? != before, "{before}");

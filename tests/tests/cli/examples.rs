@@ -67,7 +67,7 @@ fn examples_are_named_and_not_asked_and_real_nodes_are() -> anyhow::Result<()> {
     for arguments in ASKING {
         let (said, reached) = ssh.asked(&repo, arguments)?;
         said.ended(1).names(&[
-            "192.0.2.11 is an example's address",
+            "192.0.2.11 is an example address",
             "nodes/vps1.yaml",
             "nodes/homelab.yaml",
         ]);

@@ -140,7 +140,7 @@ fn a_format_that_a_command_does_not_have_is_refused_before_any_work() -> anyhow:
     let init = ["init", "new", "--format", "json"];
     windlass(ground.dir.path(), &init)?
         .ended(2)
-        .names(&["words only"]);
+        .names(&["has no JSON output"]);
     assert!(!ground.dir.path().join("new").exists());
     Ok(())
 }

@@ -30,7 +30,7 @@ fn a_rollback_names_the_node_that_is_down_and_ends_what_was_killed() -> anyhow::
     cluster
         .says(&["rollback", "--yes"])?
         .ended(0)
-        .names(&["Nothing to take back: ", " was taken back at "]);
+        .names(&["Nothing to roll back: ", " was rolled back at "]);
     assert_eq!(current(&lab), before, "an older roll was taken back");
     let status = cluster.says(&["status", "--format", "json"])?.ended(0);
     let latest = &status.json()?["latest"];
@@ -51,7 +51,7 @@ fn down(lab: &Lab, cluster: &Cluster, after: &[String]) -> anyhow::Result<()> {
     assert_eq!(finding["code"], "WL501");
     assert_eq!(finding["node"], "vps1");
     cluster.says(&["rollback", "--yes"])?.ended(1).names(&[
-        "Nothing was taken back: vps1 does not answer.",
+        "Nothing was rolled back: vps1 does not answer.",
         "windlass rollback homelab",
     ]);
     cluster
@@ -71,7 +71,7 @@ fn killed(lab: &Lab, cluster: &Cluster) -> anyhow::Result<()> {
     let homelab = lab.node("homelab");
     homelab.sh("systemd-run -q --unit=holds-the-lock flock /var/lib/windlass/lock sleep 600")?;
     homelab.sh("until ! flock -n /var/lib/windlass/lock true; do sleep 0.1; done")?;
-    let half = cluster.until(&["rollback", "--yes"], "vps1 went back")?;
+    let half = cluster.until(&["rollback", "--yes"], "vps1 rolled back")?;
     half.kill()?;
     lost(lab, cluster)?;
     let rest = cluster.says(&ROLLBACK)?.ended(0).json()?;
@@ -84,11 +84,11 @@ fn killed(lab: &Lab, cluster: &Cluster) -> anyhow::Result<()> {
 /// The home lab fails when its turn is taken back; the lock ends with it.
 fn lost(lab: &Lab, cluster: &Cluster) -> anyhow::Result<()> {
     let homelab = lab.node("homelab");
-    let rest = cluster.until(&["rollback", "--yes"], "homelab goes back to ")?;
+    let rest = cluster.until(&["rollback", "--yes"], "homelab rolls back to ")?;
     homelab.kill()?;
     rest.finish()?
         .ended(3)
-        .names(&["homelab did not go back.", "windlass rollback homelab"]);
+        .names(&["homelab did not roll back.", "windlass rollback homelab"]);
     let status = cluster.says(&["status", "--format", "json"])?.json()?;
     assert_eq!(status["latest"]["outcome"], "stuck");
     assert_eq!(status["latest"]["nodes"][0]["node"], "homelab");

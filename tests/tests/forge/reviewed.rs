@@ -54,9 +54,10 @@ fn page(place: &ForgeFixture, request: u64) -> Result<String> {
 fn what_is_not_as_reviewed_waits_until_it_is_released() -> Result<()> {
     let place = ForgeFixture::with_policy(ForgeKind::Gitea, "on_divergence: wait")?;
     let (head, comment) = diverge(&place)?;
-    let first = "**Merged, but held back: `/etc/app.conf` is not as this request showed it.**\n";
+    let first =
+        "**Merged, but held back: `/etc/app.conf` is not as this pull request showed it.**\n";
     assert_eq!(place.says(12, first)?, comment);
-    let status = "merged, but held back: /etc/app.conf is not as this request showed it";
+    let status = "merged, but held back: /etc/app.conf is not as this pull request showed it";
     place.has_status(&head, "pending", status)?;
     place.notifies(12, 1)?;
     assert!(place.holds("1"));

@@ -180,8 +180,8 @@ fn a_webhook_that_does_not_tell_all_is_said_to() -> Result<()> {
         assert!(fixture.set_up()?.0);
         let is_gitlab = flavour == ForgeKind::GitLab;
         let (key, value, lacks) = match flavour {
-            ForgeKind::GitLab => ("note_events", json!(false), "does not tell of note_events"),
-            _ => ("events", json!(["push"]), "does not tell of pull_request, "),
+            ForgeKind::GitLab => ("note_events", json!(false), "does not report note_events"),
+            _ => ("events", json!(["push"]), "does not report pull_request, "),
         };
         fixture.fake.state().hooks[0][key] = value;
         let (good, said) = fixture.check()?;
@@ -224,7 +224,7 @@ fn each_right_is_asked_for_at_gitea_and_forgejo() -> Result<()> {
                 state.accounts.get_mut("windlass-bot").unwrap().level = 30;
                 state.protection = vec![json!({ "rule_name": "main" })];
             },
-            "rule for main is not shown",
+            "rule for main is not visible",
         ),
         (
             |state| {
@@ -297,7 +297,7 @@ fn scopes_that_are_missing_or_too_many_are_named_where_the_forge_tells_them() ->
             "{said}"
         );
         assert!(
-            said.contains(&format!("nothing here needs: {other}")),
+            said.contains(&format!("unneeded scopes from the token: {other}")),
             "{said}"
         );
     }
@@ -310,12 +310,12 @@ fn a_scope_for_webhooks_is_right_while_one_is_made_and_too_much_afterwards() -> 
     fixture.may(&["repo", "admin:repo_hook"]);
     let (good, said) = fixture.set_up()?;
     assert!(
-        good && said.contains("Take away from the token admin:repo_hook"),
+        good && said.contains("Remove from the token admin:repo_hook"),
         "{said}"
     );
     let (good, said) = fixture.check()?;
     assert!(
-        !good && said.contains("which only making the webhook takes"),
+        !good && said.contains("which is only needed to create the webhook"),
         "{said}"
     );
     Ok(())
@@ -337,7 +337,7 @@ fn a_token_that_is_of_no_use_is_said_to_be() -> Result<()> {
         fixture.fake.state().sees = false;
         let (good, said) = fixture.check()?;
         assert!(
-            !good && said.contains("cannot read the requests of ops/cluster"),
+            !good && said.contains("cannot read the pull requests of ops/cluster"),
             "{said}"
         );
         let (made, said) = fixture.set_up()?;

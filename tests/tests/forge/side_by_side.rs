@@ -88,7 +88,10 @@ fn who_is_looked_at_unasked_is_as_the_configuration_says() -> Result<()> {
     // `nobody` excludes even those who may merge.
     let alice = opened(&place, 13, "alice");
     place.has_status(&alice, "pending", "if you may merge")?;
-    place.says(13, "Not checked until someone who may merge asks")?;
+    place.says(
+        13,
+        "Not checked until someone with merge permission requests",
+    )?;
 
     place.reconfigure(&named, &with("{ from: everyone }"))?;
     let mallory = opened(&place, 14, "mallory");

@@ -62,7 +62,10 @@ fn strangers_get_no_previews_and_give_no_commands() -> Result<()> {
     let head = place.fake.open(12, "mallory", &[(APP, &app)]);
     assert_eq!(place.deliver("opened", Word::Opened(12)), 202);
     place.has_status(&head, "pending", "if you may merge")?;
-    let comment = place.says(12, "Not checked until someone who may merge asks")?;
+    let comment = place.says(
+        12,
+        "Not checked until someone with merge permission requests",
+    )?;
     for n in 0..3 {
         let asked = place
             .fake
@@ -124,7 +127,7 @@ fn a_token_that_expires_holds_up_requests_and_no_roll() -> Result<()> {
     // Someone deletes the request, and no delivery reports the next one.
     place.fake.state().requests.remove(&12);
     place.until("the request to be given up", |_| {
-        place.log().contains("the request was deleted")
+        place.log().contains("the pull request was deleted")
     })?;
     let next = component("3", "true");
     place.fake.open(13, "alice", &[(APP, &next)]);

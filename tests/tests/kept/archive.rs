@@ -16,7 +16,7 @@ const FIRST_SERVICES: &str = "systemctl daemon-reload
         systemd-run --quiet --unit=shop --working-directory=/srv/shop python3 -m http.server 8090
         systemctl restart hello haproxy
     fi
-    # As a boot does it: what was not confirmed goes back.
+    # As a boot does it: what was not confirmed rolls back.
     systemctl restart windlass-firewall named; systemctl start windlass-recover";
 
 /// The recorder's archives include the links of enabled units.

@@ -25,7 +25,7 @@ fn a_new_machine_takes_over_with_the_configuration_and_the_keys() -> Result<()> 
     let roll = place.outcome("example", &commit)?;
     ensure!(roll["outcome"] == "rolled-out", "{roll:#}\n{}", place.log());
     let status = place.says("state", &["status"])?.ended(0);
-    status.names(&["4 of 4 nodes hold", &commit[..7]]);
+    status.names(&["4 of 4 nodes run", &commit[..7]]);
     let after = place
         .node("vps1")
         .sh("sha256sum /etc/haproxy/certs/shop.pem /etc/bind/windlass.key")?;

@@ -36,7 +36,7 @@ fn reads(place: &StoredClusterFixture) -> Result<()> {
     let status = place.says("state", &["status"])?.ended(0);
     ensure!(all_hold(&status, ARCHIVED), "{status}");
     status.names(&[
-        "The first certificate to end is shop",
+        "The first certificate to expire is shop",
         "d20d3e6 \"Longer TTL\"",
     ]);
     place
@@ -56,6 +56,6 @@ fn reads(place: &StoredClusterFixture) -> Result<()> {
     );
     // Rolls by hand are in another database.
     let by_hand = place.says("cli-state", &["status"])?.ended(0);
-    by_hand.names(&["4 of 4 nodes hold d20d3e6"]);
+    by_hand.names(&["4 of 4 nodes run d20d3e6"]);
     Ok(())
 }

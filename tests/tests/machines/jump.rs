@@ -63,7 +63,7 @@ fn a_node_behind_a_jump_node_is_rolled_probed_and_taken_back() -> Result<()> {
     let gate = "gates:\n  - { tcp: { port: 7001 }, deadline: 2s }\n";
     cluster.replace(primary, "\ngates:\n", &format!("\n{gate}"))?;
     add_record(&cluster, "second")?;
-    let seen = format!("refused ({}:7001, asked on homelab itself)", home.ip());
+    let seen = format!("refused ({}:7001, probed on homelab itself)", home.ip());
     cluster
         .says(&["roll", "--yes"])?
         .names(&["Rolled back", &seen]);
@@ -127,17 +127,12 @@ fn an_error_names_the_hop_that_failed() -> Result<()> {
     vps1.sh(&format!("rm {limit}"))?;
 
     for (file, node, other, words) in [
-        (
-            HOME,
-            home,
-            vps1,
-            "homelab answers with another SSH host key",
-        ),
+        (HOME, home, vps1, "homelab presents an SSH host key"),
         (
             "nodes/vps1.yaml",
             vps1,
             home,
-            "its jump node vps1 answers with another SSH host key",
+            "its jump node vps1 presents an SSH host key",
         ),
     ] {
         change(

@@ -39,7 +39,7 @@ fn a_translated_address_and_port_are_noticed_with_the_lines_to_write() -> Result
     ];
     change(&cluster, "The machine at home is behind a router", &edits)?;
 
-    let lacks = format!("homelab does not hold {router}, it has {home}");
+    let lacks = format!("homelab does not have the address {router}, it has {home}");
     let listen = format!("listen: {{ public: {home} }}");
     cluster.says(&["plan"])?.names(&[&lacks, &listen]);
     change(
@@ -47,7 +47,7 @@ fn a_translated_address_and_port_are_noticed_with_the_lines_to_write() -> Result
         "Say so",
         &[(HOME, "roles:", &format!("{listen}\nroles:"))],
     )?;
-    cluster.says(&["plan"])?.hides("does not hold");
+    cluster.says(&["plan"])?.hides("does not have the address");
 
     let said = cluster.says(&["roll", "--yes"])?;
     said.ended(1).names(&["ssh: { port: 2222, listen: 22 }"]);

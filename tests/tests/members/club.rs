@@ -71,7 +71,7 @@ fn printed(lab: &Lab) -> Result<Vec<String>> {
 fn a_dependant_waits_for_its_member(cluster: &Cluster) -> Result<()> {
     cluster.replace("components/news/component.yaml", "issue: 2", "issue: 3")?;
     let skipping = roll(cluster, "Print the third")?.ended(1);
-    skipping.names(&["vps2 is behind: its turn waits until club is in there"]);
+    skipping.names(&["vps2 is behind: its turn waits until club is up there"]);
     Ok(())
 }
 
@@ -119,12 +119,12 @@ fn it_is_founded_once_and_members_come_and_go() -> Result<()> {
     cluster.commit("Add a club")?;
     let plan = cluster.says(&["plan"])?.ended(0);
     plan.names(&[
-        "club is founded here, if no machine has it",
+        "club is bootstrapped here, if no machine has it",
         "it joins club",
     ]);
     cluster.says(&["roll", "--yes"])?.ended(1).names(&[
         "club is up on vps1, vps2 and vps3.",
-        "Done now: founded on vps1; vps2 joined; vps3 joined.",
+        "Done now: bootstrapped on vps1; vps2 joined; vps3 joined.",
         "print the news: not yet",
     ]);
     assert_eq!(ids(&lab, &THREE)?.len(), 1);
@@ -144,7 +144,7 @@ fn it_is_founded_once_and_members_come_and_go() -> Result<()> {
     lab.node("vps2")
         .sh("seq 100 >/var/lib/club/book && systemctl stop club")?;
     let held = cluster.says(&["roll", "--yes"])?.ended(1);
-    held.names(&["somebody stopped it on vps2"]);
+    held.names(&["it was stopped manually on vps2"]);
     let held = cluster.says(&["roll", "--yes", "--format", "json"])?;
     let held = held.ended(1).json()?;
     assert_eq!(held["outcome"], "unchanged");
@@ -162,7 +162,7 @@ fn it_is_founded_once_and_members_come_and_go() -> Result<()> {
     cluster.git(&["rm", "-r", "--quiet", "components/news"])?;
     let refused = roll(&cluster, "Move it at once")?.ended(1);
     refused.names(&[
-        "0 of its members that are in would stay",
+        "0 of its active members would remain",
         "irst add the new members",
     ]);
     Ok(())
@@ -172,7 +172,7 @@ fn another_component_must_leave_the_member_in(cluster: &Cluster) -> Result<()> {
     let tidy = "name: tidy\non: { nodes: [vps2] }\napply: [{ stop: club }]\n";
     cluster.write("components/tidy/component.yaml", tidy)?;
     let back = roll(cluster, "Tidy up")?.ended(1);
-    back.names(&["Rolled back: the gate is in failed on vps2"]);
+    back.names(&["Rolled back: the gate is up failed on vps2"]);
     cluster.git(&["revert", "--no-edit", "HEAD"]).map(drop)
 }
 
@@ -190,9 +190,9 @@ fn members_go_back_one_at_a_time_or_not_at_all() -> Result<()> {
     cluster.replace(CLUB, "motto: hello", "motto: hi")?;
     let back = roll(&cluster, "Say hi")?.ended(1);
     let at = |words| back.err.find(words);
-    assert!(at("vps2  holds what it held").is_some(), "{back}");
+    assert!(at("vps2  runs its previous release").is_some(), "{back}");
     assert!(
-        at("vps2  holds what it held") < at("vps1  holds what it held"),
+        at("vps2  runs its previous release") < at("vps1  runs its previous release"),
         "{back}"
     );
     back.names(&["Rolled back", "the motto is liked"]);
@@ -260,14 +260,14 @@ fn a_founding_outlives_its_worker_and_is_never_repeated() -> Result<()> {
     let mut worker = cluster.worker()?;
     wait_until(PATIENCE, || vps1.sh("test -e /var/tmp/begun").is_ok())?;
     vps1.cut()?;
-    logs(&worker, 0, "a step failed, and is tried again later")?;
+    logs(&worker, 0, "a step failed, and is retried later")?;
     logs(
         &worker,
         0,
         "club is not bootstrapped yet and waits for vps1.",
     )?;
     vps1.join()?;
-    status_says(&cluster, "a step of club is under way")?;
+    status_says(&cluster, "a step of club is in progress")?;
     let beside = cluster.says(&["bootstrap", "club", "vps2", "--confirm", "club"])?;
     beside
         .ended(1)
@@ -297,10 +297,10 @@ fn a_founding_outlives_its_worker_and_is_never_repeated() -> Result<()> {
     lab.node("vps2").sh("touch /run/go")?;
     let bootstrap = ["bootstrap", "club", "vps2"];
     let mistyped = typing(&cluster, &bootstrap, "y\n")?.ended(1);
-    mistyped.names(&["Type club to go on:", "Nothing was done"]);
+    mistyped.names(&["Type club to continue:", "Nothing was done"]);
     typing(&cluster, &bootstrap, "club\n")?
         .ended(0)
-        .names(&["begun again on vps2; vps1 joined; vps3 joined"]);
+        .names(&["bootstrapped again on vps2; vps1 joined; vps3 joined"]);
     let second = ids(&lab, &THREE)?;
     assert!(second.len() == 1 && second != first, "{second:?}");
     let again = [&bootstrap[..], &["--confirm", "club", "--format", "json"]].concat();

@@ -91,7 +91,7 @@ fn founded(lab: &Lab) -> Result<Cluster> {
     cluster.replace("cluster.yaml", &other, &digest)?;
     roll(&cluster, "Correct the digest")?.ended(0).names(&[
         "example.org keeps its addresses and does not fail over",
-        "founded on vps1; vps2 joined; vps3 joined;",
+        "bootstrapped on vps1; vps2 joined; vps3 joined;",
         ALL_IN,
     ]);
     let servers = (1..).zip(THREE).map(|(number, name)| {
@@ -258,9 +258,9 @@ fn whole_life_with_restarts_a_replaced_machine_and_a_lost_majority() -> Result<(
 
     vps2.kill()?;
     vps3.kill()?;
-    status_says(&cluster, "and finds no majority.")?;
+    status_says(&cluster, "and has no quorum.")?;
     let chosen = cluster.says(&["bootstrap", "consul", "vps1", "--confirm", "consul"])?;
-    chosen.ended(0).names(&["begun again on vps1"]);
+    chosen.ended(0).names(&["bootstrapped again on vps1"]);
     vps2.start()?;
     vps3.start()?;
     cluster.push()?;

@@ -39,7 +39,7 @@ fn a_download_is_taken_as_it_is_or_out_of_its_archive_and_only_once() -> Result<
     cluster.write(file, &component.replace("bin/tool", "bin/other"))?;
     roll(&cluster, "Add a tool")?
         .ended(1)
-        .names(&["cannot take bin/other out of"]);
+        .names(&["cannot extract bin/other from"]);
     assert_eq!(vps1.sh("ls /opt")?, "");
     cluster.write(file, &component)?;
     roll(&cluster, "Correct its path")?.ended(0);

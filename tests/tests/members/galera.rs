@@ -43,7 +43,7 @@ fn defined(lab: &Lab) -> Result<Cluster> {
 pub(super) fn founded(lab: &Lab) -> Result<Cluster> {
     let cluster = defined(lab)?;
     let said = roll(&cluster, "Add a database")?.ended(0);
-    said.names(&[ALL_IN, "founded on vps1; vps2 joined; vps3 joined."]);
+    said.names(&[ALL_IN, "bootstrapped on vps1; vps2 joined; vps3 joined."]);
     sql(
         lab.node("vps2"),
         "CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY)",
@@ -185,7 +185,7 @@ fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
         "windlass bootstrap galera vps",
     ]);
     lab.node("vps3").start()?;
-    logs(&worker, seen, "galera: begun again on vps")?;
+    logs(&worker, seen, "galera: bootstrapped again on vps")?;
     status_says(&cluster, ALL_IN)?;
     nothing_is_missing(&lab, &THREE)
 }
@@ -251,7 +251,7 @@ fn whole_life_with_restarts_a_new_member_and_one_that_is_given_up() -> Result<()
     let chosen = cluster.says(&["bootstrap", "galera", "vps1", "--confirm", "galera"])?;
     chosen.ended(0).names(&[
         "exist only on vps2 and vps3 are lost",
-        "begun again on vps1",
+        "bootstrapped again on vps1",
     ]);
     assert_ne!(sql(lab.node("vps1"), id)?, old);
     sql(lab.node("vps1"), "INSERT INTO shop.orders VALUES (1)")?;

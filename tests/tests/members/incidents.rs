@@ -357,7 +357,7 @@ fn of_one_node() -> Result<()> {
         r#"windlass_watch_value{cluster="demo",component="toy",name="updates",node="vps1"} 3"#;
     ensure!(metrics.contains(sample), "{metrics}");
     on_call.handles(OF_ONE_NODE)?;
-    let reverted = format!("vps1 holds {}", &cluster.head()?[..7]);
+    let reverted = format!("vps1 runs {}", &cluster.head()?[..7]);
     cluster.says(&["status"])?.names(&[&reverted]);
     Ok(())
 }

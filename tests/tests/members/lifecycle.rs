@@ -91,7 +91,10 @@ impl Lifecycle<'_> {
 
     fn bootstrap(&mut self) -> Result<()> {
         let first = roll(self.cluster, "Add the system")?.ended(0);
-        first.names(&["founded on vps1; vps2 joined; vps3 joined", &self.all_in()]);
+        first.names(&[
+            "bootstrapped on vps1; vps2 joined; vps3 joined",
+            &self.all_in(),
+        ]);
         let before = runs(self.lab, self.system.unit)?;
         let second = self
             .cluster

@@ -224,7 +224,7 @@ impl<'a> OnCall<'a> {
             .notifications
             .recv_timeout(NOTIFIED_WITHIN)
             .context("no recovery")?;
-        self.page_shows("Nothing needs you.")?;
+        self.page_shows("Nothing needs attention.")?;
         let status = self.cluster.says(&["status"])?;
         self.is_quiet()?;
         ensure!(

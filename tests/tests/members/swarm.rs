@@ -203,7 +203,7 @@ fn recovery_from_damaged_raft_data() -> Result<()> {
     }
     status_says(&cluster, &format!("vps1: out id={id} members=unreadable"))?;
     let damaged = format!("vps3: out id={id} members=unreadable:damaged-swarm-data");
-    status_says(&cluster, &damaged)?.names(&["finds no majority"]);
+    status_says(&cluster, &damaged)?.names(&["has no quorum"]);
     cluster.says(&BOOTSTRAP)?.ended(0).names(&[ALL_IN]);
     assert_ne!(swarm_id(vps2)?, id);
     vps2.sh("docker image inspect box && docker volume inspect files")?;
@@ -222,9 +222,9 @@ fn recovery_from_a_lost_quorum() -> Result<()> {
         .sh("echo 1 | docker config create last -")?;
     lab.node("vps2").kill()?;
     lab.node("vps3").kill()?;
-    status_says(&cluster, "finds no majority")?;
+    status_says(&cluster, "has no quorum")?;
     let chosen = cluster.says(&BOOTSTRAP)?.ended(0);
-    chosen.names(&["begun again on vps1"]);
+    chosen.names(&["bootstrapped again on vps1"]);
 
     let old_key = lab.node("vps3").host_key().to_owned();
     lab.reinstall("vps3")?;

@@ -23,7 +23,7 @@ fn a_roll_is_taken_back_and_the_branch_held_at_any_worker() -> Result<()> {
     reported(&b, &two, "rolled-out")?;
 
     let asked = b.press("roll-back", "")?;
-    ensure!(asked.contains("vps2, then vps1 go back to"), "{asked}");
+    ensure!(asked.contains("vps2, then vps1 roll back to"), "{asked}");
     reported(&a, &two, "taken-back")?;
     ensure!(place.holds("one"));
 

@@ -27,7 +27,7 @@ fn an_ordinary_day_at_a_forge() -> Result<()> {
 fn a_site_is_added(day: &Day) -> Result<()> {
     let head = day.adds(1, site("blog", 8082));
     let status = "puts blog.example.org online; nothing answers on port 8082 yet";
-    let first = "Merging puts `blog.example.org` online.** Nothing is taken away.\n";
+    let first = "Merging puts `blog.example.org` online.** Nothing is removed.\n";
     day.tells(1, first, ("success", status))?;
     day.shows(
         1,

@@ -53,7 +53,7 @@ pub(crate) fn are_told(day: &Day) -> Result<()> {
     let first = "This cannot be rolled out: haproxy rejects `";
     day.tells(11, first, ("failure", "haproxy rejects "))?;
     let status = "not checked: comment \"windlass preview\" if you may merge";
-    let first = "Not checked until someone who may merge asks for it.**";
+    let first = "Not checked until someone with merge permission requests it.**";
     day.tells(12, first, ("pending", status))?;
 
     for (request, part) in [
@@ -66,8 +66,8 @@ pub(crate) fn are_told(day: &Day) -> Result<()> {
             9,
             " They do not run now, but when files of haproxy change next.\n",
         ),
-        (11, "Push a correction, and it is checked again."),
-        (12, "**Read it first:** then comment `windlass preview`"),
+        (11, "Push a fix, and it is checked again."),
+        (12, "**Review it first,** then comment `windlass preview`"),
     ] {
         day.shows(request, part)?;
     }

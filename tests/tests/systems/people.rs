@@ -138,6 +138,6 @@ fn nobody_comes_in_by_password_whatever_the_image_says() -> Result<()> {
     set(&cluster, "vps1", "{ sshd: { allow_users: [root, admin] } }")?;
     let said = cluster.says(&["roll", "--yes"])?;
     said.ended(1)
-        .names(&["passwords are still taken", "00-a.conf", "vps1"]);
+        .names(&["passwords are still accepted", "00-a.conf", "vps1"]);
     Ok(())
 }

@@ -154,12 +154,12 @@ fn machines_made_by_hand_come_under_windlass_and_back_out() -> Result<()> {
 
     // The plan shows what exists and what each machine would lose, and no roll begins while any of
     // it is open.
-    let wiki = format!("vps1, vps2, vps3 would serve site wiki.{DOMAIN} no more");
+    let wiki = format!("vps1, vps2, vps3 would stop serving site wiki.{DOMAIN}");
     let lost = [
-        "on vps1, vps2, vps3 these files are not ours: /etc/haproxy/haproxy.cfg",
+        "on vps1, vps2, vps3 these files are unmanaged: /etc/haproxy/haproxy.cfg",
         &wiki,
-        "vps1, vps2, vps3 would serve port 9100/tcp no more",
-        "homelab, vps1, vps2, vps3 would serve zone old.example no more",
+        "vps1, vps2, vps3 would stop serving port 9100/tcp",
+        "homelab, vps1, vps2, vps3 would stop serving zone old.example",
         "rules of iptables (INPUT) are asked as well",
     ];
     cluster.says(&["plan"])?.ended(1).names(&lost);
@@ -170,7 +170,7 @@ fn machines_made_by_hand_come_under_windlass_and_back_out() -> Result<()> {
     cluster
         .says(&adopt)?
         .ended(1)
-        .hides("these files are not ours");
+        .hides("these files are unmanaged");
     for node in lab.nodes() {
         let state = node.sh("ls /var/lib/windlass/attempts 2>/dev/null || true")?;
         ensure!(state.trim().is_empty(), "{}: {state}", node.name());
@@ -181,7 +181,7 @@ fn machines_made_by_hand_come_under_windlass_and_back_out() -> Result<()> {
     let (tls, file) = ("tls: { certificate: wildcard }\n", "sites/wiki.yaml");
     cluster.replace(file, tls, "")?;
     cluster.commit("The wiki, without its certificate")?;
-    let lost = format!("would serve https of wiki.{DOMAIN} no more");
+    let lost = format!("would stop serving https of wiki.{DOMAIN}");
     cluster.says(&["plan"])?.ended(1).names(&[&lost]);
     cluster.append(file, tls)?;
     cluster.append(
@@ -193,7 +193,7 @@ fn machines_made_by_hand_come_under_windlass_and_back_out() -> Result<()> {
     cluster.says(&adopt)?.ended(0).names(&["Rolled out"]);
     clients.unharmed()?;
     ensure!(serves(&lab, &cluster, "wiki"), "the wiki is away");
-    cluster.says(&["plan"])?.ended(0).hides("not ours");
+    cluster.says(&["plan"])?.ended(0).hides("unmanaged");
 
     // After the rollback everything is as it was.
     cluster.says(&["rollback", "--yes"])?.ended(0);
@@ -226,7 +226,7 @@ fn a_zone_that_must_be_signed_and_a_port_that_is_taken_stop_the_plan() -> Result
     world.sh("systemctl start named && systemctl is-active named")?;
     let resolver = format!("nameserver {}\n", world.ip());
     put(lab.node("homelab"), "/etc/resolv.conf", &resolver)?;
-    let signatures = "homelab would serve signatures of example.org no more";
+    let signatures = "homelab would stop serving signatures of example.org";
     world.sh("systemd-run --quiet socat TCP-LISTEN:80,fork,reuseaddr EXEC:'echo hello'")?;
     let taken = "vps1: socat has port 80 (0.0.0.0), which HAProxy takes";
     cluster

@@ -313,7 +313,8 @@ fn an_edge_that_has_no_way_to_the_worker_is_found_before_anything_is_ordered() {
     assert_eq!((at.file.as_str(), at.line), ("sites/shop.yaml", 1));
     let message = &told[0].message;
     assert!(
-        message.contains("shop.example.org is ours") && message.ends_with("by vps1, vps2, vps3"),
+        message.contains("shop.example.org cannot pass ACME validation")
+            && message.ends_with("by vps1, vps2, vps3"),
         "{message}"
     );
     let hint = told[0].hint.as_deref().unwrap();

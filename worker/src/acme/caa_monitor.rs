@@ -66,7 +66,7 @@ impl CaaMonitor {
                 REFRESH
             }
             None => {
-                tracing::debug!(directory, "cannot read the authority's CAA identities");
+                tracing::debug!(directory, "cannot read the CA's CAA identities");
                 RETRY
             }
         };

@@ -129,7 +129,10 @@ fn texts(dns: &Dns, proofs: &[ChallengeProof]) -> Result<Texts, OrderError> {
     let mut texts = Texts::new();
     for proof in proofs {
         let Some(asked) = dns.names.get(&proof.name.base()) else {
-            let why = format!("the definitions no longer prove {} through DNS", proof.name);
+            let why = format!(
+                "the definitions no longer validate {} through DNS",
+                proof.name
+            );
             return Err(OrderError::new(OrderFailure::OrderLost, why));
         };
         let at = texts.entry(asked.target.to_string()).or_default();

@@ -116,7 +116,7 @@ async fn leads(server: Server, asked: ChallengeTarget) -> (String, QueryResult) 
         let no = |why: String| {
             let target = &asked.target;
             QueryResult::Wrong(format!(
-                "{owner} is no CNAME to {target}. at {server}: {why}"
+                "{owner} is not a CNAME to {target}. at {server}: {why}"
             ))
         };
         match query(server.socket, &owner, RecordType::CNAME, TRY).await {
@@ -161,7 +161,7 @@ async fn leads_elsewhere(resolver: Resolver, asked: ChallengeTarget) -> (String,
         }
     };
     let why = format!(
-        "{owner} is no CNAME to {}. ({why}); its zone is not in this repository: add the record where that zone is maintained",
+        "{owner} is not a CNAME to {}. ({why}); its zone is not in this repository: add the record where that zone is maintained",
         asked.target
     );
     (owner, QueryResult::Wrong(why))

@@ -55,7 +55,7 @@ pub(super) async fn update(
         Err(_) => "it does not answer".to_owned(),
     };
     let why = format!(
-        "{}, the primary of {}, does not take the record: {why}",
+        "{}, the primary of {}, rejects the record: {why}",
         dns.primary, dns.zone
     );
     Err(OrderError::new(OrderFailure::PathBroken, why))

@@ -114,7 +114,7 @@ pub(super) fn problem_text(problem: &Problem) -> String {
     let mut words = problem
         .detail
         .clone()
-        .unwrap_or_else(|| "the authority gives no reason".to_owned());
+        .unwrap_or_else(|| "the CA gives no reason".to_owned());
     for part in &problem.subproblems {
         words.push_str("; ");
         words.push_str(&part.to_string());

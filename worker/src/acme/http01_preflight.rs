@@ -203,8 +203,9 @@ fn wrong_address(
     let through = wanted.through.get(host).into_iter().flatten();
     let zones: Vec<&str> = through.map(DomainName::as_str).collect();
     format!(
-        "in public DNS {host} leads to {}, which the definitions do not name, and which does not answer for it ({why}): \
-         correct the delegation of {} at the registrar, or wait until resolvers drop an earlier address; {OTHERWISE}",
+        "in public DNS {host} resolves to {}, which the definitions do not name, and which does not answer \
+         for it ({why}): correct the delegation of {} at the registrar, or wait until resolvers drop an \
+         earlier address; {OTHERWISE}",
         way.address,
         zones.join(", ")
     )

@@ -233,7 +233,7 @@ impl<A: PublishIssued> OrderRunner<A> {
             }
             Err(OrderError::Failed { failure, why }) => (failure, why),
             Err(OrderError::NoAccount) => {
-                let why = "the authority no longer has our account, so the order is lost";
+                let why = "the CA no longer has our account, so the order is lost";
                 (OrderFailure::OrderLost, why.to_owned())
             }
             Err(OrderError::Store(error)) => return Err(error),

@@ -74,7 +74,7 @@ impl<A: PublishIssued> OrderRunner<A> {
                 .find(|own| own.name == begun.authority);
             let Some(authority) = named else {
                 let why = format!(
-                    "the definitions no longer name the authority `{}`",
+                    "the definitions no longer name the CA `{}`",
                     begun.authority
                 );
                 return Err(OrderError::new(OrderFailure::OrderLost, why));
@@ -84,7 +84,7 @@ impl<A: PublishIssued> OrderRunner<A> {
         }
         session
             .as_ref()
-            .ok_or_else(|| OrderError::local("there is no session with the authority"))
+            .ok_or_else(|| OrderError::local("there is no session with the CA"))
     }
 }
 
@@ -93,7 +93,7 @@ fn check_signed(chain: &str, open: &OpenOrder) -> Result<(), OrderError> {
     let wrong = |why| {
         OrderError::new(
             OrderFailure::Refused,
-            format!("the authority signed something else than ordered: {why}"),
+            format!("the CA signed a different certificate than ordered: {why}"),
         )
     };
     x509::fits(chain, key_of(open)?.reveal()).map_err(wrong)?;

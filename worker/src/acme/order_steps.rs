@@ -111,7 +111,7 @@ impl AcmeSession {
                 AuthorizationStatus::Valid => continue,
                 AuthorizationStatus::Pending => {}
                 other => {
-                    let why = format!("the authority's authorization of {named} is {other:?}");
+                    let why = format!("the CA's authorization of {named} is {other:?}");
                     return Err(OrderError::new(OrderFailure::OrderLost, why));
                 }
             }
@@ -122,7 +122,7 @@ impl AcmeSession {
                     Challenge::Http => "over HTTP",
                     Challenge::Dns => "through DNS",
                 };
-                let why = format!("the authority does not offer to validate {named} {how}");
+                let why = format!("the CA does not offer to validate {named} {how}");
                 return Err(OrderError::new(OrderFailure::Refused, why));
             };
             proofs.push(ChallengeProof {
@@ -221,7 +221,7 @@ impl AcmeSession {
         let why = match (reasons.is_empty(), reason) {
             (false, _) => reasons.join("; "),
             (true, Some(reason)) => reason,
-            (true, None) => "the authority declares the order invalid without a reason".to_owned(),
+            (true, None) => "the CA declares the order invalid without a reason".to_owned(),
         };
         OrderError::new(OrderFailure::Unproven, why)
     }
@@ -239,7 +239,7 @@ impl AcmeSession {
             OrderStatus::Ready => {}
             OrderStatus::Processing | OrderStatus::Valid => return Ok(OrderEntry::Finalized),
             other => {
-                let why = format!("the order is {other:?} at the authority");
+                let why = format!("the order is {other:?} at the CA");
                 return Err(OrderError::new(OrderFailure::OrderLost, why));
             }
         }
@@ -278,7 +278,7 @@ impl AcmeSession {
         if order.state().status == OrderStatus::Invalid {
             return Err(OrderError::new(
                 OrderFailure::OrderLost,
-                "the authority declares the order invalid",
+                "the CA declares the order invalid",
             ));
         }
         let chain = order.poll_certificate(&PATIENCE).await.map_err(&failed)?;

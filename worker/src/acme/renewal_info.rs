@@ -158,7 +158,7 @@ impl AcmeSession {
             Ok(answer) => answer,
             Err(Error::Unsupported(_)) => return Ok(none(LASTING)),
             Err(error) => {
-                tracing::debug!(%error, "the authority sent no renewal suggestion");
+                tracing::debug!(%error, "the CA sent no renewal suggestion");
                 return Err(NoRenewalInfo::from_response(
                     &self.transport.last_response(),
                 ));

@@ -56,10 +56,10 @@ impl Transport {
         }
         let pem = access.root.as_deref().unwrap_or_default();
         for root in CertificateDer::pem_slice_iter(pem.as_bytes()) {
-            let root = root.map_err(|error| format!("the authority's root is not PEM: {error}"))?;
+            let root = root.map_err(|error| format!("the CA's root is not PEM: {error}"))?;
             roots
                 .add(root)
-                .map_err(|error| format!("the authority's root is unusable: {error}"))?;
+                .map_err(|error| format!("the CA's root is unusable: {error}"))?;
         }
         let further = further().unwrap_or_default();
         roots.add_parsable_certificates(CertificateDer::pem_slice_iter(&further).flatten());
@@ -140,7 +140,7 @@ impl Transport {
         while let Some(chunk) = response.chunk().await.map_err(silent)? {
             bytes.extend_from_slice(&chunk);
             if bytes.len() > MAX_BODY {
-                return Err(Error::Other("the authority's response is too large".into()));
+                return Err(Error::Other("the CA's response is too large".into()));
             }
         }
         let headers = response.headers().clone();

@@ -126,7 +126,7 @@ impl CertificateManager {
         if let Some(model) = &model
             && let Err(why) = self.files.keep_roots(&named_roots(model, &snapshot))
         {
-            tracing::warn!(cluster = %self.cluster, why, "cannot store the authorities' roots; gates may reject their certificates");
+            tracing::warn!(cluster = %self.cluster, why, "cannot store the CAs' roots; gates may reject their certificates");
         }
         Ok(model.map(|model| DesiredCertificates {
             snapshot,

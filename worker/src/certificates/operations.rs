@@ -60,7 +60,7 @@ impl CertificateManager {
     ) -> anyhow::Result<&'p DesiredCertificate> {
         picture.ordered.get(name).with_context(|| {
             format!(
-                "{name} is given as a file and not ordered: replace it with `windlass cert import`"
+                "{name} is supplied as a file and not ordered: replace it with `windlass cert import`"
             )
         })
     }
@@ -133,7 +133,7 @@ impl CertificateManager {
         if let Some(secret) = definition.and_then(|own| own.secret.as_ref()) {
             let secret = secret.as_str();
             let why = anyhow!(
-                "{name} is given as the secret {secret}: replace it with `windlass secret set {secret}` in the repository"
+                "{name} is supplied as the secret {secret}: replace it with `windlass secret set {secret}` in the repository"
             );
             return Err(OperationError::Failed(why));
         }

@@ -118,5 +118,5 @@ fn rolled_back(view: &CertificateView) -> Option<Finding> {
     }
     let message = format!("the certificate {} was rolled back: {why}", view.name);
     let finding = Finding::warning(CERTIFICATE_BEHIND, message);
-    Some(finding.hint("run `windlass retry CLUSTER`, or wait: the worker retries by itself"))
+    Some(finding.hint("run `windlass retry CLUSTER`, or wait: the worker retries automatically"))
 }

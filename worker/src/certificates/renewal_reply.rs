@@ -50,7 +50,7 @@ impl CertificateManager {
 impl PutOff {
     pub fn message(&self, name: &Label, now: &Zoned) -> Message {
         let at = moment(self.at, now);
-        let headline = format!("{name} waits until {at}, because the last try failed.");
+        let headline = format!("{name} waits until {at}, because the last attempt failed.");
         let message = Message::new(Level::Attention, headline);
         let message = match self.why.as_str() {
             "" => message,
@@ -58,9 +58,9 @@ impl PutOff {
         };
         if self.has_choice {
             let force = format!("windlass cert renew {name} --force");
-            message.option(Step::new("Do not wait:").command(force))
+            message.option(Step::new("Retry now:").command(force))
         } else {
-            message.about("It is a limit of the authority's, which holds for --force as well.")
+            message.about("This is the CA's rate limit, which also applies to --force.")
         }
     }
 }

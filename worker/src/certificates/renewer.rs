@@ -73,7 +73,7 @@ impl<A: PublishIssued> Renewer<A> {
         // Stored before there is a certificate, because it is rolled as soon as it is issued.
         let roots = named_roots(&model, &snapshot);
         if let Err(why) = self.order_runner.files.keep_roots(&roots) {
-            tracing::warn!(cluster = %self.cluster, why, "cannot store the authorities' roots; gates may reject their certificates");
+            tracing::warn!(cluster = %self.cluster, why, "cannot store the CAs' roots; gates may reject their certificates");
         }
         let (mut materials, _) = secrets::load(&self.directories)?;
         let identities = &self.directories.age_identities;
@@ -311,7 +311,7 @@ impl<A: PublishIssued> Renewer<A> {
         let known = before.and_then(|before| before.explanation.as_ref());
         if let Some(explanation) = new.explanation.as_ref().filter(|own| Some(*own) != known) {
             let (cluster, certificate) = (&self.cluster, &wanted.name);
-            tracing::info!(%cluster, %certificate, explanation, "the authority explains its suggested renewal time");
+            tracing::info!(%cluster, %certificate, explanation, "the CA explains its suggested renewal time");
         }
     }
 

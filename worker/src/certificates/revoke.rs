@@ -58,13 +58,13 @@ impl CertificateManager {
             let found = all.find(|own| own.name.as_str() == named);
             return found
                 .map(known)
-                .with_context(|| format!("cluster.yaml has no authority named {named}"));
+                .with_context(|| format!("cluster.yaml has no CA named {named}"));
         }
         let past = self.history(wanted).await?;
         let directory = past.issued.map(|issued| issued.directory);
         let directory = directory.filter(|own| !own.is_empty()).with_context(|| {
             format!(
-                "the worker has no record of which authority issued {}: name it with `--authority`",
+                "the worker has no record of which CA issued {}: name it with `--authority`",
                 wanted.name
             )
         })?;

@@ -23,14 +23,14 @@ pub fn summary(views: &[CertificateView], now: &Zoned) -> Message {
     let findings = views.iter().flat_map(|view| &view.findings);
     let headline = match first {
         _ if views.is_empty() => return Message::new(Level::Fine, "No site has a certificate."),
-        None => "No certificate is there yet.".to_owned(),
+        None => "No certificate has been issued yet.".to_owned(),
         Some((until, view)) if until <= now.timestamp() => {
-            format!("{} ended {}.", view.name, when(until, now))
+            format!("{} expired {}.", view.name, when(until, now))
         }
         Some((until, view)) if views.len() == 1 => {
-            format!("{} ends {}.", view.name, when(until, now))
+            format!("{} expires {}.", view.name, when(until, now))
         }
-        Some((until, view)) => format!("{} ends first, {}.", view.name, when(until, now)),
+        Some((until, view)) => format!("{} expires first, {}.", view.name, when(until, now)),
     };
     let level = match findings.clone().next() {
         Some(_) => Level::Attention,
@@ -52,7 +52,7 @@ fn serving(views: &[CertificateView]) -> Option<String> {
     let (asked, wrong) = (all.len(), lacking.len());
     let what = match views.len() {
         1 => "it",
-        _ => "what they should",
+        _ => "the current certificates",
     };
     Some(match (asked, wrong) {
         (0, _) => return None,
@@ -85,7 +85,7 @@ pub fn table(views: &[CertificateView], now: &Zoned) -> String {
         ]
     };
     let rows: Vec<[String; 4]> = views.iter().map(row).collect();
-    let head = ["CERTIFICATE", "ENDS", "SERVED BY", "NEXT ORDER"];
+    let head = ["CERTIFICATE", "EXPIRES", "SERVED BY", "NEXT ORDER"];
     Layout::default().table(head, &rows)
 }
 
@@ -110,7 +110,7 @@ fn next(due: &DueView, now: &Zoned) -> String {
         true => "now".to_owned(),
         false => moment(due.at, now),
     };
-    let put_off = if due.put_off { ", put off" } else { "" };
+    let put_off = if due.put_off { ", postponed" } else { "" };
     let rehearsed = if due.rehearsal {
         ", rehearsed first"
     } else {
@@ -124,8 +124,8 @@ fn next(due: &DueView, now: &Zoned) -> String {
 fn describe_reason(why: DueReason) -> &'static str {
     match why {
         DueReason::Missing => ": there is none",
-        DueReason::Changed => ": something else is wanted",
-        DueReason::Asked => ": asked for",
+        DueReason::Changed => ": its definition has changed",
+        DueReason::Asked => ": requested",
         DueReason::Suggested | DueReason::Ageing => "",
     }
 }
@@ -138,7 +138,7 @@ pub(crate) fn served(all: &[Served]) -> String {
         node_list(own.map(|own| &own.node))
     };
     match (of(true), of(false)) {
-        (nobody, wrong) if nobody.is_empty() && wrong.is_empty() => "not asked".to_owned(),
+        (nobody, wrong) if nobody.is_empty() && wrong.is_empty() => "not checked".to_owned(),
         (right, wrong) if wrong.is_empty() => right,
         (right, wrong) if right.is_empty() => format!("none, not {wrong}"),
         (right, wrong) => format!("{right}, not {wrong}"),
@@ -170,8 +170,8 @@ fn details(view: &CertificateView, now: &Zoned) -> String {
     if let Some(own) = &view.in_use {
         line("serial", &own.serial);
         line("issuer", &own.issuer);
-        line("begun", &moment(own.from, now));
-        line("ends", &left(own.until, now));
+        line("valid from", &moment(own.from, now));
+        line("expires", &left(own.until, now));
         if let Some(directory) = &own.directory {
             line("directory", directory);
         }
@@ -186,7 +186,7 @@ fn details(view: &CertificateView, now: &Zoned) -> String {
         }
     }
     if let Some(order) = &view.order {
-        line("under way", order);
+        line("in progress", order);
     }
     if let Some(failed) = &view.failure {
         let at = moment(failed.at, now);
@@ -207,7 +207,7 @@ fn seen(own: &Served) -> String {
     let mut text = format!("{stand} ({} for {}", own.connect.ip(), own.host);
     if let (Some(serial), Some(until)) = (&own.serial, own.until) {
         let left = match time_left(until, Timestamp::now()).as_str() {
-            "ended" => "ended".to_owned(),
+            "expired" => "expired".to_owned(),
             some => format!("{some} left"),
         };
         _ = write!(text, ", serial {serial}, {left}");

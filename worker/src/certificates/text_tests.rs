@@ -42,7 +42,7 @@ fn the_one_that_ends_first_is_named_first() {
     });
     let said = listed(&[blog, shop]);
     assert!(
-        said.starts_with("shop ends first, on 30 December.\n"),
+        said.starts_with("shop expires first, on 30 December.\n"),
         "{said}"
     );
     assert!(said.contains("; vps3 does not."), "{said}");
@@ -60,11 +60,14 @@ fn the_one_that_ends_first_is_named_first() {
 #[test]
 fn the_hour_counts_where_little_is_left() {
     let text = |until: &str| summary(&[given("shop", until)], &now()).headline.plain();
-    assert_eq!(text("2026-12-18T20:00:00Z"), "shop ends at 20:00.");
-    assert_eq!(text("2026-12-12T20:00:00Z"), "shop ended on Sat at 20:00.");
+    assert_eq!(text("2026-12-18T20:00:00Z"), "shop expires at 20:00.");
+    assert_eq!(
+        text("2026-12-12T20:00:00Z"),
+        "shop expired on Sat at 20:00."
+    );
     assert_eq!(
         text("2046-12-13T20:00:00Z"),
-        "shop ends on 13 December 2046."
+        "shop expires on 13 December 2046."
     );
     let none = summary(&[], &now()).headline.plain();
     assert_eq!(none, "No site has a certificate.");

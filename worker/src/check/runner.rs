@@ -230,7 +230,7 @@ fn not_run(why: &str, count: usize) -> Finding {
 fn no_sandbox(why: &str, count: usize) -> Finding {
     let message = format!("{count} checks were not run here: {why}");
     Finding::warning(checks::NO_SANDBOX, message).hint(
-        "install bubblewrap with `apt-get install bubblewrap`; `windlass explain WL306` says more",
+        "install bubblewrap with `apt-get install bubblewrap`; `windlass explain WL306` has details",
     )
 }
 
@@ -238,7 +238,7 @@ fn not_placeable(component: &ComponentName, path: &NodePath) -> Finding {
     let definition = format!("components/{component}/component.yaml");
     Finding::error(
         checks::CHECK_PATH,
-        format!("{path} cannot be shown to the checks of {component}"),
+        format!("{path} cannot be mounted for the checks of {component}"),
     )
     .at(Location::file(definition))
     .in_component(component)

@@ -63,8 +63,7 @@ fn announce(session: &Checkout<'_>, paths: &BTreeSet<(NodeName, NodePath)>) {
     for (node, paths) in nodes {
         let text = Text::from(format!("On {node} the roll may overwrite "));
         let text = text.join(Text::list(paths, MOST_NAMED));
-        let text =
-            text.words(". What was there is kept on the node, in /var/lib/windlass/adopted.");
+        let text = text.words(". A copy is kept on the node, in /var/lib/windlass/adopted.");
         session.output.note(&text.plain());
     }
 }

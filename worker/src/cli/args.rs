@@ -15,16 +15,16 @@ use super::secret::SecretCommand;
 pub(super) const TOPIC_COMMAND: &str = "help-topic";
 
 pub(super) const AFTER_HELP: &str =
-    "The manual: `windlass help guide` is the first day, `windlass help topics` lists all pages.
+    "The manual: `windlass help guide` gets you started, `windlass help topics` lists all pages.
 
 Exit codes:
   0  done, or nothing to do
   1  findings, drift, or rolled back
-  2  used wrongly
-  3  stuck: a person must act";
+  2  usage error
+  3  stuck: needs manual repair";
 
 /// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
-/// checked before, proven after, or nothing has changed.
+/// validated first, health-checked after, and rolled back on failure.
 #[derive(Debug, Parser)]
 #[command(name = "windlass", version, after_help = AFTER_HELP, max_term_width = 100)]
 pub struct Cli {
@@ -41,14 +41,14 @@ pub enum CliCommand {
         /// An empty or new folder.
         dir: PathBuf,
     },
-    /// Says whether the definitions are right and the real programs accept the files; touches no node.
+    /// Validates the definitions and checks the rendered files with the real programs; touches no node.
     Check {
         /// A revision (default: the working tree as it is, committed or not).
         rev: Option<String>,
     },
-    /// Writes what every node would hold to a folder, one subfolder a node.
+    /// Renders every node's files to a folder, with one subfolder per node.
     Render {
-        /// Written anew; must be empty or from an earlier render.
+        /// The output folder; must be empty or from an earlier render, which is replaced.
         #[arg(long, value_name = "DIR")]
         out: PathBuf,
         /// Only this node.
@@ -60,7 +60,7 @@ pub enum CliCommand {
         /// A revision (default: the working tree).
         rev: Option<String>,
     },
-    /// Says what merging HEAD into BASE does, like the comment under a request, and shows the differences; asks no node.
+    /// Shows what merging HEAD into BASE changes, like a pull request preview; contacts no node.
     ///
     /// Without BASE: what the working tree changes against HEAD. With BASE: the working tree merged into BASE.
     Diff {
@@ -77,9 +77,9 @@ pub enum CliCommand {
         #[arg(long)]
         diff: bool,
     },
-    /// Rolls a commit out, node by node; goes back when a gate fails.
+    /// Rolls a commit out, node by node; rolls back when a gate fails.
     ///
-    /// Ctrl-C finishes or takes back the current node's turn, so that every node is left at its old or its
+    /// Ctrl-C finishes or rolls back the current node's turn, so that every node is left at its old or its
     /// new release.
     Roll {
         #[command(flatten)]
@@ -88,7 +88,7 @@ pub enum CliCommand {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Puts the previous release back on nodes.
+    /// Rolls nodes back to their previous release.
     Rollback {
         /// Nodes (default: all that the latest roll changed, in reverse order).
         nodes: Vec<String>,
@@ -102,35 +102,35 @@ pub enum CliCommand {
     Bootstrap {
         /// A component with `members`.
         component: ComponentName,
-        /// The node whose data counts, even if it has none.
+        /// The node whose data is kept, even if it has none.
         node: NodeName,
-        /// The component's name once more, in the place of typing it.
+        /// The component's name again, to skip the confirmation prompt.
         #[arg(long, value_name = "COMPONENT")]
         confirm: Option<String>,
     },
-    /// Says which commit the nodes hold, whether a site is down, and what needs you.
+    /// Shows which commit the nodes run, whether a site is down, and what needs attention.
     Status,
     /// Shows what was changed by hand on the nodes.
     Drift,
-    /// Rolls HEAD out and lets it replace files that were changed by hand or are not ours yet; copies are kept on the node.
+    /// Rolls HEAD out, overwriting manually edited and unmanaged files; copies are kept on the node.
     Adopt {
         /// The node whose files may be replaced.
         #[arg(required_unless_present = "all")]
         node: Option<String>,
-        /// Further nodes, and paths on them (default: every file that stands in the way).
+        /// Further nodes, and paths on them (default: every conflicting file).
         #[arg(value_name = "NODE|PATH")]
         paths: Vec<String>,
         /// Every node.
         #[arg(long)]
         all: bool,
-        /// What a machine serves now and may serve no more, by the name that `windlass plan` has for it; may be given again.
+        /// Accept that the machine stops serving this, as `windlass plan` names it; may be repeated.
         #[arg(long, value_name = "NAME")]
         end: Vec<String>,
         /// Do not ask before the first node is touched.
         #[arg(short, long)]
         yes: bool,
     },
-    /// Writes and looks after the encrypted secrets of the repository (`secrets/*.age`).
+    /// Manages the repository's encrypted secrets (`secrets/*.age`).
     #[command(subcommand)]
     Secret(SecretCommand),
     /// Prints or writes the JSON Schemas of definitions, components and results.
@@ -141,15 +141,15 @@ pub enum CliCommand {
         /// Print this one.
         name: Option<String>,
     },
-    /// Says whether this machine can check and roll, and what to do if not.
+    /// Reports whether this machine can check and roll, and what to do if not.
     Doctor {
-        /// Ask the nodes as well.
+        /// Check the nodes as well.
         #[arg(long)]
         nodes: bool,
     },
     /// Explains a finding's code, e.g. WL101; without one, lists all.
     Explain {
-        /// As it stands in brackets behind `error` or `warning`.
+        /// The code in brackets after `error` or `warning`.
         code: Option<String>,
     },
     /// Prints a page of the manual.
@@ -174,10 +174,10 @@ pub enum CliCommand {
         #[command(flatten)]
         config: ConfigArg,
     },
-    /// Asks the worker of this machine whether it is ready; exit code 0 if it is.
+    /// Checks whether the worker on this machine is ready; exit code 0 if it is.
     ///
-    /// Meant for the health check of a container or a monitoring agent. It asks the address that the configuration
-    /// names as `listen`, and gives up after five seconds.
+    /// Meant for the health check of a container or a monitoring agent. It queries the address that the configuration
+    /// names as `listen`, and times out after five seconds.
     Health {
         #[command(flatten)]
         config: ConfigArg,
@@ -191,16 +191,16 @@ pub enum CliCommand {
     /// Tests the worker's notifications; see `windlass help notifications`.
     #[command(subcommand)]
     Notify(NotifyCommand),
-    /// Looks after the certificates that the worker of this machine keeps; see `windlass help certificates`.
+    /// Manages the certificates of the worker on this machine; see `windlass help certificates`.
     #[command(subcommand)]
     Cert(CertCommand),
-    /// Renders a stranger's snapshot inside of the sandbox, and writes what it came to.
+    /// Renders an untrusted snapshot inside the sandbox, and writes the result.
     #[command(name = crate::preview::sandbox_child::COMMAND, hide = true)]
     RenderRequest,
-    /// Looks into the worker's queue: what waits, what is worked on, what was given up; see `windlass help queue`.
+    /// Inspects the worker's queue and its dead letters; see `windlass help queue`.
     #[command(subcommand)]
     Event(EventCommand),
-    /// Lets the worker try a bundle of this cluster again that was rolled back.
+    /// Lifts the quarantine, so that the worker retries a release that was rolled back.
     Retry {
         /// Its name in the worker's configuration.
         cluster: String,
@@ -220,15 +220,15 @@ pub enum CliCommand {
 
 #[derive(Debug, Clone, Subcommand)]
 pub enum EventCommand {
-    /// Lists the events that failed, wait or are worked on.
+    /// Lists failed, waiting and running events.
     List {
-        /// The newest events, at most so many, with those that are done.
+        /// List up to this many of the newest events, including finished ones.
         #[arg(long)]
         limit: Option<u32>,
         #[command(flatten)]
         config: ConfigArg,
     },
-    /// Shows one event as a whole.
+    /// Shows one event in full.
     Show {
         /// As `windlass event list` prints it.
         id: String,
@@ -245,35 +245,35 @@ pub enum EventCommand {
         #[command(flatten)]
         config: ConfigArg,
     },
-    /// Events that were given up and wait for a person.
+    /// Manages dead letters: events that failed and are no longer retried.
     #[command(subcommand)]
     Dead(DeadCommand),
 }
 
 #[derive(Debug, Clone, Subcommand)]
 pub enum DeadCommand {
-    /// Lists them, with the reason.
+    /// Lists the dead letters, with the reason for each.
     List {
         #[command(flatten)]
         config: ConfigArg,
     },
-    /// Gives events out once more, with their attempts counted from the beginning.
+    /// Requeues dead letters and resets their attempt count.
     Replay {
         /// As `windlass event dead list` prints them.
         #[arg(required_unless_present = "all")]
         ids: Vec<String>,
-        /// All that are there.
+        /// All dead letters.
         #[arg(long, conflicts_with = "ids")]
         all: bool,
         #[command(flatten)]
         config: ConfigArg,
     },
-    /// Forgets events.
+    /// Deletes dead letters.
     Drop {
         /// As `windlass event dead list` prints them.
         #[arg(required_unless_present = "all")]
         ids: Vec<String>,
-        /// All that are there.
+        /// All dead letters.
         #[arg(long, conflicts_with = "ids")]
         all: bool,
         #[command(flatten)]
@@ -307,7 +307,7 @@ pub struct RollArgs {
     /// A revision.
     #[arg(default_value = "HEAD")]
     pub rev: String,
-    /// Try a bundle again that was rolled back before.
+    /// Retry a release that was rolled back before.
     #[arg(long)]
     pub retry: bool,
 }

@@ -128,7 +128,7 @@ impl Candidate {
         if !sound {
             return Ok(None);
         }
-        let bar = session.output.progress("asks the nodes");
+        let bar = session.output.progress("querying the nodes");
         let observed = match seen {
             Some(observed) => observed,
             None => observing.await,
@@ -224,7 +224,7 @@ impl Candidate {
         if is_unchanged || session.output.is_json() {
             return None;
         }
-        let _shown = session.output.progress("asks the sites");
+        let _shown = session.output.progress("checking the sites");
         let asking = Box::pin(async {
             let observed = session.observe(&self.nodes, &self.rendered.model).await;
             let machines = Machines::from_model(&self.rendered.model);

@@ -30,7 +30,7 @@ pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
             }
             NodeObservation::Unreachable(why) | NodeObservation::Refused(why) => {
                 silent.push(node);
-                reasons.push(format!("{node} cannot be asked: {}", clean(why)));
+                reasons.push(format!("{node} cannot be queried: {}", clean(why)));
             }
         }
     }

@@ -86,7 +86,7 @@ async fn execute(
         }
         EventCommand::Dead(DeadCommand::Replay { ids, all, .. }) => {
             let answered = events.replay(&chosen(ids, *all)).await?;
-            return print_result(output, &answered, "given out once more");
+            return print_result(output, &answered, "requeued");
         }
         EventCommand::Dead(DeadCommand::Drop { ids, all, .. }) => {
             let answered = events.discard(&chosen(ids, *all)).await?;
@@ -118,5 +118,5 @@ fn print_result(output: &Output, answered: &BulkResult, done: &str) -> anyhow::R
     if left.is_empty() {
         return Ok(Exit::Done);
     }
-    bail!("these stay among the dead:\n  {}", left.join("\n  "))
+    bail!("these remain dead letters:\n  {}", left.join("\n  "))
 }

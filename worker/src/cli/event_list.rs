@@ -11,7 +11,7 @@ use crate::queue::{Content, QueueEntry, QueueState, Unreadable};
 
 /// Failed events that are told with their reason; the table has all.
 const MOST_STEPS: usize = 10;
-const NOTHING: &str = "Nothing waits, nothing failed.";
+const NOTHING: &str = "No events are waiting or have failed.";
 
 /// What needs a person, and what waits or is worked on. Events that are done are rows only where
 /// they were asked for.
@@ -36,8 +36,8 @@ fn summary(all: &[QueueEntry], now: &Zoned) -> Message {
         (of(QueueState::Ready).count(), "waits", "wait"),
         (
             of(QueueState::Leased).count(),
-            "is worked on",
-            "are worked on",
+            "is being processed",
+            "are being processed",
         ),
     ];
     let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
@@ -51,7 +51,7 @@ fn summary(all: &[QueueEntry], now: &Zoned) -> Message {
         message = message.step(dead_events::step(entry));
     }
     if dead.count() > 0 {
-        let drop = Step::new("Give one up:").command("windlass event dead drop ID");
+        let drop = Step::new("Delete one:").command("windlass event dead drop ID");
         message = message.option(drop);
     }
     message
@@ -135,8 +135,8 @@ pub(super) fn whole(queued: &QueueEntry, layout: &Layout) -> String {
 
 fn word(state: QueueState) -> &'static str {
     match state {
-        QueueState::Ready => "waits",
-        QueueState::Leased => "at work",
+        QueueState::Ready => "waiting",
+        QueueState::Leased => "running",
         QueueState::Sent => "sent",
         QueueState::Done => "done",
         QueueState::Dead => "failed",
@@ -177,10 +177,10 @@ mod tests {
         let all = [entry("a", QueueState::Done), entry("b", QueueState::Done)];
         assert_eq!(
             said(&all, false),
-            "Nothing waits, nothing failed.\nThe last event, of 17:09, is done.\n"
+            "No events are waiting or have failed.\nThe last event, of 17:09, is done.\n"
         );
         assert_eq!(said(&all, true).matches("done   ").count(), 2);
-        assert_eq!(said(&[], false), "Nothing waits, nothing failed.\n");
+        assert_eq!(said(&[], false), "No events are waiting or have failed.\n");
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub(super) fn example_nodes(
         let jump = target.jump.as_deref().filter(|_| !is_example(&target.host));
         let (owner, host) = jump.map_or((name, &target.host), |own| (&own.name, &own.target.host));
         let file = &model.nodes.get(owner)?.file;
-        let why = format!("{host} is an example's address: put your machine's into {file}");
+        let why = format!("{host} is an example address: put your machine's into {file}");
         is_example(host).then(|| (name.clone(), why))
     };
     targets.iter().filter_map(example).collect()

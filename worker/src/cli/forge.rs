@@ -11,7 +11,7 @@ use crate::daemon::forge_setup::{self, Use};
 
 #[derive(Debug, Subcommand)]
 pub enum ForgeCommand {
-    /// Whether the token can do what the worker does with it, and what is missing or too much. Writes nothing, and has the forge
+    /// Checks the token for missing and excess permissions. Changes nothing, and has the forge
     /// send a test delivery to the webhook.
     Check {
         /// A cluster of the worker's configuration.
@@ -19,7 +19,7 @@ pub enum ForgeCommand {
         #[command(flatten)]
         config: ConfigArg,
     },
-    /// Makes the webhook with the newest secret, the last of `hook.secret_files`, or brings it up to date; then checks.
+    /// Creates or updates the webhook with the last secret of `hook.secret_files`, then checks it.
     Setup {
         /// A cluster of the worker's configuration.
         cluster: String,

@@ -32,9 +32,7 @@ pub(super) fn accept(cli: CommandLine) -> Result<CommandLine, clap::Error> {
         (_, Format::Text)
         | (Prints::Value | Prints::Findings, Format::Json)
         | (Prints::Findings, _) => return Ok(cli),
-        (Prints::Words, Format::Json) => {
-            "this command prints words only: leave `--format json` out"
-        }
+        (Prints::Words, Format::Json) => "this command has no JSON output: omit `--format json`",
         (_, Format::Sarif | Format::Junit | Format::Github) => {
             "sarif, junit and github are formats of `check` and `diff`"
         }

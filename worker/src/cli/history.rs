@@ -78,7 +78,7 @@ pub(super) async fn store_report(
         outcome,
     };
     if let Err(error) = store.add_report(report).await {
-        let message = format!("`windlass status` will not tell of this: {error}");
+        let message = format!("`windlass status` will not show this: {error}");
         session.output.error(&message);
     }
 }
@@ -90,7 +90,7 @@ pub(super) async fn read(session: &Checkout<'_>, cluster: &ClusterName) -> Histo
         None => return History::default(),
     };
     history.unwrap_or_else(|error| {
-        let message = format!("How the last roll ended cannot be read: {error:#}");
+        let message = format!("Cannot read the result of the last roll: {error:#}");
         session.output.error(&message);
         History::default()
     })

@@ -118,7 +118,7 @@ pub(super) async fn keep(
     let standings = session.cancel.run_until_cancelled(Box::pin(rounds)).await;
     session.output.settle();
     let standings =
-        standings.context("stopped: a step that was under way goes on on its node")??;
+        standings.context("stopped: a step that was in progress continues on its node")??;
     let done = shown.done.lock().clone();
     Ok(Kept { standings, done })
 }

@@ -18,13 +18,13 @@ pub struct Global {
         global = true
     )]
     pub repo: PathBuf,
-    /// How results are printed; JSON has schemas (`windlass schema`), the last three are of findings.
+    /// The output format; JSON has schemas (`windlass schema`), and the last three list findings only.
     #[arg(long, value_enum, default_value_t = Format::Text, global = true)]
     pub format: Format,
     /// Colour: by default only on a terminal.
     #[arg(long, value_enum, default_value_t = Colour::Auto, global = true)]
     pub color: Colour,
-    /// Says less: no progress, only results.
+    /// Print only results, without progress.
     #[arg(short, long, global = true)]
     pub quiet: bool,
     #[command(flatten)]
@@ -44,7 +44,7 @@ pub struct KeyOptions {
     /// Directory with one file for every secret that templates name.
     #[arg(long, value_name = "DIR", env = "WINDLASS_SECRETS", global = true)]
     pub secrets: Option<PathBuf>,
-    /// File with identities of age, for the encrypted secrets of the repository; may be given again.
+    /// An age identity file that decrypts the repository's secrets; may be repeated.
     #[arg(
         long = "age-identity",
         value_name = "FILE",
@@ -108,7 +108,7 @@ pub(super) struct ResyncArgs {
     pub(super) component: ComponentName,
     /// The broken member, whose data is erased.
     pub(super) node: NodeName,
-    /// The node's name once more, instead of typing it.
+    /// The node's name again, to skip the confirmation prompt.
     #[arg(long, value_name = "NODE")]
     pub(super) confirm: Option<String>,
 }

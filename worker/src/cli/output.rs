@@ -191,7 +191,7 @@ impl Output {
     /// Asks on the terminal; without one the answer is no.
     pub(super) fn confirm(&self, question: &str) -> bool {
         if !std::io::stdin().is_terminal() {
-            self.error("Nobody was asked, because standard input is not a terminal: give --yes.");
+            self.error("Cannot ask for confirmation, because standard input is not a terminal: give --yes.");
             return false;
         }
         let answer = self.ask(&format!("{question} [y/N]"));

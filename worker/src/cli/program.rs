@@ -9,7 +9,7 @@ use super::options::{Global, ResyncArgs};
 use super::task::RunArgs;
 
 /// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
-/// checked before, proven after, or nothing has changed.
+/// validated first, health-checked after, and rolled back on failure.
 #[derive(Debug, Parser)]
 #[command(name = "windlass", version, after_help = AFTER_HELP, max_term_width = 100)]
 pub(super) struct CommandLine {

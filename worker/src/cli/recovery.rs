@@ -123,7 +123,7 @@ impl Recovery<'_> {
         };
         let typed = match self.confirm {
             Some(typed) => Some(typed.to_owned()),
-            None => session.typed(format!("Type {word} to go on:")).await,
+            None => session.typed(format!("Type {word} to continue:")).await,
         };
         let is_confirmed = typed.as_deref() == Some(word);
         if !is_confirmed {

@@ -85,13 +85,13 @@ fn clear(out: &Path) -> anyhow::Result<()> {
     if held {
         if !out.join(MARK).is_file() {
             bail!(
-                "{} holds files that `windlass render` did not write; give an empty folder",
+                "{} contains files that `windlass render` did not write; give an empty folder",
                 out.display()
             );
         }
         std::fs::remove_dir_all(out).with_context(|| format!("cannot empty {}", out.display()))?;
     }
-    std::fs::create_dir_all(out).with_context(|| format!("cannot make {}", out.display()))?;
+    std::fs::create_dir_all(out).with_context(|| format!("cannot create {}", out.display()))?;
     std::fs::write(out.join(MARK), "")
         .with_context(|| format!("cannot write into {}", out.display()))
 }

@@ -113,7 +113,7 @@ pub(super) async fn carry_out(
     let state = session.state_dir()?;
     let cluster = candidate.rendered.model.cluster.name.clone();
     let Some(permit) = RollPermit::try_acquire(&state, &cluster)? else {
-        bail!("another windlass rolls {cluster} right now; wait for it, or stop it");
+        bail!("another windlass is rolling {cluster}; wait for it, or stop it");
     };
     let store = history::open(&state)?;
     let driver = driver(session, &candidate.nodes, &store)?;
@@ -182,9 +182,9 @@ fn rest_refused(
 fn rest_called_off(session: &Checkout<'_>, begun: &Begun, kept: &Kept) -> anyhow::Result<Exit> {
     let why = match session.cancel.is_cancelled() {
         true => "it was stopped",
-        false => "nobody said yes",
+        false => "it was not confirmed",
     };
-    let finding = Finding::error(CANCELLED, why).hint(format!("go on with `{}`", begun.again));
+    let finding = Finding::error(CANCELLED, why).hint(format!("continue with `{}`", begun.again));
     rest_refused(session, [finding].into_iter().collect(), begun, kept)
 }
 
@@ -220,7 +220,7 @@ async fn agreed(
 fn question(plan: &Plan) -> String {
     let commit = Text::commit(&plan.commit, "").plain();
     match plan.turns.len() {
-        0 => format!("Go on with {commit}?"),
+        0 => format!("Continue with {commit}?"),
         1 => format!("Roll {commit} out to 1 node?"),
         count => format!("Roll {commit} out to {count} nodes?"),
     }
@@ -316,9 +316,9 @@ fn count_gates(plan: &Plan) -> usize {
 fn describe_gates(all: usize, excused: usize) -> Option<Text> {
     match (all, excused) {
         (0, _) => None,
-        (1, 0) => Some("Its gate holds.".into()),
+        (1, 0) => Some("Its gate passes.".into()),
         (1, _) => Some("Its gate failed before the roll and did not count.".into()),
-        (all, 0) => Some(format!("All {all} gates hold.").into()),
+        (all, 0) => Some(format!("All {all} gates pass.").into()),
         (all, failed) => {
             let words =
                 format!("{failed} of {all} gates failed before the roll and did not count.");

@@ -36,7 +36,8 @@ pub(super) fn not_wanted(session: &Checkout<'_>) -> anyhow::Result<Exit> {
         return stopped(session);
     }
     session.output.error("No node was touched.");
-    let finding = Finding::error(CANCELLED, "nobody said yes").hint("give --yes to go on unasked");
+    let finding = Finding::error(CANCELLED, "it was not confirmed")
+        .hint("give --yes to skip the confirmation");
     session.refuse(&[finding].into_iter().collect())
 }
 

@@ -40,7 +40,7 @@ pub(super) async fn run(
     let cluster = model.cluster.name.clone();
     let state = session.state_dir()?;
     let Some(permit) = RollPermit::try_acquire(&state, &cluster)? else {
-        bail!("another windlass rolls {cluster} right now; wait for it, or stop it");
+        bail!("another windlass is rolling {cluster}; wait for it, or stop it");
     };
     let nodes = session.nodes(&model)?;
     let store = history::open(&state)?;
@@ -152,7 +152,7 @@ async fn wait_for_node<T>(
         () = session.cancel.cancelled() => {}
     }
     session.output.error(&format!(
-        "Stopping: {node} still goes back, then no other node does. {}",
+        "Stopping: {node} still rolls back, then no other node does. {}",
         stop::AGAIN
     ));
     back.await
@@ -168,7 +168,7 @@ async fn take_turns_back(
         if session.cancel.is_cancelled() {
             back.leave(node);
         } else if wait_for_node(session, node, back.turn(node, attempt)).await {
-            session.output.note(&format!("{node} went back"));
+            session.output.note(&format!("{node} rolled back"));
         }
     }
     back.outcome()

@@ -46,7 +46,7 @@ pub(super) fn run(
     name: Option<&str>,
 ) -> anyhow::Result<Exit> {
     if let Some(dir) = out {
-        std::fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+        std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
         for (file, schema) in schemas {
             let path = dir.join(file);
             std::fs::write(

@@ -362,7 +362,7 @@ impl<'a> Checkout<'a> {
     /// Where this cluster's rolls are journalled.
     pub(super) fn state_dir(&self) -> anyhow::Result<PathBuf> {
         let dir = self.state_path()?;
-        private_dir(&dir).with_context(|| format!("cannot make {}", dir.display()))?;
+        private_dir(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
         Ok(dir)
     }
 

@@ -67,12 +67,14 @@ pub(super) fn describe_stop(plan: &Plan, state: &RollState) -> String {
     let mut parts: Vec<String> = Vec::new();
     if let Some((first, rest)) = back.split_first() {
         let rest: String = rest.iter().map(|node| format!(", then {node}")).collect();
-        parts.push(format!("{first} goes back{rest}"));
+        parts.push(format!("{first} rolls back{rest}"));
     }
     if !kept.is_empty() {
         let verb = if kept.len() == 1 { "keeps" } else { "keep" };
         let kept = kept.join(", ");
-        parts.push(format!("{kept} {verb} the new release, as the policy says"));
+        parts.push(format!(
+            "{kept} {verb} the new release, as the policy requires"
+        ));
     }
     if parts.is_empty() {
         return "Stopping: no node has begun its turn.".to_owned();

@@ -44,8 +44,8 @@ fn a_person_is_told_what_becomes_of_each_node() {
     ];
     insta::assert_snapshot!(told.join("\n"), @"
     Stopping: no node has begun its turn.
-    Stopping: b goes back.
-    Stopping: b goes back, then a.
-    Stopping: b goes back; a keeps the new release, as the policy says.
+    Stopping: b rolls back.
+    Stopping: b rolls back, then a.
+    Stopping: b rolls back; a keeps the new release, as the policy requires.
     ");
 }

@@ -64,7 +64,7 @@ impl WorkerCheckout {
         let found = Self::open(&cli.global, &path, purpose, output);
         found
             .map(Some)
-            .context("this directory is no checkout, and the worker's mirror cannot be used")
+            .context("this directory is not a checkout, and the worker's mirror cannot be used")
     }
 
     fn open(

@@ -90,7 +90,7 @@ fn check_worker(config: &Config, file: &str, findings: &mut Findings) {
 fn check_page(config: &Config, file: &str, findings: &mut Findings) {
     let Some(page) = &config.page else { return };
     let unheard = config.listen.is_none().then_some((
-        "the page has no address to listen on",
+        "the web UI has no address to listen on",
         "add `listen: 127.0.0.1:8320`, or remove `page`",
     ));
     if let Some((message, hint)) = unheard.or_else(|| page.mistake()) {
@@ -103,7 +103,7 @@ fn check_page(config: &Config, file: &str, findings: &mut Findings) {
 fn check_public_url(config: &Config, url: &str) -> Option<Wrong> {
     if config.listen.is_none() {
         return Some((
-            "`public_url` leads nowhere, because the worker has no address to listen on",
+            "`public_url` has no effect, because the worker has no address to listen on",
             "add `listen: 127.0.0.1:8320`, or remove `public_url`",
         ));
     }

@@ -84,7 +84,7 @@ pub(super) fn check(config: &At<NotifyConfig>, file: &str, findings: &mut Findin
     };
     if config.targets.is_empty() && config.heartbeat.is_none() {
         let hint = "add `targets` or `heartbeat`, or remove `notify`";
-        let mistake = TargetMistake::new("`notify` sends nowhere", hint);
+        let mistake = TargetMistake::new("`notify` has no targets", hint);
         wrong(config.with(()), mistake);
     }
     let mut names = BTreeSet::new();
@@ -105,7 +105,10 @@ pub(super) fn check(config: &At<NotifyConfig>, file: &str, findings: &mut Findin
         wrong(zone.with(()), mistake);
     }
     if config.per_hour.value == 0 {
-        let mistake = TargetMistake::new("`per_hour` lets nothing pass", "write `per_hour: 10`");
+        let mistake = TargetMistake::new(
+            "`per_hour` would block every notification",
+            "write `per_hour: 10`",
+        );
         wrong(config.per_hour.with(()), mistake);
     }
     if let Some(heartbeat) = &config.heartbeat

@@ -28,7 +28,7 @@ impl PageConfig {
             ));
         }
         self.proxies.is_empty().then_some((
-            "`page.proxies` is empty, so the header would never count",
+            "`page.proxies` is empty, so the header would never be trusted",
             "write `proxies: [127.0.0.1]`, with the address from which the proxy connects",
         ))
     }
@@ -66,7 +66,7 @@ impl TryFrom<String> for ProxyAddress {
         let address: IpAddr = address.parse().map_err(|_| FORMS)?;
         let bits = if address.is_ipv4() { 32 } else { 128 };
         match prefix.unwrap_or(bits) {
-            0 => Err("every client could name itself; write the proxy's own address"),
+            0 => Err("any client could claim any user name; write the proxy's own address"),
             prefix if prefix > bits => Err(FORMS),
             prefix => Ok(Self { address, prefix }),
         }

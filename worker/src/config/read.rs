@@ -322,7 +322,7 @@ clusters:
         assert_eq!(page.as_deref(), Some("https://github.com/ops/home"));
         let cases = [
             ("kind: github", "kind: gitea", "has no `url`"),
-            ("kind: github", "kind: gitbucket", "none of the words"),
+            ("kind: github", "kind: gitbucket", "not one of the values"),
             (
                 "kind: github",
                 "kind: gitea, url: http://git.example.org",

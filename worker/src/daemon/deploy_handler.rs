@@ -127,7 +127,7 @@ impl<F: Fleet> Handler for DeployHandler<F> {
             Err(EventError::Retry(why) | EventError::RetryAfter(_, why))
                 if event.kind == EventKind::Sweep =>
             {
-                tracing::info!(cluster = %self.reconciler.cluster, why, "sweep postponed to the next one");
+                tracing::info!(cluster = %self.reconciler.cluster, why, "roll postponed to the next drift check");
                 Disposition::Ack
             }
             Err(EventError::Retry(why)) => Disposition::Retry(why),
@@ -156,7 +156,7 @@ impl<F: Fleet> Handler for DriftHandler<F> {
                 Disposition::Ack
             }
             Ok(DriftStatus::Differs(why)) => {
-                tracing::info!(%cluster, why, "the drift check found a difference; starting a sweep");
+                tracing::info!(%cluster, why, "the drift check found a difference; planning a roll");
                 // A redelivered comparison gives the same id, so that only one sweep follows.
                 let id = format!("{}-sweep", event.id);
                 let sweep = Event::new(EventKind::Sweep, "/probe", cluster, id);

@@ -39,7 +39,8 @@ pub async fn check(config: &Config, cluster: &ClusterName, wanted: Use) -> anyho
     };
     let branch = &cluster.repository.branch;
     if let Err(error) = client.open_requests(branch).await {
-        let headline = "The token of {} cannot read the requests of {}: no previews, no commands.";
+        let headline =
+            "The token of {} cannot read the pull requests of {}: no previews, no commands.";
         let headline = Text::fill(headline, [&me.login, project]);
         return Ok(unusable(headline, forge, &error));
     }
@@ -50,13 +51,13 @@ pub async fn check(config: &Config, cluster: &ClusterName, wanted: Use) -> anyho
             let missing = missing.map(|one| Step::new(Text::sentence(&one.words)));
             rights.wrong.extend(missing);
         }
-        Err(error) => rights.failed("Asking for the account's rights", &error),
+        Err(error) => rights.failed("Querying the account's rights", &error),
     }
     match client.notices(branch).await {
         Ok(notices) => rights
             .about
             .extend(notices.iter().map(|it| Text::sentence(it))),
-        Err(error) => rights.failed("Asking for the branch's protection", &error),
+        Err(error) => rights.failed("Querying the branch's protection", &error),
     }
     scopes(&client, forge.kind, wanted, &mut rights).await;
     let hooks = hooks::check_webhooks(config, (&cluster.name, forge), &client).await;
@@ -120,14 +121,14 @@ async fn scopes(client: &ForgeClient, kind: ForgeKind, wanted: Use, rights: &mut
     let scopes = match client.scopes().await {
         Ok(scopes) => scopes,
         Err(error) => {
-            rights.failed("Asking for the token's scopes", &error);
+            rights.failed("Querying the token's scopes", &error);
             return;
         }
     };
     if let Some(end) = &scopes.expires {
         rights
             .about
-            .push(Text::fill("The token ends on {}.", [end]));
+            .push(Text::fill("The token expires on {}.", [end]));
     }
     // Where the forge lists none, needless ones cannot be found.
     let granted = scopes.granted.unwrap_or_default();
@@ -148,14 +149,14 @@ fn compare_scopes(needed: &str, granted: &[String], wanted: Use, rights: &mut Se
         others.partition(|scope| HOOKS.contains(&scope.as_str()));
     let list = |scopes: &[&String]| Text::list(scopes, usize::MAX);
     if !spare.is_empty() {
-        let words = Text::from("Take away from the token what nothing here needs: ");
+        let words = Text::from("Remove unneeded scopes from the token: ");
         rights
             .wrong
             .push(Step::new(words.join(list(&spare)).words(".")));
     }
     if !for_hooks.is_empty() {
-        let words = Text::from("Take away from the token ").join(list(&for_hooks));
-        let words = words.words(", which only making the webhook takes.");
+        let words = Text::from("Remove from the token ").join(list(&for_hooks));
+        let words = words.words(", which is only needed to create the webhook.");
         match wanted {
             Use::SetUp => rights.options.push(Step::new(words)),
             Use::Work => rights.wrong.push(Step::new(words)),

@@ -161,6 +161,6 @@ impl Listener for Log<'_> {
 
     fn failed(&self, component: &ComponentName, step: &str, why: &str) {
         let why = short(why);
-        tracing::warn!(cluster = %self.0, %component, step, why, "a step failed, and is tried again later");
+        tracing::warn!(cluster = %self.0, %component, step, why, "a step failed, and is retried later");
     }
 }

@@ -74,6 +74,6 @@ impl PeriodicTask for DeadEventSurvey {
 
 async fn read_dead(queue: &QueueBackend, surveys: &SurveyCache, cluster: &ClusterName) -> bool {
     let read = dead_events::refresh(queue, surveys, cluster).await;
-    read.inspect_err(|error| tracing::debug!(%cluster, %error, "cannot read the dead events"))
+    read.inspect_err(|error| tracing::debug!(%cluster, %error, "cannot read the dead letters"))
         .is_ok()
 }

@@ -44,10 +44,10 @@ pub(super) async fn join(
 }
 
 fn begin(stop: &CancellationToken) {
-    tracing::info!("stopping; the active turn ends or is taken back first");
+    tracing::info!("stopping; the active turn ends or is rolled back first");
     notify(&[
         NotifyState::Stopping,
-        NotifyState::Status("ending the turn under way"),
+        NotifyState::Status("ending the turn in progress"),
     ]);
     stop.cancel();
 }

@@ -125,7 +125,7 @@ impl ActiveRollDetector {
                 0 => "stages its nodes".to_owned(),
                 _ => format!("has turn {number}"),
             };
-            return Err(format!("a roll is under way: {worker} {at}"));
+            return Err(format!("a roll is in progress: {worker} {at}"));
         }
         Ok(Some(AbandonedRoll::from_claim(
             claim,

@@ -17,6 +17,6 @@ pub(super) async fn examine(
     }
     Ok(store.hold(cluster).await?.map(|hold| {
         let message = format!("the branch is on hold by {}: {}", hold.by, hold.reason);
-        Finding::error(HELD, message).hint("release it on the worker's page, under Waiting")
+        Finding::error(HELD, message).hint("release it in the web UI, under Waiting")
     }))
 }

@@ -35,7 +35,7 @@ impl State {
         if self.stalls && self.overtaken && !call_off.is_cancelled() {
             tracing::info!(
                 commit = self.commit,
-                "calling off the roll: a gate keeps failing, and there is a newer commit"
+                "cancelling the roll: a gate keeps failing, and there is a newer commit"
             );
             call_off.cancel();
         }

@@ -84,7 +84,7 @@ impl<F: Fleet> Reconciler<F> {
     /// Checks whether the nodes match the newest commit. Changes nothing.
     pub async fn compare(&self) -> Result<DriftStatus, EventError> {
         if self.roller.newer_commit.rolling() {
-            return Err(EventError::Retry("a roll is under way".to_owned()));
+            return Err(EventError::Retry("a roll is in progress".to_owned()));
         }
         let planned = self.plan_newest_commit(EventKind::Sweep).await?;
         drift::compare(planned, self.reports()).await
@@ -143,7 +143,7 @@ impl<F: Fleet> Reconciler<F> {
         let nodes = self.roller.nodes(&rendered.model)?;
         let mut observed = observe::all(&nodes, rendered.model.nodes.keys().cloned()).await;
         if let Some(task) = observed.rolling_task() {
-            let why = format!("the rolling task {task} is under way");
+            let why = format!("the rolling task {task} is in progress");
             return Err(EventError::RetryAfter(rolling_task::ROLL_RETRY, why));
         }
         let source = &self.pipeline.source;
@@ -264,7 +264,7 @@ impl<F: Fleet> Reconciler<F> {
         if tried.is_none() && plan.findings.iter().any(is_held) {
             // The nodes store that it was rolled back, but not when. The quarantine counts from now
             // on.
-            let reason = "rolled back before, as the nodes tell";
+            let reason = "rolled back before, according to the nodes";
             store.quarantine(cluster, digest, reason).await?;
         }
         Ok(plan)

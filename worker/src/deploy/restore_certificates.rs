@@ -57,7 +57,7 @@ pub(super) async fn take_certificates<N: NodeWriter>(
     // The gates of this roll verify certificate chains up to these roots.
     if let Err(why) = files.keep_roots(&named_roots(&rendered.model, snapshot)) {
         let cluster = &rendered.model.cluster.name;
-        tracing::warn!(%cluster, why, "cannot store the authorities' root certificates; gates will not trust what they issue");
+        tracing::warn!(%cluster, why, "cannot store the CAs' root certificates; gates will not trust what they issue");
     }
     let newer = match journal {
         Some(journal) => restore_newer(nodes, observed, rendered, (&files, journal)).await?,

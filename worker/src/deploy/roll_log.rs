@@ -70,16 +70,16 @@ fn log(plan: &Plan, event: &RollEvent) {
         | RollEvent::Learned {
             node,
             fate: AttemptStatus::Confirmed,
-        } => tracing::info!(%cluster, roll, %node, "node holds the new release"),
+        } => tracing::info!(%cluster, roll, %node, "node runs the new release"),
         RollEvent::Done {
             node,
             act: TurnAction::Rollback,
-        } => tracing::info!(%cluster, roll, %node, "node holds its old release again"),
+        } => tracing::info!(%cluster, roll, %node, "node runs its old release again"),
         RollEvent::Learned {
             node,
             fate: AttemptStatus::WentBack { reason },
         } => {
-            tracing::warn!(%cluster, roll, %node, why = short(reason), "node went back by itself");
+            tracing::warn!(%cluster, roll, %node, why = short(reason), "node rolled back automatically");
         }
         RollEvent::Failed { .. } => log_failure(plan, event),
         RollEvent::Lost { node, message, .. } => {

@@ -140,7 +140,7 @@ impl<F: Fleet> Rollback<'_, F> {
         };
         for (node, attempt) in &taking.turns {
             if self.roller.stop.is_cancelled() {
-                let why = "the worker stopped before all nodes went back";
+                let why = "the worker stopped before all nodes rolled back";
                 return Err(EventError::Retry(why.to_owned()));
             }
             shown.show(Some(RollbackTurn {
@@ -149,7 +149,7 @@ impl<F: Fleet> Rollback<'_, F> {
                 back: back.done.clone(),
             }));
             if back.turn(node, attempt).await {
-                tracing::info!(%cluster, %node, by = request.by, "the node went back");
+                tracing::info!(%cluster, %node, by = request.by, "the node rolled back");
             }
         }
         Ok(back.outcome())
@@ -169,7 +169,7 @@ impl<F: Fleet> Rollback<'_, F> {
         if let Some(bundle) = latest.and_then(|latest| latest.report.bundle)
             && store.tried(cluster, bundle).await?.is_none()
         {
-            let reason = format!("taken back by {}", request.by);
+            let reason = format!("rolled back by {}", request.by);
             store.quarantine(cluster, bundle, &reason).await?;
         }
         Ok(())
@@ -188,8 +188,8 @@ fn is_of(commit: &str, taking: &TakingBack, observed: &Observed) -> bool {
 
 fn too_late(request: &RollbackRequest) -> Outcome {
     let commit = short_commit(&request.commit);
-    let message = format!("{commit} was not taken back: another roll came after it");
-    let hint = "look at the latest roll, and take that one back if it is wrong too";
+    let message = format!("{commit} was not rolled back: another roll came after it");
+    let hint = "check the latest roll, and roll that one back if it is wrong too";
     let finding = Finding::error(CANCELLED, message).hint(hint);
     Outcome::Refused {
         findings: [finding].into_iter().collect(),

@@ -101,7 +101,7 @@ impl GitHub {
     pub(super) async fn whitelist(&self, branch: &str) -> Result<Whitelist, ForgeError> {
         let unseen = |why: &str| {
             Whitelist::Unseen(format!(
-                "the rule for {branch} is not shown: our account needs administrator access to {}{why}",
+                "the rule for {branch} is not visible: our account needs administrator access to {}{why}",
                 self.project
             ))
         };
@@ -140,7 +140,7 @@ impl GitHub {
     ) -> Result<MergeRight, ForgeError> {
         let mut teams = match self.teams().await {
             Err(ForgeError::Denied(why)) => {
-                let why = format!("the teams of {} are not shown ({why})", self.project);
+                let why = format!("the teams of {} are not visible ({why})", self.project);
                 return Ok(MergeRight::Unseen(why));
             }
             teams => teams?,
@@ -206,7 +206,7 @@ impl GitHub {
 pub(super) fn unseen(hidden: &[String]) -> Option<String> {
     (!hidden.is_empty()).then(|| {
         format!(
-            "who is in the team {}, whose members may merge, is not shown: the token needs the scope read:organization, and its account must be in that team or in Owners",
+            "who is in the team {}, whose members may merge, is not visible: the token needs the scope read:organization, and its account must be in that team or in Owners",
             hidden.join(", ")
         )
     })

@@ -62,7 +62,7 @@ impl GitHub {
             Ok(None) => return Ok(MergeRight::No),
             Err(ForgeError::Denied(why)) => {
                 return Ok(MergeRight::Unseen(format!(
-                    "who may write to {} is not shown ({why}): our account needs {} access to it",
+                    "who may write to {} is not visible ({why}): our account needs {} access to it",
                     self.project,
                     match self.kind {
                         ForgeKind::GitHub => "write",
@@ -127,7 +127,7 @@ impl GitHub {
         }
         Ok(unseen.map_or(MergeRight::No, |team| {
             MergeRight::Unseen(format!(
-                "the members of the team {team}, who may push to the branch, are not shown: the token needs *Members* of the organisation, read"
+                "the members of the team {team}, who may push to the branch, are not visible: the token needs *Members* of the organisation, read"
             ))
         }))
     }

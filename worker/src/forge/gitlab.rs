@@ -168,7 +168,7 @@ impl ForgeWriter for GitLab {
     async fn write_comment(&self, request: u64, text: &str) -> Result<u64, ForgeError> {
         let path = self.at(&format!("merge_requests/{request}/notes"));
         let answer = self.http.once(&path, &json!({ "body": text })).await?;
-        let answer = answer.ok_or_else(|| unseen("the request"))?;
+        let answer = answer.ok_or_else(|| unseen("the pull request"))?;
         Ok(read::<Note>(answer.body)?.id)
     }
 

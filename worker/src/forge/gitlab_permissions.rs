@@ -96,7 +96,7 @@ impl GitLab {
                 match is_seen {
                     Ok(Some(_)) => Ok(MergeRight::No),
                     Ok(None) | Err(ForgeError::Denied(_)) => Ok(MergeRight::Unseen(format!(
-                        "who is in the group {group}, whose members may merge, is not shown: our account must be in it"
+                        "who is in the group {group}, whose members may merge, is not visible: our account must be in it"
                     ))),
                     Err(error) => Err(error),
                 }

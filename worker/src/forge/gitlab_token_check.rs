@@ -61,7 +61,7 @@ impl GitLab {
                 "{login} may merge into {branch}, and so set statuses there"
             )),
             MergeRight::No => TokenCheck::bad(format!(
-                "{login} may not merge into {branch}, and GitLab lets only those set the status of a merged commit who may: give it the role that the branch's protection asks for, Maintainer if nobody changed it"
+                "{login} may not merge into {branch}, and GitLab requires that to set the status of a merged commit: give it the role that the branch's protection requires, Maintainer by default"
             )),
             MergeRight::Unseen(why) => TokenCheck::bad(why),
         }])

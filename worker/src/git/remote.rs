@@ -139,7 +139,7 @@ impl Remote {
         } else {
             Err(certificate_error(
                 host,
-                "its host key is none of those pinned in `host_keys`",
+                "its host key matches none of those pinned in `host_keys`",
             ))
         }
     }

@@ -119,7 +119,7 @@ impl CommandApi {
             }
             Err(Denied::NoSecret) => {
                 let words =
-                    "cannot use the file that `api.token_file` names; the worker's log says why";
+                    "cannot use the file that `api.token_file` names; the worker's log shows why";
                 Err(problem(StatusCode::SERVICE_UNAVAILABLE, words))
             }
             Err(_) => {

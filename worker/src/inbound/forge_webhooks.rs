@@ -174,7 +174,7 @@ impl ForgeHook {
                 Ok(digest.iter().map(|byte| format!("{byte:02x}")).collect())
             }
             _ => {
-                let words = format!("the header {} must hold 1 to 128 characters", names[0]);
+                let words = format!("the header {} must contain 1 to 128 characters", names[0]);
                 Err(refuse(StatusCode::BAD_REQUEST, &words))
             }
         }

@@ -144,7 +144,7 @@ fn delivery(headers: &HeaderMap) -> Result<String, Reply> {
         .filter(|id| !id.is_empty() && id.len() <= MAX_DELIVERY_BYTES);
     id.map(str::to_owned).ok_or_else(|| {
         let words =
-            "the header X-Windlass-Delivery must hold 1 to 128 plain characters, new for each push";
+            "the header X-Windlass-Delivery must contain 1 to 128 plain characters, new for each push";
         refuse(StatusCode::BAD_REQUEST, words)
     })
 }

@@ -29,7 +29,7 @@ pub enum Denied {
     #[error("the signature's time differs from the worker's clock by more than five minutes")]
     Stale,
     /// The operator must fix this, not the sender.
-    #[error("the worker can read no secret; its log says why")]
+    #[error("the worker can read no secret; its log shows why")]
     NoSecret,
 }
 

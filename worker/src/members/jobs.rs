@@ -69,8 +69,11 @@ pub(super) async fn perform<N: NodeWriter>(
         return Err(error.into());
     }
     let job = |node, kind| {
-        look.job(node, kind)
-            .ok_or_else(|| NotDone::Failed(StepError::Failed(format!("{node} does not have it"))))
+        look.job(node, kind).ok_or_else(|| {
+            NotDone::Failed(StepError::Failed(format!(
+                "{node} does not have the component"
+            )))
+        })
     };
     nodes.carry_out(&job(node, kind.clone())?, &[]).await?;
     let Some((member, joining)) = look.invitation(node).filter(|_| *kind == JobKind::Join) else {

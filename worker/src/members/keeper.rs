@@ -276,7 +276,9 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
                 round.changed = true;
                 memory.succeeded(step, Timestamp::now());
             }
-            Err(NotDone::Stale(why)) => tracing::debug!(%component, why, "a step is decided anew"),
+            Err(NotDone::Stale(why)) => {
+                tracing::debug!(%component, why, "replanning a membership step")
+            }
             Err(NotDone::Failed(error)) => {
                 let why = error.to_string();
                 self.listener.failed(component, &words, &why);

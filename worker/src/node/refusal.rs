@@ -75,7 +75,7 @@ fn explain_denial(key: Option<&Path>, agent: bool, refuses: &str) -> String {
         tracing::error!(error = %why, "cannot use the worker's SSH key");
         return "the worker's SSH key cannot be used: its log and `windlass doctor --identity FILE` say why".to_owned();
     }
-    let authorized = "add its public half to that user's authorized_keys";
+    let authorized = "add its public key to that user's authorized_keys";
     if key.is_some_and(|key| keys::ssh_key(key, false).is_err()) {
         return format!(
             "{refuses}; only an SSH agent can use this key: `ssh-add FILE` adds it there. If the agent has it, {authorized}"
@@ -109,8 +109,8 @@ mod tests {
         };
         let (open, locked) = (key("open", ""), key("locked", "sesame"));
         for (key, agent, begin, part) in [
-            (None, false, "vps1 refuses", "add its public half"),
-            (Some(&open), true, "vps1 refuses it; add", "public half"),
+            (None, false, "vps1 refuses", "add its public key"),
+            (Some(&open), true, "vps1 refuses it; add", "public key"),
             (Some(&locked), true, "vps1 refuses", "`ssh-add FILE`"),
             (Some(&locked), false, "the worker's SSH key", "doctor"),
         ] {

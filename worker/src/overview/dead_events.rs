@@ -57,8 +57,8 @@ pub(crate) fn step(entry: &QueueEntry) -> Step {
 
 pub(super) fn message(dead: &[DeadEvent]) -> Message {
     let headline = match dead.len() {
-        1 => "1 event failed, and is not tried again.".to_owned(),
-        count => format!("{count} events failed, and are not tried again."),
+        1 => "1 event failed, and is not retried.".to_owned(),
+        count => format!("{count} events failed, and are not retried."),
     };
     let steps = dead.iter().take(MOST_STEPS).map(|own| own.step.clone());
     steps.fold(Message::new(Level::Attention, headline), Message::step)

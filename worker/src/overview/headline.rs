@@ -106,7 +106,7 @@ pub(crate) fn rolling(trace: &RollTrace) -> (StateMark, Message) {
     let (mark, words) = if trace.has_failed() && back.is_empty() {
         (StateMark::Back, " is being rolled back.".to_owned())
     } else if trace.has_failed() {
-        let back = with_verb(back, "goes back", "go back");
+        let back = with_verb(back, "rolls back", "roll back");
         (StateMark::Back, format!(" is being rolled back; {back}."))
     } else if !turn.is_empty() {
         let turn = with_verb(turn, "has its turn", "have their turns");
@@ -133,7 +133,7 @@ pub(crate) fn rolling(trace: &RollTrace) -> (StateMark, Message) {
 }
 
 fn taking_back(turn: &RollbackTurn) -> Message {
-    let words = format!(" is being taken back; {} has its turn.", turn.node);
+    let words = format!(" is being rolled back; {} has its turn.", turn.node);
     Message::new(Level::Fine, Text::commit(&turn.commit, "").words(words))
 }
 
@@ -199,7 +199,7 @@ fn at_rest(known: &KnownCluster) -> (StateMark, Message) {
             (None, _) if known.record.rolled.is_none() => {
                 plain(StateMark::Wait, "Nothing was rolled out yet.".into())
             }
-            _ => plain(StateMark::Wait, "The nodes are being asked.".into()),
+            _ => plain(StateMark::Wait, "Checking the nodes.".into()),
         };
     };
     let facts = &survey.facts;
@@ -218,7 +218,7 @@ fn at_rest(known: &KnownCluster) -> (StateMark, Message) {
             .as_ref()
             .filter(|own| own.nodes.len() == facts.order.len());
         if let Some(held) = held {
-            let all = part_with_verb(held.nodes.len(), facts.order.len(), "holds ", "hold ");
+            let all = part_with_verb(held.nodes.len(), facts.order.len(), "runs ", "run ");
             let headline = Text::from(all).join(Text::commit(&held.commit, &held.subject));
             status.headline = headline.words(".");
             return plain(StateMark::Ok, status.headline);

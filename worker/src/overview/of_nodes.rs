@@ -92,9 +92,9 @@ fn of_fault(
     let of_node = |node: &NodeName| (node.to_string(), known.path(&format!("nodes/{node}")));
     let (kind, (subject, path), message) = match fault {
         SurveyFault::Stuck(node) => {
-            let headline = format!("{node} is stuck between two releases since {since}.");
+            let headline = format!("{node} has been stuck between two releases since {since}.");
             let message = alone(survey, node, Message::new(Level::Trouble, headline));
-            let message = message.about(format!("Nothing more is rolled until {node} is well."));
+            let message = message.about(format!("Rolls are blocked until {node} is healthy."));
             (ConcernKind::Stuck, of_node(node), message)
         }
         SurveyFault::Drift(node) => (ConcernKind::Drift, of_node(node), drifted(survey, node)),

@@ -73,9 +73,9 @@ fn broker(known: &KnownCluster) -> Option<Concern> {
         moment(since, &known.now)
     );
     let message = Message::new(Level::Attention, headline)
-        .about("Nothing is rolled out. The worker keeps its events, and connects again by itself.")
+        .about("Nothing is rolled out. The worker keeps its events, and reconnects automatically.")
         .step(Step::new(
-            "See whether the broker runs that `queue` in worker.yaml names.",
+            "Check that the broker is running (`queue` in worker.yaml).",
         ));
     Some(Concern {
         kind: ConcernKind::BrokerAway,
@@ -97,9 +97,11 @@ fn repository(known: &KnownCluster) -> Option<Concern> {
         format!("The Git server has been unreachable since {since}."),
     )
     .about(Text::sentence(why))
-    .about("Nothing is rolled out, also no renewed certificate. The worker asks again by itself.")
+    .about(
+        "Nothing is rolled out, not even renewed certificates. The worker retries automatically.",
+    )
     .step(Step::new(
-        "See whether the server runs that `repository.url` in worker.yaml names.",
+        "Check that the server is running (`repository.url` in worker.yaml).",
     ));
     Some(Concern {
         kind: ConcernKind::RepositoryAway,

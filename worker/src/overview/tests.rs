@@ -300,7 +300,7 @@ fn a_rollback_under_way_comes_before_what_it_may_mend() {
             .message
             .headline
             .plain(),
-        "bbbbbbb is being taken back; vps1 has its turn."
+        "bbbbbbb is being rolled back; vps1 has its turn."
     );
 }
 

@@ -21,10 +21,11 @@ pub(crate) type Diffs = BTreeMap<NodeName, Vec<FileDiff>>;
 /// A finding for each file that cannot be merged.
 pub fn conflicts(files: &[String]) -> Findings {
     let findings = files.iter().map(|file| {
-        let message = "the request and the branch both changed this file, and cannot be merged";
+        let message =
+            "the pull request and the branch both changed this file, and cannot be merged";
         Finding::error(codes::CONFLICT, message)
             .at(Location::file(file))
-            .hint("merge or rebase the branch into the request and solve the conflict there")
+            .hint("merge or rebase the branch into the pull request and resolve the conflict there")
     });
     findings.collect()
 }

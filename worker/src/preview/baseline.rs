@@ -62,7 +62,7 @@ impl<N> PendingObservations<N> {
         let mut observed = Observed::default();
         while !wanted.is_empty() {
             let answered = self.observations.join_next().await.and_then(Result::ok);
-            let (name, seen) = answered.ok_or("the nodes could not be asked")?;
+            let (name, seen) = answered.ok_or("the nodes could not be queried")?;
             if wanted.remove(&name) {
                 observed.nodes.insert(name, seen);
             }

@@ -192,7 +192,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         let fetched = self.source.fetch_request(&asked.reference).await;
         let (base, head) = fetched.map_err(error_text)?;
         if head != asked.head {
-            return Err("it was pushed to in this moment".to_owned());
+            return Err("it was just updated by a push".to_owned());
         }
         Ok((base, head))
     }
@@ -288,7 +288,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             Err(_) => {
                 let seconds = LONGEST_CHECKS.as_secs();
                 let message =
-                    format!("the checks of the request took more than {seconds} s together");
+                    format!("the checks of the pull request took more than {seconds} s together");
                 [Finding::error(checks::CHECK_TIMED_OUT, message)]
                     .into_iter()
                     .collect()
@@ -312,7 +312,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         let errors = found.iter().find(|found| found.severity == Severity::Error);
         let error = errors.map(|error| {
             let message =
-                "the worker cannot use one of its own certificates or secrets; its log says which";
+                "the worker cannot use one of its own certificates or secrets; its log shows which";
             Finding::error(error.code, message)
         });
         let mut logged = self.machine.lock();

@@ -78,7 +78,7 @@ impl SandboxedRenderer {
 fn endless(limit: &str) -> RenderResponse {
     let message = format!("rendering its templates takes more than {limit}, and was ended");
     let finding = Finding::error(ENDLESS, message).hint(
-        "check what the request changes for nested loops, and for a `set` that doubles its own text",
+        "check what the pull request changes for nested loops, and for a `set` that doubles its own text",
     );
     RenderResponse {
         findings: [finding].into_iter().collect(),

@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 /// A newer preview of the same request has begun, or the worker is stopping. Nothing is published.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("superseded by a newer preview of the same request")]
+#[error("superseded by a newer preview of the same pull request")]
 pub struct Superseded;
 
 #[derive(Debug)]

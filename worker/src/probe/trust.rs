@@ -183,7 +183,7 @@ pub(super) fn handshake_error_text(error: &rustls::Error) -> String {
         }
         CertificateError::UnknownIssuer => {
             "the certificate's chain is incomplete, or ends in a root that is not trusted: name your own as `ca_file` \
-             in worker.yaml (`--ca-file` of commands), or as `root` of the authority that issues the certificate"
+             in worker.yaml (`--ca-file` of commands), or as `root` of the CA that issues the certificate"
                 .to_owned()
         }
         CertificateError::BadSignature => {

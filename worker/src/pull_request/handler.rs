@@ -294,7 +294,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             .await?;
         self.say_waiting(request, &mut known).await?;
         self.store.remember_request(&self.cluster, &known).await?;
-        let why = "a roll is under way".to_owned();
+        let why = "a roll is in progress".to_owned();
         Err(EventError::RetryAfter(ROLLING, why))
     }
 
@@ -349,11 +349,11 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         };
         known.settled = settled;
         let verdict = describe_merge(&preview, &self.limits).headline.plain();
-        tracing::info!(cluster = %self.cluster, request = number, commit = request.head, verdict, "previewed the request");
+        tracing::info!(cluster = %self.cluster, request = number, commit = request.head, verdict, "previewed the pull request");
         self.post(request, known, preview).await?;
         match failed {
             Some(why) => {
-                tracing::warn!(cluster = %self.cluster, request = number, error = why, "cannot preview the request; retrying");
+                tracing::warn!(cluster = %self.cluster, request = number, error = why, "cannot preview the pull request; retrying");
                 Err(EventError::Retry(why))
             }
             None => Ok(()),

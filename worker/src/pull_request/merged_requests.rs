@@ -332,9 +332,9 @@ impl Asking {
             return;
         };
         if self.strict {
-            tracing::warn!(%cluster, error, "cannot ask the forge for reviews; the roll waits and is retried");
+            tracing::warn!(%cluster, error, "cannot query the forge for reviews; the roll waits and is retried");
         } else {
-            tracing::warn!(%cluster, error, "cannot ask the forge for reviews; rolling with what the worker knows");
+            tracing::warn!(%cluster, error, "cannot query the forge for reviews; rolling with what the worker knows");
         }
     }
 }

@@ -265,7 +265,7 @@ impl Poller {
         if known.stage == RequestPhase::Merged {
             return Ok(false);
         }
-        tracing::info!(cluster = %cluster, request = known.number, "the request was deleted at the forge");
+        tracing::info!(cluster = %cluster, request = known.number, "the pull request was deleted at the forge");
         let mut over = known.clone();
         over.stage = RequestPhase::Over;
         requests.store.remember_request(cluster, &over).await?;

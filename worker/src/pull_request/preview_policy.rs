@@ -43,12 +43,12 @@ impl PreviewPolicy {
                 MergeRight::Yes => return Ok(None),
                 MergeRight::No => {}
                 MergeRight::Unseen(_) => {
-                    let why = "whether its author may merge is not shown to Windlass; the worker's log says what is missing";
+                    let why = "Windlass cannot see whether its author may merge; the worker's log shows what is missing";
                     return Ok(Some(why.to_owned()));
                 }
             }
         }
-        let why = "its author gets no previews without being asked for".to_owned();
+        let why = "its author gets previews only on request".to_owned();
         Ok(Some(why))
     }
 

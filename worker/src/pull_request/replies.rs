@@ -13,7 +13,7 @@ use crate::store::requests::PullRequestRecord;
 const NO: &str =
     "Sorry, Windlass takes commands only from people who may merge here. Please ask one of them.";
 
-const UNSEEN: &str = "Whether you may is not shown to Windlass; the worker's log says what is missing. Your `windlass hold` counts all the same.";
+const UNSEEN: &str = "Windlass cannot see your permissions; the worker's log shows what is missing. Your `windlass hold` still applies.";
 
 impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     /// Replies to a comment, unless it has a reply.

@@ -122,7 +122,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         let by = comment.author.login.as_str();
         Ok(match command {
             CommentCommand::Preview(_) if request.stage == RequestState::Closed => {
-                let words = "The request is closed. It is looked at when it is opened again.";
+                let words = "The pull request is closed. It is checked when it is reopened.";
                 (Next::Nothing, Some(words.to_owned()))
             }
             CommentCommand::Preview(named) => {
@@ -144,7 +144,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             CommentCommand::Hold => {
                 self.rule(request, known, (comment, Some(by.to_owned())))
                     .await?;
-                let words = "The request is closed. It stays held when it is opened again.";
+                let words = "The pull request is closed. It stays on hold when it is reopened.";
                 let is_closed = request.stage == RequestState::Closed;
                 (Next::Look, is_closed.then(|| words.to_owned()))
             }
@@ -187,11 +187,11 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         let head = short_commit(&request.head);
         if let Some(old) = named {
             return Ok(Some(format!(
-                "`{old}` is not the newest commit of this request. Look at `{head}`, and comment `windlass preview {head}`."
+                "`{old}` is not the newest commit of this pull request. Review `{head}`, and comment `windlass preview {head}`."
             )));
         }
         Ok(Some(format!(
-            "Whether `{head}` was meant is not certain: our comment did not show it yet when that was typed. Look at it, and comment `windlass preview {head}`."
+            "Whether `{head}` was meant is not certain: our comment did not show it yet when that was typed. Review it, and comment `windlass preview {head}`."
         )))
     }
 
@@ -228,7 +228,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             let event = release(&self.cluster, (request.number, comment.id), known.waits);
             self.publish(&event).await?;
             if !was_held && known.waits.is_none() {
-                let words = "Nothing is known to wait here. The branch is looked at again.";
+                let words = "Nothing is known to wait here. The branch is checked again.";
                 return Ok((Next::Nothing, Some(words.to_owned())));
             }
             let by = comment.author.login.as_str();

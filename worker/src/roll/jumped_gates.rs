@@ -34,14 +34,14 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         {
             // The node's own view would prove nothing, and a private address may be another
             // machine's in the worker's network.
-            let seen = "the worker has no way to this address".to_owned();
+            let seen = "the worker has no route to this address".to_owned();
             return ProbeResult { ok: true, seen };
         }
         let through_itself = |address: SocketAddr| {
             let jumped = self.nodes.jumped(address.ip());
             let jumped = jumped.filter(|own| !(own.is_published && has_route(address)))?;
             let held = SocketAddr::new(jumped.held, address.port());
-            let name = format!("{held}, asked on {} itself", jumped.node);
+            let name = format!("{held}, probed on {} itself", jumped.node);
             Some((jumped.node.clone(), held, name))
         };
         self.probe_relayed(gate.clone(), through_itself).await

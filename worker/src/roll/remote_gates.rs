@@ -30,7 +30,7 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         {
             return result;
         }
-        let route = |to: SocketAddr| Some((node.clone(), to, format!("{to}, asked from {node}")));
+        let route = |to: SocketAddr| Some((node.clone(), to, format!("{to}, probed from {node}")));
         let gate = Gate {
             probe,
             ..gate.clone()

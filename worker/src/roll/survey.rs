@@ -51,7 +51,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         if let (RollEvent::Surveyed { failing, .. }, true) = (&event, survey.is_first) {
             for fails in failing {
                 let (cluster, node) = (&self.plan.cluster, &fails.node);
-                tracing::warn!(%cluster, %node, gate = fails.gate, seen = fails.seen, "a gate failed before the roll; it does not count until it holds");
+                tracing::warn!(%cluster, %node, gate = fails.gate, seen = fails.seen, "a gate failed before the roll; it does not count until it passes");
             }
         }
         event

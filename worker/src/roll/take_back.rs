@@ -41,7 +41,7 @@ impl<N: NodeWriter> TakeBack<'_, N> {
     pub(crate) async fn turn(&mut self, node: &NodeName, attempt: &Attempt) -> bool {
         if let Some(other) = absent_fellow(self.nodes, &self.members, node).await {
             let mend =
-                format!("bring {other} in, or take the risk with `windlass rollback {node}`");
+                format!("bring {other} up, or take the risk with `windlass rollback {node}`");
             self.keeps(
                 node,
                 StuckReason::KeptForMembers(other.as_str()).to_string(),
@@ -51,8 +51,7 @@ impl<N: NodeWriter> TakeBack<'_, N> {
         }
         let (nodes, token) = (self.nodes, &attempt.token);
         if let Err(error) = nodes.rollback(&self.fence, token, node, BY_A_PERSON).await {
-            let mend =
-                format!("put that right on {node}, then run `windlass rollback {node}` again");
+            let mend = format!("fix that on {node}, then run `windlass rollback {node}` again");
             self.keeps(node, reason(&error), mend);
             return false;
         }

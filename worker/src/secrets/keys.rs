@@ -139,11 +139,11 @@ pub fn age_identity(path: &Path, terminal: bool) -> Result<(), String> {
     }
     if lines().any(|line| line.starts_with("age1") || line.starts_with("ssh-")) {
         return Err(format!(
-            "{shown} contains a public key of age: name the file with AGE-SECRET-KEY-… that `age-keygen` wrote"
+            "{shown} contains an age public key: name the file with AGE-SECRET-KEY-… that `age-keygen` wrote"
         ));
     }
     Err(format!(
-        "{shown} contains no identity of age: make one with `age-keygen -o FILE`"
+        "{shown} contains no age identity: make one with `age-keygen -o FILE`"
     ))
 }
 
@@ -321,9 +321,9 @@ mod tests {
                 None,
             ),
             ("-----BEGIN OPENSSH PRIVATE KEY-----\n", None),
-            ("age1xyz\n", Some("public key of age")),
+            ("age1xyz\n", Some("age public key")),
             ("-----BEGIN AGE ENCRYPTED FILE-----\n", Some("passphrase")),
-            ("hello\n", Some("no identity of age")),
+            ("hello\n", Some("no age identity")),
             ("", Some("is empty")),
         ] {
             put(&file, text);

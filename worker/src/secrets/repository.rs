@@ -112,7 +112,7 @@ fn keep_untried(snapshot: &Snapshot, materials: &mut RenderSecrets) {
 }
 
 fn unusable_identity(why: &str) -> Finding {
-    let message = format!("an identity of age cannot be used: {why}");
+    let message = format!("an age identity cannot be used: {why}");
     Finding::error(checks::SECRET_UNREADABLE, message).hint(
         "correct `--age-identity` (WINDLASS_AGE_IDENTITY), or `age_identities` in worker.yaml",
     )

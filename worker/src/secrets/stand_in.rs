@@ -18,6 +18,6 @@ pub(super) fn certificate() -> anyhow::Result<SecretText> {
     });
     match made {
         Ok(pem) => Ok(pem.clone()),
-        Err(error) => Err(anyhow!("cannot make a stand-in certificate: {error}")),
+        Err(error) => Err(anyhow!("cannot make a placeholder certificate: {error}")),
     }
 }

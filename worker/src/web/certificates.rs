@@ -34,7 +34,7 @@ pub(super) fn metrics(text: &mut String, cache: &StatusCache) {
     gauge(
         text,
         "looked_timestamp_seconds",
-        "When the nodes were last asked what they serve.",
+        "When the certificates that the nodes serve were last checked.",
         checked,
     );
 }
@@ -64,7 +64,7 @@ fn of_certificates(text: &mut String, all: &All) {
     gauge(
         text,
         "expiry_timestamp_seconds",
-        "Until when the certificate in use is in force.",
+        "When the certificate in use expires.",
         each(all).filter_map(|(labels, view)| Some((labels, until(view)?))),
     );
     let due = |view: &CertificateView| Some(view.due.as_ref()?.at.as_second());
@@ -77,7 +77,7 @@ fn of_certificates(text: &mut String, all: &All) {
     gauge(
         text,
         "findings",
-        "What is worth a look about the certificate: its age (WL328), nodes that are behind (WL329).",
+        "Findings about the certificate: its age (WL328), nodes that are behind (WL329).",
         each(all).filter_map(|(labels, view)| Some((labels, view.findings.len().try_into().ok()?))),
     );
 }
@@ -92,13 +92,13 @@ fn of_nodes(text: &mut String, all: &All) {
     gauge(
         text,
         "served_expiry_timestamp_seconds",
-        "Until when the certificate is in force that the node really serves.",
+        "When the certificate that the node serves expires.",
         served().filter_map(|(labels, own)| Some((labels, own.until?.as_second()))),
     );
     gauge(
         text,
         "behind",
-        "Whether the node serves another certificate than the one in use.",
+        "Whether the node serves a different certificate than the one in use.",
         served().map(|(labels, own)| (labels, i64::from(own.stand == ServedStatus::Behind))),
     );
 }

@@ -29,7 +29,7 @@ fn a_certificate_is_listed_renewed_exported_and_revoked_beside_the_worker() {
     let first = place.next_serial("blog", None);
 
     let listed = place.said(0, &["list", "--no-probe"]);
-    assert!(listed.starts_with("blog ends first, "), "{listed}");
+    assert!(listed.starts_with("blog expires first, "), "{listed}");
     assert!(listed.contains(", from pebble"), "{listed}");
     let by_hand = "none: replace mail.pem before";
     assert!(listed.contains(by_hand), "{listed}");
@@ -98,7 +98,7 @@ fn check_reported(place: &CertificatesFixture, serial: &str) {
     let seen: Value = serde_json::from_str(&seen).unwrap();
     fits("certificates-seen", &seen);
     assert_eq!(seen["certificates"][0]["in_use"]["serial"], serial);
-    let warning = "vps1 serves another certificate";
+    let warning = "vps1 serves a different certificate";
     place.wait("the warning", || place.log().contains(warning));
     let status = place.status();
     fits("status", &status);
@@ -161,7 +161,7 @@ fn a_way_that_is_broken_is_a_finding_that_names_the_node() {
     assert!(
         place
             .said(1, &["show", "blog", "--no-probe"])
-            .contains("put off")
+            .contains("postponed")
     );
     assert_eq!(place.pebble.orders(), 0, "no authority was asked");
 
@@ -216,7 +216,7 @@ fn a_certificate_from_elsewhere_is_taken_if_it_is_right() {
         0o600
     );
     let refused = place.said(2, &["renew", "mail"]);
-    assert!(refused.contains("given as a file"), "{refused}");
+    assert!(refused.contains("supplied as a file"), "{refused}");
 
     // An ordered certificate can be replaced as well, and the worker orders none for it.
     let said = import(0, "blog", &made("blog.example.org"));
@@ -236,8 +236,8 @@ fn the_page_says_where_public_dns_leads_each_site() {
     let mut page = String::new();
     place.wait("the lookups", || {
         page = place.get("/clusters/example/sites").unwrap_or_default();
-        page.contains("In public DNS mail.example.org leads to 192.0.2.77.")
-            && page.contains("leads here")
+        page.contains("In public DNS mail.example.org resolves to 192.0.2.77.")
+            && page.contains("resolves here")
     });
     let rows: Vec<_> = page.lines().filter(|own| own.contains("\"DNS\"")).collect();
     assert!(
@@ -245,5 +245,5 @@ fn the_page_says_where_public_dns_leads_each_site() {
         "{page}"
     );
     assert!(rows[1].contains(">blog.example.org<"), "{page}");
-    assert!(rows[1].contains("leads here"), "{page}");
+    assert!(rows[1].contains("resolves here"), "{page}");
 }

@@ -222,6 +222,6 @@ async fn waiting_lists_the_open_requests_with_their_verdicts_as_text() {
     let (_, page) = curl(&world, "/clusters/example/waiting", &[]);
     let row = |number: &str| page.lines().find(|line| line.contains(number));
     assert!(row(">#16").unwrap().contains("&lt;b&gt;would be refused"));
-    assert!(row(">#17").unwrap().contains("not looked at yet"));
+    assert!(row(">#17").unwrap().contains("not checked yet"));
     assert_eq!(row(">#18"), None);
 }

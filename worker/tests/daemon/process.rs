@@ -185,7 +185,7 @@ fn one_worker_watches_several_clusters() {
     assert_eq!(other[0]["commit"], first);
 
     let start = world.start_page();
-    assert!(start.contains("2 of 2 clusters need you"), "{start}");
+    assert!(start.contains("2 of 2 clusters need attention"), "{start}");
     for (cluster, commit) in [("example", &second), ("other", &first)] {
         let (_, own) = start
             .split_once(&format!("id=\"cluster-{cluster}\""))
@@ -200,7 +200,7 @@ fn one_worker_for_each_state_directory() {
     world.push("name: [");
     let _first = world.start();
     let second = world.command().stderr(Stdio::piped()).output().unwrap();
-    assert_eq!(second.status.code(), Some(2), "used wrongly");
+    assert_eq!(second.status.code(), Some(2), "usage error");
     let said = String::from_utf8_lossy(&second.stderr).into_owned();
     assert!(said.contains("another worker uses"), "{said}");
 }
@@ -292,7 +292,7 @@ fn what_a_person_asks_reaches_a_running_worker() {
         "{said}"
     );
     let (done, said) = ask(&["retry", "example"]);
-    assert!(done && said.contains("looks at it again"), "{said}");
+    assert!(done && said.contains("checks it again"), "{said}");
     wait("both questions to be worked on", || {
         let events = world.json("/api/v1/events");
         let asked = events.as_array().unwrap().iter();

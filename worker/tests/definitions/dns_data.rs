@@ -204,7 +204,7 @@ fn servers_have_addresses_and_records_agree() {
             &["WL177…NS records"],
         ),
         ("@ CAA 0 isue \"ca.example\"", &["WL179…`issue`"]),
-        ("@ CAA 128 future \"x\"", &["WL179…no authority may issue"]),
+        ("@ CAA 128 future \"x\"", &["WL179…no CA may issue"]),
         (
             "@ CAA 0 issue \"https://ca.example\"",
             &["WL179…not a domain"],

@@ -27,7 +27,7 @@ fn a_guard_that_comes_or_goes_is_said() {
     assert_eq!(site(Some(&guarded), None), opens);
     assert_eq!(
         site(None, Some(&guarded)),
-        "closes www.example.org/admin to strangers"
+        "restricts access to www.example.org/admin"
     );
     assert_eq!(site(None, Some(open)), "puts www.example.org/admin online");
 

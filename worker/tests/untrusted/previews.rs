@@ -283,7 +283,7 @@ async fn a_head_that_nobody_asked_about_is_not_looked_at() {
         world.edit(SITE, "This page will be", "Everyone will be")
     });
     let preview = world.look(&asked).await;
-    let why = "it was pushed to in this moment".to_owned();
+    let why = "it was just updated by a push".to_owned();
     assert_eq!(preview.verdict, Verdict::Failed { why });
     assert!(preview.findings.is_empty() && preview.request.head.is_empty());
 }

@@ -118,7 +118,7 @@ impl Stage<'_> {
     }
 
     fn ordered(&self, screen: &mut Screen, root: &Path) -> anyhow::Result<()> {
-        screen.say("The worker asks itself the authority's question through every VPS, orders, and rolls the answer.");
+        screen.say("The worker tests the HTTP-01 route through every VPS, orders the certificate and rolls it out.");
         let root = root.display().to_string();
         let secure = |vps: &str| self.curl_with(vps, "blog", "https", &["--cacert", &root]);
         let served = wait_until(PATIENCE, || {

@@ -36,7 +36,10 @@ impl Stage<'_> {
             expected.iter().all(|words| report.text.contains(*words)),
             "told: the file and line to mend, the line that HAProxy read, and what to do",
         )?;
-        screen.claim(self.releases()? == before, "every node holds what it held")?;
+        screen.claim(
+            self.releases()? == before,
+            "every node runs its previous release",
+        )?;
         self.revert(screen)
     }
 
@@ -65,7 +68,7 @@ impl Stage<'_> {
         )?;
         screen.claim(
             report.value["nodes"] == serde_json::json!(["vps1"]) && self.releases()? == before,
-            "vps1 went back; every node holds its old release",
+            "vps1 rolled back; every node runs its old release",
         )?;
         screen.claim(
             self.files_of_others("vps1")? == files,
@@ -78,7 +81,7 @@ impl Stage<'_> {
         )?;
         screen.claim(
             self.worker.is_quarantined(&report)?,
-            "it is quarantined: the same will not be tried again",
+            "it is quarantined: it will not be retried",
         )?;
         screen.command("sed -i 's|/helth|/|' sites/blog.yaml");
         self.cluster.replace("sites/blog.yaml", "/helth", "/")?;
@@ -101,7 +104,7 @@ impl Stage<'_> {
         let log = self.worker.log()?.len();
         let report = self.commit_and_push(screen, "Block a scanner")?;
         let node = text(&report.value["failure"]["node"]);
-        screen.claim(report.outcome == "rolled-back", "the roll went back")?;
+        screen.claim(report.outcome == "rolled-back", "the roll rolled back")?;
         screen.say(&report.text);
         let expected = ["tried ", "port 22", "cluster.yaml: changed in this roll"];
         screen.claim(
@@ -123,7 +126,7 @@ impl Stage<'_> {
         )?;
         let attempt = self.lab.node(&node).sh(ATTEMPT)?;
         screen.claim(
-            attempt == "rolled-back\nnobody confirmed in time",
+            attempt == "rolled-back\nthe release was not confirmed in time",
             &format!("{node} healed itself: {}", super::one_line(&attempt)),
         )?;
         for node in self.lab.nodes() {
@@ -135,7 +138,7 @@ impl Stage<'_> {
         }
         screen.claim(
             self.releases()? == before,
-            "every node holds its old release",
+            "every node runs its old release",
         )?;
         self.revert(screen)
     }

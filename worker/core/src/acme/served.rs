@@ -197,7 +197,7 @@ pub fn days_left(until: Timestamp, now: Timestamp) -> i64 {
 pub fn time_left(until: Timestamp, now: Timestamp) -> String {
     let left = until.duration_since(now);
     match (left.as_hours(), left.as_mins()) {
-        _ if !left.is_positive() => "ended".to_owned(),
+        _ if !left.is_positive() => "expired".to_owned(),
         (hours @ 48.., _) => format!("{} days", hours / 24),
         (1, _) => "1 hour".to_owned(),
         (hours @ 2.., _) => format!("{hours} hours"),
@@ -261,7 +261,7 @@ pub fn findings(
         .filter(|own| own.stand == ServedStatus::Behind)
     {
         let message = format!(
-            "{} serves another certificate for {} than the one in use: {}",
+            "{} serves a different certificate for {} than the one in use: {}",
             own.node,
             own.host,
             own.serial.as_deref().unwrap_or("none")

@@ -51,7 +51,7 @@ pub fn judge(check: &Check, ended: &ProgramExit, output: &str, release: &Release
             }
         }
         ProgramExit::TimedOut => {
-            let what = format!("did not end within {} s", check.command.timeout);
+            let what = format!("timed out after {} s", check.command.timeout);
             alone(judgement.ended_badly(checks::CHECK_TIMED_OUT, &what))
         }
         ProgramExit::Killed(why) => {
@@ -120,7 +120,7 @@ impl Judgement<'_> {
             .map(|captures| self.one(captures, failed))
             .collect();
         if matches.len() > MAX_FINDINGS {
-            let more = format!("{}: there are more findings than these", self.label());
+            let more = format!("{}: further findings are omitted", self.label());
             findings.push(self.finding(failed, more));
         }
         findings

@@ -114,7 +114,7 @@ fn unreadable(folder: &Folder) -> impl Iterator<Item = Finding> {
             .split(|byte| *byte == b'\n')
             .next()?;
         first.ends_with(b"\r").then(|| {
-            let message = "the script has Windows line ends (CRLF), so a node cannot run it";
+            let message = "the script has Windows line endings (CRLF), so a node cannot run it";
             let hint =
                 format!("save it with LF, or add `{path} text` at the end of .gitattributes");
             let finding = Finding::error(NOT_TEXT, message);

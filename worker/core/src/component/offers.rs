@@ -104,7 +104,7 @@ pub(crate) fn port_range(text: &str) -> Result<PortRange, Finding> {
     let text = text.trim();
     text.parse().map_err(|hint: String| {
         let shown: String = text.chars().take(80).collect();
-        Finding::error(codes::WRONG_VALUE, format!("`{shown}` is no port")).hint(hint)
+        Finding::error(codes::WRONG_VALUE, format!("`{shown}` is not a port")).hint(hint)
     })
 }
 
@@ -158,7 +158,7 @@ impl TryFrom<String> for OfferKey {
             return Ok(Self(name));
         }
         Err(format!(
-            "{name:?} is no name for templates: write a-z, 0-9 and `_`"
+            "{name:?} is not a valid name for templates: write a-z, 0-9 and `_`"
         ))
     }
 }
@@ -168,7 +168,7 @@ impl TryFrom<BTreeMap<OfferKey, PlacedValue>> for OfferEntry {
     fn try_from(mut values: BTreeMap<OfferKey, PlacedValue>) -> Result<Self, String> {
         let text = |key: &str, value| match value {
             PlacedValue::Text(at) => Ok(at),
-            _ => Err(format!("expected a text for `{key}`")),
+            _ => Err(format!("expected a string for `{key}`")),
         };
         let each = match values.remove("each") {
             None => Vec::new(),

@@ -86,6 +86,6 @@ fn circle(waiting: &[Arc<Folder>]) -> Option<Finding> {
     Some(
         Finding::error(codes::ORDER, message)
             .at(place)
-            .hint("remove one `after` of the circle"),
+            .hint("remove one `after` to break the cycle"),
     )
 }

@@ -61,7 +61,7 @@ fn circles_and_unknown_names_have_no_order() {
     let found = order(&[("a", "b"), ("b", "a"), ("c", "")]).unwrap_err();
     assert_eq!(
         found,
-        ["WL207 3 a, b wait for each other | remove one `after` of the circle"]
+        ["WL207 3 a, b wait for each other | remove one `after` to break the cycle"]
     );
     let found = order(&[("firewall", ""), ("b", "firewal")]).unwrap_err();
     assert!(found[0].contains("did you mean `firewall`?"), "{found:?}");
@@ -164,7 +164,10 @@ fn offers_are_read_with_their_mistakes() {
         ("ports: [{ port: 1, fro: all }]", "did you mean `for`?"),
         ("prots: [{ port: 1 }]", "did you mean `ports`?"),
         ("saves: [{ node: vps1 }]", "added to every entry"),
-        ("my-list: [{ path: /srv }]", "no name for templates"),
+        (
+            "my-list: [{ path: /srv }]",
+            "not a valid name for templates",
+        ),
         ("ports: [{ port: 1, each: vars.open }]", "correct the value"),
     ] {
         let found = of(&format!("offers:\n  {bad}\n"));

@@ -117,7 +117,7 @@ pub(super) fn folder(folder: &Folder) -> Findings {
     gates.for_each(|gate| view.gate(gate));
     if let Some(members) = own.members.as_ref().filter(|_| own.units.is_empty()) {
         let message = "a component with `members` needs `units`".to_owned();
-        let hint = "name its service there: a member that does not come in is stopped";
+        let hint = "name its service there: a member that fails to join is stopped";
         view.bad(&members.state, message, hint);
     }
     view.offers(&own.offers);

@@ -165,7 +165,7 @@ impl DnsGate {
             (ZoneExpect::Serial, Some(primary)) if !is_primary && !is_dynamic => {
                 let address = node.address_of(primary, network.map(|network| &network.value));
                 let address = address.ok_or_else(|| {
-                    node.unresolved(at, format!("the primary {primary} has no address to ask"))
+                    node.unresolved(at, format!("the primary {primary} has no address to query"))
                 })?;
                 let expect = DnsExpect::Serial {
                     primary: SocketAddr::new(address, self.port.get()),

@@ -254,7 +254,7 @@ fn worker_only<'de, D: Deserializer<'de>>(deserializer: D) -> Result<http::From,
     match String::deserialize(deserializer)?.as_str() {
         WORKER => Ok(http::From::Worker),
         _ => Err(D::Error::custom(
-            "to ask from a node, write `from` beside `http`, not inside it",
+            "to probe from a node, write `from` beside `http`, not inside it",
         )),
     }
 }

@@ -57,7 +57,7 @@ impl JobKind {
             Self::Forget(other) => format!("{node} forgets {other}"),
             Self::Remove => format!("{node} leaves"),
             Self::Apply => format!("{node} applies its files"),
-            Self::Once => format!("{node} runs what is due once"),
+            Self::Once => format!("{node} runs the cluster-wide actions"),
         }
     }
 }
@@ -90,7 +90,7 @@ impl Job {
     pub fn abandoned(mut self) -> Self {
         self.commands = vec![Command {
             component: self.component.clone(),
-            label: "no invitation came".to_owned(),
+            label: "no invitation was received".to_owned(),
             run: "exit 1".to_owned(),
             timeout: 1,
         }];

@@ -46,7 +46,7 @@ impl<'a> Heard<'a> {
         let own = state.components.get(component);
         let stored = own.and_then(|own| own.note.clone());
         let note = StoredNote::read(stored.as_deref())
-            .map_err(|error| format!("its note cannot be read: {error}"))?;
+            .map_err(|error| format!("its membership record cannot be read: {error}"))?;
         let heard = Self {
             state,
             held: state.component(component),

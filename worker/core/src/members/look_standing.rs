@@ -43,7 +43,7 @@ impl<'a> ComponentLook<'a> {
         let watched = refused.map(|(node, gate)| Watched {
             label: gate.label.clone(),
             seen: format!(
-                "not asked: the definitions do not give {node} the address that its release names"
+                "not queried: the definitions do not give {node} the address that its release names"
             ),
         });
         watched.collect()
@@ -66,7 +66,7 @@ impl<'a> ComponentLook<'a> {
         match given_up.iter().map(NodeName::as_str).collect::<Vec<_>>() {
             names if names.is_empty() => said,
             names => format!(
-                "{said}; no other machine confirms its note that a person gave up {}",
+                "{said}; no other machine confirms its record of a manual override that abandons {}",
                 names.join(", ")
             ),
         }
@@ -75,7 +75,10 @@ impl<'a> ComponentLook<'a> {
     fn said(&self, node: &NodeName) -> String {
         let Some(heard) = self.heard.get(node) else {
             let why = self.unheard.get(node);
-            return format!("silent: {}", why.map_or("it has no file", String::as_str));
+            return format!(
+                "not responding: {}",
+                why.map_or("it has no file", String::as_str)
+            );
         };
         let answer = self.table.answers.get(node).and_then(Option::as_ref);
         match (heard.reply().map(|own| &own.said), answer) {
@@ -83,10 +86,12 @@ impl<'a> ComponentLook<'a> {
                 format!("{said}: its copy is missing or invalid")
             }
             (Some(Ok(said)), Some(_)) => said.clone(),
-            (Some(Ok(said)), None) => format!("silent: `{said}` is no answer"),
-            (Some(Err(why)), _) => format!("silent: {why}"),
-            (None, _) if heard.state.is_changing() => "silent: it is in its turn".to_owned(),
-            (None, _) => "does not have it".to_owned(),
+            (Some(Ok(said)), None) => format!("not responding: `{said}` is not a valid state"),
+            (Some(Err(why)), _) => format!("not responding: {why}"),
+            (None, _) if heard.state.is_changing() => {
+                "not responding: it is in its turn".to_owned()
+            }
+            (None, _) => "not installed".to_owned(),
         }
     }
 

@@ -260,7 +260,7 @@ impl std::fmt::Display for StepError {
                 f,
                 "it ran after the roll, so nothing was rolled back, and since then these gates fail: {gates}"
             ),
-            Self::Ineffective => f.write_str("it ends well, and does not help"),
+            Self::Ineffective => f.write_str("it succeeds, but has no effect"),
         }
     }
 }

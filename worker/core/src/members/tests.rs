@@ -210,7 +210,11 @@ fn a_machines_own_line_outlives_an_older_copy_and_a_broken_note_stays() {
     scene.say(["out id=x position=1", "out id=x position=2", "none"]);
     assert_eq!(scene.due(true)[0], "b bootstraps");
     scene.own(&node("b")).note = Some(b"{".to_vec());
-    assert!(scene.told().contains("b: silent: its note cannot be read"));
+    assert!(
+        scene
+            .told()
+            .contains("b: not responding: its membership record cannot be read")
+    );
     assert_eq!(scene.own(&node("b")).note.as_deref(), Some(&b"{"[..]));
 }
 

@@ -82,7 +82,7 @@ impl<'de> Deserialize<'de> for WrittenClauses {
         impl<'de> Visitor<'de> for Either {
             type Value = WrittenClauses;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a text such as `site in sites`, or a list of them")
+                f.write_str("a string such as `site in sites`, or a list of them")
             }
             fn visit_str<E>(self, text: &str) -> Result<WrittenClauses, E> {
                 Ok(WrittenClauses::One(text.to_owned()))

@@ -111,7 +111,7 @@ fn aliases<'a>(model: &'a Model, zones: &BTreeMap<&DomainName, Sets>) -> Aliases
         let alias = match owner.as_str() {
             "@" => Err("it is the apex of its zone"),
             _ if owners.contains(&(zone, owner.as_str())) => Err("it has other records"),
-            _ if is_target => Err("an MX, NS or SRV record leads to it"),
+            _ if is_target => Err("an MX, NS or SRV record points to it"),
             _ => Ok(format!("{name}.{}.", domain.value)),
         };
         Some((host.as_str(), alias.map_err(|why| (why, site.place(host)))))

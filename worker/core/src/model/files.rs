@@ -185,7 +185,7 @@ pub fn is_read(path: &str) -> bool {
 }
 
 fn pointer(path: &str) -> Finding {
-    let message = "this is a pointer of Git LFS, not the file: commits are read without LFS";
+    let message = "this is a Git LFS pointer, not the file: commits are read without LFS";
     Finding::error(codes::NOT_A_FILE, message)
         .at(Location::file(path))
         .hint("take the file out of LFS: `git lfs untrack`, then `git add --renormalize` and commit it")
@@ -238,7 +238,7 @@ fn misplaced<'a>(path: &'a str, reported: &mut Option<&'a str>) -> Option<Findin
         && !rest.ends_with(".md")
     {
         let finding = Finding::warning(codes::UNKNOWN_FILE, "nothing reads this file");
-        let hint = "`keys/` is for public keys, `<name>.pub`; a private one belongs into `windlass secret set`";
+        let hint = "`keys/` is for public keys, `<name>.pub`; a private one belongs in `windlass secret set`";
         return Some(finding.at(Location::file(path)).hint(hint));
     }
     let known = OTHER_FOLDERS

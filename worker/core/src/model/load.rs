@@ -136,7 +136,7 @@ fn cluster(
 
 fn missing_cluster(snapshot: &Snapshot) -> Finding {
     let message = if snapshot.entries.is_empty() {
-        "the commit holds no definitions at all"
+        "the commit contains no definitions at all"
     } else {
         "the repository has no cluster.yaml"
     };

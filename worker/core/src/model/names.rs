@@ -384,7 +384,7 @@ impl TryFrom<String> for PathPrefix {
         let meant = format!("/{}", bare.trim_end_matches(['*', '.', '$', '/', '(', ')']));
         let why = match is_path(&meant) {
             true => format!("write `{meant}`, which takes all below it too"),
-            false => "it begins with `/`, has letters, digits and `-._~@+=:`, and is no pattern"
+            false => "it begins with `/`, has letters, digits and `-._~@+=:`, and is not a pattern"
                 .to_owned(),
         };
         Err(format!("{} is not a valid path: {why}", shown(&value)))

@@ -194,7 +194,7 @@ fn form(kind: RecordType) -> &'static str {
         RecordType::Aaaa => "one IPv6 address; several go into `values`",
         RecordType::Caa => "`0 issue \"letsencrypt.org\"`",
         RecordType::Cname | RecordType::Dname | RecordType::Ns | RecordType::Ptr => {
-            "one name: relative to the zone, or with a dot at its end"
+            "one name: relative to the zone, or with a trailing dot"
         }
         RecordType::Ds => "`key-tag algorithm digest-type hex`",
         RecordType::Mx => "`10 mail.example.org.`",

@@ -86,7 +86,7 @@ fn a_repository_without_a_cluster_is_one_clear_error() {
         .iter()
         .map(|finding| finding.message.as_str())
         .collect();
-    assert_eq!(messages, ["the commit holds no definitions at all"]);
+    assert_eq!(messages, ["the commit contains no definitions at all"]);
     let mut without = snapshot();
     without.entries.remove("cluster.yaml");
     assert_eq!(codes(&without), ["WL110"]);

@@ -152,7 +152,7 @@ impl<'a> Fitting<'a> {
             if due.is_empty() || self.is_ready(&node, component) {
                 return due.into_iter().map(wrap).collect();
             }
-            let label = format!("after the last turn: what {name} does once");
+            let label = format!("after the last turn: cluster-wide actions of {name}");
             vec![shell::later(name, DueMark::Once, label)]
         };
         let is_last = once.last == node;
@@ -161,7 +161,7 @@ impl<'a> Fitting<'a> {
         let backward = match held {
             // Its old files are applied after the rollback, and only then can this follow.
             Some(held) if shell::defers(&turn.backward, name) && self.is_ready(&node, held) => {
-                let label = format!("after the rollback: what {name} does once");
+                let label = format!("after the rollback: cluster-wide actions of {name}");
                 Vec::from_iter(is_last.then(|| shell::later(name, DueMark::Once, label)))
             }
             Some(held) if once.newest.as_ref() == Some(&node) => commands(held, shell::once),

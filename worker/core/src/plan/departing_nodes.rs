@@ -53,7 +53,7 @@ pub(super) fn sudden(input: &Input<'_>) -> Vec<Finding> {
     published
         .filter(stops)
         .map(|node| {
-            let message = format!("{node} stops while the names of sites still have its address");
+            let message = format!("{node} stops while site names still resolve to its address");
             let hint = "begin with `retired: soon`, and wait for as long as the zone's `ttl`: until then some visitors get no answer";
             Finding::warning(codes::SUDDEN, message).on(node).hint(hint)
         })
@@ -136,8 +136,9 @@ pub(super) fn held_back(input: &Input<'_>, turns: &mut BTreeMap<NodeName, Turn>)
     else {
         return Vec::new();
     };
-    let why =
-        format!("it is retired, and serves on until {away} can be reached and no longer needs it");
+    let why = format!(
+        "it is retired, and keeps serving until {away} can be reached and no longer needs it"
+    );
     let emptying = retired.iter().filter(|node| loses_components(input, node));
     let held = emptying.filter(|node| turns.remove(*node).is_some());
     held.map(|node| Skipped {

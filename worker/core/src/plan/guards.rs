@@ -85,7 +85,7 @@ fn quorum(input: &Input<'_>) -> Vec<Finding> {
             (well < least.value as usize).then(|| {
                 let all = nodes.len();
                 let message = format!(
-                    "{well} of {all} nodes of role {role} are healthy; a roll begins with at least {}",
+                    "{well} of {all} nodes of role {role} are healthy; a roll needs at least {}",
                     least.value
                 );
                 Finding::error(codes::QUORUM, message)
@@ -98,7 +98,7 @@ fn reachable(input: &Input<'_>) -> Vec<Finding> {
     let why = |node: &NodeName| match input.observed.nodes.get(node) {
         Some(NodeObservation::State(_) | NodeObservation::Refused(_)) => None,
         Some(NodeObservation::Unreachable(why)) => Some(why.clone()),
-        None => Some("it was not asked".to_owned()),
+        None => Some("it was not queried".to_owned()),
     };
     let nodes = input.bundle.releases.keys();
     let down: Vec<(&NodeName, String)> = nodes
@@ -168,7 +168,7 @@ pub(super) fn node(input: &Input<'_>, node: &NodeName, state: &NodeState) -> Fin
 
 fn unfinished(node: &NodeName, state: &NodeState, attempt: &Attempt) -> Option<Finding> {
     if attempt.phase == AttemptPhase::Stuck {
-        let message = format!("{node} is stuck half way: {}", attempt.reason);
+        let message = format!("{node} is stuck: {}", attempt.reason);
         let hint = format!("fix the cause on the node, then run `windlass rollback {node}`");
         return Some(Finding::error(codes::STUCK, message).on(node).hint(hint));
     }
@@ -178,7 +178,7 @@ fn unfinished(node: &NodeName, state: &NodeState, attempt: &Attempt) -> Option<F
         let message = format!("{node} is in the middle of a roll of {holder}");
         Finding::error(codes::UNFINISHED, message)
             .on(node)
-            .hint("wait until it ends; a node that is not confirmed goes back by itself")
+            .hint("wait until it ends; a node that is not confirmed rolls back automatically")
     })
 }
 

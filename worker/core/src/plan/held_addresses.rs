@@ -77,7 +77,7 @@ pub(super) fn not_held(
         Some(own) => (
             format!(", it has {own}"),
             format!(
-                "write `listen: {{ {network}: {} }}` if a provider or router translates {}; else correct the address",
+                "write `listen: {{ {network}: {} }}` if {} is a NAT address; otherwise correct the address",
                 as_yaml(*own),
                 expected.dialled
             ),
@@ -90,7 +90,7 @@ pub(super) fn not_held(
     };
     let finding = Finding::warning(
         codes::UNUSABLE,
-        format!("{node} does not hold {address}{has}"),
+        format!("{node} does not have the address {address}{has}"),
     );
     Some(finding.on(node).at(expected.at.clone()).hint(hint))
 }
@@ -122,13 +122,15 @@ mod tests {
         assert_eq!(
             told("", &["10.0.0.5", "172.17.0.1"]),
             [
-                "2: vps1 does not hold 10.80.0.11, it has 10.0.0.5: write `listen: { public: 10.0.0.5 }` if a provider \
-                 or router translates 10.80.0.11; else correct the address"
+                "2: vps1 does not have the address 10.80.0.11, it has 10.0.0.5: write `listen: { public: 10.0.0.5 }` \
+                 if 10.80.0.11 is a NAT address; otherwise correct the address"
             ]
         );
         assert_eq!(
             told("listen: { public: 10.0.0.5 }", &["10.80.0.11"]),
-            ["3: vps1 does not hold 10.0.0.5, it has 10.80.0.11: remove `public` from `listen`"]
+            [
+                "3: vps1 does not have the address 10.0.0.5, it has 10.80.0.11: remove `public` from `listen`"
+            ]
         );
         let moved = told("listen: { public: 10.0.0.5 }", &["10.0.0.6"]);
         assert!(moved[0].contains("`listen: { public: 10.0.0.6 }`"));

@@ -107,14 +107,17 @@ fn held(world: &PlanFixture) -> Option<String> {
 fn what_went_back_is_held_with_its_reason() {
     let mut world = failed();
     let held_for = |world: &PlanFixture| held(world).unwrap();
-    assert_eq!(held_for(&world), "the same was rolled back: up: b: 503");
+    assert_eq!(
+        held_for(&world),
+        "the same release was rolled back: up: b: 503"
+    );
     world.state("b").failed.clear();
-    let own = "the same was rolled back: a: reload x: exit status 1";
+    let own = "the same release was rolled back: a: reload x: exit status 1";
     assert_eq!(held_for(&world), own);
     // Another one was cancelled since.
     let latest = world.state("a").attempt.as_mut().unwrap();
     latest.reason = "cancelled: someone stopped the roll".into();
-    assert_eq!(held_for(&world), "the same was rolled back before");
+    assert_eq!(held_for(&world), "the same release was rolled back before");
     world.retry = true;
     assert_eq!(held(&world), None);
     world.retry = false;

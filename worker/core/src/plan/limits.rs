@@ -29,7 +29,7 @@ pub(super) fn limits(input: &Input<'_>) -> Findings {
             findings.extend(over(limits.backends, "backends", gone, base.backends.len()));
         }
         None if base_is_missed(input) => {
-            let message = "cannot read the commit that the nodes hold, so removed DNS records and backends are not counted";
+            let message = "cannot read the commit that the nodes run, so removed DNS records and backends are not counted";
             findings.push(Finding::warning(UNMEASURED, message));
         }
         None => {}

@@ -181,13 +181,13 @@ impl<'a> System<'a> {
             return None;
         }
         let message = format!(
-            "{} would lose {}, and {staying} of its members that are in would stay",
+            "{} would lose {}, and {staying} of its active members would remain",
             self.name,
             names(leaving)
         );
         let hint = match self.wanted.is_empty() {
-            true => "to end it, first take all members away but one",
-            false => "first add the new members, and take the old ones away in a later commit",
+            true => "to shut it down, first remove all members but one",
+            false => "first add the new members, and remove the old ones in a later commit",
         };
         let finding = Finding::error(codes::MEMBERS_LEAVE, message);
         Some(finding.in_component(self.name).hint(hint))
@@ -220,7 +220,7 @@ impl<'a> System<'a> {
                     "for {absent}: a restart here would leave {left} of {all} members of {name}"
                 )
             } else if self.only_dependants_change(turn) {
-                format!("until {name} is in there")
+                format!("until {name} is up there")
             } else {
                 return None;
             };
@@ -298,7 +298,7 @@ impl<'a> System<'a> {
         }
         let mut comes_in = shell::comes_in(self.name, members);
         if self.members().len() < 3 {
-            comes_in.label += " (with fewer than three members it may stand still meanwhile)";
+            comes_in.label += " (with fewer than three members it may be unavailable meanwhile)";
         }
         insert_last(&mut turn.forward, comes_in);
         if let Some(before) = self.held(&node).and_then(|own| own.members.as_ref()) {
@@ -319,9 +319,9 @@ impl<'a> System<'a> {
     fn later(&self, node: &NodeName) -> String {
         let (name, members) = (self.name, self.members());
         let what = match self.wanted.first() {
-            _ if members.contains(node) => format!("{name} is restarted once it can be"),
+            _ if members.contains(node) => format!("{name} is restarted when that is safe"),
             Some(first) if members.is_empty() && *first == node => {
-                format!("{name} is founded here, if no machine has it")
+                format!("{name} is bootstrapped here, if no machine has it")
             }
             _ => format!("it joins {name}"),
         };

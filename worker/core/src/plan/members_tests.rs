@@ -59,7 +59,7 @@ fn members_restart_one_at_a_time_while_the_others_are_in() {
     let plan = fixture(IN, |_| vec![member("db")]).plan();
     assert_eq!(plan.waves, NAMES.map(|name| vec![node(name)]));
     let own = turn(&plan, "b");
-    assert_eq!(labels(&own.forward), ["reload db", "wait until db is in"]);
+    assert_eq!(labels(&own.forward), ["reload db", "wait until db is up"]);
     assert_eq!(labels(&own.backward), labels(&own.forward));
     let company: Vec<&str> = own.company.iter().map(|(node, _)| node.as_str()).collect();
     assert_eq!(company, ["a", "c"]);
@@ -94,7 +94,7 @@ fn a_first_roll_only_brings_files_also_of_what_comes_after() {
     assert_eq!(
         labels(&turn(&plan, "a").forward),
         [
-            "after the last turn: db is founded here, if no machine has it",
+            "after the last turn: db is bootstrapped here, if no machine has it",
             "after the last turn: app is applied"
         ]
     );
@@ -118,7 +118,7 @@ fn a_restart_waits_where_no_majority_would_be_left() {
     let own = turn(&plan, "c");
     assert_eq!(
         labels(&own.forward),
-        ["after the last turn: db is restarted once it can be"]
+        ["after the last turn: db is restarted when that is safe"]
     );
     assert!(own.gates.is_empty() && own.drain.is_empty());
 }
@@ -251,7 +251,7 @@ fn a_node_whose_member_is_down_is_skipped_unless_the_turn_may_repair_it() {
         ..component("app", &[])
     };
     let plan = changing(["out", "in", "in"], &app, &["other"]).plan();
-    assert_eq!(skipped(&plan), ["a: its turn waits until db is in there"]);
+    assert_eq!(skipped(&plan), ["a: its turn waits until db is up there"]);
     assert_eq!(labels(&turn(&plan, "b").forward), ["reload app"]);
     let plan = changing(["out", "in", "in"], &app, &["db", "other"]).plan();
     for steps in [&turn(&plan, "a").forward, &turn(&plan, "a").backward] {
@@ -264,7 +264,7 @@ fn a_node_whose_member_is_down_is_skipped_unless_the_turn_may_repair_it() {
 fn every_turn_must_leave_its_member_in_once_the_mesh_can_have_recovered() {
     let awaited = |plan: &Plan, name: &str| {
         let mut gates = turn(plan, name).gates.iter();
-        let gate = gates.find(|gate| gate.label == format!("db: is in on {name}"))?;
+        let gate = gates.find(|gate| gate.label == format!("db: is up on {name}"))?;
         assert!(plan.known.has(&node(name), gate));
         Some(gate.needs.clone())
     };

@@ -101,7 +101,7 @@ impl OnceFirst<'_> {
         let state = self.input.observed.state(&node);
         let held = state.and_then(|state| state.component(name));
         let later = |words: &str| {
-            let label = format!("after the last turn: what {name} does once{words}");
+            let label = format!("after the last turn: cluster-wide actions of {name}{words}");
             shell::later(name, DueMark::Once, label)
         };
         if self.runner() == Some(&node) {

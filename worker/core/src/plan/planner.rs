@@ -156,7 +156,7 @@ fn part(input: &Input<'_>, node: &NodeName, release: &Release, findings: &mut Fi
             return Part::Skipped(format!("it cannot be reached: {why}"));
         }
         Some(NodeObservation::Refused(why)) => return Part::Skipped(why.clone()),
-        None => return Part::Skipped("it was not asked".to_owned()),
+        None => return Part::Skipped("it was not queried".to_owned()),
     };
     findings.extend(guards::node(input, node, state));
     let target = &release.meta;

@@ -59,8 +59,8 @@ pub(super) fn quarantined(input: &Input<'_>, combination: Digest) -> Option<Find
         return None;
     }
     let message = match why(input.observed, combination) {
-        Some(why) => format!("the same was rolled back: {why}"),
-        None => "the same was rolled back before".to_owned(),
+        Some(why) => format!("the same release was rolled back: {why}"),
+        None => "the same release was rolled back before".to_owned(),
     };
     let hint = format!(
         "change what is rolled: a file, a gate or the policy. If the cause was elsewhere and is fixed, {RETRIED}"

@@ -45,8 +45,9 @@ fn refuse_of(old: &ClusterName, observed: &mut Observed, unknown: &BTreeSet<Stri
         };
         let short = short_commit(commit);
         let why = format!(
-            "{node} seems to belong to another cluster named {old}: this repository does not have the commit {short} that it \
-             holds. Check the node's address; if the machine is yours, roll once under the old name before you rename"
+            "{node} seems to belong to another cluster named {old}: this repository does not have the commit \
+             {short} that it runs. Check the node's address; if the machine is yours, roll once under the old \
+             name before you rename"
         );
         *seen = NodeObservation::Refused(why);
     }
@@ -63,8 +64,9 @@ pub(super) fn is_over(input: &Input<'_>) -> Option<Finding> {
     };
     let mut nodes = input.bundle.releases.keys();
     nodes.all(has_new).then(|| {
-        let message =
-            format!("every node has the cluster's new name {new}, so `renamed_from` can go");
+        let message = format!(
+            "every node has the cluster's new name {new}, so `renamed_from` can be removed"
+        );
         let hint = format!("remove `renamed_from: {old}` from cluster.yaml");
         Finding::warning(codes::RENAMED, message).hint(hint)
     })

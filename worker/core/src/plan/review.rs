@@ -67,7 +67,7 @@ impl ReviewState {
             if let Some(by) = &merge.held {
                 let request = merge.request;
                 let message = ReviewBlock::Held { request, by }.to_string();
-                let hint = "comment `windlass release` in the request when it may be rolled";
+                let hint = "comment `windlass release` in the pull request when it may be rolled";
                 findings.push(Finding::error(codes::HELD, message).hint(hint));
             }
         }
@@ -86,8 +86,9 @@ impl ReviewState {
         let message = ReviewBlock::Diverged { requests }.to_string();
         findings.push(match policy {
             OnDivergence::Roll => Finding::warning(codes::DIVERGED, message),
-            OnDivergence::Wait => Finding::error(codes::DIVERGED, message)
-                .hint("read the new plan in the request, and comment `windlass release` there"),
+            OnDivergence::Wait => Finding::error(codes::DIVERGED, message).hint(
+                "read the new plan in the pull request, and comment `windlass release` there",
+            ),
         });
         findings
     }

@@ -80,15 +80,15 @@ fn silent(observed: &Observed, node: &NodeName, others: &[(NodeName, Attempt)]) 
         Some(NodeObservation::State(_)) => return None,
         Some(NodeObservation::Unreachable(why)) => (UNREACHABLE, why.as_str()),
         Some(NodeObservation::Refused(why)) => (UNUSABLE, why.as_str()),
-        None => (UNREACHABLE, "it was not asked"),
+        None => (UNREACHABLE, "it was not queried"),
     };
-    let message = format!("cannot tell whether {node} has a turn to take back: {why}");
+    let message = format!("cannot tell whether {node} has a turn to roll back: {why}");
     let others: Vec<&str> = others.iter().map(|(node, _)| node.as_str()).collect();
     let hint = if others.is_empty() {
         "run it again when the node answers".to_owned()
     } else {
         format!(
-            "run it again when the node answers, or take the others back without it: `windlass rollback {}`",
+            "run it again when the node answers, or roll the others back without it: `windlass rollback {}`",
             others.join(" ")
         )
     };

@@ -131,7 +131,7 @@ fn parse_answer(question: &Question, status: Option<i32>, output: &str) -> Vec<W
         Some(0) if output.len() < MOST_BYTES => return all,
         Some(0) => "its output is too long".to_owned(),
         Some(status) => format!("exit status {status}"),
-        None => "it did not end in time".to_owned(),
+        None => "it timed out".to_owned(),
     };
     all.push(What::Ends {
         name: printable(&question.command.label),
@@ -169,7 +169,7 @@ impl What {
         match self {
             Self::Files(paths) => error(
                 codes::NOT_OURS,
-                format!("on {on} these files are not ours: {}", listed(paths)),
+                format!("on {on} these files are unmanaged: {}", listed(paths)),
                 format!(
                     "run `windlass adopt {named}` to replace them and keep copies; `windlass plan --diff` shows how they differ"
                 ),
@@ -177,7 +177,7 @@ impl What {
             Self::Taken(paths) => error(
                 codes::BLOCKED,
                 format!(
-                    "on {on} something else than a file is in the place of {}",
+                    "on {on} something other than a file is in the place of {}",
                     listed(paths)
                 ),
                 "move it away on the machine: Windlass does not replace it".to_owned(),
@@ -188,22 +188,20 @@ impl What {
                 allowed: false,
             } => error(
                 codes::ENDS,
-                format!("{on} would serve {name} no more: {why}"),
+                format!("{on} would stop serving {name}: {why}"),
                 format!(
-                    "add it to the definitions, or let it end: `windlass adopt {named} --end {}`",
+                    "add it to the definitions, or accept its removal: `windlass adopt {named} --end {}`",
                     shell_quote(name)
                 ),
             ),
-            Self::Ends { name, why, .. } => Finding::warning(
-                codes::ENDS,
-                format!("{on} will serve {name} no more: {why}"),
-            ),
+            Self::Ends { name, why, .. } => {
+                Finding::warning(codes::ENDS, format!("{on} will stop serving {name}: {why}"))
+            }
             Self::Blocks(words) => Finding::error(codes::BLOCKED, format!("{on}: {words}")),
             Self::Remark(words) => Finding::warning(codes::BESIDE, format!("{on}: {words}")),
-            Self::Silent(why) => Finding::error(
-                codes::NOT_ASKED,
-                format!("cannot find out what {on} has and does already: {why}"),
-            ),
+            Self::Silent(why) => {
+                Finding::error(codes::NOT_ASKED, format!("cannot inspect {on}: {why}"))
+            }
         }
     }
 }
@@ -348,7 +346,7 @@ mod tests {
         world.observed.found.insert(node("vps2"), found);
         let reported = reported(&world);
         assert_eq!(reported.len(), 1, "{reported:?}");
-        let message = "vps1, vps2 would serve zone old.example no more: named serves it";
+        let message = "vps1, vps2 would stop serving zone old.example: named serves it";
         assert_eq!(reported[0].1, message);
     }
 

@@ -30,7 +30,7 @@ pub(super) fn overwrites(preview: &Preview) -> Option<Text> {
 /// Where to find it again. `is_told`: the first sentence says what is overwritten.
 pub(super) fn kept(preview: &Preview, is_told: bool) -> Option<Text> {
     let overwrites = overwrites(preview)?;
-    let kept = Text::fill("What was there is kept on the node, in {}.", [KEPT]);
+    let kept = Text::fill("A copy is kept on the node, in {}.", [KEPT]);
     Some(match is_told {
         true => kept,
         false => Text::from("The rollout ")

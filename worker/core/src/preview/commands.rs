@@ -123,7 +123,7 @@ fn gates(roll: &Roll, effects: &[PublicChange]) -> Option<String> {
     if count == 0 {
         return None;
     }
-    let mut words = Text::from(format!("\n{} must hold", counted(count, "gate")));
+    let mut words = Text::from(format!("\n{} must pass", counted(count, "gate")));
     if !of_new.is_empty() {
         let names: BTreeSet<&str> = of_new.iter().copied().collect();
         words = words.words(format!(", {} of them new: ", of_new.len()));

@@ -58,7 +58,7 @@ pub fn comment(preview: &Preview, limits: &CommentLimits) -> String {
 /// The last preview while a newer commit waits for a roll to end. Without its first line it would
 /// read as if it were about that commit.
 pub fn comment_waiting(last: &Preview, newer: &str, limits: &CommentLimits) -> String {
-    let words = "{} is checked when the roll under way has ended.";
+    let words = "{} is checked when the roll in progress has ended.";
     let headline = Text::fill(words, [short_commit(newer)]);
     let until = Text::fill(
         "Until then, this is about {}:",
@@ -84,7 +84,7 @@ impl ClosedReason {
     fn describe(self) -> &'static str {
         match self {
             Self::Closed => "Closed without being merged: nothing is rolled out.",
-            Self::Elsewhere => "Against another branch: merging it rolls nothing out here.",
+            Self::Elsewhere => "Targets another branch: merging it rolls nothing out here.",
         }
     }
 }

@@ -113,7 +113,7 @@ fn part<'a>(
     let note = match preview.against {
         Against::Nodes => None,
         Against::Base => {
-            Some("Compared with the branch, because not every node could be asked.\n\n")
+            Some("Compared with the branch, because not every node could be queried.\n\n")
         }
     };
     let items = groups.into_iter().enumerate();

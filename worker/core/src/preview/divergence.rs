@@ -48,8 +48,8 @@ impl Divergence {
     /// Why it is held back: "it also opens port 5432 to everyone".
     pub(super) fn reason(&self) -> Text {
         match self {
-            Self::Unfinished => "it was merged before it had been checked to the end".into(),
-            Self::Unknown => "it is not what this request showed".into(),
+            Self::Unfinished => "it was merged before its preview had finished".into(),
+            Self::Unknown => "it is not what this pull request showed".into(),
             Self::Public(changes) => {
                 let effect = effects::describe(changes, Tense::Merging);
                 Text::from("it also ").join(effect.unwrap_or_default())
@@ -58,7 +58,7 @@ impl Divergence {
                 let are = verb(names.len(), "are", "is");
                 let them = verb(names.len(), "them", "it");
                 let names = Text::list(names, MOST);
-                names.words(format!(" {are} not as this request showed {them}"))
+                names.words(format!(" {are} not as this pull request showed {them}"))
             }
         }
     }
@@ -66,7 +66,7 @@ impl Divergence {
     /// Below a sentence about something else.
     pub(super) fn note(&self) -> Text {
         match self {
-            Self::Unfinished => "It was merged before it had been checked to the end.".into(),
+            Self::Unfinished => "It was merged before its preview had finished.".into(),
             Self::Unknown => "It is not what was shown before the merge.".into(),
             Self::Public(changes) => {
                 let effect = effects::describe(changes, Tense::Going);

@@ -21,7 +21,7 @@ use crate::report::message::{Level, Message, Step, Text};
 use crate::roll::TurnAction;
 
 const LATER: &str =
-    "Until this is settled, later merges may fail too. If they cannot wait, revert this one.";
+    "Until this is resolved, later merges may fail too. If they cannot wait, revert this one.";
 
 /// The sentences for comment, page and notification. `limits` says how people type commands.
 pub(super) fn describe_roll(after: &PostMerge<'_>, limits: &CommentLimits) -> Message {
@@ -32,10 +32,10 @@ pub(super) fn describe_roll(after: &PostMerge<'_>, limits: &CommentLimits) -> Me
         Outcome::RolledOut { nodes, skipped } => behind(rolled_out(after, nodes, of), skipped),
         Outcome::RolledBack { failure, kept, .. } => rolled_back(after, failure, kept, limits),
         Outcome::Overtaken { by, nodes, left } => overtaken(by, (nodes, left), of),
-        Outcome::TakenBack { nodes: back } if back.is_empty() => fine("Nothing was taken back."),
+        Outcome::TakenBack { nodes: back } if back.is_empty() => fine("Nothing was rolled back."),
         Outcome::TakenBack { nodes: back } => {
-            let (on, hold) = (nodes(back, of), verb(back.len(), "hold", "holds"));
-            let words = format!("Taken back: {on} {hold} what was there before.");
+            let (on, hold) = (nodes(back, of), verb(back.len(), "run", "runs"));
+            let words = format!("Rolled back manually: {on} {hold} the previous release.");
             Message::new(Level::Attention, words)
         }
         Outcome::Refused { findings } => match WaitsFor::of(after) {
@@ -108,11 +108,11 @@ fn rolled_back(
 ) -> Message {
     let of = of_nodes(after.reviewed);
     let holds = match kept.is_empty() {
-        true => "Every node holds what it held before.".to_owned(),
+        true => "Every node runs its previous release.".to_owned(),
         false => {
             let keep = verb(kept.len(), "keep", "keeps");
             format!(
-                "{} {keep} the new release, as the policy says.",
+                "{} {keep} the new release, as the policy requires.",
                 nodes(kept, of)
             )
         }
@@ -120,11 +120,11 @@ fn rolled_back(
     if failure.waits() {
         return Message::new(Level::Attention, crate::report::failure::waiting(failure))
             .about(holds)
-            .about("The worker tries again until it works or a newer commit comes.");
+            .about("The worker retries until it succeeds or a newer commit arrives.");
     }
     if !after.outcome.quarantines() {
         let headline = Text::fill(
-            "Rolled back, because it was called off: {}.",
+            "Rolled back, because it was cancelled: {}.",
             [&failure.message],
         );
         return Message::new(Level::Attention, headline).about(holds);
@@ -141,7 +141,7 @@ fn rolled_back(
         let causes = failure.causes.iter().take(1);
         let look = causes.map(|cause| Text::fill("Look here first: {}", [cause.to_string()]));
         message.steps.extend(look.map(Step::new));
-        let again = "Push a correction, or comment {} to try the same again.";
+        let again = "Push a fix, or comment {} to retry.";
         message = message.step(Text::fill(again, [retry]));
     }
     message.step(LATER)
@@ -188,7 +188,7 @@ fn stuck(stuck: &[StuckNode], failure: Option<&RollFailure>) -> Message {
     let names = nodes(stuck.iter().map(|one| &one.node), 0);
     let are = verb(stuck.len(), "are", "is");
     let headline = format!("{names} {are} stuck between two releases.");
-    let mut message = Message::new(Level::Trouble, headline).about("A person must look at that.");
+    let mut message = Message::new(Level::Trouble, headline).about("This needs manual repair.");
     for one in stuck.iter().take(MOST) {
         let words = format!("{}: {{}}. {{}}", one.node);
         message = message.step(Text::fill(&words, [&one.why, &one.mend]));
@@ -218,14 +218,15 @@ fn waiting(after: &PostMerge<'_>, waits: WaitsFor<'_>, limits: &CommentLimits) -
             let headline = Text::from("Merged, but held back: ").join(differs.reason());
             let mut message = Message::new(Level::Attention, sentence(headline));
             if matches!(differs, Divergence::Public(_)) {
-                message = message.about("This request did not show that before it was merged.");
+                message =
+                    message.about("This pull request did not show that before it was merged.");
             }
             let advice = "If you want it, comment {}. If not, revert what brought it.";
             message.step(Text::fill(advice, [release]))
         }
         WaitsFor::Other(why) => Message::new(
             Level::Attention,
-            Text::fill("Merged, and waits: {}.", [why]),
+            Text::fill("Merged, but waiting: {}.", [why]),
         ),
     }
 }

@@ -15,7 +15,7 @@ use crate::report::message::{Level, Message, Step, Text};
 pub fn describe_merge(preview: &Preview, limits: &CommentLimits) -> Message {
     let message = |words: &str| Message::new(Level::Attention, words);
     match &preview.verdict {
-        Verdict::Checking => Message::new(Level::Fine, "What merging does is being checked."),
+        Verdict::Checking => Message::new(Level::Fine, "The preview is being prepared."),
         Verdict::NoChange | Verdict::WouldChange { .. } => good(preview, limits),
         Verdict::Refused => refused(preview, limits),
         Verdict::Conflicted { files } => {
@@ -28,23 +28,23 @@ pub fn describe_merge(preview: &Preview, limits: &CommentLimits) -> Message {
             Message::new(Level::Attention, headline).step(Text::fill(advice, [branch]))
         }
         Verdict::NotRun { why } => message("Not checked: this worker has no working sandbox.")
-            .about("Nothing of this request was run.")
+            .about("Nothing of this pull request was run.")
             .step(Text::fill(
-                "What the worker lacks: {}. {} there says more.",
+                "What the worker lacks: {}. {} there shows more.",
                 [why.as_str(), "windlass doctor"],
             )),
         Verdict::Withheld { why } => {
             let head = short_commit(&preview.request.head);
             let typed = limits.typed("preview", &preview.cluster);
-            let advice = "Read it first: then comment {}, if you may merge. That checks {} and no later commit.";
-            message("Not checked until someone who may merge asks for it.")
-                .about("Nothing of this request was run.")
+            let advice = "Review it first, then comment {} (needs merge permission). That checks {} and no later commit.";
+            message("Not checked until someone with merge permission requests it.")
+                .about("Nothing of this pull request was run.")
                 .step(Text::fill(advice, [typed.as_str(), head]))
                 .step(Text::fill("Why: {}.", [why]))
         }
         Verdict::Failed { why } => {
             let headline = Text::fill("Could not be checked: {}.", [why]);
-            Message::new(Level::Attention, headline).about("It is tried again by itself.")
+            Message::new(Level::Attention, headline).about("It is retried automatically.")
         }
     }
 }
@@ -67,7 +67,7 @@ fn stopped(blocked: &Blocked) -> Text {
         Some(finding) => reason(finding),
         None => Text::default().name(blocked.why.as_str()),
     };
-    let text = Text::from("Rollouts have stopped, not because of this request: ");
+    let text = Text::from("Rollouts have stopped, not because of this pull request: ");
     sentence(text.join(why))
 }
 
@@ -110,12 +110,12 @@ fn about(preview: &Preview, is_held: bool) -> Option<Text> {
         (false, true, _) if preview.roll.is_none() => {
             return Some("There is nothing to compare it with.".into());
         }
-        (true, _, true) => ("Then, and once rollouts go on, ", ""),
+        (true, _, true) => ("Then, and once rollouts resume, ", ""),
         (true, ..) | (_, true, _) => ("Then ", ""),
         (false, false, true) if preview.verdict == Verdict::NoChange => {
-            return Some("This request changes no node.".into());
+            return Some("This pull request changes no node.".into());
         }
-        (false, false, true) => ("If you merge now, ", " as soon as that is settled"),
+        (false, false, true) => ("If you merge now, ", " as soon as that is resolved"),
         (false, false, false) => return plainly(preview),
     };
     let going = going(preview)?;
@@ -136,7 +136,7 @@ fn plainly(preview: &Preview) -> Option<Text> {
         (false, _) if effects::opens(&preview.effects) => {
             "Anyone on the internet may connect then."
         }
-        (false, _) if !takes_away(preview) => "Nothing is taken away.",
+        (false, _) if !takes_away(preview) => "Nothing is removed.",
         _ => return None,
     };
     Some(words.into())
@@ -162,7 +162,7 @@ fn refused(preview: &Preview, limits: &CommentLimits) -> Message {
 fn of_branch(preview: &Preview, is_told: bool) -> Vec<Step> {
     let mut texts: Vec<Text> = Vec::new();
     if let Some(why) = &preview.broken {
-        let words = "{} is broken without this request: {}";
+        let words = "{} is broken without this pull request: {}";
         texts.push(Text::fill(words, [&preview.request.branch, why]));
     }
     if let Some(blocked) = &preview.blocked {
@@ -170,7 +170,7 @@ fn of_branch(preview: &Preview, is_told: bool) -> Vec<Step> {
         texts.extend(blocked.finding.as_deref().and_then(settled_by));
         texts.extend(blocked.since.map(|number| {
             let words = "was the first to be merged and not rolled out.";
-            Text::from(format!("Request {number} {words}"))
+            Text::from(format!("Pull request {number} {words}"))
         }));
     }
     texts.into_iter().map(Step::new).collect()
@@ -200,7 +200,7 @@ fn start(silent: &[SitePort], of: usize) -> Option<Text> {
     let ports = silent_ports(silent, of)?;
     let what = verb(silent.len(), "applications", "application");
     let words = format!(
-        "Start the {what} first: nothing answers on {ports} yet. If that stays so, the rollout fails and is undone."
+        "Start the {what} first: nothing answers on {ports} yet. Otherwise the rollout fails and is rolled back."
     );
     Some(words.into())
 }
@@ -219,12 +219,11 @@ pub(super) fn silent_ports(silent: &[SitePort], of: usize) -> Option<String> {
 
 fn left_out(roll: &Roll) -> Vec<Text> {
     let skipped = roll.skipped.iter().take(MOST);
-    let each =
-        skipped.map(|one| Text::fill(&format!("{} is left out: {{}}", one.node), [&one.why]));
+    let each = skipped.map(|one| Text::fill(&format!("{} is skipped: {{}}", one.node), [&one.why]));
     let mut texts: Vec<Text> = each.collect();
     let more = roll.skipped.len() - texts.len();
     if more > 0 {
-        texts.push(format!("{more} more {} left out.", verb(more, "are", "is")).into());
+        texts.push(format!("{more} more {} skipped.", verb(more, "are", "is")).into());
     }
     texts
 }

@@ -49,14 +49,14 @@ fn by_hand(finding: &Finding) -> Option<Text> {
 /// What a person can do about it. `retry`: the command that tries the same again.
 pub(super) fn advice(error: &Finding, retry: &str) -> Text {
     if error.code == QUARANTINED {
-        let words = "Push a correction, or comment {} to try the same again.";
+        let words = "Push a fix, or comment {} to retry.";
         return Text::fill(words, [retry]);
     }
     // A correction of the definitions does not end those.
     if error.code.as_str().starts_with("WL4") {
-        return settled_by(error).unwrap_or_else(|| "That must be settled first.".into());
+        return settled_by(error).unwrap_or_else(|| "That must be resolved first.".into());
     }
-    "Push a correction, and it is checked again.".into()
+    "Push a fix, and it is checked again.".into()
 }
 
 /// What ends it without a correction, where the finding knows it.
@@ -66,7 +66,7 @@ pub(super) fn settled_by(error: &Finding) -> Option<Text> {
         return Some(Text::fill(words, [format!("windlass adopt {node}")]));
     }
     let hint = error.hint.as_ref()?;
-    Some(Text::fill("To go on: {}", [hint]))
+    Some(Text::fill("To continue: {}", [hint]))
 }
 
 pub(super) fn first_error<'f>(

@@ -114,7 +114,7 @@ fn verdict(preview: &Preview) -> String {
         Verdict::Withheld { .. } => {
             "not checked: comment \"windlass preview\" if you may merge".to_owned()
         }
-        Verdict::Failed { why } => format!("could not be checked, is tried again: {}", clean(why)),
+        Verdict::Failed { why } => format!("could not be checked, will be retried: {}", clean(why)),
     }
 }
 
@@ -132,7 +132,7 @@ fn short(sentence: &Text) -> String {
 
 /// Open, and without a preview while another commit is being rolled.
 pub fn status_waiting(cluster: &ClusterName, held: Option<&str>) -> CommitStatus {
-    let words = "a roll is under way; checked again when it has ended";
+    let words = "a roll is in progress; checked again when it has ended";
     match held {
         None => CommitStatus::new(cluster, CommitState::Pending, words),
         Some(who) => CommitStatus::new(
@@ -154,8 +154,8 @@ pub enum TypedCommand {
 pub fn status_typed(cluster: &ClusterName, typed: TypedCommand, by: &str) -> CommitStatus {
     let by = clean(by);
     let words = match typed {
-        TypedCommand::Retry => format!("tried again, asked by {by}"),
-        TypedCommand::Release => format!("released by {by}; how it is rolled is told here"),
+        TypedCommand::Retry => format!("retry requested by {by}"),
+        TypedCommand::Release => format!("released by {by}; the result will appear here"),
     };
     CommitStatus::new(cluster, CommitState::Pending, &words)
 }
@@ -163,7 +163,7 @@ pub fn status_typed(cluster: &ClusterName, typed: TypedCommand, by: &str) -> Com
 /// Merged, and not rolled yet.
 pub fn status_merged(cluster: &ClusterName, held: Option<&str>) -> CommitStatus {
     let words = match held {
-        None => "merged; how it is rolled is told here".to_owned(),
+        None => "merged; the result will appear here".to_owned(),
         Some(who) => held_by(who),
     };
     CommitStatus::new(cluster, CommitState::Pending, &words)

@@ -74,12 +74,12 @@ pub(super) fn unanswered(inputs: &Inputs<'_>) -> Option<Finding> {
     let (certificate, name) = asked.next()?;
     let (component, nodes) = silent(inputs)?;
     let more = match asked.count() {
-        0 => "is ours".to_owned(),
-        1 => "and one more name are ours".to_owned(),
-        more => format!("and {more} more names are ours"),
+        0 => "cannot pass ACME validation".to_owned(),
+        1 => "and one more name cannot pass ACME validation".to_owned(),
+        more => format!("and {more} more names cannot pass ACME validation"),
     };
     let message = format!(
-        "no authority can be shown that {name} {more}: `{ANSWERS}` of the component `{component}` is empty, so \
+        "{name} {more}: `{ANSWERS}` of the component `{component}` is empty, so \
          HTTP-01 requests are answered with 404 by {}",
         nodes.join(", ")
     );

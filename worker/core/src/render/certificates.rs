@@ -59,7 +59,7 @@ pub(super) fn pending(inputs: &Inputs<'_>) -> Vec<Finding> {
             ),
         };
         let message =
-            format!("the certificate `{name}` {is_ordered}; until it is there, {meanwhile}");
+            format!("the certificate `{name}` {is_ordered}; until it is issued, {meanwhile}");
         let finding = Finding::warning(codes::CERTIFICATE_PENDING, message);
         let finding = finding.at(certificate.whole());
         findings.push(finding.hint("see the worker's log for the state of the order"));

@@ -241,7 +241,7 @@ impl<'a> Commands<'a> {
                 let message = "`units` names no unit on this member";
                 Err(Finding::error(codes::BAD_COMPONENT_VALUE, message)
                     .at(self.folder.place(&members.state))
-                    .hint("name its service there: a member that does not come in is stopped"))
+                    .hint("name its service there: a member that fails to join is stopped"))
             }
             _ => Ok(units),
         }

@@ -241,9 +241,7 @@ impl<'a> Entry<'a> {
                     codes::PATH_REFUSED,
                     format!("components cannot write {path}"),
                 )
-                .hint(format!(
-                    "choose another path: {refused} is not Windlass' to write"
-                ))),
+                .hint(format!("choose another path: {refused} is reserved"))),
         }
     }
 
@@ -258,7 +256,7 @@ impl<'a> Entry<'a> {
             return Err(self.refuse(codes::BAD_COMPONENT_VALUE, message));
         }
         if !self.file.secret && has("PRIVATE KEY-----") {
-            let message = format!("{path} holds a private key but is not marked `secret: true`");
+            let message = format!("{path} contains a private key but is not marked `secret: true`");
             return Err(self
                 .refuse(codes::SECRET_SHOWN, message)
                 .hint("add `secret: true`"));

@@ -64,7 +64,7 @@ pub(super) fn malformed(inputs: &Inputs<'_>) -> Vec<Finding> {
         let (code, message, hint) = match entry.pair()? {
             _ if is_private => (
                 definitions::SECRET_IN_CLEAR,
-                "this file in `keys/` holds a private key",
+                "this file in `keys/` contains a private key",
                 "delete it. If it was pushed, delete the secret too: others may have read it. Then run `windlass secret make`",
             ),
             kind if has_form(kind, &half) => return None,

@@ -170,10 +170,10 @@ pub(super) fn unread_listen(
         {
             let component = folder.name().as_str();
             let message = format!(
-                "the component `{component}` ignores `listen`: it uses {dialled}, and {name} holds {held}"
+                "the component `{component}` ignores `listen`: it uses {dialled}, and {name} has {held}"
             );
             let hint = format!(
-                "put `node.listen` where it has `node.addresses` for what the machine itself holds. If it is a \
+                "put `node.listen` where it has `node.addresses` for the machine's local addresses. If it is a \
                  starter's component: {}",
                 how_to_update(component)
             );
@@ -233,7 +233,7 @@ mod tests {
         };
         assert_eq!(
             told("{{ node.addresses.public }}"),
-            ["the component `edge` ignores `listen`: it uses 10.80.0.11, and vps1 holds 10.0.0.5"]
+            ["the component `edge` ignores `listen`: it uses 10.80.0.11, and vps1 has 10.0.0.5"]
         );
         assert!(told("{{ node.addresses.public }} {{ node.listen.public }}").is_empty());
         assert!(told("{{ node.name }}").is_empty());

@@ -126,7 +126,7 @@ fn a_site_is_served_without_tls_until_its_certificate_is_there() {
     assert_eq!(
         seen.told,
         [
-            "the certificate `blog` is being ordered; until it is there, its sites are served over plain HTTP"
+            "the certificate `blog` is being ordered; until it is issued, its sites are served over plain HTTP"
         ]
     );
     assert_eq!((seen.list.as_str(), seen.pem("blog")), ("", None));
@@ -156,7 +156,7 @@ fn a_host_that_the_certificate_does_not_cover_yet_waits_alone() {
     assert_eq!(
         seen.told,
         [
-            "the certificate `blog` is being reordered with more names; until it is there, new.example.org is served over plain HTTP"
+            "the certificate `blog` is being reordered with more names; until it is issued, new.example.org is served over plain HTTP"
         ]
     );
     assert_eq!(seen.list, "blog.example.org blog");

@@ -116,7 +116,7 @@ impl<'a> Judge<'a> {
                 .find(|rule| self.find(rule, line).is_some());
             if let Some(rule) = refused {
                 let shown: String = line.chars().take(80).collect();
-                let message = format!("`{shown}` cannot stand in `{key}`");
+                let message = format!("`{shown}` is not allowed in `{key}`");
                 let finding =
                     Finding::error(codes::OWN_LINE, message).at(self.place(variable, index));
                 // Each place costs a pass over the file.

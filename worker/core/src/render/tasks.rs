@@ -83,7 +83,7 @@ fn calendar(text: &str) -> Result<String, Finding> {
         return Ok(text.to_owned());
     }
     let shown: String = text.chars().take(80).collect();
-    let message = format!("{shown:?} is not a calendar event of systemd");
+    let message = format!("{shown:?} is not a systemd calendar event");
     Err(Finding::error(BAD_TASK, message).hint("write `daily`, `Sun 04:00` or `*:0/15`"))
 }
 

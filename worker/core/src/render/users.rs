@@ -18,7 +18,7 @@ pub(super) fn unusable_users(inputs: &Inputs<'_>) -> Vec<Finding> {
         let why = problem(secret).filter(|_| !is_stand_in(secret))?;
         let finding = Finding::error(codes::AUTH, format!("the secret `{name}` {why}"));
         Some(finding.at(site.place(name)).hint(format!(
-            "give `windlass secret set {name}` a line `name:password` for each user, with the password as it is typed"
+            "give `windlass secret set {name}` a line `name:password` for each user, with the password in plain text"
         )))
     });
     findings.collect()

@@ -40,7 +40,7 @@ fn refusal(bundle: Option<&Bundle>, findings: &Findings) -> Text {
         return Text::from("Nothing can be rendered");
     };
     if let (true, Some(component)) = (is_unasked(first), &first.component) {
-        return Text::fill("{} could not be asked", [component.as_str()]);
+        return Text::fill("{} could not be checked", [component.as_str()]);
     }
     let places = errors.iter().filter_map(|error| error.at.as_ref());
     let files: BTreeSet<&str> = places.map(|at| at.file.as_str()).collect();
@@ -123,7 +123,7 @@ fn accepted(bundle: &Bundle, findings: &Findings) -> Message {
     };
     let has = |code| findings.iter().any(|finding| finding.code == code);
     if has(codes::NO_SANDBOX) {
-        let words = format!("Windlass can render {files}, but not ask every program here.");
+        let words = format!("Windlass can render {files}, but not run every check here.");
         return Message::new(Level::Attention, words);
     }
     let unasked = findings.iter().filter(|finding| is_unasked(finding));
@@ -148,7 +148,7 @@ fn accepted(bundle: &Bundle, findings: &Findings) -> Message {
     if unasked.is_empty() {
         return message;
     }
-    let rest = Text::from("The nodes ask for ").join(Text::list(unasked, MOST_NAMES));
+    let rest = Text::from("The nodes run the checks of ").join(Text::list(unasked, MOST_NAMES));
     message.about(rest.words(", before anything changes there."))
 }
 
@@ -234,7 +234,7 @@ mod tests {
         );
         assert!(message.about[0].plain().contains("haproxy"));
         let none = Finding::warning(codes::NO_SANDBOX, "9 checks were not run here");
-        assert!(headline([none]).contains("not ask every program"));
+        assert!(headline([none]).contains("not run every check"));
     }
 
     #[test]
@@ -252,7 +252,7 @@ mod tests {
         // Without a line it is not known which of its nodes it is.
         assert_eq!(headline([refused()]), "haproxy rejects its files.");
         let late = on_haproxy(Finding::error(codes::CHECK_TIMED_OUT, "too slow"));
-        assert_eq!(headline([late]), "haproxy could not be asked.");
+        assert_eq!(headline([late]), "haproxy could not be checked.");
     }
 
     #[test]

@@ -112,7 +112,7 @@ pub fn changes(old: &Releases<'_>, new: &Releases<'_>) -> Vec<CommandDiff> {
             Some(left) => room = left,
             None => {
                 group.diff = None;
-                group.note = Some("its difference is too long to be shown".to_owned());
+                group.note = Some("its diff is too long to be shown".to_owned());
             }
         }
     }
@@ -201,7 +201,7 @@ fn of_node(
         if old_order.get(part) != Some(order)
             && let Some((_, first)) = after.0.iter().find(|(digest, _)| order.contains(digest))
         {
-            let note = Some("in another order than before".to_owned());
+            let note = Some("in a different order".to_owned());
             let change = named(new, first, ChangeKind::Replace);
             changes.push(CommandDiff { note, ..change });
         }

@@ -125,7 +125,7 @@ fn every_command_is_shown_and_counts() {
         ),
         (
             |it| it.meta.components[0].apply.swap(0, 1),
-            "in another order",
+            "in a different order",
         ),
     ]);
 }
@@ -207,5 +207,5 @@ fn more_text_than_anyone_reads_is_named() {
     });
     assert!(reported[0].diff.is_none(), "{}", reported.len());
     let note = reported[0].note.as_deref();
-    assert_eq!(note, Some("its difference is too long to be shown"));
+    assert_eq!(note, Some("its diff is too long to be shown"));
 }

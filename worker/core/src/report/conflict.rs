@@ -76,7 +76,7 @@ fn signed(sign: char, line: &str) -> String {
 
 /// Says which lines are whose.
 pub fn legend(branch: &str) -> Text {
-    Text::fill("{} is {}, {} is this request.", ["-", branch, "+"])
+    Text::fill("{} is {}, {} is this pull request.", ["-", branch, "+"])
 }
 
 /// For a terminal; empty where there is nothing to show.
@@ -109,7 +109,7 @@ mod tests {
         assert_eq!(found.lines, ["-port: 8085", "+port: 8086", "@@", "-c: 3"]);
         assert_eq!(
             text(&[found], "main", &Layout::default()),
-            "- is main, + is this request.\n\nsites/blog.yaml, line 2:\n\
+            "- is main, + is this pull request.\n\nsites/blog.yaml, line 2:\n\
              -port: 8085\n+port: 8086\n@@\n-c: 3\n"
         );
         assert_eq!(between("a: 1\n", "a: 1\n"), None);

@@ -63,8 +63,8 @@ pub fn message(all: &[Examined]) -> Message {
     let state = match (check.is_empty(), roll.is_empty()) {
         (true, true) => "This machine can check and roll",
         (true, false) => "This machine can check, but not roll",
-        (false, true) => "This machine can roll, but not ask every program before",
-        (false, false) => "This machine can neither roll nor ask every program",
+        (false, true) => "This machine can roll, but not run every check",
+        (false, false) => "This machine can neither roll nor run every check",
     };
     let missing: Vec<&Lack> = roll.into_iter().chain(check).collect();
     let mut headline = Text::from(state);
@@ -95,12 +95,12 @@ pub fn message(all: &[Examined]) -> Message {
     message
 }
 
-/// "Well: sandbox, ssh and haproxy.", where anything is.
+/// "OK: sandbox, ssh and haproxy.", where anything is.
 pub fn well(all: &[Examined]) -> Option<Text> {
     let fine = all.iter().filter(|one| one.lacks.is_empty());
     let fine: Vec<&str> = fine.map(|one| one.name.as_str()).collect();
     let names = Text::list(&fine, usize::MAX);
-    (!fine.is_empty()).then(|| Text::from("Well: ").join(names).words("."))
+    (!fine.is_empty()).then(|| Text::from("OK: ").join(names).words("."))
 }
 
 /// "3 of 4 nodes answer"; `None` if none was asked.
@@ -160,7 +160,7 @@ mod tests {
             said(&all),
             "This machine can check and roll; the node answers.\n"
         );
-        assert_eq!(well(&all).unwrap().plain(), "Well: sandbox, ssh and vps1.");
+        assert_eq!(well(&all).unwrap().plain(), "OK: sandbox, ssh and vps1.");
         all.push(lacking("secrets", Purpose::Roll, secret("xfer_key")));
         assert_eq!(
             said(&all),

@@ -130,7 +130,7 @@ pub fn message(changes: &[HandChange], silent: &[&NodeName], all: usize, policy:
         }
         Drift::Overwrite => {
             let them = if changes.len() == 1 { "it" } else { "them" };
-            let kept = "what was there is kept on the node.";
+            let kept = "a copy is kept on the node.";
             message.about(format!("The next roll overwrites {them}; {kept}"))
         }
     };

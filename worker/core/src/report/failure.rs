@@ -25,7 +25,7 @@ pub fn failed(failure: &RollFailure) -> Text {
         // The message begins with the node.
         FailureKind::Declined => Text::told(message),
         FailureKind::RolledBackItself => {
-            Text::from(format!("{node} went back by itself: ")).join(Text::told(message))
+            Text::from(format!("{node} rolled back automatically: ")).join(Text::told(message))
         }
         FailureKind::Waits => Text::from(format!("{node} waits: ")).join(Text::told(message)),
         FailureKind::Cancelled | FailureKind::GateOrStep => told(failure, &format!(" on {node}")),
@@ -126,7 +126,11 @@ mod tests {
                 "the node refused",
                 "vps1 refused: a newer roll has it",
             ),
-            told("confirm", "went back by itself", "nobody confirmed in time"),
+            told(
+                "confirm",
+                "went back by itself",
+                "the release was not confirmed in time",
+            ),
         ];
         insta::assert_snapshot!(texts.join("\n"), @"
         http://blog.example.org/ answered 503 on vps1
@@ -137,7 +141,7 @@ mod tests {
         restart note on vps1: exit status 1
         the disk is full on vps1
         vps1 refused: a newer roll has it
-        vps1 went back by itself: nobody confirmed in time
+        vps1 rolled back automatically: the release was not confirmed in time
         ");
         let beside = reason(&of("gates", site, "503 Service Unavailable"));
         assert_eq!(beside.plain(), "http://blog.example.org/ answered 503");

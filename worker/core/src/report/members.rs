@@ -116,9 +116,9 @@ fn reason(wait: &Wait<NodeName>) -> String {
         Wait::Emptied(nodes) => format!("; nothing is left of its data on {}", list(nodes)),
         Wait::Beginner(node) => format!("; {node} was chosen to bootstrap it, and no longer can"),
         Wait::Settling(node) => format!("; {node} bootstraps it unless a member's state changes"),
-        Wait::NoMajority => " and finds no majority".to_owned(),
+        Wait::NoMajority => " and has no quorum".to_owned(),
         Wait::Histories => ", and its members have the data of different clusters".to_owned(),
-        Wait::ByHand(nodes) => format!("; somebody stopped it on {}", list(nodes)),
+        Wait::ByHand(nodes) => format!("; it was stopped manually on {}", list(nodes)),
         Wait::Unconnected(nodes) => format!(" and waits for the network on {}", list(nodes)),
     }
 }
@@ -176,8 +176,8 @@ pub(crate) fn last_resort(standing: &Standing, choice: &NodeName) -> Option<Step
 /// A step that is done. `founded`: somebody was in before.
 pub fn done(node: &NodeName, kind: &JobKind, founded: bool) -> String {
     match kind {
-        JobKind::Bootstrap if founded => format!("begun again on {node}"),
-        JobKind::Bootstrap => format!("founded on {node}"),
+        JobKind::Bootstrap if founded => format!("bootstrapped again on {node}"),
+        JobKind::Bootstrap => format!("bootstrapped on {node}"),
         JobKind::Join => format!("{node} joined"),
         JobKind::Start => format!("{node} is back"),
         JobKind::Wake => format!("started on {node}"),
@@ -192,29 +192,29 @@ pub fn done(node: &NodeName, kind: &JobKind, founded: bool) -> String {
 /// What `windlass bootstrap` is about to do.
 pub fn chosen(standing: &Standing, node: &NodeName, given_up: &[NodeName]) -> Message {
     let name = &standing.component;
-    let headline = format!("{name} would go on with what {node} holds, even if that is nothing.");
+    let headline = format!("{name} would restart from the data on {node}, even if it has none.");
     let price = match given_up {
-        [] => "Nothing is given up.".to_owned(),
+        [] => "No data is erased.".to_owned(),
         nodes => format!(
-            "What is only on {} is given up: they are filled anew.",
+            "This ERASES the data on {} and copies it from the cluster.",
             list(nodes)
         ),
     };
     Message::new(Level::Attention, headline)
         .about(price)
-        .step(Step::new("The machines say:").evidence(answers(standing)))
+        .step(Step::new("The members report:").evidence(answers(standing)))
 }
 
 /// Why `windlass bootstrap` is refused.
 pub fn not_chosen(standing: &Standing, node: &NodeName) -> Message {
     let name = &standing.component;
     let why = match standing.is_down() {
-        true => "it gives no answer, does not have the component, or a step is under way",
-        false => "others serve without it, or a step is under way",
+        true => "it does not respond, does not have the component, or a step is in progress",
+        false => "others serve without it, or a step is in progress",
     };
     Message::new(
         Level::Attention,
-        format!("{name} cannot go on with {node}: {why}."),
+        format!("{name} cannot be bootstrapped from {node}: {why}."),
     )
-    .step(Step::new("The machines say:").evidence(answers(standing)))
+    .step(Step::new("The members report:").evidence(answers(standing)))
 }

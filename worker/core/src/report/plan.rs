@@ -107,7 +107,7 @@ fn message(plan: &Plan, of: &PlanSubject<'_>) -> Message {
                 ))
             }
             0 => {
-                let hold = part_with_verb(all - skipped, all, "holds", "hold");
+                let hold = part_with_verb(all - skipped, all, "runs", "run");
                 let held = Text::from(format!("Nothing to do: {hold} "));
                 held.join(commit).words(" already.")
             }
@@ -171,16 +171,16 @@ fn order(plan: &Plan) -> String {
     match waves.max().unwrap_or_default() {
         _ if plan.turns.len() < 2 => String::new(),
         0 | 1 => ", one after the other".to_owned(),
-        most if most == plan.turns.len() => ", side by side".to_owned(),
-        most => format!(", up to {most} side by side"),
+        most if most == plan.turns.len() => ", in parallel".to_owned(),
+        most => format!(", up to {most} in parallel"),
     }
 }
 
 fn taken_back(commits: usize) -> Option<Text> {
     match commits {
         0 => None,
-        1 => Some("It takes back 1 commit that the nodes hold.".into()),
-        more => Some(format!("It takes back {more} commits that the nodes hold.").into()),
+        1 => Some("It reverts 1 commit that the nodes run.".into()),
+        more => Some(format!("It reverts {more} commits that the nodes run.").into()),
     }
 }
 
@@ -199,8 +199,8 @@ fn new_gates(plan: &Plan) -> Option<Text> {
     let new = gates.filter(|(node, gate)| !gate.before && !plan.known.has(node, gate));
     match new.count() {
         0 => None,
-        1 => Some("1 new gate must hold.".into()),
-        count => Some(format!("{count} new gates must hold.").into()),
+        1 => Some("1 new gate must pass.".into()),
+        count => Some(format!("{count} new gates must pass.").into()),
     }
 }
 
@@ -305,7 +305,7 @@ fn parts(turn: &Turn, reasons: bool) -> Vec<Text> {
     if !turn.adopt.is_empty() {
         let files = Text::list(turn.adopt.iter().map(|path| path.as_str()), MOST_CAUSES);
         let text = Text::from("overwrites ").join(files);
-        parts.push(text.words("; what was there is kept"));
+        parts.push(text.words("; a copy is kept"));
     }
     parts.extend(commands("then ", turn.forward.iter().chain(&turn.undrain)));
     if parts.is_empty() {

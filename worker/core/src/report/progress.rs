@@ -29,25 +29,25 @@ pub fn finished<'a>(
         | RollEvent::Learned {
             fate: AttemptStatus::Confirmed,
             ..
-        } => Text::from("holds ").join(Text::commit(&plan.commit, "")),
+        } => Text::from("runs ").join(Text::commit(&plan.commit, "")),
         RollEvent::Done {
             act: TurnAction::Rollback,
             ..
-        } => Text::from("holds what it held before"),
+        } => Text::from("runs its previous release"),
         RollEvent::Learned {
             fate: AttemptStatus::WentBack { reason },
             ..
-        } => Text::from("went back by itself: ").join(Text::told(reason)),
+        } => Text::from("rolled back automatically: ").join(Text::told(reason)),
         RollEvent::Failed { .. } => failed_step(event)?,
         RollEvent::Refused { findings, .. } => {
-            Text::from("does not take its files: ").join(first_error(findings))
+            Text::from("rejects its files: ").join(first_error(findings))
         }
         RollEvent::Declined { message, .. } => Text::told(message),
         RollEvent::Lost { node, message, .. } => silent(node, message),
-        RollEvent::GivenUp { .. } => Text::from("does not answer any more"),
+        RollEvent::GivenUp { .. } => Text::from("stopped responding"),
         RollEvent::Stuck { message, .. } => Text::from("is stuck: ").join(Text::told(message)),
         RollEvent::Fenced { message, .. } => {
-            Text::from("follows a newer roll: ").join(Text::told(message))
+            Text::from("was taken over by a newer roll: ").join(Text::told(message))
         }
         RollEvent::Surveyed { failing, .. } if state.is_untouched() => {
             return failed_before(failing).map(|text| (None, text));
@@ -145,9 +145,9 @@ fn failed_step(event: &RollEvent) -> Option<Text> {
         text = Text::from(format!("{of}: ")).join(text);
     }
     Some(match act {
-        TurnAction::Rollback => Text::from("cannot go back: ").join(text),
+        TurnAction::Rollback => Text::from("cannot roll back: ").join(text),
         TurnAction::Before => text.words(": its turn does not begin"),
-        _ => text.words(": goes back"),
+        _ => text.words(": rolls back"),
     })
 }
 
@@ -194,7 +194,7 @@ pub fn describe(event: &RollEvent) -> Option<(&NodeName, String)> {
         RollEvent::Learned { fate, .. } => format!("answers again: {}", learned(fate)),
         RollEvent::GivenUp { .. } => "given up".to_owned(),
         RollEvent::Stuck { message, .. } => format!("STUCK: {message}"),
-        RollEvent::Fenced { message, .. } => format!("follows a newer roll: {message}"),
+        RollEvent::Fenced { message, .. } => format!("taken over by a newer roll: {message}"),
         RollEvent::Surveyed { failing, .. } => {
             let first = failing.first()?;
             let words = format!(
@@ -220,7 +220,7 @@ fn doing(act: TurnAction) -> &'static str {
         TurnAction::Undrain => "is put back into service",
         TurnAction::Soak => "must stay healthy",
         TurnAction::Confirm => "is confirmed",
-        TurnAction::Rollback => "goes back",
+        TurnAction::Rollback => "rolls back",
     }
 }
 
@@ -232,18 +232,18 @@ fn describe_done(act: TurnAction) -> &'static str {
         TurnAction::Drain => "drained",
         TurnAction::Activate => "changed",
         TurnAction::Extend => "reached over a new connection",
-        TurnAction::Gates => "every gate holds",
+        TurnAction::Gates => "every gate passes",
         TurnAction::Undrain => "in service again",
         TurnAction::Soak => "stayed healthy",
-        TurnAction::Confirm => "holds the new release",
-        TurnAction::Rollback => "holds its old release again",
+        TurnAction::Confirm => "runs the new release",
+        TurnAction::Rollback => "runs its old release again",
     }
 }
 
 fn failed(act: TurnAction) -> &'static str {
     match act {
         TurnAction::Gates | TurnAction::Soak | TurnAction::Before => "gate failed",
-        TurnAction::Rollback => "could not go back",
+        TurnAction::Rollback => "could not roll back",
         _ => "failed",
     }
 }
@@ -251,10 +251,10 @@ fn failed(act: TurnAction) -> &'static str {
 fn learned(fate: &AttemptStatus) -> String {
     match fate {
         AttemptStatus::Untouched => "nothing was changed".to_owned(),
-        AttemptStatus::Busy => "it is still at it".to_owned(),
+        AttemptStatus::Busy => "it is still working".to_owned(),
         AttemptStatus::Activated => "it is changed and waits to be confirmed".to_owned(),
-        AttemptStatus::Confirmed => "it holds the new release".to_owned(),
-        AttemptStatus::WentBack { reason } => format!("it went back: {reason}"),
+        AttemptStatus::Confirmed => "it runs the new release".to_owned(),
+        AttemptStatus::WentBack { reason } => format!("it rolled back: {reason}"),
         AttemptStatus::Stuck { message } | AttemptStatus::Fenced { message } => message.clone(),
     }
 }

@@ -118,7 +118,7 @@ fn reason(finding: &Finding, retry: &str) -> Reason {
     let mut steps: Vec<Step> = Vec::new();
     match hint {
         Some(_) if finding.code == codes::QUARANTINED && !retry.is_empty() => {
-            let step = Step::new("Commit a correction, or try the same again:");
+            let step = Step::new("Commit a fix, or retry:");
             steps.push(step.command(retry));
         }
         Some(hint) => steps.push(hinted(hint)),

@@ -6,11 +6,11 @@ use super::message::{Level, Message, Step, Text};
 pub fn retried(cluster: &str, freed: usize, last: Option<(&str, &str)>) -> Message {
     let headline = match (freed, last) {
         (0, _) => {
-            let text = format!("Nothing of {cluster} was held back. The worker looks at it again.");
+            let text = format!("Nothing of {cluster} was quarantined. The worker checks it again.");
             return Message::new(Level::Fine, text);
         }
-        (_, Some((id, subject))) => Text::commit(id, subject).words(" is tried again."),
-        (_, None) => format!("The newest commit of {cluster} is tried again.").into(),
+        (_, Some((id, subject))) => Text::commit(id, subject).words(" is retried."),
+        (_, None) => format!("The newest commit of {cluster} is retried.").into(),
     };
     Message::new(Level::Fine, headline).option(follow())
 }
@@ -42,9 +42,9 @@ mod tests {
         assert_eq!(
             said,
             [
-                "a54a0df \"Open the shop\" is tried again.",
-                "The newest commit of example is tried again.",
-                "Nothing of example was held back. The worker looks at it again.",
+                "a54a0df \"Open the shop\" is retried.",
+                "The newest commit of example is retried.",
+                "Nothing of example was quarantined. The worker checks it again.",
             ]
         );
     }

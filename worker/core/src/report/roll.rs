@@ -52,14 +52,14 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
         Outcome::RolledBack { failure, kept, .. } => {
             let message = Message::new(Level::Trouble, rolled_back(failure));
             let mut message = message.about(match kept.is_empty() {
-                true => Text::from("Every node holds what it held before ")
+                true => Text::from("Every node runs the release from before ")
                     .join(of.release())
                     .words("."),
                 false => held_before(kept, of.release()),
             });
             message.steps.extend(explained(failure));
             message.steps.extend(acceptance(failure));
-            let again = Step::new("Commit a correction, or try the same again:");
+            let again = Step::new("Commit a fix, or retry:");
             message.step(again.command(of.retry))
         }
         Outcome::Overtaken { by, nodes, left } => of.overtaken(by, nodes, left),
@@ -112,9 +112,9 @@ impl RollSubject<'_> {
     /// How many nodes hold the release.
     fn standing(&self, skipped: &[Skipped], end: &str) -> Text {
         let nodes = match (self.nodes, skipped.len()) {
-            (0, 0) => "every node holds".to_owned(),
-            (0, _) => "all other nodes hold".to_owned(),
-            (all, away) => part_with_verb(all.saturating_sub(away), all, "holds", "hold"),
+            (0, 0) => "every node runs".to_owned(),
+            (0, _) => "all other nodes run".to_owned(),
+            (all, away) => part_with_verb(all.saturating_sub(away), all, "runs", "run"),
         };
         Text::from(nodes + " ").join(self.release()).words(end)
     }
@@ -143,7 +143,8 @@ impl RollSubject<'_> {
         let held = Text::from("Meanwhile ").join(held_before(kept, self.release()));
         let message = Message::new(Level::Attention, waiting(failure)).about(held);
         if self.roll.is_none() {
-            return message.about("The worker tries again until it works or a newer commit comes.");
+            return message
+                .about("The worker retries until it succeeds or a newer commit arrives.");
         }
         self.with_next_roll(message, "Nothing is quarantined. Try again later:")
     }
@@ -181,11 +182,11 @@ impl RollSubject<'_> {
 /// `kept`: nodes that were done, and keep the new `release`.
 fn held_before(kept: &[NodeName], release: Text) -> Text {
     if kept.is_empty() {
-        return "every node holds what it held before.".into();
+        return "every node runs its previous release.".into();
     }
     let keeps = with_verb(kept, "keeps ", "keep ");
     let text = Text::from(keeps).join(release);
-    text.words(", as the policy says; every other node holds what it held before.")
+    text.words(", as the policy requires; every other node runs its previous release.")
 }
 
 /// What helps to find the cause: places in the repository, attempts to reach the node, its log.
@@ -277,8 +278,8 @@ fn stuck(nodes: &[StuckNode], failure: Option<&RollFailure>) -> Message {
     let are = |one, more| with_verb(nodes.iter().map(|stuck| &stuck.node), one, more);
     let headline = if nodes.iter().all(StuckNode::is_silent) {
         are(
-            "does not answer any more, in the middle of its turn.",
-            "do not answer any more, in the middle of their turns.",
+            "stopped responding in the middle of its turn.",
+            "stopped responding in the middle of their turns.",
         )
     } else if nodes.iter().all(StuckNode::is_taken_over) {
         are(

@@ -30,13 +30,13 @@ pub struct TakenCommit {
 impl TakenCommit {
     /// Which nodes go back to what, in the order in which they do.
     pub fn effect(&self, nodes: &[&NodeName]) -> Text {
-        let verb = if nodes.len() == 1 { "goes" } else { "go" };
+        let verb = if nodes.len() == 1 { "rolls" } else { "roll" };
         let text = Text::from(format!("{} {verb} back to ", in_turn(nodes)));
         text.join(self.what_they_had()).words(".")
     }
 
     pub fn question(&self) -> Text {
-        Text::from("Take ").join(self.name()).words(" back?")
+        Text::from("Roll ").join(self.name()).words(" back?")
     }
 
     pub fn message(&self, outcome: &Outcome) -> Message {
@@ -59,7 +59,7 @@ impl TakenCommit {
     fn what_they_had(&self) -> Text {
         match &self.before {
             Some((id, subject)) => Text::commit(id, subject),
-            None => Text::from("what was there before ").join(self.short_name()),
+            None => Text::from("the release from before ").join(self.short_name()),
         }
     }
 
@@ -72,16 +72,16 @@ impl TakenCommit {
 
     fn taken_back(&self, nodes: &[NodeName]) -> Message {
         if nodes.is_empty() {
-            return Message::new(Level::Fine, "Nothing to take back: no node had a turn.");
+            return Message::new(Level::Fine, "Nothing to roll back: no node had a turn.");
         }
         if let Some(time) = &self.earlier {
-            let text = Text::from("Nothing to take back: ").join(self.short_name());
-            return Message::new(Level::Fine, text.words(format!(" was taken back {time}.")));
+            let text = Text::from("Nothing to roll back: ").join(self.short_name());
+            return Message::new(Level::Fine, text.words(format!(" was rolled back {time}.")));
         }
         let all = nodes.len();
         let holds = match nodes {
-            [node] => format!("Taken back: {node} holds "),
-            _ => format!("Taken back: {all} of {all} nodes hold "),
+            [node] => format!("Rolled back manually: {node} runs "),
+            _ => format!("Rolled back manually: {all} of {all} nodes run "),
         };
         let headline = Text::from(holds)
             .join(self.what_they_had())
@@ -102,7 +102,7 @@ impl TakenCommit {
             "they answer"
         };
         let silent = with_verb(nodes, "does not answer", "do not answer");
-        let headline = format!("Nothing was taken back: {silent}.");
+        let headline = format!("Nothing was rolled back: {silent}.");
         let codes = findings
             .iter()
             .next()
@@ -117,18 +117,18 @@ impl TakenCommit {
         }
         let names: Vec<&str> = self.others.iter().map(NodeName::as_str).collect();
         let without = format!("windlass rollback {}", names.join(" "));
-        message.option(Step::new("Or take the others back without:").command(without))
+        message.option(Step::new("Or roll back only the others:").command(without))
     }
 }
 
 fn stuck(nodes: &[StuckNode]) -> Message {
     let names = node_list(nodes.iter().map(|stuck| &stuck.node));
-    let headline = format!("{names} did not go back.");
+    let headline = format!("{names} did not roll back.");
     let steps = nodes.iter().map(|stuck @ StuckNode { node, why, .. }| {
         // Nothing is wrong with a node that was not reached before a person stopped the command.
         let step = Step::new(match stuck.reason() {
-            StuckReason::Interrupted => format!("Have {node} go back too:"),
-            _ => format!("Put right what stopped {node}, then go on:"),
+            StuckReason::Interrupted => format!("Roll {node} back too:"),
+            _ => format!("Fix the cause on {node}, then continue:"),
         });
         let step = step.command(format!("windlass rollback {node}"));
         step.evidence([why.clone()])
@@ -182,7 +182,7 @@ mod tests {
             others: vec![two.clone()],
             ..taken()
         };
-        let why = "cannot tell whether vps1 has a turn to take back: no route to host";
+        let why = "cannot tell whether vps1 has a turn to roll back: no route to host";
         let findings = [Finding::error(UNREACHABLE, why).on(&one)];
         let refused = Outcome::Refused {
             findings: findings.into_iter().collect(),
@@ -190,9 +190,8 @@ mod tests {
         let stuck = Outcome::Stuck {
             nodes: vec![StuckNode {
                 node: two.clone(),
-                why: "homelab is stuck half way: tar: keep.tar: Cannot open".to_owned(),
-                mend: "put that right on homelab, then run `windlass rollback homelab` again"
-                    .to_owned(),
+                why: "homelab is stuck: tar: keep.tar: Cannot open".to_owned(),
+                mend: "fix that on homelab, then run `windlass rollback homelab` again".to_owned(),
             }],
             failure: None,
         };

@@ -91,8 +91,8 @@ impl SiteHealth {
         };
         Some(match self.unasked {
             0 => text,
-            1 => text.words(" 1 more was not asked for."),
-            more => text.words(format!(" {more} more were not asked for.")),
+            1 => text.words(" 1 more was not checked."),
+            more => text.words(format!(" {more} more were not checked.")),
         })
     }
 

@@ -50,7 +50,10 @@ fn compose(facts: &ClusterFacts, is_alone: bool) -> Message {
     let stands = facts.stands();
     let mut steps = steps(facts, &stands, is_alone);
     if let Some(site) = facts.sites.down.first() {
-        let text = Text::fill("See whether the application behind {} runs.", [&site.url]);
+        let text = Text::fill(
+            "Check that the application behind {} is running.",
+            [&site.url],
+        );
         // A node that is down or stuck is the likelier cause, so its steps come first.
         let is_out =
             |stand: &NodeStand<'_>| matches!(stand, NodeStand::Away(_) | NodeStand::Stuck(_));
@@ -74,17 +77,17 @@ fn compose(facts: &ClusterFacts, is_alone: bool) -> Message {
         let state = std::mem::replace(&mut message.headline, went_back);
         message.about.push(state);
         let again = Step::new(match facts.roller {
-            RolledBy::Person => "Commit a correction, or try the same again:",
-            RolledBy::Worker => "Commit a correction, or retry on the worker's machine:",
+            RolledBy::Person => "Commit a fix, or retry:",
+            RolledBy::Worker => "Commit a fix, or retry on the worker's machine:",
         });
         steps.insert(0, again.command(&facts.retry));
     }
     message.about.extend(facts.sites.sentence());
     message.about.extend(by_itself(facts, &stands));
     message.about.extend(is_alone.then(|| match steps.len() {
-        0 => Text::from("Nothing needs you."),
-        1 => "One thing needs you:".into(),
-        _ => "This needs you:".into(),
+        0 => Text::from("Nothing needs attention."),
+        1 => "One problem needs attention:".into(),
+        _ => "This needs attention:".into(),
     }));
     let is_stuck = stands
         .iter()
@@ -132,8 +135,8 @@ fn troubles(facts: &ClusterFacts, stands: &NodeStands<'_>) -> Vec<Text> {
         ),
         (
             |stand| matches!(stand, NodeStand::GoingBack),
-            "goes back",
-            "go back",
+            "rolls back",
+            "roll back",
         ),
         (
             |stand| matches!(stand, NodeStand::Away(_)),
@@ -142,13 +145,13 @@ fn troubles(facts: &ClusterFacts, stands: &NodeStands<'_>) -> Vec<Text> {
         ),
         (
             |stand| matches!(stand, NodeStand::Closed(_)),
-            "cannot be asked",
-            "cannot be asked",
+            "cannot be queried",
+            "cannot be queried",
         ),
         (
             |stand| matches!(stand, NodeStand::Example(_)),
-            "has an example's address",
-            "have examples' addresses",
+            "has an example address",
+            "have example addresses",
         ),
         (
             |stand| matches!(stand, NodeStand::Changed(_)),
@@ -188,7 +191,7 @@ fn holding(facts: &ClusterFacts, stands: &NodeStands<'_>) -> Option<Text> {
     let holders = chosen(stands, |node, stand| {
         held.nodes.contains(node) && !stand.is_between()
     });
-    let hold = of(&holders, "holds ", "hold ")?;
+    let hold = of(&holders, "runs ", "run ")?;
     let text = Text::from(hold).join(Text::commit(&held.commit, &held.subject));
     Some(match &held.since {
         Some(since) => text.words(format!(", since {since}")),
@@ -202,16 +205,16 @@ fn by_itself(facts: &ClusterFacts, stands: &NodeStands<'_>) -> Vec<Text> {
     if let Some((commit, subject)) = &facts.unfinished {
         let text = Text::from("The roll of ").join(Text::commit(commit, subject));
         sentences.push(
-            text.words(" is not over: it is under way, or whoever rolls next ends it first."),
+            text.words(" is unfinished: it is in progress, or the next roll finishes it first."),
         );
     }
     let stuck = chosen(stands, |_, stand| matches!(stand, NodeStand::Stuck(_)));
     if !stuck.is_empty() {
-        let well = with_verb(stuck, "is well", "are well");
-        sentences.push(format!("Nothing more is rolled until {well}.").into());
+        let well = with_verb(stuck, "is healthy", "are healthy");
+        sentences.push(format!("Rolls are blocked until {well}.").into());
     }
     if stands.iter().any(|(_, stand)| *stand == NodeStand::InTurn) {
-        sentences.push("A node whose turn nobody ends goes back by itself.".into());
+        sentences.push("A node whose turn is not confirmed rolls back automatically.".into());
     }
     if facts.overwrites
         && stands
@@ -245,10 +248,16 @@ pub fn table(facts: &ClusterFacts) -> NodeTable {
             }
             (None, _) => "unknown".to_owned(),
         };
-        [node.to_string(), stand.word(is_current).to_owned(), commit]
+        // Metrics and JSON keep the words `away` and `well`.
+        let state = match (stand, is_current) {
+            (NodeStand::Away(_), _) => "unreachable",
+            (NodeStand::Well, None) => "healthy",
+            (stand, _) => stand.word(is_current),
+        };
+        [node.to_string(), state.to_owned(), commit]
     });
     let last = if facts.held.is_some() {
-        "HOLDS"
+        "RUNS"
     } else {
         "FILES FROM"
     };
@@ -263,8 +272,8 @@ fn digits(commit: &str) -> String {
 pub fn first_to_end(certificate: &str, until: Timestamp, now: &Zoned) -> Text {
     let when = when(until, now);
     let text = match until > now.timestamp() {
-        true => format!("The first certificate to end is {certificate}, {when}."),
-        false => format!("The certificate {certificate} ended {when}."),
+        true => format!("The first certificate to expire is {certificate}, {when}."),
+        false => format!("The certificate {certificate} expired {when}."),
     };
     text.into()
 }

@@ -100,7 +100,7 @@ fn a_plan_without_turns_is_one_sentence() {
     let text = shown(&plan, &PlanSubject::default());
     assert_eq!(
         text,
-        "Nothing to do: 3 of 3 nodes hold fedcba9 \"Add a site\" already.\n"
+        "Nothing to do: 3 of 3 nodes run fedcba9 \"Add a site\" already.\n"
     );
 }
 
@@ -387,7 +387,7 @@ fn steps_that_are_over_stay_and_what_is_waited_for_is_named() {
         act,
         message,
     });
-    let reason = "nobody confirmed in time".to_owned();
+    let reason = "the release was not confirmed in time".to_owned();
     let fate = AttemptStatus::WentBack { reason };
     note(RollEvent::Learned { node: vps1(), fate });
     insta::assert_snapshot!(lines.join("\n"));

@@ -250,7 +250,7 @@ fn why(source: &Source, word: &str, port: Option<u16>) -> String {
         ),
         SourceKind::Host => format!("{word} this name"),
         SourceKind::Tls => format!("{word} this certificate"),
-        SourceKind::Zone => "the zone that was asked for".to_owned(),
+        SourceKind::Zone => "the zone that was queried".to_owned(),
         SourceKind::Gate => "the gate that failed".to_owned(),
     }
 }

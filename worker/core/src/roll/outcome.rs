@@ -83,13 +83,13 @@ fn stuck(state: &RollState) -> Vec<StuckNode> {
             };
             stuck.mend = if stuck.is_silent() {
                 format!(
-                    "see whether {name} runs; unless it was confirmed, it goes back by itself. When it answers again, make sure of that with `windlass rollback {name}`"
+                    "check that {name} is up; unless it was confirmed, it rolls back automatically. When it answers again, make sure of that with `windlass rollback {name}`"
                 )
             } else if matches!(stuck.reason(), StuckReason::KeptForMembers(_)) {
-                format!("bring the other member in, then have {name} go back with `windlass rollback {name}`")
+                format!("bring the other member up, then roll {name} back with `windlass rollback {name}`")
             } else {
                 format!(
-                    "log in to {name} and put right what stopped it; no roll begins before. Then have it go back with `windlass rollback {name}`"
+                    "log in to {name} and fix the cause; rolls are blocked until then. Then roll it back with `windlass rollback {name}`"
                 )
             };
             Some(stuck)
@@ -105,7 +105,7 @@ fn fenced(state: &RollState, message: &str) -> Outcome {
         .map(|(name, _)| StuckNode {
             node: name.clone(),
             why: StuckReason::TakenOver(message).to_string(),
-            mend: "let the newer roll end, then look at `windlass status`".to_owned(),
+            mend: "wait for the newer roll, then check `windlass status`".to_owned(),
         })
         .collect();
     if left.is_empty() {

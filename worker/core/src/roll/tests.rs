@@ -328,7 +328,7 @@ fn a_node_that_heals_itself_after_a_lost_connection_fails_the_roll() {
     // The dead-man's reasons if no worker ever came back, and if the worker came back and then
     // died.
     for (reason, condemned) in [
-        ("nobody confirmed in time", true),
+        ("the release was not confirmed in time", true),
         ("cancelled: gone", false),
     ] {
         let mut roll = roll.clone();

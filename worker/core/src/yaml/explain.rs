@@ -97,7 +97,7 @@ fn value(text: &str, error: &Error) -> Option<Words> {
         Error::SerdeUnknownVariant {
             variant, expected, ..
         } => (
-            format!("`{variant}` is none of the words allowed here"),
+            format!("`{variant}` is not one of the values allowed here"),
             Some(did_you_mean(variant, expected)),
         ),
         Error::InvalidBooleanStrict { .. } => (
@@ -129,12 +129,12 @@ fn value(text: &str, error: &Error) -> Option<Words> {
 
 fn form(error: &Error) -> Option<String> {
     Some(match error {
-        Error::NullIntoString { .. } => "expected a text, found no value".to_owned(),
+        Error::NullIntoString { .. } => "expected a string, found no value".to_owned(),
         Error::SerdeInvalidLength { len, .. } => {
             format!("a list of {len} has the wrong length here")
         }
         Error::ExpectedMappingEndAfterEnumVariantValue { .. } => {
-            "only one key can stand here".to_owned()
+            "only one key is allowed here".to_owned()
         }
         Error::ExternallyTaggedEnumExpectedScalarOrMapping { .. }
         | Error::ExpectedStringKeyForExternallyTaggedEnum { .. } => {
@@ -143,7 +143,9 @@ fn form(error: &Error) -> Option<String> {
         Error::UnexpectedValueForUnitEnumVariant { .. } => {
             "this word has no value of its own".to_owned()
         }
-        Error::TaggedEnumMismatch { tagged, .. } => format!("the tag `{tagged}` cannot stand here"),
+        Error::TaggedEnumMismatch { tagged, .. } => {
+            format!("the tag `{tagged}` is not allowed here")
+        }
         _ => return None,
     })
 }
@@ -167,8 +169,8 @@ fn limit(error: &Error) -> Option<Words> {
     Some(match error {
         Error::MultipleDocuments { .. } => (
             codes::NOT_TEXT,
-            "the file holds more than one YAML document".to_owned(),
-            Some("write one definition a file; remove the `---` in its middle".to_owned()),
+            "the file contains more than one YAML document".to_owned(),
+            Some("write one definition per file; remove the `---` in its middle".to_owned()),
         ),
         Error::Budget { .. }
         | Error::AliasReplayLimitExceeded { .. }

@@ -221,7 +221,7 @@ pub(super) fn after_comma(text: &str, (key, value): &(At<String>, Placed)) -> Op
 /// The hint for a file that is YAML, but a text or a list.
 pub(super) fn not_a_map(text: &str, tree: &Placed, keys: &[&str]) -> String {
     if matches!(**tree, Tree::List(_)) {
-        return "write one definition a file, without `-` before its keys".to_owned();
+        return "write one definition per file, without `-` before its keys".to_owned();
     }
     let first = text
         .lines()

@@ -11,7 +11,7 @@ pub(super) fn expected(what: &str) -> &str {
         "bool" | "boolean" | "a boolean" => "`true` or `false`",
         "char" | "a character" => "a single character",
         "scalar" | "option" => "a value",
-        "string scalar" | "a string" | "a borrowed string" => "a text",
+        "string scalar" | "a string" | "a borrowed string" => "a string",
         "sequence start" | "a sequence" => "a list",
         "mapping start" | "a map" => "a map",
         "unit" => "no value",

@@ -252,7 +252,7 @@ async fn a_name_that_does_not_lead_to_the_zone_is_told() {
     let why = place.broken(&wanted, &place.access()).await;
     assert!(
         why.contains(
-            "_acme-challenge.shop.example.org is no CNAME to shop.example.org.acme.example.org."
+            "_acme-challenge.shop.example.org is not a CNAME to shop.example.org.acme.example.org."
         ),
         "{why}"
     );
@@ -268,7 +268,7 @@ async fn a_name_that_does_not_lead_to_the_zone_is_told() {
     let wanted = place.wanted("elsewhere", &["none.example.net", "there.example.net"]);
     let why = place.broken(&wanted, &place.access()).await;
     assert!(
-        why.contains("_acme-challenge.none.example.net is no CNAME")
+        why.contains("_acme-challenge.none.example.net is not a CNAME")
             && !why.contains("there.example.net"),
         "{why}"
     );

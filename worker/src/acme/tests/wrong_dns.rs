@@ -110,7 +110,7 @@ async fn a_name_that_leads_elsewhere_is_told_before_an_authority_sees_it() {
     world.resolver = dns.resolver();
     // First nothing listens there, then another web server.
     let why = held_up(&world, &wanted).await;
-    let expected = "blog.example.org leads to 127.0.0.8";
+    let expected = "blog.example.org resolves to 127.0.0.8";
     assert!(why.contains(expected) && why.contains("registrar"), "{why}");
     assert!(
         why.contains("example.org") && why.contains("acme.resolvers"),

@@ -8,24 +8,24 @@ use crate::acme::Reason;
 use crate::cli::options::ConfigArg;
 
 const STORY: &str = "Examples:
-  windlass cert list                          what is in force for how long, and what each node serves
-  windlass cert show blog                     why it was not renewed, and when it is tried next
-  windlass cert renew blog                    another one now, rolled like every change
+  windlass cert list                          expiry dates, and what each node serves
+  windlass cert show blog                     why it was not renewed, and when it is retried
+  windlass cert renew blog                    order a new certificate now, and roll it out
   windlass cert revoke blog --reason key-compromise
   windlass cert import blog.pem               a certificate from elsewhere, as `blog`
   windlass cert export blog --out /root/pem";
 
 const LOOKED: &str = "Exit codes:
   0  nothing is wrong
-  1  findings: a certificate comes to its end (WL328), a node serves another one than it should
+  1  findings: a certificate expires soon (WL328), a node serves an outdated one
      (WL329), one cannot be ordered (WL330)
-  2  used wrongly";
+  2  usage error";
 
 /// What is done.
 #[derive(Debug, Clone, Subcommand)]
 #[command(after_help = STORY)]
 pub enum CertCommand {
-    /// Says which certificate ends first; lists when each ends, what the nodes serve, and when the next is ordered.
+    /// Lists the certificates with their expiry, their next renewal and the nodes that serve them.
     #[command(after_help = LOOKED)]
     List {
         #[command(flatten)]
@@ -43,45 +43,45 @@ pub enum CertCommand {
         #[command(flatten)]
         of: ClusterOption,
     },
-    /// Shows which orders would be made now, and why; asks no authority and no node.
+    /// Shows which certificates would be ordered now, and why; contacts no CA and no node.
     Plan {
         #[command(flatten)]
         of: ClusterOption,
     },
-    /// Has the worker order another certificate, although the one in use is still good.
+    /// Makes the worker renew a certificate before it is due.
     ///
-    /// What failed before puts it off as usual; `windlass cert show` says until when.
+    /// After a failed order the usual backoff applies; `windlass cert show` shows when it ends.
     Renew {
         /// As `windlass cert list` prints it.
         name: String,
-        /// Try at once, whatever failed before. Limits that an authority told us hold all the same.
+        /// Ignore the backoff after failed orders. The CA's rate limits still apply.
         #[arg(long)]
         force: bool,
         #[command(flatten)]
         of: ClusterOption,
     },
-    /// Has the authority declare the certificate in use void, and the worker order another one at once.
+    /// Revokes the certificate in use, and makes the worker order a new one at once.
     ///
-    /// Until the new one is rolled, the nodes go on serving the void one: clients that ask the authority refuse it, those that
-    /// do not ask still trust it.
+    /// The nodes serve the revoked certificate until the new one is rolled out. Clients that check revocation reject it;
+    /// other clients still trust it.
     Revoke {
         /// As `windlass cert list` prints it.
         name: String,
-        /// What the authority is told.
+        /// The revocation reason that is sent to the CA.
         #[arg(long, value_enum)]
         reason: RevokeReason,
-        /// The authority that issued it, where the worker does not know.
+        /// The CA that issued it, if the worker has no record of that.
         #[arg(long, value_name = "NAME")]
         authority: Option<String>,
-        /// Do not ask before.
+        /// Do not ask for confirmation.
         #[arg(short, long)]
         yes: bool,
         #[command(flatten)]
         of: ClusterOption,
     },
-    /// Puts a PEM file (certificate, chain, key) in use and has it rolled, if everything about it is right.
+    /// Validates a PEM file (certificate, chain, key) and makes the worker roll it out.
     ///
-    /// One that is ordered otherwise is renewed by the worker as if it had been ordered.
+    /// If the certificate is defined with ACME, the worker still renews it.
     Import {
         /// The PEM file.
         file: PathBuf,
@@ -95,18 +95,18 @@ pub enum CertCommand {
     Export {
         /// As `windlass cert list` prints it.
         name: String,
-        /// The folder; made where it does not exist.
+        /// The output folder; created if it does not exist.
         #[arg(long, value_name = "DIR", required_unless_present = "stdout")]
         out: Option<PathBuf>,
-        /// Print it, private key and all.
+        /// Print it, including the private key.
         #[arg(long, conflicts_with = "out")]
         stdout: bool,
         #[command(flatten)]
         of: ClusterOption,
     },
-    /// Replaces the private keys of the accounts with the authorities.
+    /// Rotates the private keys of the ACME accounts.
     RollKey {
-        /// Only with this one.
+        /// Only the account with this CA.
         #[arg(long, value_name = "NAME")]
         authority: Option<String>,
         #[command(flatten)]
@@ -131,7 +131,7 @@ impl CertCommand {
 
 #[derive(Debug, Clone, Args)]
 pub struct Look {
-    /// Do not ask the nodes what they serve.
+    /// Do not check which certificates the nodes serve.
     #[arg(long)]
     pub no_probe: bool,
 }
@@ -152,9 +152,9 @@ pub enum RevokeReason {
     Unspecified,
     /// Somebody else has, or may have, the private key.
     KeyCompromise,
-    /// The names are no longer ours.
+    /// The names have a new owner.
     AffiliationChanged,
-    /// Another one is in use.
+    /// Another certificate has replaced it.
     Superseded,
     /// The names are not served any more.
     CessationOfOperation,

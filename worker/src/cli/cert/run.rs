@@ -35,10 +35,10 @@ pub(in crate::cli) fn run(output: &Output, command: &CertCommand) -> anyhow::Res
         match manager.refresh().await {
             Ok(true) => {}
             Ok(false) => {
-                output.error("A worker is ordering just now: this is what was known here before.")
+                output.error("A worker is placing an order; this information may be out of date.")
             }
             Err(error) => output.error(&clean_lines(&format!(
-                "This is what was known here before: {error:#}"
+                "This information may be out of date: {error:#}"
             ))),
         }
         let desired = manager.pictured().await?;
@@ -97,7 +97,7 @@ impl CertCommands<'_> {
                 self.renew(&name, *force).await?;
                 let put_off = self.manager.put_off(self.desired, &name, *force).await?;
                 let text = put_off.map_or_else(
-                    || self.described(&format!("{name} is ordered anew."), &name),
+                    || self.described(&format!("{name} is being renewed."), &name),
                     |put_off| {
                         let message = put_off.message(&name, &Zoned::now());
                         self.output.layout().message(&message)
@@ -131,7 +131,7 @@ impl CertCommands<'_> {
 
     /// What was done, and how to follow it.
     fn described(&self, headline: &str, name: &Label) -> String {
-        let follow = Step::new("See how far it is:").command(format!("windlass cert show {name}"));
+        let follow = Step::new("Check its progress:").command(format!("windlass cert show {name}"));
         let message = Message::new(Level::Fine, headline).option(follow);
         self.output.layout().message(&message)
     }
@@ -175,7 +175,7 @@ impl CertCommands<'_> {
     ) -> anyhow::Result<Exit> {
         let name = self.named(name)?;
         let question = format!(
-            "Clients that ask will refuse {name} at once, until the nodes serve the next one. Revoke it?"
+            "Clients that check revocation will reject {name} at once, until the nodes serve the next one. Revoke it?"
         );
         if !yes && !self.output.confirm(&question) {
             self.output.error("Nothing was revoked.");
@@ -203,11 +203,11 @@ impl CertCommands<'_> {
                 report_findings(self.output, [&imported.findings]);
                 put_in_use(self.config, self.manager, &name).await?;
                 let mut text = format!(
-                    "{name} is now serial {}, in force for {} more, and is rolled.",
+                    "{name} is now serial {}, valid for {} more, and is rolled.",
                     imported.serial, imported.left
                 );
                 if imported.replaced.is_some() {
-                    text.push_str(" It is not what is wanted, or too old: the worker orders another one at once.");
+                    text.push_str(" It does not match its definition, or is too old: the worker orders another one at once.");
                 }
                 self.output.text(&self.described(&text, &name));
                 Ok(Exit::Done)

@@ -4,38 +4,38 @@ use clap::Subcommand;
 
 #[derive(Debug, Clone, Subcommand)]
 pub enum SecretCommand {
-    /// Encrypts a text as the secret NAME: asks for it, or takes a file: `windlass secret set NAME <FILE`.
+    /// Encrypts a value as the secret NAME: prompts for it, or reads a file: `windlass secret set NAME <FILE`.
     ///
     /// What is typed is not shown. It is written to secrets/NAME.age for the recipients in cluster.yaml; commit it as
-    /// any other file. A line's end behind the last line is left out.
+    /// any other file. A trailing newline is removed.
     Set {
         /// As templates name it (`secrets.NAME`): letters, digits and `_`. NAME.NODE for one of a single node.
         name: String,
     },
     /// Opens the secret NAME in $VISUAL or $EDITOR and encrypts what was saved.
     ///
-    /// The text lies in a file of its own in memory meanwhile (/dev/shm, mode 0600), and is removed again.
+    /// Meanwhile the plain text is in a temporary file in memory (/dev/shm, mode 0600).
     Edit {
         /// As templates name it; one that does not exist yet begins empty.
         name: String,
     },
-    /// Makes the keys that components declare with `make` and the repository lacks; it replaces none.
+    /// Generates the missing keys that components declare with `make`; never replaces a key.
     ///
-    /// They are encrypted into secrets/, and their public halves are written to keys/. Commit both.
+    /// Private keys are encrypted into secrets/, and public keys are written to keys/. Commit both.
     Make,
-    /// Replaces a key that `secret make` has made by a new one. Commit it: the roll brings it into use.
+    /// Replaces a key that `secret make` generated. Commit it: the next roll installs it.
     Renew {
         /// NAME, or NAME.NODE for one of a single node.
         name: String,
     },
-    /// Encrypts secrets anew for the recipients that cluster.yaml names now; all of them or none.
+    /// Re-encrypts secrets for the current recipients in cluster.yaml; all of them or none.
     ///
-    /// Whoever was a recipient before can still read the old files in Git's history.
+    /// Former recipients can still read the old files in Git's history.
     Rotate {
         /// Names (default: all secrets of the repository).
         names: Vec<String>,
     },
-    /// Looks whether every secret that a component names is there, and whether each can be decrypted by
-    /// --age-identity and is encrypted for as many as cluster.yaml names.
+    /// Checks that every secret that a component names exists, can be decrypted with
+    /// --age-identity, and is encrypted for as many recipients as cluster.yaml lists.
     Check,
 }

@@ -135,7 +135,7 @@ fn declared(
                 let pair = entry.pair().zip(decrypted.secrets.get(&name));
                 let why = pair.and_then(|(kind, secret)| other_key(kind, secret, half));
                 findings.extend(why.map(|why| {
-                    let message = format!("this is not the public half of `{name}`{why}");
+                    let message = format!("this is not the public key of `{name}`{why}");
                     Finding::error(definitions::SECRET_FORM, message)
                         .at(Location::file(&path))
                         .hint("delete the file and run `windlass secret make`")
@@ -205,7 +205,7 @@ fn examine(
                 let message = "no identity given here can decrypt it";
                 let finding = Finding::error(definitions::RECIPIENT, message).at(at);
                 return Err(finding.hint(
-                    "whoever can read it adds your public key to `secrets.recipients` and runs `windlass secret rotate`",
+                    "someone who can read it adds your public key to `secrets.recipients` and runs `windlass secret rotate`",
                 ));
             }
             Err(error) => {
@@ -221,7 +221,7 @@ fn examine(
     let is = is.map_or_else(|| "an unknown number of".to_owned(), |is| is.to_string());
     let message = format!("it is encrypted for {is} recipients, cluster.yaml names {should}");
     let finding = Finding::error(definitions::RECIPIENT, message).at(at);
-    Err(finding.hint("`windlass secret rotate` encrypts all anew"))
+    Err(finding.hint("`windlass secret rotate` re-encrypts all secrets"))
 }
 
 /// The number of recipients. The header has a stanza for each, which begins with `->` and does not

@@ -33,7 +33,7 @@ pub(super) async fn run(session: &Checkout<'_>, name: &str) -> anyhow::Result<Ex
     if before.as_ref() == Some(&after) {
         session
             .output
-            .text(&format!("{name} is as it was; nothing was written.\n"));
+            .text(&format!("{name} is unchanged; nothing was written.\n"));
         return Ok(Exit::Done);
     }
     secrets.set(name, after)?;

@@ -42,7 +42,7 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
         let secret = match (given.secrets.get(name), checkout.find(name)) {
             // Nodes may know that half, and the worker may have the secret as a file.
             (None, None) if has_half => bail!(
-                "{public} is there without {}: restore the secret, or delete this file too to get a new pair",
+                "{public} exists without {}: restore the secret, or delete this file too to get a new pair",
                 path_of(name)
             ),
             (None, None) => {

@@ -60,7 +60,7 @@ fn piped(name: &str) -> anyhow::Result<String> {
     std::io::stdin()
         .take(most)
         .read_to_string(&mut text)
-        .context("the secret is no text")?;
+        .context("the secret is not text")?;
     if text.is_empty() {
         bail!("nothing came on standard input; {}", from_file(name));
     }
@@ -91,7 +91,7 @@ fn rotate(session: &Checkout<'_>, names: &[String]) -> anyhow::Result<Exit> {
     let (count, recipients) = (decrypted.len(), secrets.recipients.len());
     let verb = if count == 1 { "is" } else { "are" };
     let headline = format!(
-        "{} {verb} encrypted anew for {}.",
+        "{} {verb} re-encrypted for {}.",
         counted(count, "secret"),
         counted(recipients, "recipient")
     );

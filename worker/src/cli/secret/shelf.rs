@@ -29,7 +29,9 @@ impl<'a> CheckoutSecrets<'a> {
     /// For one secret. A name that no secret can have is an error.
     pub(super) fn open(session: &'a Checkout<'_>, name: &str) -> anyhow::Result<Self> {
         if !encrypted_secrets::is_stored_name(name) {
-            bail!("{name:?} is no name for a secret: letters, digits and `_`, no digit first");
+            bail!(
+                "{name:?} is not a valid name for a secret: letters, digits and `_`, no digit first"
+            );
         }
         Self::all(session)
     }
@@ -55,7 +57,7 @@ impl<'a> CheckoutSecrets<'a> {
         if recipients.is_empty() {
             let steps = session.output.layout().steps(&first_recipient(), true);
             bail!(
-                "cluster.yaml names nobody who could read a secret\n\n{}",
+                "cluster.yaml lists no recipients for secrets\n\n{}",
                 steps.trim_end()
             );
         }

@@ -79,7 +79,7 @@ fn last_secret(files: &[PathBuf]) -> anyhow::Result<String> {
         }
     }
     bail!(
-        "cannot set the secret: {} has a signing token; enter it at GitLab by hand",
+        "cannot set the secret: {} has a signing token; enter it at GitLab manually",
         last.display()
     )
 }
@@ -111,12 +111,12 @@ pub(super) async fn check_webhooks(
         Err(ForgeError::Denied(_)) if forge.kind.is_gitea_like() => return remarks,
         // Only creating a webhook takes this right, so a token without it is the better one.
         Err(ForgeError::Denied(_)) => {
-            let words = "The token may not see webhooks, and need not: the forge's page of the webhook says whether deliveries arrive.";
+            let words = "The token may not see webhooks, and need not: the webhook's page at the forge shows whether deliveries arrive.";
             remarks.about.push(words.into());
             return remarks;
         }
         Err(error) => {
-            remarks.failed("Asking for webhooks", &error);
+            remarks.failed("Querying webhooks", &error);
             return remarks;
         }
     };
@@ -183,7 +183,7 @@ fn check_settings(hook: &Webhook) -> Option<Step> {
     if hook.lacks.is_empty() {
         return None;
     }
-    let words = Text::fill("The webhook to {} does not tell of ", url);
+    let words = Text::fill("The webhook to {} does not report ", url);
     let events = Text::list(&hook.lacks, usize::MAX);
     Some(Step::new(words.join(events).words(". Add that:")))
 }
@@ -219,7 +219,7 @@ async fn test_delivery(
             remarks.about.push(Text::fill(words, url));
             return;
         }
-        Ok(TestDelivery::Yes) => "something else than this worker answers there".to_owned(),
+        Ok(TestDelivery::Yes) => "something other than this worker answers there".to_owned(),
         Ok(TestDelivery::Sent) => "no worker with this configuration has it".to_owned(),
         Ok(TestDelivery::No(why)) => why,
         Err(error) => {
@@ -232,7 +232,7 @@ async fn test_delivery(
     };
     let words = Text::fill("A test delivery to {} did not arrive: ", url);
     let words = words.join(Text::told(&why)).ended();
-    let rest = " See that the worker runs, that the forge reaches it there and may, and that it signs with a secret of `hook.secret_files`.";
+    let rest = " Check that the worker is running, that the forge can and may connect to it, and that it signs with a secret of `hook.secret_files`.";
     remarks.wrong.push(Step::new(words.words(rest)));
 }
 

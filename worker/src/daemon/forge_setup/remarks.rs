@@ -18,7 +18,7 @@ impl SetupRemarks {
     /// A question that the forge did not answer.
     pub(super) fn failed(&mut self, what: &str, error: &ForgeError) {
         let why = Text::told(&error.to_string());
-        let text = Text::from(format!("{what} does not work: ")).join(why);
+        let text = Text::from(format!("{what} failed: ")).join(why);
         self.wrong.push(Step::new(text.ended()));
     }
 }

@@ -263,8 +263,14 @@ async fn who_has_a_merge_rolled_or_types_too_late_hears_of_it_at_once() {
         .unwrap()
         .stage = RequestState::Closed;
     for (typed, answer) in [
-        ("windlass preview", "The request is closed. It is looked at"),
-        ("windlass hold", "The request is closed. It stays held"),
+        (
+            "windlass preview",
+            "The pull request is closed. It is checked",
+        ),
+        (
+            "windlass hold",
+            "The pull request is closed. It stays on hold",
+        ),
         ("windlass release", "Nothing is held here."),
         ("windlass explain WL601", "**WL601"),
     ] {

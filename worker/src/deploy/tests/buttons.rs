@@ -117,7 +117,7 @@ async fn a_node_that_a_roll_by_hand_left_stuck_puts_no_good_commit_in_quarantine
     let told = crate::overview::known::rollback_message(&refused, &refused.outcome);
     let headline = told.headline.plain();
     assert!(
-        headline.ends_with("was not taken back: another roll came after it."),
+        headline.ends_with("was not rolled back: another roll came after it."),
         "{headline}"
     );
     assert!(store.quarantined(cluster).await.unwrap().is_empty());
@@ -139,7 +139,7 @@ async fn another_worker_takes_over_a_rollback_and_none_rolls_it_again() {
     let early = pair.workers[0]
         .run(&rollback(&pair.world, &good, None))
         .await;
-    assert!(matches!(early, Err(EventError::Retry(why)) if why.contains("under way")));
+    assert!(matches!(early, Err(EventError::Retry(why)) if why.contains("in progress")));
     let bad = pair.drain().await.remove(0);
 
     let (event, leaving) = (rollback(&pair.world, &bad, None), pair.world.another("c"));

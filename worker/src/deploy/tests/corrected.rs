@@ -99,7 +99,8 @@ async fn the_same_is_held_and_says_where_it_failed() {
         let held = findings.iter().next().unwrap();
         let message = &held.message;
         assert!(
-            message.starts_with("the same was rolled back: ") && message.contains(": two: "),
+            message.starts_with("the same release was rolled back: ")
+                && message.contains(": two: "),
             "{message}"
         );
         let hint = held.hint.as_deref().unwrap();

@@ -233,7 +233,7 @@ async fn a_comment_begins_with_a_verdict() {
     place.paper.sheet().comments.clear();
     place.elsewhere("a");
     place.requests.previews.fails = true;
-    assert!(place.run(None).await.is_err(), "it is tried again");
+    assert!(place.run(None).await.is_err(), "it is retried");
     assert!(place.paper.status().starts_with("Error: "));
     assert!(place.paper.own(REQUEST).is_empty());
     place.requests.previews.fails = false;
@@ -282,7 +282,7 @@ async fn whose_rights_are_not_shown_may_hold_and_nothing_else() {
     assert_eq!(place.types("hidden", "windlass release").await, None);
     assert_eq!(place.paper.status(), status);
     let last = place.paper.own(REQUEST).pop().unwrap();
-    assert!(last.contains("is not shown to Windlass"), "{last}");
+    assert!(last.contains("Windlass cannot see"), "{last}");
 }
 
 #[tokio::test]

@@ -82,8 +82,7 @@ async fn act(
     let proposal = pressed.proposal(&buttons.api, &target).await?;
     let id = Uuid::try_parse(&form.id).ok();
     let Some(id) = id.filter(|_| form.shown == digest(&proposal)) else {
-        let words =
-            "Nothing was done, because this has changed since you were asked. Read it again.";
+        let words = "Nothing was done, because the situation has changed. Review it again.";
         return Err(pressed.form(StatusCode::CONFLICT, &proposal, words));
     };
     let Pressed {
@@ -93,7 +92,7 @@ async fn act(
     } = &pressed;
     let reason = form.reason.trim();
     if *button == Button::Hold && !is_reason(reason) {
-        let words = format!("Say why, in one line of at most {LONGEST_REASON} characters.");
+        let words = format!("Give a reason, in one line of at most {LONGEST_REASON} characters.");
         return Err(pressed.form(StatusCode::UNPROCESSABLE_ENTITY, &proposal, &words));
     }
     let (question, consent) = (proposal.question.plain(), Consent { id, by, reason });
@@ -103,11 +102,11 @@ async fn act(
         .await;
     if let Err(error) = done {
         let error = format!("{error:#}");
-        tracing::error!(%cluster, by, question, error, "cannot do what was confirmed on the page");
+        tracing::error!(%cluster, by, question, error, "cannot do what was confirmed in the web UI");
         let words = Text::fill("That failed: {}", [error]);
         return Err(pressed.notice(StatusCode::SERVICE_UNAVAILABLE, "It did not work", &words));
     }
-    tracing::info!(%cluster, by, question, "confirmed on the page");
+    tracing::info!(%cluster, by, question, "confirmed in the web UI");
     Ok((HEADERS, Redirect::to(&button.view(cluster))).into_response())
 }
 

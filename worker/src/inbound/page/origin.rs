@@ -24,8 +24,8 @@ impl FormReader {
     pub(super) async fn read<T: DeserializeOwned>(&self, request: Request) -> Result<T, Response> {
         let (parts, body) = request.into_parts();
         if !is_own(&parts.headers) {
-            tracing::warn!("refused a form that does not come from the worker's page");
-            let words = "Nothing was done: this form does not come from the worker's own page.\n";
+            tracing::warn!("refused a form that does not come from the web UI");
+            let words = "Nothing was done: this form does not come from the worker's web UI.\n";
             return Err((StatusCode::FORBIDDEN, HEADERS, words).into_response());
         }
         let body = self.0.read(body).await;

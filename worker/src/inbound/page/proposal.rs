@@ -56,12 +56,12 @@ pub(super) type ButtonOffer = Result<Proposal, Text>;
 impl Button {
     pub(super) fn label(self) -> &'static str {
         match self {
-            Self::Look => "Look now",
+            Self::Look => "Check now",
             Self::Retry => "Retry",
             Self::Renew => "Renew it",
             Self::Replay => "Replay it",
-            Self::Forget => "Forget it",
-            Self::RollBack => "Take it back",
+            Self::Forget => "Delete it",
+            Self::RollBack => "Roll it back",
             Self::Hold => "Hold the branch",
             Self::Release => "Release the branch",
         }
@@ -95,7 +95,7 @@ impl Button {
                 found.map_or_else(|| Err(gone.into()), |it| dead_event(self, &it))
             }
             Self::RollBack if api.live.get(cluster).is_some() => {
-                Err("A roll is under way. It can be taken back when it has ended.".into())
+                Err("A roll is in progress. It can be rolled back when it has ended.".into())
             }
             Self::RollBack => match api.store.latest_roll(cluster).await? {
                 Some(latest) => {
@@ -105,7 +105,7 @@ impl Button {
                     let obstacle = observed.and_then(|it| overlaid(&latest, it, node));
                     obstacle.map_or_else(|| roll_back(latest, node), Err)
                 }
-                None => Err("This worker knows of no roll to take back.".into()),
+                None => Err("This worker knows of no roll to roll back.".into()),
             },
             Self::Hold => hold(api, cluster).await?,
             Self::Release => release(api, cluster).await?,
@@ -115,7 +115,7 @@ impl Button {
 
 fn look(cluster: &ClusterName) -> Proposal {
     Proposal {
-        question: Text::fill("Look at {} now?", [cluster.as_str()]),
+        question: Text::fill("Check {} now?", [cluster.as_str()]),
         effects: vec![
             "The worker fetches the branch and compares every node with its newest commit.".into(),
             "What differs is rolled, unless the policy, a hold or a quarantine forbids it.".into(),
@@ -131,12 +131,17 @@ async fn retry(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> 
     };
     let quarantined = api.store.quarantined(cluster).await?;
     let lifted = quarantined.iter().map(|it| &it.reason);
-    let lifted = lifted.map(|why| Text::fill("The quarantine ends of what went back: {}.", [why]));
+    let lifted = lifted.map(|why| {
+        Text::fill(
+            "This lifts the quarantine of what was rolled back: {}.",
+            [why],
+        )
+    });
     let mut effects: Vec<Text> = lifted.collect();
     effects.push("The newest commit of the branch is rolled, with all checks and gates.".into());
     if let Some(hold) = api.store.hold(cluster).await? {
         // The nodes' own memory of a rollback is lifted for one attempt, which the hold uses up.
-        let words = "A new commit still waits, because {} holds the branch. One that went back must be retried again after the release.";
+        let words = "A new commit still waits, because {} holds the branch. A commit that was rolled back must be retried again after the release.";
         effects.push(Text::fill(words, [hold.by]));
     }
     let times = quarantined.iter().map(|it| (it.bundle, it.times));
@@ -164,11 +169,12 @@ fn renew(api: &Api, cluster: &ClusterName, name: Option<&Label>) -> ButtonOffer 
     let mut effects = vec![
         Text::fill("The worker orders a new certificate for {}.", names),
         "It rolls it to the nodes, which serve the present one until then.".into(),
-        "The order counts towards the authority's limits.".into(),
+        "The order counts towards the CA's limits.".into(),
     ];
     let force = certificate.failure.is_some();
     if force {
-        let words = "The last order failed. This one does not wait for that, unless the authority set a limit.";
+        let words =
+            "The last order failed. This one does not wait for that, unless the CA set a limit.";
         effects.push(words.into());
     }
     Ok(Proposal {
@@ -183,7 +189,7 @@ fn dead_event(button: Button, entry: &QueueEntry) -> ButtonOffer {
     let (id, kind) = (entry.id(), entry.readable().map(|event| event.kind.word()));
     let (verb, effect, deed) = match (button, kind) {
         (Button::Replay, None) => {
-            return Err("This version of Windlass cannot read the event. Replay it at a worker that can, or forget it.".into());
+            return Err("This version of Windlass cannot read the event. Replay it at a worker that can, or delete it.".into());
         }
         (Button::Replay, Some(_)) => (
             "Replay",
@@ -191,13 +197,13 @@ fn dead_event(button: Button, entry: &QueueEntry) -> ButtonOffer {
             Deed::Replay(id.to_owned()),
         ),
         _ => (
-            "Forget",
-            "It is deleted for good, and no worker handles it.",
+            "Delete",
+            "It is deleted permanently, and no worker handles it.",
             Deed::Forget(id.to_owned()),
         ),
     };
     let question = format!("{verb} the {} event {{}}?", kind.unwrap_or("unreadable"));
-    let why = Text::fill("It was given up because of this: {}", [&entry.why]);
+    let why = Text::fill("It failed with: {}", [&entry.why]);
     Ok(Proposal {
         question: Text::fill(&question, [id]),
         effects: vec![effect.into(), why],
@@ -216,7 +222,7 @@ fn overlaid(latest: &LatestRoll, observed: &Observed, only: Option<&NodeName>) -
             .is_some_and(|it| latest.is_overlaid(it))
     })?;
     let words = format!(
-        "{node} is amid a roll that this worker did not begin. Take that back in a checkout: {{}}"
+        "{node} is in a roll that this worker did not begin. Roll that back in a checkout: {{}}"
     );
     Some(Text::fill(&words, [format!("windlass rollback {node}")]))
 }
@@ -227,7 +233,7 @@ fn roll_back(latest: LatestRoll, node: Option<&NodeName>) -> ButtonOffer {
     let nodes: Vec<&NodeName> = nodes.filter(|it| node.is_none_or(|n| n == *it)).collect();
     let Some(roll) = report.roll.filter(|_| !nodes.is_empty()) else {
         let place = node.map_or("any node", NodeName::as_str);
-        let words = Text::from("Nothing to take back: the latest roll, of ");
+        let words = Text::from("Nothing to roll back: the latest roll, of ");
         let words = words.join(name(&report.commit));
         return Err(words.words(format!(", is not in place on {place}.")));
     };
@@ -271,7 +277,7 @@ async fn hold(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> {
     Ok(Ok(Proposal {
         question: Text::fill("Hold the branch of {}?", [cluster.as_str()]),
         effects: vec![
-            "No new commit is rolled until the branch is released here. A roll under way goes on.".into(),
+            "No new commit is rolled until the branch is released here. A roll in progress continues.".into(),
             "Renewed certificates and repairs reach the nodes only until a new commit waits. From then on they wait with it.".into(),
         ],
         state: String::new(),
@@ -281,7 +287,7 @@ async fn hold(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> {
 
 async fn release(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> {
     let Some(hold) = api.store.hold(cluster).await? else {
-        let words = "The branch is not held here. A request that is held at the forge is released there, by a comment.";
+        let words = "The branch is not held here. A pull request that is held at the forge is released there, by a comment.";
         return Ok(Err(words.into()));
     };
     let rolled = api.store.cluster(cluster).await?.rolled;

@@ -128,7 +128,7 @@ async fn sign_in(
         return Err(ask(StatusCode::TOO_MANY_REQUESTS, words));
     }
     let unusable = || {
-        let words = "The worker cannot use the token's file; its log says why.";
+        let words = "The worker cannot use the token's file; its log shows why.";
         ask(StatusCode::SERVICE_UNAVAILABLE, words)
     };
     let peer = peer.map(tracing::field::display);
@@ -143,7 +143,7 @@ async fn sign_in(
     }
     let cookie = session::begin(token, Timestamp::now(), https).await;
     let cookie = [(SET_COOKIE, cookie.ok_or_else(unusable)?)];
-    tracing::info!(peer, "signed in to the page");
+    tracing::info!(peer, "signed in to the web UI");
     Ok((HEADERS, cookie, Redirect::to(destination.path())).into_response())
 }
 

@@ -260,7 +260,7 @@ fn a_rollback_is_no_roll_of_its_commit() {
     assert_eq!(cluster.changes(), "");
     cluster.report("stuck", "a").trigger = "rollback".to_owned();
     let title = cluster.poll().remove(0).notification.title;
-    assert!(title.ends_with("did not go back."), "{title}");
+    assert!(title.ends_with("did not roll back."), "{title}");
 }
 
 #[test]
@@ -381,7 +381,7 @@ fn a_refusal_is_announced_without_what_checks_printed() {
     let findings = findings.into_iter().collect();
     cluster.report("refused", "a").outcome = Outcome::Refused { findings };
     let sent = cluster.poll()[0].notification.whole(4000);
-    for words in ["refused the rendered configuration", "WL301", "is full"] {
+    for words in ["rejected the rendered configuration", "WL301", "is full"] {
         assert!(sent.contains(words), "{words}: {sent}");
     }
     assert!(!sent.contains("hunter2"), "{sent}");

@@ -97,7 +97,7 @@ fn a_wrong_rule_is_reported_at_its_line() {
         ("quiet: 07:00-07:00", "two different times"),
         ("quiet: 22:00-25:00", "22:00-07:00"),
         ("time_zone: Berlin", "Europe/Berlin"),
-        ("per_hour: 0", "lets nothing pass"),
+        ("per_hour: 0", "would block every notification"),
         ("heartbeat: { url_file: a, every: 0s }", "longer than 0 s"),
     ] {
         let text = format!("notify:\n  targets: [slack: {{ url_file: a }}]\n  {rule}\n");
@@ -109,7 +109,7 @@ fn a_wrong_rule_is_reported_at_its_line() {
     }
     let error = parsed("notify: { success: true }").unwrap_err().to_string();
     assert!(
-        error.contains(":2:") && error.contains("sends nowhere"),
+        error.contains(":2:") && error.contains("has no targets"),
         "{error}"
     );
 }

@@ -65,7 +65,7 @@ impl Node {
 
     pub(super) fn tick(&mut self) {
         if self.deadman.is_some_and(|at| at <= Instant::now()) {
-            self.go_back("nobody confirmed in time");
+            self.go_back("the release was not confirmed in time");
         }
     }
 

@@ -24,7 +24,7 @@ const KINDS: [(ConcernKind, &str); 11] = [
 ];
 
 pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
-    let help = "Whether a roll is under way at this worker.";
+    let help = "Whether a roll is in progress at this worker.";
     let mut active = Family::new(text, "windlass_roll_active", "gauge", help);
     for cluster in &api.clusters {
         let is_active = api.live.get(cluster).is_some();
@@ -37,7 +37,7 @@ pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
         let at = at.map_or(0, |at| at.as_second());
         compared.sample(&[("cluster", cluster.as_str())], at);
     }
-    let help = "How many things need a person, by kind; absent while a kind is not known.";
+    let help = "Open alerts, by kind; absent while a kind is not known.";
     let mut open = Family::new(text, "windlass_concerns", "gauge", help);
     for cluster in &api.clusters {
         of_concerns(&mut open, cluster, &concerns(api, cluster).await?);

@@ -67,7 +67,7 @@ const METRICS: [Metric; 5] = [
     },
     Metric {
         name: "windlass_quarantined_bundles",
-        help: "Bundles that were rolled back and are not tried again.",
+        help: "Bundles that were rolled back and are not retried.",
         kind: "gauge",
         label: "",
         sql: "SELECT cluster, '', count(*) FROM quarantine GROUP BY cluster",
@@ -126,7 +126,7 @@ fn of_queues(text: &mut String, figures: &QueueFigures) {
     ));
     gauge(
         "windlass_queue_messages",
-        "Messages in each queue: those that no worker was given (ready), and those that this worker was given and has not answered (held).",
+        "Messages in each queue: those that no worker was given (ready), and those that this worker was given and has not acknowledged (held).",
         messages,
     );
     gauge(
@@ -136,7 +136,7 @@ fn of_queues(text: &mut String, figures: &QueueFigures) {
     );
     gauge(
         "windlass_event_retries",
-        "How often events of each queue that this worker still remembers had to be tried again.",
+        "How often events of each queue that this worker still remembers had to be retried.",
         of_each(|it| Some(bounded(it.retries)), ""),
     );
 }

@@ -9,17 +9,17 @@ use super::exposition::Family;
 
 /// Each survey: its cluster, its time and what it found.
 pub(super) fn write(text: &mut String, surveys: &[(&str, Timestamp, &ClusterFacts)]) {
-    let help = "When this worker last asked the nodes and their sites how they are.";
+    let help = "When this worker last checked the health of nodes and sites.";
     let mut asked = Family::new(text, "windlass_survey_timestamp_seconds", "gauge", help);
     for (cluster, at, _) in surveys {
         asked.sample(&[("cluster", cluster)], at.as_second());
     }
-    let help = "Sites that no node serves well.";
+    let help = "Sites that are down on every node.";
     let mut down = Family::new(text, "windlass_sites_down", "gauge", help);
     for (cluster, _, facts) in surveys {
         down.sample(&[("cluster", cluster)], facts.sites.down.len());
     }
-    let help = "Each node with its state and the commit that it holds.";
+    let help = "Each node with its state and the commit that it runs.";
     let mut info = Family::new(text, "windlass_node_info", "gauge", help);
     for (cluster, _, facts) in surveys {
         for (node, stand) in facts.stands() {

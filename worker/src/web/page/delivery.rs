@@ -15,7 +15,7 @@ pub(super) async fn warnings(store: &Store) -> Vec<String> {
     });
     let dropped = store.failing_targets().into_iter().map(|target| {
         format!(
-            "The last notification to {target} could not be delivered; the worker's log says why."
+            "The last notification to {target} could not be delivered; the worker's log shows why."
         )
     });
     muted.into_iter().chain(dropped).collect()

@@ -170,7 +170,7 @@ async fn main(
     let (all, [before, after]) = (comparison.all, [from, to].map(|own| digits(&own.commit)));
     let mut top = said(&match all {
         0 => format!("`{before}` and `{after}` give the nodes the same files"),
-        _ => format!("What `{after}` gives the nodes otherwise than `{before}`"),
+        _ => format!("How the files of `{after}` differ from those of `{before}`"),
     });
     let [before, after] = [from, to].map(|own| view.credited(&own.commit, &own.subject));
     top.add(&format!("From {before} to {after}."));

@@ -107,7 +107,7 @@ fn main(view: &PageView, headline: &Text, reports: &[Report]) -> anyhow::Result<
     if let Some(trace) = &known.rolling {
         top.add(&super::top::link(
             &super::roll::path(view, trace),
-            "A roll is under way",
+            "A roll is in progress",
         ));
     }
     HISTORY.render(&json!({
@@ -118,7 +118,7 @@ fn main(view: &PageView, headline: &Text, reports: &[Report]) -> anyhow::Result<
         "outcome": clean(&search.outcome),
         "compared": compared.collect::<Vec<_>>(),
         "back_html": last.map(|own| {
-            view.button(&format!("Take {} back", digits(&own.commit)), "roll-back", None)
+            view.button(&format!("Roll {} back", digits(&own.commit)), "roll-back", None)
         }),
         "can_go_back": last.is_some(),
     }))
@@ -150,8 +150,8 @@ fn reason(outcome: &Outcome) -> String {
         Outcome::Unchanged { skipped } if skipped.is_empty() => "no node differs".to_owned(),
         Outcome::Unchanged { skipped } => with_verb(
             skipped.iter().map(|own| &own.node),
-            "was left out",
-            "were left out",
+            "was skipped",
+            "were skipped",
         ),
         Outcome::RolledOut { nodes, .. } | Outcome::TakenBack { nodes } => node_list(nodes),
         Outcome::RolledBack { failure, .. } => failed(failure).plain(),
@@ -160,11 +160,9 @@ fn reason(outcome: &Outcome) -> String {
             let error = findings.iter().find(|own| own.severity == Severity::Error);
             error.map(|own| own.message.clone()).unwrap_or_default()
         }
-        Outcome::Stuck { nodes, .. } => with_verb(
-            nodes.iter().map(|own| &own.node),
-            "was half way",
-            "were half way",
-        ),
+        Outcome::Stuck { nodes, .. } => {
+            with_verb(nodes.iter().map(|own| &own.node), "was stuck", "were stuck")
+        }
     }
 }
 

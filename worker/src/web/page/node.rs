@@ -38,7 +38,7 @@ pub(super) fn mark(state: &str) -> StateMark {
         "stuck" => StateMark::Stop,
         "going back" => StateMark::Back,
         "in its turn" => StateMark::Busy,
-        "current" | "well" => StateMark::Ok,
+        "current" | "healthy" => StateMark::Ok,
         "empty" => StateMark::Wait,
         _ => StateMark::Warn,
     }
@@ -50,7 +50,7 @@ pub(super) async fn show(view: PageView) -> Response {
         Some((survey, name))
     });
     let Some((survey, name)) = found else {
-        return missing("No node of this name has been asked yet.");
+        return missing("No node of this name has been checked yet.");
     };
     let reports = view
         .api
@@ -80,7 +80,7 @@ fn top(view: &PageView, survey: &NodeSurvey, name: &NodeName) -> Top {
     let row = table.into_iter().find(|[own, ..]| own == name.as_str());
     let [_, state, holds] = row.unwrap_or_default();
     let headline = match state.as_str() {
-        "current" | "well" => Text::fill(&format!("{name} holds {{}}"), [holds]),
+        "current" | "healthy" => Text::fill(&format!("{name} runs {{}}"), [holds]),
         "behind" => Text::fill(
             &format!("{name} is behind: its files are from {{}}"),
             [holds],

@@ -41,10 +41,10 @@ struct NodeRow {
 impl NodeRow {
     fn follow(&mut self, rollback: &RollbackTurn) {
         let (mark, state) = if self.name == rollback.node {
-            (StateMark::Busy, "goes back")
+            (StateMark::Busy, "rolls back")
         } else if rollback.back.contains(&self.name) {
             self.holds.clear();
-            (StateMark::Back, "holds its old release again")
+            (StateMark::Back, "runs its old release again")
         } else {
             return;
         };
@@ -77,9 +77,9 @@ pub(super) async fn start(
         .iter()
         .filter(|view| view.overview.needs().next().is_some());
     let title = match (needing.count(), views.len()) {
-        (0, all) => format!("None of {all} clusters needs you"),
-        (1, all) => format!("1 of {all} clusters needs you"),
-        (some, all) => format!("{some} of {all} clusters need you"),
+        (0, all) => format!("None of {all} clusters needs attention"),
+        (1, all) => format!("1 of {all} clusters needs attention"),
+        (some, all) => format!("{some} of {all} clusters need attention"),
     };
     let main = START.render(&json!({ "title": title, "clusters": rows.collect::<Vec<_>>() }));
     let frame = Frame {
@@ -121,7 +121,7 @@ fn main(view: &PageView, hold: Option<String>, warnings: &[String]) -> anyhow::R
         (None, 0) if first.mark == StateMark::Warn => {
             top.add("The worker checks again before it raises an alert.")
         }
-        (None, 0) => top.add("Nothing needs you."),
+        (None, 0) => top.add("Nothing needs attention."),
         (_, 0) => {}
         (_, 1) => top.add("1 open problem below."),
         (_, more) => top.add(&format!("{more} open problems below.")),
@@ -179,7 +179,7 @@ fn render(view: &PageView, mut top: Top, others: &[&Concern]) -> anyhow::Result<
         "sites": sites,
         "has_more_sites": sites.len() == grid::MOST_SITES,
         "asked": known.nodes().map(|own| view.moment(own.at)),
-        "look_html": view.button("Look now", "look", None),
+        "look_html": view.button("Check now", "look", None),
         "visitor": view.visitor,
         "freezes": waiting::freezes(view),
         "certificate_html": certificates::first_to_end(view),
@@ -213,11 +213,7 @@ fn nodes(view: &PageView) -> Vec<NodeRow> {
             rows.push(NodeRow {
                 name: name.clone(),
                 mark: node::mark(&state).class(),
-                state: if state == "away" {
-                    "unreachable".to_owned()
-                } else {
-                    state
-                },
+                state,
                 address: String::new(),
                 roles: String::new(),
                 holds,

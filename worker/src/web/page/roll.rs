@@ -147,7 +147,7 @@ fn ended(view: &PageView, report: &Report) -> (Top, Message) {
     if let Some(concern) = concern {
         top.buttons_html = Top::of_concern(view, concern).buttons_html;
     } else if is_latest && matches!(report.outcome, Outcome::Stuck { .. }) {
-        top.add(&link(&known.path(""), "How the nodes are now"));
+        top.add(&link(&known.path(""), "Current state of the nodes"));
     }
     (top, message)
 }
@@ -168,7 +168,7 @@ fn main(
                 sentence(&Text::told(&own.trigger)),
             );
             format!(
-                "{what}: {day}, {from} to {}, woken by {why}.",
+                "{what}: {day}, {from} to {}, triggered by {why}.",
                 clock(own.ended)
             )
         }
@@ -216,8 +216,8 @@ fn column(view: &PageView, trace: &RollTrace, own: &NodeTrace, is_over: bool) ->
         TraceStand::InTurn | TraceStand::GoesBack if is_over => {
             "its later steps are not known here".to_owned()
         }
-        TraceStand::Done => format!("holds {}", digits(&trace.commit)),
-        TraceStand::Back => "went back".to_owned(),
+        TraceStand::Done => format!("runs {}", digits(&trace.commit)),
+        TraceStand::Back => "rolled back".to_owned(),
         TraceStand::Stuck => "stuck".to_owned(),
         _ => clean(&own.doing),
     };

@@ -105,7 +105,7 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
 fn astray(dns: &SiteLookup) -> Option<String> {
     match dns {
         SiteLookup::Nowhere(host) => Some(format!("{host} has no address")),
-        SiteLookup::Elsewhere(host, address) => Some(format!("{host} leads to {address}")),
+        SiteLookup::Elsewhere(host, address) => Some(format!("{host} resolves to {address}")),
         SiteLookup::Here => None,
     }
 }
@@ -115,9 +115,9 @@ fn dns(view: &PageView, model: &Model, name: &Label, site: &Site) -> Value {
     let zone = site.main_host().and_then(|host| zone_of(model, host));
     let (mark, words) = match (view.known().details.dns.get(name).map(astray), zone) {
         (Some(Some(words)), _) => (StateMark::Warn.class(), words),
-        (Some(None), _) => ("", "leads here".to_owned()),
+        (Some(None), _) => ("", "resolves here".to_owned()),
         (None, Some((zone, _))) => ("", format!("in {zone}")),
-        (None, None) => ("", "kept elsewhere".to_owned()),
+        (None, None) => ("", "external DNS".to_owned()),
     };
     json!({ "mark": mark, "words": words })
 }
@@ -131,7 +131,7 @@ fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
             let headline = survey.facts.sites.sentence().unwrap_or_else(|| {
                 match survey.model.sites.is_empty() {
                     true => "The cluster has no sites".into(),
-                    false => "No site was asked for".into(),
+                    false => "No site was checked".into(),
                 }
             });
             Top::plain(worst.unwrap_or(StateMark::Wait), &headline)
@@ -188,7 +188,7 @@ fn names(site: &Site) -> String {
 
 fn runs_on(model: &Model, site: &Site) -> String {
     match (site.redirect.url(), site.addresses()) {
-        (Some(url), _) => clean(&format!("leads to {url}")),
+        (Some(url), _) => clean(&format!("redirects to {url}")),
         (None, []) => node_list(model.instances(site)),
         (None, hosts) => Text::list(hosts.iter().map(|own| own.to_string()), MOST_NAMES).plain(),
     }

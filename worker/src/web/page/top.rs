@@ -121,7 +121,7 @@ fn buttons(view: &PageView, concern: &Concern) -> String {
     match concern.kind {
         ConcernKind::RolledBack => view.button("Retry", "retry", None),
         ConcernKind::Stuck => view.button(
-            &format!("Take {subject} back"),
+            &format!("Roll {subject} back"),
             "roll-back",
             Some(("node", subject)),
         ),

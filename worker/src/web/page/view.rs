@@ -213,9 +213,6 @@ pub(super) fn missing(words: &str) -> Response {
         title: "Not found".to_owned(),
         ..Frame::default()
     };
-    let main = format!(
-        r#"<h1>{}</h1><p><a href="/">To the start</a></p>"#,
-        escaped(words)
-    );
+    let main = format!(r#"<h1>{}</h1><p><a href="/">Home</a></p>"#, escaped(words));
     layout::respond(StatusCode::NOT_FOUND, &frame, Ok(main))
 }

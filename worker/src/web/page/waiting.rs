@@ -40,7 +40,7 @@ async fn main(view: &PageView) -> anyhow::Result<String> {
         let of = Some(("event", own.id.as_str()));
         let buttons = [
             view.button("Replay it", "replay", of),
-            view.button("Forget it", "forget", of),
+            view.button("Delete it", "forget", of),
         ];
         json!({
             "html": sentence(&own.step.text),
@@ -119,12 +119,9 @@ pub(super) async fn hold(view: &PageView) -> anyhow::Result<Option<String>> {
 
 fn top(count: usize) -> Top {
     match count {
-        0 => Top::plain(StateMark::Ok, &"Nothing waits for you".into()),
-        1 => Top::plain(StateMark::Warn, &"One thing waits for you".into()),
-        more => Top::plain(
-            StateMark::Warn,
-            &format!("{more} things wait for you").into(),
-        ),
+        0 => Top::plain(StateMark::Ok, &"Nothing is waiting".into()),
+        1 => Top::plain(StateMark::Warn, &"One item is waiting".into()),
+        more => Top::plain(StateMark::Warn, &format!("{more} items are waiting").into()),
     }
 }
 
@@ -142,7 +139,7 @@ fn request(own: &PullRequestRecord) -> Value {
         "head": digits(&own.head),
         "preview": id.map(super::html::encoded),
         "mark": mark.class(),
-        "verdict": status.map_or_else(|| "not looked at yet".to_owned(), |own| clean(&own.description)),
+        "verdict": status.map_or_else(|| "not checked yet".to_owned(), |own| clean(&own.description)),
     })
 }
 

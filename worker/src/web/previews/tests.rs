@@ -138,7 +138,7 @@ async fn a_preview_is_shown_under_an_address_that_cannot_be_guessed() {
     assert!(policy.starts_with("default-src 'none'; style-src 'self';"));
     for words in [
         "<h1 class=\"ok\">Merging repairs <bdi>  maxconn 2000</bdi>, which is broken.</h1>",
-        "Request #12: <code>fedcba9</code>",
+        "Pull request #12: <code>fedcba9</code>",
         "<h2>1 warning</h2>",
         "<tr class=\"new\"><td>+ site    maxconn 2000</td></tr>",
         "on vps1 (runs when files of haproxy change): changed, +1 −0",
@@ -147,7 +147,7 @@ async fn a_preview_is_shown_under_an_address_that_cannot_be_guessed() {
         "+  maxconn <em>2000</em>",
         "<small>on vps1 and vps2: changed, +1 −1</small>",
         "<li><b>vps1</b>: 1 file, then <bdi>reload haproxy</bdi>; drains with <bdi>  maxconn 2000</bdi>\n",
-        "<li><b>vps2</b>: the same\n<details><summary>until 1 gate holds;",
+        "<li><b>vps2</b>: the same\n<details><summary>until 1 gate passes;",
         "<li><a href=\"#file-0\"><code>/etc/haproxy/haproxy.cfg</code></a>: changed, +1 −1</li>",
         "<details class=\"diff\" open id=\"file-0\">",
         "<dt>Because</dt>",
@@ -204,7 +204,7 @@ fn of_a_thousand_gates_most_are_only_counted() {
     many.roll.as_mut().unwrap().turns[0].gates = vec!["one of many".to_owned(); 1000];
     let page = html(&many).unwrap();
     assert_eq!(page.matches("one of many").count(), 100);
-    assert!(page.contains("until 1000 gates hold") && page.contains("and 900 more"));
+    assert!(page.contains("until 1000 gates pass") && page.contains("and 900 more"));
 }
 
 #[test]

@@ -91,8 +91,8 @@ fn does(turn: &TurnWords) -> Text {
 fn summary(turn: &TurnWords) -> String {
     match turn.gates.len() {
         0 => "no gate; which files, and why".to_owned(),
-        1 => "until 1 gate holds; which files, and why".to_owned(),
-        gates => format!("until {gates} gates hold; which files, and why"),
+        1 => "until 1 gate passes; which files, and why".to_owned(),
+        gates => format!("until {gates} gates pass; which files, and why"),
     }
 }
 

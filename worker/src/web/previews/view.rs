@@ -92,7 +92,7 @@ impl PreviewPage {
             against: match preview.against {
                 Against::Nodes => "What differs from the files there now",
                 Against::Base => {
-                    "What differs from the branch, because not every node could be asked"
+                    "What differs from the branch, because not every node could be queried"
                 }
             },
             files: folded(&preview.diffs, &preview.alike, &preview.findings),

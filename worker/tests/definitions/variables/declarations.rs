@@ -82,7 +82,7 @@ const MISFITS: &[(&str, &str, &str)] = &[
     ("integer", "99999999999999999999999", "a whole number"),
     ("duration", "-5", "`x: 90s`"),
     ("duration", "1 month", "a duration"),
-    ("duration", "''", "an empty text"),
+    ("duration", "''", "an empty string"),
     ("{ type: duration, unit: s }", "1500ms", "in steps of 1s"),
     (
         "{ type: duration, unit_from: 100 }",

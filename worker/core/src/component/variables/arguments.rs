@@ -47,7 +47,7 @@ pub(crate) fn argument_mistakes(args: &Map<String, Value>) -> Vec<(Vec<String>, 
     let (types, mut mistakes) = argument_types(args);
     for (name, var_type) in types {
         let (message, hint) = if !is_name(&name) || name == TAKEN {
-            let hint = "begin with a-z, go on with a-z, 0-9 and `_`; `scripts` is reserved";
+            let hint = "begin with a-z, continue with a-z, 0-9 and `_`; `scripts` is reserved";
             ("cannot be the name of an argument", hint)
         } else if var_type.has_entries() {
             let hint = "choose a type such as `text`; words after `--` arrive as \"$@\"";

@@ -106,7 +106,7 @@ impl Parser {
 
     fn text(&mut self, entries: &Entries, key: &str) -> Option<String> {
         self.key(entries, key, |it, value| {
-            it.expect(spelling(value), "a text", "\"…\"")
+            it.expect(spelling(value), "a string", "\"…\"")
         })
     }
 
@@ -131,7 +131,7 @@ impl Parser {
         let names: Vec<&str> = names.map(String::as_str).collect();
         for (name, var_type) in &mut types {
             if !names.contains(&name.as_str()) {
-                let message = format!("`{}` has a type, but is no variable", cut(name));
+                let message = format!("`{}` has a type, but is not a variable", cut(name));
                 let hint = format!(
                     "give it a default in `vars`; {}",
                     did_you_mean(name, &names)

@@ -107,7 +107,7 @@ impl VarProblem<'_> {
             (_, Some(text)) if may_have_password(&format!("{}: {text}", self.key())) => {
                 "this value".to_owned()
             }
-            (_, Some(text)) if text.trim().is_empty() => "an empty text".to_owned(),
+            (_, Some(text)) if text.trim().is_empty() => "an empty string".to_owned(),
             (_, Some(text)) => format!("`{}`", cut(&text)),
             (Value::Array(_), _) => "a list".to_owned(),
             (Value::Object(_), _) => "a map".to_owned(),
@@ -131,7 +131,7 @@ impl VarProblem<'_> {
                 (*hint).to_owned(),
             ),
             VarFault::RefusedKey(hint) => (
-                format!("`{key}` cannot stand in `{around}`"),
+                format!("`{key}` is not allowed in `{around}`"),
                 (*hint).to_owned(),
             ),
             VarFault::UnknownKey(map) => (
@@ -181,7 +181,7 @@ impl VarProblem<'_> {
                 ),
             ),
             Misfit::NeedsQuotes => (
-                format!("{subject} takes a text, and YAML reads this as a number"),
+                format!("{subject} takes a string, and YAML reads this as a number"),
                 format!("put it in quotes: {}", self.line("\"…\"")),
             ),
             Misfit::SeveralLines => (

@@ -10,8 +10,8 @@ pub(super) fn takes(var_type: &VarType) -> String {
     match &var_type.form {
         VarForm::Any => "any value".to_owned(),
         VarForm::Scalar(scalar) => match (&var_type.pattern, &var_type.example) {
-            (Some(_), Some(example)) => format!("a text like `{}`", flow(example)),
-            (Some(_), None) => "a text of a certain form".to_owned(),
+            (Some(_), Some(example)) => format!("a string like `{}`", flow(example)),
+            (Some(_), None) => "a string of a certain form".to_owned(),
             _ => of_scalar(scalar),
         },
         VarForm::Choice(values) => {

@@ -363,7 +363,7 @@ fn only_a_nodes_own_addresses_are_probed() {
     assert!(
         scene
             .told()
-            .contains("not asked: the definitions do not give a")
+            .contains("not queried: the definitions do not give a")
     );
 
     scene.members("a").after = vec!["mesh".parse().unwrap()];

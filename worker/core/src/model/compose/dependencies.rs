@@ -115,7 +115,7 @@ fn kind(reader: &mut StackReader<'_>, service: &Service, conditions: &[Condition
         .filter(|_| is_job || service.schedule.is_some())
     {
         let message = format!(
-            "`{}` runs to its end, so it cannot publish ports",
+            "`{}` runs to completion, so it cannot publish ports",
             service.name
         );
         reader.error(
@@ -134,7 +134,7 @@ fn kind(reader: &mut StackReader<'_>, service: &Service, conditions: &[Condition
     }
     if restart.value == Restart::Never || restart.value == Restart::OnFailure && !is_published {
         let message = format!(
-            "`{}` is restarted whenever it ends, also after a success",
+            "`{}` is restarted whenever it exits, even after a success",
             service.name
         );
         let hint = "write `restart: always`; for a job, depend on it with `condition: service_completed_successfully`";

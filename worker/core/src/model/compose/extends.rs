@@ -26,7 +26,7 @@ pub(super) fn resolved(
         };
         if depth == LONGEST_CHAIN {
             let message = format!(
-                "`extends` leads in a circle, or through more than {LONGEST_CHAIN} services"
+                "`extends` forms a cycle, or goes through more than {LONGEST_CHAIN} services"
             );
             reader.error(
                 codes::STACK_REFERENCE,

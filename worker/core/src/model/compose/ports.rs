@@ -78,7 +78,7 @@ pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut S
         let Some(published) = mapping.published else {
             let message = "this port is not published, because no port of the node is named";
             let hint = format!(
-                "write `\"9001:{}\"` if a site is to lead there",
+                "write `\"9001:{}\"` if a site should use it",
                 mapping.target.start()
             );
             reader.warn(codes::STACK_IGNORED, item, message, &hint);

@@ -19,9 +19,12 @@ pub(super) fn clients(view: &View<'_>, findings: &mut Findings) {
     for (file, allow) in sites.chain(forwards) {
         let Some(allow) = allow else { continue };
         if allow.is_empty() {
-            let finding = Finding::error(codes::EMPTY_LIST, "`allow` lets nobody in");
+            let finding =
+                Finding::error(codes::EMPTY_LIST, "`allow` is empty, which denies everyone");
             let finding = finding.at(Location::file(&**file));
-            findings.push(finding.hint("list who may come, or take the key out for everyone"));
+            findings.push(
+                finding.hint("list the allowed clients, or remove the key to allow everyone"),
+            );
         }
         for client in allow.iter() {
             if let Client::Network(name) = &client.value
@@ -35,9 +38,7 @@ pub(super) fn clients(view: &View<'_>, findings: &mut Findings) {
                     .map(|own| own.as_str());
                 let finding = unknown(codes::UNKNOWN_NETWORK, "network", name.as_str(), known);
                 let finding = match name.as_str() {
-                    "all" | "any" | "everyone" => {
-                        finding.hint("take `allow` out to let everyone in")
-                    }
+                    "all" | "any" | "everyone" => finding.hint("remove `allow` to allow everyone"),
                     _ => finding,
                 };
                 findings.push(finding.at(client.location(file)));
@@ -55,7 +56,7 @@ pub(super) fn passwords(view: &View<'_>, findings: &mut Findings) {
         if !is_name(&auth.users) {
             // It may be a password, so it is not repeated.
             let secret = format!("users_{}", name.as_str().replace('-', "_"));
-            let message = "`users` is not the name of a secret: passwords do not stand in Git";
+            let message = "`users` is not the name of a secret: passwords do not belong in Git";
             findings.push(Finding::error(codes::AUTH, message).at(place.clone()).hint(format!(
                 "write `auth: {{ users: {secret} }}`, and give `windlass secret set {secret}` a line `name:password` for each user"
             )));

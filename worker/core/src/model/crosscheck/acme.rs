@@ -45,7 +45,7 @@ pub(super) fn authorities(view: &View<'_>, findings: &mut Findings) {
     let cluster = &view.model.cluster;
     let Some(acme) = &cluster.acme else { return };
     if acme.authorities.is_empty() {
-        let finding = Finding::error(codes::AUTHORITY, "`acme` names no authority");
+        let finding = Finding::error(codes::AUTHORITY, "`acme` names no CA");
         findings.push(finding.at(cluster.whole()).hint(
             "add one, e.g. `authorities: [{ name: letsencrypt, directory: https://acme-v02.api.letsencrypt.org/directory }]`",
         ));
@@ -53,7 +53,7 @@ pub(super) fn authorities(view: &View<'_>, findings: &mut Findings) {
     let mut seen = BTreeSet::new();
     for authority in &acme.authorities {
         if !seen.insert(&authority.name) {
-            let message = format!("the authority `{}` is listed twice", authority.name);
+            let message = format!("the CA `{}` is listed twice", authority.name);
             let finding = Finding::error(codes::AUTHORITY, message).at(cluster.place(authority));
             findings.push(finding.hint("give each its own name"));
         }
@@ -75,19 +75,17 @@ fn one(view: &View<'_>, authority: &Authority, findings: &mut Findings) {
     for url in urls.into_iter().flatten().filter(|url| !is_https(url)) {
         let finding = Finding::error(codes::AUTHORITY, "the directory is not an https URL");
         let finding = finding.at(cluster.place(url));
-        findings.push(
-            finding.hint("write the URL from the authority's documentation: `https://…/directory`"),
-        );
+        findings
+            .push(finding.hint("write the URL from the CA's documentation: `https://…/directory`"));
     }
     let Some(root) = &authority.root else { return };
     let text = view.snapshot.file(root).map(String::from_utf8_lossy);
     if !text.is_some_and(|text| text.contains("-----BEGIN CERTIFICATE-----")) {
         let message = format!("there is no PEM file `{root}` with a certificate in the repository");
         let finding = Finding::error(codes::AUTHORITY, message).at(cluster.place(root));
-        findings
-            .push(finding.hint(
-                "put the authority's root there, or leave `root` out to trust the machine's",
-            ));
+        findings.push(
+            finding.hint("put the CA's root there, or leave `root` out to trust the machine's"),
+        );
     }
 }
 
@@ -102,7 +100,7 @@ fn is_https(url: &str) -> bool {
 /// Every certificate that is to be ordered has an authority to order it from.
 pub(super) fn ordered(view: &View<'_>, findings: &mut Findings) {
     let model = view.model;
-    let hint = "add `acme: { authorities: … }` to cluster.yaml, or a certificate by file";
+    let hint = "add `acme: { authorities: … }` to cluster.yaml, or a certificate file";
     for site in model.sites.values() {
         let needs_one = site.tls.is_some() && site.held().next().is_some();
         if needs_one && site.certificate().is_none() && model.cluster.acme.is_none() {
@@ -197,12 +195,11 @@ pub(super) fn provable(view: &View<'_>, findings: &mut Findings) {
                     Some(way) => wrong_address(name, way),
                 },
             };
-            let message = format!("no authority can be shown that {name} is ours: {why}");
+            let message = format!("{name} cannot pass ACME validation: {why}");
             let finding = Finding::error(codes::UNPROVABLE, message);
             let finding = finding.at(model.place_of_name(certificate, name));
             findings.push(
-                finding
-                    .hint("let the name lead to the edge nodes, or give the certificate by file"),
+                finding.hint("point the name to the edge nodes, or supply a certificate file"),
             );
         }
     }
@@ -224,9 +221,8 @@ fn wrong_address(name: &CertName, way: &RoutedAddress) -> String {
 }
 
 fn wildcard(model: &Model, certificate: &Defined<Certificate>, name: &At<CertName>) -> Finding {
-    let message =
-        format!("no authority can be shown that {name} is ours: a wildcard is proven by DNS alone");
+    let message = format!("{name} cannot pass ACME validation: a wildcard requires DNS-01");
     Finding::error(codes::UNPROVABLE, message)
         .at(model.place_of_name(certificate, name))
-        .hint("write `dns: {}` below `acme` in cluster.yaml, list the names themselves, or give the certificate by file")
+        .hint("write `dns: {}` below `acme` in cluster.yaml, list the names themselves, or supply a certificate file")
 }

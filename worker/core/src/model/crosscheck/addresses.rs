@@ -62,10 +62,10 @@ fn listens(node: &Defined<Node>) -> impl Iterator<Item = Finding> {
                 let mut alike = node.addresses.iter();
                 let hint = match alike.find(|(_, own)| own.is_ipv4() == held.is_ipv4()) {
                     Some((other, own)) => format!(
-                        "name the network of the translated address: `listen: {{ {other}: {} }}` if others dial {own}",
+                        "name the network of the NAT address: `listen: {{ {other}: {} }}` if others connect to {own}",
                         as_yaml(held.value)
                     ),
-                    None => format!("add the address that others dial to `addresses`, as `{network}`"),
+                    None => format!("add the address that others connect to to `addresses`, as `{network}`"),
                 };
                 Finding::error(codes::UNKNOWN_NETWORK, message).hint(hint)
             }
@@ -73,11 +73,11 @@ fn listens(node: &Defined<Node>) -> impl Iterator<Item = Finding> {
                 let (own, family) = (family(held.value), family(dialled.value));
                 let message = format!("{held} is {own}, and the node's address in `{network}` is {family}");
                 Finding::error(codes::OUTSIDE_NETWORK, message)
-                    .related(node.place(dialled), "others dial this address")
+                    .related(node.place(dialled), "others connect to this address")
                     .hint(format!("write the {family} address that `ip addr` shows on the machine"))
             }
             Some(dialled) if held.is_unspecified() || held.is_loopback() || held.is_multicast() => {
-                let message = format!("what others send to {dialled} cannot arrive at {held}");
+                let message = format!("traffic to {dialled} cannot arrive at {held}");
                 Finding::error(codes::OUTSIDE_NETWORK, message).hint(format!(
                     "write the address that `ip addr` shows on the machine, or remove the entry if it shows {dialled}"
                 ))

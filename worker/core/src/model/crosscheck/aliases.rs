@@ -30,7 +30,7 @@ pub(super) fn are_served(view: &View<'_>, findings: &mut Findings) {
     let mut names = names.map(|site| relative(&format!("{site}.{}", domain.value), zone.name));
     let is_written = |owner: &str| zone.owners.contains_key(owner);
     if names.any(|owner| zone.cut(&owner).is_none() && !is_written(&owner)) {
-        let message = format!("nobody serves the names below {}", domain.value);
+        let message = format!("no name server serves the names below {}", domain.value);
         let hint = format!(
             "delegate it by an NS record in the zone {}, or correct it",
             zone.name
@@ -126,13 +126,13 @@ mod tests {
         };
         assert!(told(
             &with(""),
-            "nobody serves the names below up.example.net"
+            "no name server serves the names below up.example.net"
         ));
         let loaded = with(
             "{ name: up, type: NS, value: ns.example.com. }, { name: '@', type: MX, value: 10 mx.c.example.net. }",
         );
         assert!(told(&loaded, "*.c.example.net keeps its addresses"));
-        assert!(!told(&loaded, "wins over the site"));
+        assert!(!told(&loaded, "overrides the site"));
         let model = loaded
             .model
             .unwrap_or_else(|| panic!("{:?}", loaded.findings));

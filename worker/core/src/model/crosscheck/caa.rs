@@ -75,19 +75,19 @@ fn misread(property: &Property<'_>) -> Option<Finding> {
     let near = nearest(tag, TAGS).filter(|_| !TAGS.contains(&tag));
     let meant = near.map(|near| format!("did you mean `{near}`?"));
     let (message, hint) = if property.forbids_all() {
-        let message =
-            format!("no authority may issue: the tag `{tag}` is unknown and marked critical");
+        let message = format!("no CA may issue: the tag `{tag}` is unknown and marked critical");
         (
             message,
             meant.unwrap_or_else(|| "write the flags `0`".to_owned()),
         )
     } else if let Some(meant) = meant {
-        (format!("authorities ignore the unknown tag `{tag}`"), meant)
+        (format!("CAs ignore the unknown tag `{tag}`"), meant)
     } else if matches!(tag, "issue" | "issuewild") && !issuer.is_empty() && !is_name(issuer, true) {
         let shown: String = issuer.chars().take(80).collect();
-        let hint = "write the authority's domain alone, without a dot at its end: `0 issue \"letsencrypt.org\"`";
+        let hint =
+            "write the CA's domain alone, without a trailing dot: `0 issue \"letsencrypt.org\"`";
         (
-            format!("this record allows no authority: {shown:?} is not a domain"),
+            format!("this record allows no CA: {shown:?} is not a domain"),
             hint.to_owned(),
         )
     } else {
@@ -231,7 +231,7 @@ impl Order<'_> {
         let listed = view.model.cluster.place(&self.authority.directory);
         Finding::warning(codes::CAA_FORBIDS, message)
             .at(set.from.clone())
-            .related(listed, "the authority is listed here")
+            .related(listed, "the CA is listed here")
             .hint(hint)
     }
 }

@@ -12,8 +12,8 @@ use crate::model::{Certificate, Defined};
 fn secret(certificate: &Defined<Certificate>) -> Option<Finding> {
     let secret = certificate.secret.as_ref()?;
     let (message, hint) = if certificate.acme.is_some() {
-        let message = "the certificate is to be ordered, and given by a secret";
-        (message.to_owned(), "leave `acme` or `secret` out")
+        let message = "the certificate has both `acme` and `secret`";
+        (message.to_owned(), "remove `acme` or `secret`")
     } else if !is_name(secret) {
         let message = format!("{:?} is not a valid name for a secret", secret.as_str());
         (message, "use letters, digits and `_`, no digit first")

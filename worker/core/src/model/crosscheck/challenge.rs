@@ -30,7 +30,7 @@ pub(super) fn zone(view: &View<'_>, findings: &mut Findings) {
         .and_then(|name| Some((name, model.zones.get(name)?)));
     let Some((name, zone)) = found else {
         let shown = name.map_or_else(String::new, |name| format!(" {name}"));
-        let message = format!("the zone{shown} for challenges is in no zone of this repository");
+        let message = format!("the challenge zone{shown} is in no zone of this repository");
         findings.push(
             wrong(message, place()).hint(
                 "name one below a zone of `zones/` in `acme.dns.zone`, or write a file for it",
@@ -39,7 +39,7 @@ pub(super) fn zone(view: &View<'_>, findings: &mut Findings) {
         return;
     };
     if let Some(record) = zone.records.first() {
-        let message = format!("{name} is the zone for challenges and has records of its own");
+        let message = format!("{name} is the challenge zone and has records of its own");
         let finding = wrong(message, zone.place(&record.name));
         findings
             .push(finding.hint("move them to another zone: the worker alone writes to this one"));
@@ -49,7 +49,7 @@ pub(super) fn zone(view: &View<'_>, findings: &mut Findings) {
         .values()
         .flat_map(|site| site.held().map(move |host| (site, host)));
     for (site, host) in hosts.filter(|(_, host)| host.is_in(name)) {
-        let message = format!("{host} is in {name}, the zone for challenges");
+        let message = format!("{host} is in {name}, the challenge zone");
         let finding = wrong(message, site.place(host));
         findings.push(
             finding.hint("give the site another name, or choose another zone in `acme.dns.zone`"),
@@ -83,7 +83,7 @@ fn reachable_in(
         let node = model.nodes.get(server);
         if node.is_some_and(|node| address_of(node, &network.value).is_none()) {
             let message = format!(
-                "the worker cannot ask {server} about {name}: it has no address in `{network}`"
+                "the worker cannot query {server} about {name}: it has no address in `{network}`"
             );
             let finding = Finding::error(codes::CHALLENGE_ZONE, message).at(cluster.place(network));
             findings.push(
@@ -109,19 +109,18 @@ pub(super) fn names(view: &View<'_>, findings: &mut Findings) {
             let base = name.base();
             let place = || view.model.place_of_name(certificate, name);
             let unprovable = |why: String| {
-                let message = format!("no authority can be shown that {name} is ours: {why}");
+                let message = format!("{name} cannot pass ACME validation: {why}");
                 Finding::error(codes::UNPROVABLE, message).at(place())
             };
             let Some(alias) = model.challenge_alias(name) else {
-                let why =
-                    "with its prefix and the zone for challenges it has more than 253 characters";
+                let why = "with its prefix and the challenge zone it has more than 253 characters";
                 findings.push(
                     unprovable(why.to_owned()).hint("choose a shorter zone in `acme.dns.zone`"),
                 );
                 continue;
             };
             if is_under(base.as_str(), zone.as_str()) {
-                let why = format!("it is in {zone}, the zone for challenges");
+                let why = format!("it is in {zone}, the challenge zone");
                 findings.push(unprovable(why).hint("choose another name"));
                 continue;
             }

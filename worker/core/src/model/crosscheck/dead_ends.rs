@@ -68,7 +68,7 @@ fn never_registered(
     } else {
         return None;
     };
-    let message = format!("the {kind} record leads nowhere: `{name}.` {why}");
+    let message = format!("the {kind} record has no valid target: `{name}.` {why}");
     Some(Finding::warning(codes::DANGLING, message).hint(hint))
 }
 

@@ -22,7 +22,7 @@ pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
             findings.push(
                 finding
                     .at(forward.whole())
-                    .hint("list the ports that lead elsewhere"),
+                    .hint("list the ports to forward"),
             );
         }
         let wrong = |message: String, hint: &str| {
@@ -62,7 +62,7 @@ pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
                 "add `network:`",
             )),
             _ => findings.push(wrong(
-                "a forward leads either to a node in a network or to an address".to_owned(),
+                "a forward points either to a node in a network or to an address".to_owned(),
                 "write `to: { node: …, network: …, port: … }` or `to: { address: …, port: … }`",
             )),
         }

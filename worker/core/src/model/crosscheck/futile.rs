@@ -72,7 +72,7 @@ fn never_asked(view: &View<'_>, zone: &ZoneView<'_>, value: &RecordValue<'_>) ->
     if value.kind != RecordType::Ds && view.answers_for_others(&name) {
         return None;
     }
-    let message = format!("no client asks for the {} record of {name}", value.kind);
+    let message = format!("no client looks up the {} record of {name}", value.kind);
     Some(Finding::warning(codes::NEVER_ASKED, message).hint(hint))
 }
 

@@ -78,7 +78,7 @@ pub(super) fn inherited(view: &View<'_>, findings: &mut Findings) {
             let by_host = by_host.get_or_insert_with(|| SitesByHost::new(model));
             let (above, _) = path.as_str().rsplit_once('/')?;
             let (_, around) = by_host.site_at(host.as_str(), above)?;
-            let message = format!("{host}{path} is open to everyone: the guard of {} does not count here", around.file);
+            let message = format!("{host}{path} is open to everyone: the guard of {} does not apply here", around.file);
             let hint = "write `allow` or `auth` here too. If it is meant to be open: `allow: [0.0.0.0/0, \"::/0\"]`";
             let finding = Finding::warning(codes::SHARED_HOST, message);
             around.is_guarded().then(|| finding.at(site.place(path)).hint(hint))

@@ -27,7 +27,7 @@ pub(super) fn belong_to_one(view: &View<'_>, findings: &mut Findings) {
         }
         if site.path.as_ref().is_some_and(|paths| paths.is_empty()) {
             let finding = Finding::error(codes::EMPTY_LIST, "`path` has no paths").at(site.whole());
-            findings.push(finding.hint("list some, or take the key out for the whole host"));
+            findings.push(finding.hint("list some, or remove the key for the whole host"));
         }
         for (host, path, place) in claims(site) {
             let key = (host, path.to_ascii_lowercase());
@@ -55,7 +55,7 @@ fn claims(site: &Defined<Site>) -> impl Iterator<Item = (&str, &str, Location)> 
 fn twice(what: &str, place: Location, first: &Location) -> Finding {
     let (message, hint) = if place.file == first.file {
         (
-            format!("{what} stands twice in this site"),
+            format!("{what} is listed twice in this site"),
             "keep one of them",
         )
     } else {
@@ -82,10 +82,10 @@ pub(super) fn holders_decide(view: &View<'_>, findings: &mut Findings) {
                 continue;
             };
             findings.extend(contradiction(site, holder, has_own).map(|(key, place)| {
-                let message = format!("`{key}` of {host} is said in {}, and differs there", holder.file);
+                let message = format!("`{key}` of {host} is set in {}, and differs there", holder.file);
                 Finding::error(codes::SHARED_HOST, message)
                     .at(place)
-                    .hint(format!("take `{key}` out here, and write it in {}: it counts for all paths of the host", holder.file))
+                    .hint(format!("remove `{key}` here, and write it in {}: it applies to all paths of the host", holder.file))
             }));
         }
     }
@@ -120,7 +120,7 @@ pub(super) fn redirects_end(view: &View<'_>, findings: &mut Findings) {
     let mut by_host = None;
     for site in model.sites.values() {
         if let (Some(name), None) = (site.redirected().first(), site.main_host()) {
-            let message = format!("{name} has no host to lead to: `hosts` has only wildcards");
+            let message = format!("{name} has no host to redirect to: `hosts` has only wildcards");
             let finding = Finding::error(codes::REDIRECT, message).at(site.place(name));
             findings.push(finding.hint("add a name without `*.` to `hosts`"));
         }
@@ -133,10 +133,10 @@ pub(super) fn redirects_end(view: &View<'_>, findings: &mut Findings) {
             .iter()
             .find(|host| is_endless(by_host, site, host))
         {
-            let message = format!("{host} leads to {url}, and from there the redirects never end");
+            let message = format!("{host} redirects to {url}, which starts a redirect loop");
             let finding = Finding::error(codes::REDIRECT, message).at(site.place(&site.redirect));
             findings.push(finding.hint(
-                "lead to a site with an application. From http to https a site with `tls: true` leads by itself",
+                "redirect to a site with an application. A site with `tls: true` redirects http to https automatically",
             ));
         }
     }

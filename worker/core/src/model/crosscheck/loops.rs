@@ -11,7 +11,7 @@ use crate::model::{Forward, Model, Site};
 pub(super) fn targets_lead_away(view: &View<'_>, findings: &mut Findings) {
     let model = view.model;
     for forward in model.forwards.values().filter(|own| is_circle(model, own)) {
-        let finding = Finding::warning(codes::UPSTREAM, "the forward leads to its own port");
+        let finding = Finding::warning(codes::UPSTREAM, "the forward points to its own port");
         let hint = "write another `port` below `to`, or leave the target out of `on`";
         findings.push(finding.at(forward.place(&forward.to)).hint(hint));
     }
@@ -21,7 +21,7 @@ pub(super) fn targets_lead_away(view: &View<'_>, findings: &mut Findings) {
             .is_some_and(|port| [80, 443].contains(&port.get()));
         let mut addresses = site.addresses().iter().filter(|_| is_web);
         findings.extend(addresses.find(|own| is_edge(site, own)).map(|address| {
-            let message = format!("{address} leads back to the edge");
+            let message = format!("{address} points back to the edge");
             let finding = Finding::warning(codes::UPSTREAM, message).at(site.place(address));
             finding.hint("write the address of the machine on which the application runs")
         }));

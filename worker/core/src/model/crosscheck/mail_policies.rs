@@ -132,7 +132,7 @@ fn unusable(view: &View<'_>, policy: MailPolicy, name: &str, text: &str) -> Opti
             return None;
         }
         let hint = "write `p=none;`, `p=quarantine;` or `p=reject;`";
-        ("`p` is no policy".to_owned(), hint.to_owned())
+        ("`p` is not a valid policy".to_owned(), hint.to_owned())
     } else if policy == MailPolicy::MtaSts {
         let host = format!("mta-sts.{}", name.strip_prefix("_mta-sts.")?);
         if !matches!(resolve(view, &host), LookupAnswer::Missing(_)) {
@@ -158,7 +158,7 @@ fn obsolete_type(zone: &ZoneView<'_>) -> Vec<Finding> {
     let findings = alone.map(|parsed| {
         Finding::warning(
             codes::NEVER_ASKED,
-            "no receiver asks for records of the type SPF",
+            "no receiver looks up records of the type SPF",
         )
         .at(zone.zone.place(&parsed.record.kind))
         .hint("write `type: TXT`")

@@ -113,7 +113,7 @@ pub(super) fn deadlines_fit(view: &View<'_>, findings: &mut Findings) {
                 "`reconnect_deadline` must be longer than 0s",
             )
             .at(cluster.place(&policy.reconnect_deadline))
-            .hint("write `30s`, the default: without time every node would go back at once"),
+            .hint("write `30s`, the default: without time every node would roll back at once"),
         );
     }
 }

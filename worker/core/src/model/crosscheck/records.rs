@@ -111,8 +111,9 @@ pub(super) fn cnames(view: &View<'_>, findings: &mut Findings) {
             };
             if owner == "@" {
                 findings.push(
-                    conflict("the zone itself cannot be a CNAME".to_owned())
-                        .hint("use A and AAAA records; a site with this host gets them by itself"),
+                    conflict("the zone itself cannot be a CNAME".to_owned()).hint(
+                        "use A and AAAA records; a site with this host gets them automatically",
+                    ),
                 );
                 continue;
             }
@@ -172,8 +173,11 @@ pub(super) fn ttls(view: &View<'_>, findings: &mut Findings) {
 
 fn odd(ttl: Seconds, place: Location) -> Option<Finding> {
     let finding = match ttl.get() {
-        0 => Finding::warning(codes::TTL, "with a TTL of 0s, no resolver keeps the answer")
-            .hint("write `ttl: 30s`, unless every client must ask your servers each time"),
+        0 => Finding::warning(
+            codes::TTL,
+            "with a TTL of 0s, no resolver caches the answer",
+        )
+        .hint("write `ttl: 30s`, unless every client must query your servers each time"),
         1..=WEEK => return None,
         seconds if seconds <= LONGEST => {
             Finding::warning(codes::TTL, format!("a TTL of {ttl} is longer than 7 days"))

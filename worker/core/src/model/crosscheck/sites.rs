@@ -16,9 +16,9 @@ pub(super) fn applications(view: &View<'_>, findings: &mut Findings) {
     for site in view.model.sites.values() {
         match site.redirect.url() {
             Some(url) => findings.extend(of_application(site).map(|(key, place)| {
-                let message = format!("`{key}` has no effect: the site only leads to {url}");
+                let message = format!("`{key}` has no effect: the site only redirects to {url}");
                 Finding::error(codes::NO_EFFECT, message).at(place).hint(format!(
-                    "take `{key}` out. For an application that other names lead to, write `redirect_from` in its site"
+                    "remove `{key}`. To redirect other names to an application, write `redirect_from` in its site"
                 ))
             })),
             None => findings.extend(missing(site)),
@@ -35,15 +35,17 @@ pub(super) fn applications(view: &View<'_>, findings: &mut Findings) {
         {
             let message = format!("a timeout of {timeout} is outside 1s to 24 days");
             let finding = Finding::error(codes::WRONG_VALUE, message).at(site.place(&timeout));
-            findings
-                .push(finding.hint("write the longest silence that is normal, e.g. `timeout: 1h`"));
+            findings.push(
+                finding.hint("write the longest idle time that is normal, e.g. `timeout: 1h`"),
+            );
         }
         if let Some(port) = site
             .port
             .filter(|own| own.get() == 443 && !site.addresses().is_empty())
             && !site.scheme.is_written()
         {
-            let finding = Finding::warning(codes::UPSTREAM, "port 443 would be asked without TLS");
+            let finding =
+                Finding::warning(codes::UPSTREAM, "port 443 would be contacted without TLS");
             findings.push(
                 finding
                     .at(site.place(&port))
@@ -110,7 +112,7 @@ fn addresses(model: &Model, site: &Defined<Site>, findings: &mut Findings) {
     for address in addresses {
         let finding = if !seen.insert(address.as_str()) {
             let message = format!("{address} is listed twice");
-            Some(Finding::error(codes::UPSTREAM, message).hint("take one out"))
+            Some(Finding::error(codes::UPSTREAM, message).hint("remove one"))
         } else if let Some(node) = node_at(model, address) {
             let hint =
                 format!("write `on: {{ nodes: [{node}] }}`, so that its firewall lets the edge in");
@@ -147,7 +149,7 @@ pub(super) fn unresolvable(address: &Host) -> Option<Finding> {
         _ if last.bytes().all(|byte| byte.is_ascii_digit()) => {
             error("is not an IP address").hint("write four numbers from 0 to 255")
         }
-        "local" => warning("looks like multicast DNS, which the edge does not ask")
+        "local" => warning("looks like multicast DNS, which the edge does not use")
             .hint("write its address"),
         _ if name.ends_with(".docker.internal") => warning("is known only within Docker")
             .hint("publish the container's port, and name its node: `on: { nodes: [NAME] }`"),
@@ -226,7 +228,7 @@ pub(super) fn zones_exist(view: &View<'_>, findings: &mut Findings) {
             findings.push(
                 Finding::warning(
                     codes::HOST_WITHOUT_ZONE,
-                    format!("no zone of this repository holds {host}"),
+                    format!("no zone of this repository contains {host}"),
                 )
                 .at(site.place(host))
                 .hint(hint),

@@ -53,7 +53,7 @@ pub(super) fn finding(view: &View<'_>, text: &str) -> Option<Finding> {
             "correct its beginning; strings in quotes are joined without a space between them",
         ),
         SpfFault::Term(term) => (
-            format!("receivers cannot use this SPF record: {term:?} is no term"),
+            format!("receivers cannot use this SPF record: {term:?} is not a valid term"),
             "write `ip4:ADDRESS`, `ip6:ADDRESS`, `include:NAME`, `a`, `mx` or `-all`, with spaces only between terms",
         ),
         SpfFault::AfterAll(term) => (
@@ -62,7 +62,7 @@ pub(super) fn finding(view: &View<'_>, text: &str) -> Option<Finding> {
         ),
         SpfFault::NoPolicyAt(name) => (
             format!("receivers cannot use this SPF record: it refers to {name}, which has none"),
-            "give that name an SPF record, or write `a:` in the place of `include:`",
+            "give that name an SPF record, or write `a:` instead of `include:`",
         ),
         SpfFault::TooManyLookups => (
             format!(

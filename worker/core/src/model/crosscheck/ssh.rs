@@ -100,7 +100,7 @@ fn bad_jump(model: &Model, name: &NodeName, node: &Node, jump: &At<NodeName>) ->
     let address = address_of(node, node.ssh.network.as_ref()?)?;
     (!has_family(through, address)).then(|| {
         let family = family(address);
-        let message = format!("`{jump}` is to dial {address}, but it has no {family} address");
+        let message = format!("`{jump}` must connect to {address}, but it has no {family} address");
         Finding::warning(codes::SSH, message).hint(format!(
             "choose an `ssh.network` that both nodes are in, or add the {family} address of `{jump}` to its file"
         ))

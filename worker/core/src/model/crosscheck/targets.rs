@@ -27,8 +27,7 @@ pub(super) fn dots(view: &View<'_>, findings: &mut Findings) {
                     _ => "give the address a name with an A record, and write that name here",
                 })
             } else {
-                let message =
-                    format!("`{written}` has no dot at its end: it would become `{name}`");
+                let message = format!("`{written}` has no trailing dot: it would become `{name}`");
                 Finding::error(codes::MISSING_DOT, message).hint(format!("write `{written}.`"))
             };
             findings.push(finding.at(zone.zone.place(pointing.value)));
@@ -158,7 +157,7 @@ impl Target<'_> {
             let message = format!("{} is not the name of a host", self.name);
             Finding::error(codes::RECORD_VALUE, message)
                 .at(self.place.clone())
-                .hint("write the host's full name, with a dot at its end")
+                .hint("write the host's full name, with a trailing dot")
         })
     }
 
@@ -177,7 +176,7 @@ impl Target<'_> {
     fn unaddressed(&self) -> Finding {
         Finding::error(codes::MISSING_ADDRESS, format!("{} has no address record", self.name))
             .at(self.place.clone())
-            .hint("add an A or AAAA record for it; a name server called `<node>.<zone>` gets the node's by itself")
+            .hint("add an A or AAAA record for it; a name server called `<node>.<zone>` gets the node's automatically")
     }
 }
 

@@ -65,14 +65,14 @@ fn finding(from: &NodeName, to: &NodeName, what: &str, gap: Gap) -> Finding {
         Gap::Family(address) => {
             let family = family(address);
             let message = format!(
-                "`{from}` asks `{to}` for {what}, but `{to}` has only {family} addresses and `{from}` has none"
+                "`{from}` connects to `{to}` for {what}, but `{to}` has only {family} addresses and `{from}` has none"
             );
             Finding::warning(codes::EDGE_ADDRESS, message)
                 .hint(format!("give `{from}` an {family} address, or {VPN}"))
         }
         Gap::Network(address) => {
             let message = format!(
-                "`{from}` asks `{to}` for {what} at the private address {address}, but they share no network"
+                "`{from}` connects to `{to}` for {what} at the private address {address}, but they share no network"
             );
             Finding::warning(codes::NO_SHARED_NETWORK, message).hint(format!(
                 "{VPN}; if a route exists, list both ranges under one name in `networks`"

@@ -39,7 +39,7 @@ pub(super) fn browsers(view: &View<'_>, findings: &mut Findings) {
                 Finding::warning(codes::UNUSUAL_HOST, message).hint("correct its domain")
             } else if name.contains("xn--") && idna::domain_to_ascii(&name).is_err() {
                 let message = format!(
-                    "browsers and gates refuse {host}: it is no valid internationalised name"
+                    "browsers and gates refuse {host}: it is not a valid internationalised name"
                 );
                 Finding::warning(codes::UNUSUAL_HOST, message)
                     .hint("write it in its own letters; Windlass derives the `xn--` form")
@@ -98,7 +98,8 @@ impl Unfit {
     /// The reason and the hint.
     fn words(self) -> (&'static str, &'static str) {
         const BY_WILDCARD: &str = "rename the host, or serve it with a wildcard certificate: `tls: { certificate: NAME }`";
-        const PRIVATELY: &str = "use a name below a registered domain, an authority of your own, or a certificate by file";
+        const PRIVATELY: &str =
+            "use a name below a registered domain, a CA of your own, or a certificate file";
         match self {
             Self::Underscore => (
                 "its labels may only have letters, digits and, within, `-`",

@@ -88,19 +88,19 @@ fn servers_of_others(view: &View<'_>, zone: &ZoneView<'_>, findings: &mut Findin
     let (message, hint) = if !is_name {
         (
             "`key` is not the name of a secret",
-            "write a name of letters, digits and `_`, such as `key: provider`, and run `windlass secret set provider`: keys do not stand in Git",
+            "write a name of letters, digits and `_`, such as `key: provider`, and run `windlass secret set provider`: keys do not belong in Git",
         )
     } else if [KEY_NAME, KEY_SECRET]
         .iter()
         .any(|own| key.eq_ignore_ascii_case(own))
     {
         (
-            "this is the name of the key that writes to the zone for challenges",
+            "this is the name of the key that writes to the challenge zone",
             "give these servers a key of their own, such as `key: provider`",
         )
     } else if secondaries.address.is_empty() {
         (
-            "`key` is for servers that are no nodes, and there are none",
+            "`key` is for servers that are not nodes, and there are none",
             "add their `address`, or remove `key`: nodes have a key of their own",
         )
     } else {

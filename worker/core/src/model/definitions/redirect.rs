@@ -86,7 +86,7 @@ impl RedirectUrl {
 fn without_scheme(text: &str) -> String {
     if text.parse::<HostName>().is_ok() {
         return format!(
-            "`{text}` is not a URL: write `redirect: https://{text}` to lead there, or `redirect_from: {text}` to lead from there to this site"
+            "`{text}` is not a URL: write `redirect: https://{text}` to redirect there, or `redirect_from: {text}` to redirect from there to this site"
         );
     }
     format!("{text:?} is not a URL: write `true`, `false`, or one that begins with `https://`")

@@ -250,7 +250,7 @@ impl<'de> Deserialize<'de> for TlsForm {
             }
             fn visit_unit<E: de::Error>(self) -> Result<TlsForm, E> {
                 Err(E::custom(
-                    "nothing stands below `tls`: write `tls: true` or `tls: {}` for a certificate of its own, or take the key out",
+                    "`tls` is empty: write `tls: true` or `tls: {}` for a certificate of its own, or remove the key",
                 ))
             }
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<TlsForm, A::Error> {

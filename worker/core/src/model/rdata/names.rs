@@ -33,7 +33,7 @@ pub(crate) fn owner(name: &str, kind: RecordType, zone: &DomainName) -> Result<S
         return Err(Problem::new(
             codes::MISSING_DOT,
             format!("`{shown}` would become `{shown}.{zone}`"),
-            format!("write it relative to the zone, or with a dot at its end: `{shown}.`"),
+            format!("write it relative to the zone, or with a trailing dot: `{shown}.`"),
         ));
     } else {
         format!("{name}.{zone}")
@@ -61,13 +61,13 @@ pub(crate) fn owner(name: &str, kind: RecordType, zone: &DomainName) -> Result<S
         _ if !is_under(&absolute, zone) => Err(Problem::new(
             codes::OUT_OF_ZONE,
             format!("`{}` is outside the zone {zone}", shown()),
-            "move the record to the zone that holds the name; name servers ignore it here",
+            "move the record to the zone that contains the name; name servers ignore it here",
         )),
         RecordType::Soa if absolute != zone => invalid("write `name: \"@\"`"),
         RecordType::Ds if absolute == zone => {
-            invalid("give it to the registrar: a zone's DS record belongs into the zone above")
+            invalid("give it to the registrar: a zone's DS record belongs in the parent zone")
         }
-        RecordType::Ns if below != absolute => invalid("delegate each name by itself"),
+        RecordType::Ns if below != absolute => invalid("delegate each name separately"),
         _ => Ok(absolute),
     }
 }
@@ -116,7 +116,7 @@ pub(super) fn not_a_host(kind: RecordType, word: &str, pointer: &Pointer) -> Opt
     let hint = if word.trim_end_matches('.').parse::<Ipv4Addr>().is_ok() {
         "give the address a name with an A record, and write that name here"
     } else if !pointer.name.is_empty() && !is_valid {
-        "write a name of a-z, 0-9 and `-`; one outside this zone has a dot at its end"
+        "write a name of a-z, 0-9 and `-`; one outside this zone has a trailing dot"
     } else {
         return None;
     };
@@ -144,10 +144,10 @@ pub(super) fn other_type(kind: RecordType, value: &str) -> Option<&'static str> 
         (RecordType::Aaaa, Some(IpAddr::V4(_))) => Some("`type: A`"),
         (RecordType::A | RecordType::Cname, Some(IpAddr::V6(_))) => Some("`type: AAAA`"),
         (RecordType::A | RecordType::Aaaa, None) if is_full_name => {
-            Some("an address, or `type: CNAME` and the name with a dot at its end")
+            Some("an address, or `type: CNAME` and the name with a trailing dot")
         }
         (RecordType::Cname, None) if value.contains("://") => {
-            Some("only the host's name; a site with `redirect` leads to a URL")
+            Some("only the host's name; a site with `redirect` redirects to a URL")
         }
         _ => None,
     }

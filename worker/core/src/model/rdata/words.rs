@@ -15,7 +15,7 @@ pub(super) struct RdataWord<'a> {
 pub(super) fn words(value: &str) -> Result<Vec<RdataWord<'_>>, Problem> {
     let broken =
         |what: &str, hint: &str| Problem::of_value(format!("`{}` has {what}", shown(value)), hint);
-    let whole = "copy the whole value; over several lines it stands below `value: |`";
+    let whole = "copy the whole value; put a multi-line value below `value: |`";
     let (mut words, mut depth, mut rest) = (Vec::new(), 0_usize, value);
     while let Some(first) = rest.bytes().next() {
         let length = match first {

@@ -119,7 +119,7 @@ impl FromStr for RecordType {
     }
 }
 
-const ONLY_ASKED: &str = "it occurs in messages only, no zone holds it; remove the record";
+const ONLY_ASKED: &str = "it occurs in messages only, never in a zone; remove the record";
 
 /// What to write instead of a word that is no type.
 fn advice(word: &str) -> String {
@@ -218,7 +218,7 @@ mod tests {
             ("ALIAS", "Write `type: CNAME`"),
             ("DKIM", "write `type: TXT`"),
             ("65", "write `TYPE65`"),
-            ("TYPE255", "no zone holds it"),
+            ("TYPE255", "never in a zone"),
             ("TYPE65536", "`TYPE` and a number"),
             ("A 192.0.2.1\n@ A", "`TYPE` and a number"),
         ] {

@@ -116,7 +116,7 @@ fn standstills() -> Vec<(&'static str, Outcome, bool)> {
         ),
         (
             "in_quarantine",
-            refused(QUARANTINED, "the same was rolled back: vps2"),
+            refused(QUARANTINED, "the same release was rolled back: vps2"),
             true,
         ),
         (

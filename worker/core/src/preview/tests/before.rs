@@ -168,7 +168,7 @@ fn others() -> Vec<(&'static str, Preview)> {
         (
             "stranger",
             alone(Verdict::Withheld {
-                why: why("its author gets no previews without being asked for"),
+                why: why("its author gets previews only on request"),
             }),
         ),
         (
@@ -210,7 +210,7 @@ fn what_was_not_kept_is_counted() {
 fn what_is_not_looked_at_any_more_says_why() {
     for (why, words) in [
         (ClosedReason::Closed, "**Closed without being merged"),
-        (ClosedReason::Elsewhere, "**Against another branch"),
+        (ClosedReason::Elsewhere, "**Targets another branch"),
     ] {
         let text = closed_comment(&cluster(), why, &limits());
         assert!(text.starts_with(words), "{text}");
@@ -339,7 +339,7 @@ fn each_forge_has_its_own_address_for_the_line_to_correct() {
 #[test]
 fn what_went_back_is_tried_again_by_a_comment_in_the_request() {
     let advice = format!("change it. Else {RETRIED}");
-    let finding = Finding::error(QUARANTINED, "the same was rolled back").hint(advice);
+    let finding = Finding::error(QUARANTINED, "the same release was rolled back").hint(advice);
     let shown = RenderedFinding::from_finding(&finding, &Snapshot::default()).text;
     assert!(shown.contains("Else comment `windlass retry`"), "{shown}");
 }

@@ -27,8 +27,8 @@ pub fn advice(changes: &[PublicChange]) -> Vec<Step> {
         .filter(|((purpose, name), _)| *purpose == RecordUse::Address && !gone.contains(name));
     let steps = [
         delegate(&sets),
-        keep(mail, "senders remember the old record"),
-        keep(addresses, "resolvers remember the old address"),
+        keep(mail, "senders cache the old record"),
+        keep(addresses, "resolvers cache the old address"),
         leave(&sets, &sites),
         wait(&sets, &sites),
         errors(&sets, &sites),
@@ -43,7 +43,7 @@ fn delegate(sets: &ChangedSets<'_>) -> Option<Text> {
         *purpose == RecordUse::NameServer && set.apex && !set.is_same() && is_served
     });
     let zones: BTreeSet<&str> = changed.map(|((_, name), _)| *name).collect();
-    let words = "Have {0} delegated to the same name servers, at the registrar or in the zone above: resolvers ask there first.";
+    let words = "Delegate {0} to the same name servers, at the registrar or in the parent zone: resolvers query it first.";
     (!zones.is_empty()).then(|| fill(words, &[Text::list(zones, MOST_NAMES)], false))
 }
 
@@ -99,7 +99,7 @@ fn wait(sets: &ChangedSets<'_>, sites: &SiteChanges<'_>) -> Option<Text> {
     });
     let (hosts, seconds): (Vec<&str>, Vec<u32>) = new.unzip();
     let words = format!(
-        "Open {{0}} only when [it is|they are] online: resolvers remember \"no such name\" for {}.",
+        "Open {{0}} only when [it is|they are] online: resolvers cache \"no such name\" for {}.",
         lasting(seconds.into_iter().max()?)
     );
     let several = hosts.len() > 1;

@@ -13,8 +13,8 @@ const ADDED: FactPhrase = FactPhrase([
     "{0} [is|are] to have a certificate",
 ]);
 const REMOVED: FactPhrase = FactPhrase([
-    "gives up the certificate for {0}",
-    "the certificate for {0} goes",
+    "removes the certificate for {0}",
+    "the certificate for {0} is removed",
     "the certificate for {0} is gone",
 ]);
 const CHANGED: FactPhrase = FactPhrase([

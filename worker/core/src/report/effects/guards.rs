@@ -10,9 +10,9 @@ const OPENED: FactPhrase = FactPhrase([
     "{0} [is|are] open to everyone",
 ]);
 const GUARDED: FactPhrase = FactPhrase([
-    "closes {0} to strangers",
-    "{0} [closes|close] to strangers",
-    "{0} [is|are] closed to strangers",
+    "restricts access to {0}",
+    "{0} [becomes|become] restricted",
+    "{0} [is|are] restricted",
 ]);
 
 pub(super) fn guards(changes: &[PublicChange]) -> impl Iterator<Item = PublicFact> {

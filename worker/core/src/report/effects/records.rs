@@ -7,17 +7,18 @@ use super::lasting::lasting;
 use super::sets::{ChangedSets, RecordUse, SetChange};
 use crate::report::message::Text;
 
-const REMOVED: FactPhrase = FactPhrase(["removes {0}", "{0} [goes|go]", "{0} [is|are] gone"]);
-const ADDED: FactPhrase = FactPhrase(["adds {0}", "{0} [is|are] added", "{0} [is|are] there"]);
+const REMOVED: FactPhrase =
+    FactPhrase(["removes {0}", "{0} [is|are] removed", "{0} [is|are] gone"]);
+const ADDED: FactPhrase = FactPhrase(["adds {0}", "{0} [is|are] added", "{0} [is|are] published"]);
 const REMEMBERED: FactPhrase = FactPhrase([
-    "has resolvers remember {0} for {1} instead of {2}",
-    "resolvers will remember {0} for {1} instead of {2}",
-    "resolvers remember {0} for {1} instead of {2}",
+    "makes resolvers cache {0} for {1} instead of {2}",
+    "resolvers will cache {0} for {1} instead of {2}",
+    "resolvers cache {0} for {1} instead of {2}",
 ]);
 const MOVED: FactPhrase = FactPhrase([
     "moves {0} to {1}",
     "{0} [moves|move] to {1}",
-    "{0} [leads|lead] to {1}",
+    "{0} [resolves|resolve] to {1}",
 ]);
 const MAIL_MOVED: FactPhrase = FactPhrase([
     "moves the mail of {0} to {1}",
@@ -28,7 +29,7 @@ const MAIL_MOVED: FactPhrase = FactPhrase([
 const MAIL_STOPPED: FactPhrase = FactPhrase([
     "stops the mail of {0}",
     "the mail of {0} stops",
-    "{0} [takes|take] no mail",
+    "{0} [accepts|accept] no mail",
 ]);
 const MAIL_ORDER: FactPhrase = FactPhrase([
     "changes the order of the mail servers of {0}",
@@ -52,7 +53,7 @@ const JOINED: FactPhrase = FactPhrase([
     "the {2} of {0} include {1}",
 ]);
 const LEFT: FactPhrase = FactPhrase([
-    "takes {3} out of the {2} of {0}",
+    "removes {3} from the {2} of {0}",
     "the {2} of {0} lose {3}",
     "the {2} of {0} are without {3}",
 ]);

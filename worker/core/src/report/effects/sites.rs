@@ -27,7 +27,7 @@ const SECURED: FactPhrase = FactPhrase([
 const SECURED_LATER: FactPhrase = FactPhrase([
     "serves {0} over https",
     "{0} [changes|change] to https",
-    "{0} [is|are] served over https as soon as the certificate is there",
+    "{0} [is|are] served over https as soon as the certificate is issued",
 ]);
 const UNSECURED: FactPhrase = FactPhrase([
     "serves {0} without https",

@@ -10,13 +10,13 @@ use crate::report::message::Text;
 
 const REMOVED: FactPhrase = FactPhrase([
     "removes the zone[|s] {0}{1}",
-    "the zone[|s] {0} [goes|go]{2}",
+    "the zone[|s] {0} [is|are] removed{2}",
     "the zone[|s] {0} [is|are] gone{2}",
 ]);
 const ADDED: FactPhrase = FactPhrase([
     "adds the zone[|s] {0}{1}",
     "the zone[|s] {0} [is|are] added{1}",
-    "the zone[|s] {0} [is|are] there{1}",
+    "the zone[|s] {0} [is|are] published{1}",
 ]);
 
 /// Takes the zones' records out of the others.

@@ -43,7 +43,7 @@ impl<'a> NodeStand<'a> {
                 Silence::of(why).map_or(Self::Closed(why), Self::Away)
             }
             (Some(NodeObservation::Refused(why)), _) => Self::Closed(why),
-            (None, _) => Self::Closed("it was not asked"),
+            (None, _) => Self::Closed("it was not queried"),
         }
     }
 

@@ -64,9 +64,9 @@ pub(super) fn steps(
 }
 
 fn stuck(node: &NodeName, reason: &str, login: Option<&String>) -> [Step; 2] {
-    let mut mend = Step::new(format!("Log in and put right what stopped {node}:"));
+    let mut mend = Step::new(format!("Log in and fix the cause on {node}:"));
     mend.command = login.cloned();
-    let back = Step::new(format!("Have {node} go back:"));
+    let back = Step::new(format!("Roll {node} back:"));
     [
         mend.evidence([reason.to_owned()]),
         back.command(format!("windlass rollback {node}")),
@@ -79,7 +79,7 @@ fn examples(stands: &NodeStands<'_>) -> Option<Step> {
         _ => None,
     });
     let todo: Vec<String> = todo.collect();
-    let step = Step::new("Put your machines' addresses in the place of the examples:");
+    let step = Step::new("Replace the example addresses with those of your machines:");
     (!todo.is_empty()).then(|| step.evidence(todo))
 }
 
@@ -114,10 +114,10 @@ fn away(stands: &NodeStands<'_>, roller: RolledBy) -> Vec<Step> {
 /// What to do about silent nodes, and what happens then.
 fn next(reason: &str, is_one: bool, roller: RolledBy) -> String {
     let look = match (reason.contains("refused"), is_one) {
-        (true, true) => "The machine runs, and no SSH server answers there.",
-        (true, false) => "The machines run, and no SSH server answers there.",
-        (false, true) => "See whether the machine runs and is connected.",
-        (false, false) => "See whether the machines run and are connected.",
+        (true, true) => "The machine is up, but no SSH server answers there.",
+        (true, false) => "The machines are up, but no SSH server answers there.",
+        (false, true) => "Check that the machine is up and connected.",
+        (false, false) => "Check that the machines are up and connected.",
     };
     let (answers, them) = match is_one {
         true => ("it answers", "it"),
@@ -125,7 +125,7 @@ fn next(reason: &str, is_one: bool, roller: RolledBy) -> String {
     };
     let then = match roller {
         RolledBy::Worker => format!("the worker brings {them} up to date"),
-        RolledBy::Person => "roll once more".to_owned(),
+        RolledBy::Person => "roll again".to_owned(),
     };
     format!("{look} When {answers} again, {then}.")
 }
@@ -138,7 +138,7 @@ fn closed(stands: &NodeStands<'_>) -> Vec<Step> {
         }
     }
     let steps = reasons.into_iter().map(|(why, nodes)| {
-        let text = Text::from(format!("{} cannot be asked: ", node_list(nodes)));
+        let text = Text::from(format!("{} cannot be queried: ", node_list(nodes)));
         Step::new(text.join(Text::told(why)).ended())
     });
     steps.collect()

@@ -151,7 +151,7 @@ fn a_cluster_that_needs_a_person() {
         });
     });
     let stuck = with(|facts| {
-        let reason = "going back: tar: keep.tar: Cannot open: No such file or directory";
+        let reason = "rollback: tar: keep.tar: Cannot open: No such file or directory";
         changed(facts, "vps1", |state| {
             state.attempt = turn(AttemptPhase::Stuck, reason)
         });
@@ -206,7 +206,7 @@ fn a_dead_node_comes_before_the_site_that_is_down_with_it() {
     });
     let text = shown(&[("both", facts)]);
     assert!(text.contains("1. homelab does not answer"), "{text}");
-    assert!(text.contains("2. See whether the application"), "{text}");
+    assert!(text.contains("2. Check that the application"), "{text}");
 }
 
 #[test]
@@ -218,7 +218,7 @@ fn a_cluster_at_its_beginning() {
         (facts.held, facts.sites) = (None, SiteHealth::default());
     });
     let starter = with(|facts| {
-        let todo = "192.0.2.11 is an example's address: put your machine's into nodes/x.yaml";
+        let todo = "192.0.2.11 is an example address: put your machine's into nodes/x.yaml";
         facts.examples = NAMES
             .map(|name| (node(name), todo.to_owned()))
             .into_iter()

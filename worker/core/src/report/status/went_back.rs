@@ -47,7 +47,7 @@ fn sentence(reason: RollbackReason<'_>) -> Option<Text> {
             Some(rolled_back(&RollFailure::new(node, step, what, message)))
         }
         RollbackReason::OnNode(reason) => {
-            let text = Text::from("The last roll went back: ");
+            let text = Text::from("The last roll was rolled back: ");
             Some(text.join(Text::told(reason)).ended())
         }
     }

@@ -55,13 +55,13 @@ pub(super) fn sites(view: &View<'_>, findings: &mut Findings) {
             continue;
         }
         let (kind, file, values) = (set.kind, &holder.file, set.values.join(", "));
-        let message = format!("this {kind} record wins over the site: {host} leads to {values}");
+        let message = format!("this {kind} record overrides the site: {host} resolves to {values}");
         findings.push(
             Finding::warning(codes::HOST_WITHOUT_ZONE, message)
                 .at(set.from.clone())
                 .related(site.place(host), "the site has the name here")
                 .hint(format!(
-                    "remove the record, so that the name leads to the edge; to keep it, write \
+                    "remove the record, so that the name resolves to the edge; to keep it, write \
                      `dns: {{ manage: false }}` in {file}"
                 )),
         );
