@@ -65,10 +65,12 @@ suites:
       - worker/tests/schemas.rs
       - worker/tests/starter_checks.rs
       - worker/tests/surface/
+      - worker/core/src/backoff.rs
       - worker/core/src/codes/
       - worker/core/src/finding.rs
       - worker/core/src/ids.rs
       - worker/core/src/lib.rs
+      - worker/core/src/percent.rs
       - worker/core/src/schema.rs
       - worker/core/src/snapshot
       - worker/core/src/yaml

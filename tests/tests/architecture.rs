@@ -10,7 +10,7 @@ mod sources;
 
 /// In the core a module uses only modules of earlier rows (or of its own).
 const CORE_ORDER: [&[&str]; 23] = [
-    &["ids"],
+    &["ids", "backoff", "percent"],
     &["reason"],
     &["fence"],
     &["codes"],

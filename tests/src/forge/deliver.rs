@@ -171,7 +171,7 @@ pub fn headers(
 ) -> Vec<(&'static str, String)> {
     let mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).unwrap();
     let digest = mac.chain_update(body).finalize().into_bytes();
-    let digits: String = digest.iter().map(|byte| format!("{byte:02x}")).collect();
+    let digits = hex::encode(digest);
     let prefixed = format!("sha256={digits}");
     let headers: &[(&str, &str)] = match flavour {
         ForgeKind::GitHub => &[

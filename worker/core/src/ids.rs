@@ -2,7 +2,7 @@
 //! that nothing unchecked from a repository reaches a shell, a path or a log.
 
 use std::borrow::Borrow;
-use std::fmt::{self, Write as _};
+use std::fmt;
 use std::str::FromStr;
 
 use schemars::JsonSchema;
@@ -150,11 +150,7 @@ impl Digest {
 
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut text = String::with_capacity(2 * self.0.len());
-        for byte in self.0 {
-            write!(text, "{byte:02x}")?;
-        }
-        f.pad(&text)
+        f.pad(&hex::encode(self.0))
     }
 }
 
@@ -172,14 +168,8 @@ impl FromStr for Digest {
             value: value.chars().take(80).collect(),
             why: "must have 64 hexadecimal digits",
         };
-        if value.len() != 64 || !value.is_ascii() {
-            return Err(invalid());
-        }
         let mut bytes = [0; 32];
-        for (byte, digits) in bytes.iter_mut().zip(value.as_bytes().chunks(2)) {
-            let digits = std::str::from_utf8(digits).map_err(|_| invalid())?;
-            *byte = u8::from_str_radix(digits, 16).map_err(|_| invalid())?;
-        }
+        hex::decode_to_slice(value, &mut bytes).map_err(|_| invalid())?;
         Ok(Self(bytes))
     }
 }

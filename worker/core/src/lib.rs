@@ -7,6 +7,8 @@
 //! ```
 
 pub mod acme;
+#[doc(hidden)]
+pub mod backoff;
 pub mod check;
 pub mod codes;
 pub mod component;
@@ -23,6 +25,8 @@ pub mod members;
 pub mod model;
 pub mod observed;
 pub mod outcome;
+#[doc(hidden)]
+pub mod percent;
 pub mod plan;
 pub mod preview;
 #[doc(hidden)]

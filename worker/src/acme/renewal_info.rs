@@ -5,6 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use rusqlite::OptionalExtension as _;
 use serde::{Deserialize, Serialize};
 use windlass_core::acme::RenewalWindow;
+use windlass_core::backoff;
 use windlass_core::model::Authority;
 use windlass_core::model::names::Label;
 
@@ -70,7 +71,10 @@ impl NoRenewalInfo {
     pub fn after(self, serial: &str, before: Option<RenewalInfo>, now: Timestamp) -> RenewalInfo {
         let before = before.unwrap_or_default();
         let (wait, tries) = match self.passes && before.tries < TRIES {
-            true => (SOONEST * 2_i32.pow(before.tries), before.tries + 1),
+            true => (
+                backoff::doubled(SOONEST, before.tries, LASTING),
+                before.tries + 1,
+            ),
             false => (LASTING, 0),
         };
         RenewalInfo {

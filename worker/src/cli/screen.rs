@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use jiff::Zoned;
 use parking_lot::Mutex;
+use unicode_width::UnicodeWidthChar as _;
 
 const TICK: Duration = Duration::from_secs(1);
 /// When the first ordinary line comes, and then the next ones.
@@ -171,12 +172,11 @@ pub(super) fn time() -> String {
     Zoned::now().strftime("%H:%M:%S").to_string()
 }
 
-/// What fits into a line. A character beyond ASCII may take two columns, and the last column stays
-/// free, because some terminals go on to the next line there.
+/// What fits into a line. The last column stays free, because some terminals wrap there.
 fn cut(line: &str, width: usize) -> String {
     let mut left = width.saturating_sub(1);
     let fits = |c: &char| {
-        let columns = if c.is_ascii() { 1 } else { 2 };
+        let columns = c.width().unwrap_or(0);
         let fits = columns <= left;
         left = left.saturating_sub(columns);
         fits
@@ -201,7 +201,8 @@ mod tests {
     #[test]
     fn a_line_is_cut_before_the_last_column() {
         assert_eq!(cut("abcdef", 4), "abc");
-        assert_eq!(cut("aéb", 4), "aé");
+        assert_eq!(cut("aébc", 4), "aéb");
+        assert_eq!(cut("a日b", 4), "a日");
         assert_eq!(cut("abc", 0), "");
     }
 

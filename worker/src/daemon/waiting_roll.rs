@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use windlass_core::backoff;
 
 use crate::store::reports::Report;
 
@@ -25,7 +26,9 @@ impl WaitingRoll {
         let mut latest = self.latest.lock();
         let earlier = latest.take().filter(|(commit, _)| *commit == report.commit);
         if report.outcome.waits_for_action() {
-            let delay = earlier.map_or(FIRST_DELAY, |(_, delay)| LONGEST_DELAY.min(delay * 2));
+            let delay = earlier.map_or(FIRST_DELAY, |(_, delay)| {
+                backoff::doubled(delay, 1, LONGEST_DELAY)
+            });
             *latest = Some((report.commit.clone(), delay));
             self.waited.notify_one();
         }

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
+use windlass_core::percent::encode_value;
 
 use crate::ports::forge::{Account, ForgeError};
 
@@ -80,15 +81,7 @@ pub(super) fn all<T: DeserializeOwned>(items: Vec<Value>) -> Result<Vec<T>, Forg
 
 /// Escapes a text as part of a path.
 pub(super) fn escaped(text: &str) -> String {
-    let mut escaped = String::new();
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-_.".contains(&byte) {
-            escaped.push(char::from(byte));
-        } else {
-            escaped += &format!("%{byte:02X}");
-        }
-    }
-    escaped
+    encode_value(text)
 }
 
 /// For a missing object. The forge does not distinguish it from one that the token may not see.

@@ -169,10 +169,7 @@ impl ForgeHook {
         match header_of(headers, names) {
             Some(id) if !id.is_empty() && id.len() <= MAX_DELIVERY_BYTES => Ok(id.to_owned()),
             // Old versions of GitLab give none; the same body is then the same event.
-            None if self.sender == ForgeKind::GitLab => {
-                let digest = Sha256::digest(body);
-                Ok(digest.iter().map(|byte| format!("{byte:02x}")).collect())
-            }
+            None if self.sender == ForgeKind::GitLab => Ok(hex::encode(Sha256::digest(body))),
             _ => {
                 let words = format!("the header {} must contain 1 to 128 characters", names[0]);
                 Err(refuse(StatusCode::BAD_REQUEST, &words))

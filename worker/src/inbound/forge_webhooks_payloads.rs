@@ -20,10 +20,6 @@ pub(super) fn digest(key: &[u8], parts: &[&str]) -> Vec<u8> {
     mac.finalize().into_bytes().to_vec()
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// As each forge sends it, with the headers of its newest version.
 pub(super) fn signed(
     sender: ForgeKind,
@@ -32,7 +28,7 @@ pub(super) fn signed(
     event: &str,
     body: &str,
 ) -> Request<Body> {
-    let signature = hex(&digest(secret.as_bytes(), &[body]));
+    let signature = hex::encode(digest(secret.as_bytes(), &[body]));
     let request = Request::post(sender.path()).header("Content-Type", "application/json");
     let request = match sender {
         ForgeKind::GitHub => request

@@ -96,8 +96,7 @@ impl WebhookSecrets {
     pub(super) async fn sign(&self, body: &[u8]) -> Option<String> {
         let secret = read(self.files.first()?).await?;
         let digest = mac(&secret, &[body])?.finalize().into_bytes();
-        let digits: Vec<String> = digest.iter().map(|byte| format!("{byte:02x}")).collect();
-        Some(digits.concat())
+        Some(hex::encode(digest))
     }
 
     /// Whether the sender knows one of the secrets that are valid now.
@@ -158,12 +157,7 @@ fn standard_key(secret: &[u8]) -> Vec<u8> {
 
 fn decode(digits: &[u8]) -> Option<[u8; 32]> {
     let mut bytes = [0; 32];
-    if digits.len() != 64 || !digits.iter().all(u8::is_ascii_hexdigit) {
-        return None;
-    }
-    for (byte, pair) in bytes.iter_mut().zip(digits.chunks(2)) {
-        *byte = u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok()?;
-    }
+    hex::decode_to_slice(digits, &mut bytes).ok()?;
     Some(bytes)
 }
 

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
+use windlass_core::backoff;
 
 use super::attempt::{NotifyError, SendOptions, SendRetry, ServedRecipients};
 use super::notification::Notification;
@@ -146,8 +147,7 @@ impl OutboxSender {
 }
 
 fn pause(error: &NotifyError, failures: u32) -> Duration {
-    let doubled = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(failures));
-    let own = doubled.min(LONGEST_PAUSE);
+    let own = backoff::doubled(FIRST_PAUSE, failures, LONGEST_PAUSE);
     match error.retry {
         SendRetry::After(asked) => asked.clamp(own, LONGEST_ASKED),
         _ => own,

@@ -6,6 +6,7 @@ use std::future::Future;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use windlass_core::backoff;
 use windlass_core::ids::ClusterName;
 
 use super::{BulkResult, Event, QueueEntry, Selection};
@@ -82,8 +83,7 @@ const MAX_DELAY: Duration = Duration::from_secs(300);
 
 /// How long to wait after the given attempt failed: 5 s, doubling, at most five minutes.
 pub fn delay_after(attempt: u32) -> Duration {
-    let doublings = attempt.saturating_sub(1).min(10);
-    Duration::from_secs(5 * (1 << doublings)).min(MAX_DELAY)
+    backoff::doubled(Duration::from_secs(5), attempt.saturating_sub(1), MAX_DELAY)
 }
 
 pub trait EventQueue: Send + Sync {

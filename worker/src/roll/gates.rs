@@ -7,6 +7,7 @@ use std::sync::Arc;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Duration, sleep, timeout};
+use windlass_core::backoff;
 use windlass_core::gate::{Gate, Probe, ProbeResult};
 use windlass_core::ids::{ComponentName, NodeName};
 use windlass_core::reason::{CommandEnd, ProbeFailure};
@@ -62,7 +63,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                         }
                     }
                     sleep(pause).await;
-                    pause = (pause * 2).min(LAST_PAUSE);
+                    pause = backoff::doubled(pause, 1, LAST_PAUSE);
                 }
             });
         }

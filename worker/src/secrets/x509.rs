@@ -1,7 +1,6 @@
 //! Parses certificates, and checks that chain and key are what was ordered.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
 use jiff::Timestamp;
 use rustls::pki_types::pem::PemObject as _;
@@ -89,12 +88,7 @@ impl LeafCertificate {
 
 /// In hexadecimal digits.
 pub fn serial(leaf: &X509Certificate<'_>) -> String {
-    let mut serial = String::new();
-    for byte in leaf.raw_serial() {
-        // Writing to a String cannot fail.
-        let _ = write!(serial, "{byte:02x}");
-    }
-    serial
+    hex::encode(leaf.raw_serial())
 }
 
 fn kind(leaf: &X509Certificate<'_>) -> Option<KeyType> {

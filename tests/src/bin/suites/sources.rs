@@ -1,7 +1,6 @@
 //! The files of the checkout with their digests. It needs no Git, so that an exported tree works.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
@@ -72,12 +71,7 @@ impl Sources {
             hasher.update(path);
             hasher.update(digest);
         }
-        hasher.finalize()[..8]
-            .iter()
-            .fold(String::new(), |mut text, byte| {
-                _ = write!(text, "{byte:02x}");
-                text
-            })
+        hex::encode(&hasher.finalize()[..8])
     }
 }
 

@@ -6,6 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::backoff;
 use crate::ids::Digest;
 
 const MINUTE: SignedDuration = SignedDuration::from_mins(1);
@@ -162,8 +163,8 @@ pub fn again(
     let before = own
         .take_while(|failed| failed.failure.is_like(&last.failure))
         .count();
-    let doublings = u32::try_from(before.min(16)).unwrap_or(16);
-    let wait = (first * 2_i32.pow(doublings)).min(most);
+    let doublings = u32::try_from(before).unwrap_or(u32::MAX);
+    let wait = backoff::doubled(first, doublings, most);
     Some(match last.failure {
         OrderFailure::RateLimited { until: Some(until) } => last.not_before(until),
         _ => later(last.at, wait.min(last.longest(ends))),

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
+use crate::backoff;
+
 /// A join that fails may have copied a whole database, so it is tried ever more rarely.
 const LONGEST_BACKOFF: SignedDuration = SignedDuration::from_mins(15);
 /// For components without `members`, which have no settle time.
@@ -230,9 +232,7 @@ impl<A: Clone + PartialEq, S: PolicyStep> MembershipMemory<A, S> {
         let backoff = if is_polled {
             first / 2
         } else {
-            first
-                .saturating_mul(1 << times.min(10))
-                .min(LONGEST_BACKOFF)
+            backoff::doubled(first, times, LONGEST_BACKOFF)
         };
         let failure = StepFailure {
             error,

@@ -8,6 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::input::{Input, RollbackCount};
 use super::{FileChange, Turn};
+use crate::backoff;
 use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
 use crate::release::Release;
@@ -21,8 +22,7 @@ const CERTIFICATE: &[u8] = b"-----BEGIN CERTIFICATE-----";
 
 /// When it may be retried automatically.
 fn next_try(tried: RollbackCount) -> Timestamp {
-    let doublings = tried.times.saturating_sub(1).min(16);
-    let wait = (FIRST * 2_i32.pow(doublings)).min(LONGEST);
+    let wait = backoff::doubled(FIRST, tried.times.saturating_sub(1), LONGEST);
     tried.last.checked_add(wait).unwrap_or(Timestamp::MAX)
 }
 

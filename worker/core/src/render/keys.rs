@@ -46,8 +46,7 @@ fn read(inputs: &Inputs<'_>, path: &str) -> Option<String> {
 /// 32 bytes in base64, and others for each key: programs refuse two peers with the same.
 fn stand_in(stored: &str) -> Value {
     let digest = Digest::of(stored.as_bytes());
-    let bytes = digest.as_bytes().iter().take(21);
-    let digits: String = bytes.map(|byte| format!("{byte:02x}")).collect();
+    let digits = hex::encode(&digest.as_bytes()[..21]);
     text(format!("{digits}A="))
 }
 

@@ -31,14 +31,7 @@ impl Fingerprints<'_> {
             return "?".to_owned();
         };
         mac.update(digest.as_bytes());
-        mac.finalize()
-            .into_bytes()
-            .iter()
-            .take(4)
-            .fold(String::new(), |mut text, byte| {
-                _ = write!(text, "{byte:02x}");
-                text
-            })
+        hex::encode(&mac.finalize().into_bytes()[..4])
     }
 
     fn note(&self, before: Option<&Digest>, after: Option<&Digest>) -> String {

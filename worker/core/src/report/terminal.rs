@@ -3,6 +3,8 @@
 
 use std::fmt::Write as _;
 
+use unicode_width::UnicodeWidthStr as _;
+
 use super::escape::clean;
 use super::message::{Level, Message, Span, Step, Text};
 use super::unified_diff::painted;
@@ -213,7 +215,7 @@ fn pieces(text: &Text) -> Vec<String> {
 }
 
 fn width(text: &str) -> usize {
-    text.chars().count()
+    text.width()
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use tokio::time::Instant;
+use windlass_core::percent::encode_path;
 
 use super::access::PageAccess;
 use super::origin::{FormReader, is_https};
@@ -97,11 +98,7 @@ pub(super) fn required(has_token: bool, wanted: &Uri) -> Response {
         return no_token();
     }
     let wanted = wanted.path_and_query().map_or("/", |path| path.as_str());
-    let encoded = wanted.bytes().map(|byte| match byte {
-        b'/' | b'-' | b'0'..=b'9' | b'a'..=b'z' => char::from(byte).to_string(),
-        _ => format!("%{byte:02X}"),
-    });
-    let form = format!("/sign-in?to={}", encoded.collect::<String>());
+    let form = format!("/sign-in?to={}", encode_path(wanted));
     (HEADERS, Redirect::to(&form)).into_response()
 }
 

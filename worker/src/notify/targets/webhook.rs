@@ -14,6 +14,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use sha2::Sha256;
 use tera::{Context, Tera};
+use windlass_core::percent::encode_value;
 use windlass_core::yaml::At;
 
 use crate::notify::attempt::{NotifyError, SendAttempt, SendRetry};
@@ -132,8 +133,7 @@ fn signature(secret: &str, body: &str) -> Result<String, String> {
     let mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes());
     let mac = mac.map_err(|error| format!("cannot use `secret_file`: {error}"))?;
     let digest = mac.chain_update(body).finalize().into_bytes();
-    let hex: Vec<_> = digest.iter().map(|byte| format!("{byte:02x}")).collect();
-    Ok(format!("sha256={}", hex.concat()))
+    Ok(format!("sha256={}", hex::encode(digest)))
 }
 
 /// For the inside of a JSON string.
@@ -143,8 +143,5 @@ fn escape_json(text: &str, out: &mut dyn Write) -> io::Result<()> {
 }
 
 fn escape_form(text: &str, out: &mut dyn Write) -> io::Result<()> {
-    text.bytes().try_for_each(|byte| match byte {
-        _ if byte.is_ascii_alphanumeric() || b"-._".contains(&byte) => out.write_all(&[byte]),
-        _ => write!(out, "%{byte:02X}"),
-    })
+    out.write_all(encode_value(text).as_bytes())
 }

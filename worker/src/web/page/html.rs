@@ -1,5 +1,6 @@
 //! Our sentences as HTML. What comes from a repository, a forge or a node stays text.
 
+use windlass_core::percent::encode_value;
 use windlass_core::report::escape::clean;
 use windlass_core::report::message::{Span, Text};
 
@@ -43,10 +44,5 @@ fn with_code(text: &str) -> String {
 
 /// A value in an address.
 pub fn encoded(value: &str) -> String {
-    let bytes = value.bytes().map(|byte| match byte {
-        b'-' | b'.' | b'_' => char::from(byte).to_string(),
-        _ if byte.is_ascii_alphanumeric() => char::from(byte).to_string(),
-        _ => format!("%{byte:02X}"),
-    });
-    bytes.collect()
+    encode_value(value)
 }

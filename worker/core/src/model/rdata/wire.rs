@@ -23,7 +23,7 @@ pub(super) fn bytes(words: &[&str]) -> Option<Vec<u8>> {
 
 /// A value in the form that every type has.
 pub(super) fn generic(bytes: &[u8]) -> String {
-    let text = format!("\\# {} {}", bytes.len(), hex(bytes));
+    let text = format!("\\# {} {}", bytes.len(), hex::encode(bytes));
     text.trim_end().to_owned()
 }
 
@@ -31,10 +31,6 @@ pub(super) fn generic(bytes: &[u8]) -> String {
 pub fn spellings(kind: RecordType, bytes: &[u8]) -> Vec<String> {
     let spelt = spelt(kind, bytes).into_iter();
     spelt.chain([generic(bytes)]).collect()
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// A value as zone files write it; `None` if the type is not read strictly or the bytes do not fit.
@@ -61,13 +57,13 @@ pub(super) fn spelt(kind: RecordType, bytes: &[u8]) -> Option<String> {
             format!("{flags} {tag} {}", quoted(text))
         }
         (RecordType::Ds, [a, b, algorithm, digest, rest @ ..]) => {
-            format!("{} {algorithm} {digest} {}", short(a, b), hex(rest))
+            format!("{} {algorithm} {digest} {}", short(a, b), hex::encode(rest))
         }
         (RecordType::Sshfp, [algorithm, digest, rest @ ..]) => {
-            format!("{algorithm} {digest} {}", hex(rest))
+            format!("{algorithm} {digest} {}", hex::encode(rest))
         }
         (RecordType::Tlsa, [usage, selector, digest, rest @ ..]) => {
-            format!("{usage} {selector} {digest} {}", hex(rest))
+            format!("{usage} {selector} {digest} {}", hex::encode(rest))
         }
         _ => return None,
     })

@@ -1,13 +1,13 @@
 //! Writes SARIF 2.1.0 for code scanning.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
 use serde_json::{Value, json};
 
 use super::whole;
 use crate::codes::explain;
 use crate::finding::{Finding, Findings, Location};
+use crate::percent::encode_path;
 use crate::report::escape::clean;
 
 const SCHEMA: &str = "https://json.schemastore.org/sarif-2.1.0.json";
@@ -82,24 +82,11 @@ fn result(finding: &Finding) -> Value {
 fn location(at: &Location) -> Value {
     // A finding about the whole file goes to its first line.
     let mut place = json!({
-        "artifactLocation": { "uri": uri(&at.file), "uriBaseId": "%SRCROOT%" },
+        "artifactLocation": { "uri": encode_path(&at.file), "uriBaseId": "%SRCROOT%" },
         "region": { "startLine": at.line.max(1) },
     });
     if at.column > 0 {
         place["region"]["startColumn"] = json!(at.column);
     }
     json!({ "physicalLocation": place })
-}
-
-/// A path as a relative reference (RFC 3986).
-fn uri(path: &str) -> String {
-    let mut uri = String::new();
-    for byte in path.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte) {
-            uri.push(char::from(byte));
-        } else {
-            _ = write!(uri, "%{byte:02X}");
-        }
-    }
-    uri
 }
