@@ -9,6 +9,10 @@ mod library;
 #[cfg(test)]
 mod record;
 #[cfg(test)]
+mod reference;
+#[cfg(test)]
 mod schemas;
 #[cfg(test)]
 mod starter;
+#[cfg(test)]
+mod wording;
