@@ -46,7 +46,7 @@ offers:
 
 packages: [bind9, bind9-utils, bind9-dnsutils]
 # Base64, as `tsig-keygen -a hmac-sha256 xfer` makes it; the same for all servers.
-secrets: [xfer_key]
+secrets: [{ name: xfer_key, make: tsig }]
 units: [named]
 
 files:

@@ -127,7 +127,7 @@ impl Resolver {
     }
 
     /// The first server that has an answer counts.
-    pub(super) async fn look_up<T>(
+    pub(crate) async fn look_up<T>(
         &self,
         name: &str,
         kind: RecordType,

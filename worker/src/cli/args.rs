@@ -36,9 +36,9 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub enum CliCommand {
-    /// Writes a starter cluster repository that passes `windlass check` at once.
+    /// Creates a cluster repository: for your machines with --domain and --node, otherwise with examples.
     Init {
-        /// An empty or new folder.
+        /// An empty or new folder (default with --domain: this one).
         dir: PathBuf,
     },
     /// Validates the definitions and checks the rendered files with the real programs; touches no node.

@@ -121,7 +121,8 @@ fn text(session: &Checkout<'_>, shown: &[Examined], ask_nodes: bool) -> String {
     let mut message = doctor::message(shown);
     if !ask_nodes {
         let ask = Step::new("Ask the nodes as well:").command("windlass doctor --nodes");
-        message = message.option(ask);
+        let dns = Step::new("Check public DNS:").command("windlass doctor --dns");
+        message = message.option(ask).option(dns);
     }
     let well = doctor::well(shown).map(|well| layout.paragraph(&well));
     let supported = Text::told("Windlass supports Debian 12 and 13, here and on the nodes.");

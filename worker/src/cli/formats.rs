@@ -26,7 +26,7 @@ pub(super) fn accept(cli: CommandLine) -> Result<CommandLine, clap::Error> {
     let prints = match &cli.command {
         AnyCommand::Public(command) => prints(command),
         AnyCommand::Component(ComponentCommand::List) | AnyCommand::Resync(_) => Prints::Value,
-        AnyCommand::Component(_) | AnyCommand::Run(_) => Prints::Words,
+        AnyCommand::Component(_) | AnyCommand::Node(_) | AnyCommand::Run(_) => Prints::Words,
     };
     let why = match (prints, format) {
         (_, Format::Text)

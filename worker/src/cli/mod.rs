@@ -11,6 +11,7 @@ mod checkout_files;
 mod component;
 mod diff;
 mod doctor;
+mod doctor_dns;
 mod drift;
 #[cfg(not(feature = "checkout-files"))]
 mod embedded_files;
@@ -26,6 +27,7 @@ mod history;
 mod init;
 mod manual;
 mod members;
+mod node;
 mod notify;
 mod options;
 mod outdated;
@@ -45,6 +47,7 @@ mod schema;
 mod screen;
 mod secret;
 mod session;
+mod setup;
 mod silent_ports;
 mod status;
 mod stop;
@@ -60,7 +63,6 @@ pub use exit::Exit;
 #[doc(hidden)]
 pub use program::command_line;
 
-use clap::Parser as _;
 use std::process::ExitCode;
 use windlass_core::report::escape::clean_lines;
 
@@ -87,7 +89,7 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     // One TLS provider for the whole program. An error only means that it is installed already.
     drop(rustls::crypto::ring::default_provider().install_default());
     let words = manual::with_topic(std::env::args_os().collect());
-    let cli = match CommandLine::try_parse_from(words).and_then(formats::accept) {
+    let mut cli = match CommandLine::read(words).and_then(formats::accept) {
         Ok(cli) => cli,
         Err(error) => {
             let usage = error.use_stderr();
@@ -99,6 +101,7 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
             };
         }
     };
+    setup::owner_keys::add_defaults(&mut cli.global);
     let output = Output::new(&cli.global);
     match run(&cli, &output, files) {
         Ok(code) => code,
@@ -118,6 +121,7 @@ fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Resu
     };
     let exit = match &cli.command {
         AnyCommand::Public(command) => run_public(cli, command, session, files),
+        AnyCommand::Node(command) => node::run(session, command),
         AnyCommand::Resync(args) => recovery::resync(session, args),
         AnyCommand::Component(command) => component::run(output, files, &cli.global.repo, command),
         AnyCommand::Run(args) => return task::run(session, args),
@@ -133,7 +137,8 @@ fn run_public(
 ) -> anyhow::Result<Exit> {
     let output = session.output;
     match command {
-        CliCommand::Init { dir } => init::run(output, files, dir),
+        CliCommand::Init { dir } => init::run(session, files, dir, &cli.init),
+        CliCommand::Doctor { .. } if cli.doctor.dns => doctor_dns::run(session, &cli.doctor),
         CliCommand::Schema { out, name } => {
             let schemas = schema::with_variables(output, &cli.global.repo, &files.starter)?;
             schema::run(output, &schemas, out.as_deref(), name.as_deref())

@@ -1,10 +1,16 @@
 //! The whole command line. `args::CliCommand` is public and can be matched exhaustively, so commands
 //! that are newer than that enum are added here.
 
-use clap::{CommandFactory as _, Parser, Subcommand};
+use std::ffi::OsString;
+
+use clap::builder::ArgPredicate;
+use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use super::args::{AFTER_HELP, CliCommand};
 use super::component::ComponentCommand;
+use super::doctor_dns::DnsCheckArgs;
+use super::init::InitArgs;
+use super::node::NodeCommand;
 use super::options::{Global, ResyncArgs};
 use super::task::RunArgs;
 
@@ -17,6 +23,24 @@ pub(super) struct CommandLine {
     pub(super) global: Global,
     #[command(subcommand)]
     pub(super) command: AnyCommand,
+    #[arg(skip)]
+    pub(super) init: InitArgs,
+    #[arg(skip)]
+    pub(super) doctor: DnsCheckArgs,
+}
+
+impl CommandLine {
+    /// Also reads the options that are newer than their command's public variant.
+    pub(super) fn read(words: Vec<OsString>) -> Result<Self, clap::Error> {
+        let matches = command_line().try_get_matches_from(words)?;
+        let mut cli = Self::from_arg_matches(&matches)?;
+        match matches.subcommand() {
+            Some(("init", given)) => cli.init = InitArgs::from_arg_matches(given)?,
+            Some(("doctor", given)) => cli.doctor = DnsCheckArgs::from_arg_matches(given)?,
+            _ => {}
+        }
+        Ok(cli)
+    }
 }
 
 #[derive(Debug, Subcommand)]
@@ -26,6 +50,9 @@ pub(super) enum AnyCommand {
     /// Lists, adds and updates the repository's copies of Windlass' components; see `windlass help updating`.
     #[command(subcommand, display_order = 4)]
     Component(ComponentCommand),
+    /// Adds a machine to the cluster, or removes one; see `windlass help machines`.
+    #[command(subcommand, display_order = 0)]
+    Node(NodeCommand),
     /// Erases one broken member's data, and copies it again from the members that serve.
     ///
     /// It shows each member's state and asks first. It is refused if NODE is healthy, or no other member is.
@@ -42,4 +69,12 @@ pub(super) enum AnyCommand {
 #[doc(hidden)]
 pub fn command_line() -> clap::Command {
     CommandLine::command()
+        .mut_subcommand("doctor", DnsCheckArgs::augment_args)
+        .mut_subcommand("init", |init| {
+            InitArgs::augment_args(init).mut_arg("dir", |dir| {
+                dir.required(false)
+                    .required_unless_present("domain")
+                    .default_value_if("domain", ArgPredicate::IsPresent, ".")
+            })
+        })
 }

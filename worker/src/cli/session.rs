@@ -238,6 +238,14 @@ impl<'a> Checkout<'a> {
         usable.map_err(|why| format!("the SSH key for the nodes cannot be used: {why}"))
     }
 
+    pub(super) fn ssh_identity(&self) -> Option<&Path> {
+        self.global.access.identity.as_deref()
+    }
+
+    pub(super) fn ca_file(&self) -> Option<&Path> {
+        self.global.access.ca_file.as_deref()
+    }
+
     pub(super) fn names_key(&self) -> bool {
         self.global.access.identity.is_some()
     }

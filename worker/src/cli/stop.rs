@@ -10,7 +10,7 @@ use windlass_core::roll::{RollState, TurnPhase};
 use super::output::Output;
 
 /// As a shell reports it of a program that has no answer to the signal.
-const BY_CTRL_C: i32 = 130;
+pub(super) const BY_CTRL_C: i32 = 130;
 /// What a second Ctrl-C does.
 pub(super) const AGAIN: &str = "Pressing Ctrl-C again changes nothing: every node is first left at its old or its new release.";
 

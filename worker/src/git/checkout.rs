@@ -121,6 +121,13 @@ pub fn head(dir: &Path) -> Option<String> {
     Some(commit.id().to_string())
 }
 
+/// A path in the Git configuration that applies to this folder.
+pub(crate) fn configured_path(dir: &Path, name: &str) -> Option<PathBuf> {
+    libgit2::apply();
+    let config = Repository::discover(dir).ok()?.config().ok()?;
+    config.get_path(name).ok()
+}
+
 /// Whether the repository has this commit. One with a shortened history may have had it, so it
 /// counts too.
 pub fn has(dir: &Path, id: &str) -> bool {

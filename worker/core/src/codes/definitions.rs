@@ -175,4 +175,6 @@ super::codes! {
         "The node has no address where sites are published, and shares no network with a node that needs it for a site, zone or forward. Connect the two by a mesh or VPN and list its network in `internal`. If a router connects them already, put both ranges into one entry of `networks`.";
     EDGE_WITHOUT_PROXY = "WL197", "an edge node would lose its proxy",
         "`components.NAME.on` in cluster.yaml replaces the `on` of the component. DNS still sends visitors to every node with the edge's role, and without the component no gate would notice that nothing answers there. Include the edge's role, or take that role from the node.";
+    EXAMPLE_NAME = "WL198", "an example name in a real zone",
+        "example.org, example.net and example.com are reserved for documentation. Mail and DNS queries that a record sends there are lost. Replace the name with your own, or remove the record.";
 }

@@ -8,19 +8,20 @@ use windlass_core::encrypted_secrets::{path_of, public_path_of};
 use windlass_core::model::{self, SecretRecipe};
 use windlass_core::report::message::{Level, Message, Text};
 use windlass_core::secrets::SecretText;
+use windlass_core::snapshot::Snapshot;
 
 use super::shelf::{CheckoutSecrets, counted};
 use crate::cli::Exit;
 use crate::cli::session::Checkout;
 use crate::secrets::{self, generate};
 
-struct WantedSecret {
-    kind: KeyKind,
+pub(in crate::cli) struct WantedSecret {
+    pub(in crate::cli) kind: KeyKind,
     is_password: bool,
 }
 
 impl WantedSecret {
-    fn generate(&self, name: &str) -> anyhow::Result<SecretText> {
+    pub(in crate::cli) fn generate(&self, name: &str) -> anyhow::Result<SecretText> {
         if self.is_password {
             generate::password()
         } else {
@@ -33,7 +34,7 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     let checkout = CheckoutSecrets::all(session)?;
     let (given, _) = secrets::load(&session.directories())?;
     let (mut made, mut halves) = (Vec::new(), Vec::new());
-    let wanted = wanted(&checkout)?;
+    let wanted = wanted(&checkout.snapshot)?;
     for (name, recipe) in &wanted {
         let kind = recipe.kind;
         let public = public_path_of(name);
@@ -69,7 +70,7 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
 
 pub(super) fn renew(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> {
     let checkout = CheckoutSecrets::all(session)?;
-    let wanted = wanted(&checkout)?;
+    let wanted = wanted(&checkout.snapshot)?;
     let Some(recipe) = wanted.get(name) else {
         let names: Vec<&str> = wanted.keys().map(String::as_str).collect();
         bail!(
@@ -92,9 +93,11 @@ pub(super) fn renew(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> 
 }
 
 /// The secrets with `make` of definitions and of the components that some node has, by their stored names.
-fn wanted(checkout: &CheckoutSecrets<'_>) -> anyhow::Result<BTreeMap<String, WantedSecret>> {
-    let (components, broken) = component::load(&checkout.snapshot);
-    let model = model::load(&checkout.snapshot).model;
+pub(in crate::cli) fn wanted(
+    snapshot: &Snapshot,
+) -> anyhow::Result<BTreeMap<String, WantedSecret>> {
+    let (components, broken) = component::load(snapshot);
+    let model = model::load(snapshot).model;
     let model = model.filter(|_| !broken.has_errors()).context(
         "the definitions have errors, so it is not known which keys they need: `windlass check` shows them",
     )?;

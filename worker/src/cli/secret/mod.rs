@@ -14,6 +14,7 @@ use windlass_core::encrypted_secrets::{self, EncryptedSecret};
 use windlass_core::report::message::{Level, Message};
 
 pub(super) use args::SecretCommand;
+pub(super) use make::wanted;
 use shelf::{CheckoutSecrets, counted};
 
 use super::Exit;

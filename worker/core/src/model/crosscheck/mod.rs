@@ -16,6 +16,7 @@ mod certificates;
 mod challenge;
 mod dead_ends;
 mod delegations;
+mod examples;
 mod forwards;
 mod futile;
 mod guards;
@@ -48,13 +49,14 @@ use view::View;
 type Check = fn(&View<'_>, &mut Findings);
 
 /// Checks of what is there. They are right even if other files could not be read.
-const ALWAYS: [Check; 23] = [
+const ALWAYS: [Check; 24] = [
     access::clients,
     acme::authorities,
     addresses::networks,
     addresses::duplicates,
     caa::form,
     certificates::coverage,
+    examples::leftovers,
     forwards::targets_are_whole,
     hosts::belong_to_one,
     hosts::redirects_end,

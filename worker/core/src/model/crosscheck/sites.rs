@@ -209,12 +209,13 @@ pub(super) fn health_and_maintenance(view: &View<'_>, findings: &mut Findings) {
     }
 }
 
-/// The names of sites are in zones of this repository.
+/// The names of sites are in zones of this repository. Without any zone, DNS is at a provider.
 pub(super) fn zones_exist(view: &View<'_>, findings: &mut Findings) {
     for site in view.model.sites.values().filter(|site| site.dns.manage) {
         for host in site
             .held()
             .filter(|host| zone_of(view.model, host).is_none())
+            .filter(|host| !view.model.zones.is_empty() || !host.as_str().contains('.'))
         {
             let hint = if host.as_str().contains('.') {
                 "add the zone, or write `dns: { manage: false }` where its DNS is elsewhere"

@@ -1,25 +1,35 @@
 //! `windlass init`: writes the starter repository, which the program contains.
 
+mod args;
+mod cluster;
+mod definitions;
+mod starter;
+
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context as _, bail};
-use include_dir::{Dir, DirEntry};
-use windlass_core::component::ORIGIN_FILE;
+use include_dir::Dir;
 use windlass_core::report::message::{Level, Message, Step, Text};
 use windlass_core::report::terminal::Layout;
 
-use super::output::Output;
+pub(super) use args::InitArgs;
+
+use super::session::Checkout;
 use super::typed::quoted;
 use super::{BuiltInFiles, Exit};
-use crate::copies::origin;
 use crate::git::checkout;
 
 /// Git ignores a hook that is not executable, and the files in the program have no modes.
 const HOOK: &str = "hooks/post-receive";
 
-pub(super) fn run(output: &Output, files: &BuiltInFiles, dir: &Path) -> anyhow::Result<Exit> {
+pub(super) fn run(
+    session: &Checkout<'_>,
+    files: &BuiltInFiles,
+    dir: &Path,
+    args: &InitArgs,
+) -> anyhow::Result<Exit> {
     if dir.exists()
         && dir
             .read_dir()
@@ -29,7 +39,12 @@ pub(super) fn run(output: &Output, files: &BuiltInFiles, dir: &Path) -> anyhow::
     {
         bail!("{} is not empty; give a new or empty folder", dir.display());
     }
+    if let Some(domain) = &args.domain {
+        cluster::run(session, files, dir, domain, args)?;
+        return Ok(Exit::Done);
+    }
     write(files, dir)?;
+    let output = session.output;
     let layout = Layout {
         // The steps are typed in the new folder.
         given: "",
@@ -69,37 +84,18 @@ fn next_steps(starter: &Dir<'_>, dir: &Path) -> Message {
         .step(Step::new("Change the nodes, one by one:").command("windlass roll"))
 }
 
-/// Writes the template's files, without the components that only `component add` brings; creates
-/// `dir` if it is missing.
+/// Creates `dir` if it is missing.
 fn write(files: &BuiltInFiles, dir: &Path) -> anyhow::Result<()> {
     fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
-    let catalog = files.components()?;
-    let left_out: Vec<PathBuf> = catalog
-        .names()
-        .filter(|name| !catalog.index.init.contains(*name))
-        .map(|name| Path::new("components").join(name))
-        .collect();
-    let failed = || format!("cannot write into {}", dir.display());
-    extract(&files.starter, &left_out, dir).with_context(failed)?;
-    for name in &catalog.index.init {
-        let path = dir.join("components").join(name).join(ORIGIN_FILE);
-        fs::write(path, origin::text(&catalog, name, None)?).with_context(failed)?;
+    for (path, content) in starter::files(files)? {
+        let path = dir.join(path);
+        fs::create_dir_all(path.parent().unwrap_or(dir))
+            .and_then(|()| fs::write(&path, content))
+            .with_context(|| format!("cannot write into {}", dir.display()))?;
     }
     let hook = dir.join(HOOK);
     fs::set_permissions(&hook, Permissions::from_mode(0o755))
         .with_context(|| format!("cannot make {} executable", hook.display()))
-}
-
-fn extract(from: &Dir<'_>, left_out: &[PathBuf], to: &Path) -> std::io::Result<()> {
-    fs::create_dir_all(to.join(from.path()))?;
-    for entry in from.entries() {
-        match entry {
-            DirEntry::Dir(inner) if left_out.iter().any(|path| path == inner.path()) => {}
-            DirEntry::Dir(inner) => extract(inner, left_out, to)?,
-            DirEntry::File(file) => fs::write(to.join(file.path()), file.contents())?,
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]
