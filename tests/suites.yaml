@@ -960,6 +960,28 @@ suites:
       - worker/core/src/members/
       - worker/src/members/
 
+  - name: quick-start
+    image: bare
+    tests:
+      - "windlass-tests::onboarding onboarding::quick_start::"
+    inputs:
+      - README.md
+      - tests/tests/onboarding
+      - worker/src/cli/init/
+      - worker/src/cli/remote_worker/
+      - worker/src/cli/setup/
+
+  - name: onboarding
+    image: core
+    tests:
+      - windlass-tests::onboarding
+    inputs:
+      - tests/tests/onboarding
+      - worker/src/cli/doctor_dns.rs
+      - worker/src/cli/init/
+      - worker/src/cli/node/
+      - worker/src/cli/setup/
+
   - name: openvpn
     image: stack
     debian_13: true

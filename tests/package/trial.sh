@@ -109,7 +109,7 @@ apt install git curl
 git config --global user.name Owner
 git config --global user.email owner@example.org
 cd
-eval "$(block guide 'windlass init')"
+eval "$(block manual-setup 'windlass init')"
 # Programs that are missing, or there without their servers, refuse nothing.
 ends 0 windlass check
 grep -q 'WL305.*haproxy' /srv/said
@@ -136,8 +136,8 @@ step "the guide's worker rolls"
 mkdir -m 0700 ../secrets
 echo aloud >../secrets/word
 echo "a token that no server asks for" >../git-token
-block guide 'clusters:' | sed 's|repository: .*|repository: { url: /srv/git/cluster.git }|; s/poll: .*/poll: 1h/' >/srv/worker.yaml
-block guide 'systemctl enable' >/srv/service.sh
+block manual-setup 'clusters:' | sed 's|repository: .*|repository: { url: /srv/git/cluster.git }|; s/poll: .*/poll: 1h/' >/srv/worker.yaml
+block manual-setup 'systemctl enable' >/srv/service.sh
 cp /srv/worker.yaml /etc/windlass/worker.yaml
 bash -e /srv/service.sh
 soon 90 rolled_out first

@@ -274,3 +274,24 @@ fn the_nodes_that_resolvers_are_sent_to_have_the_zone() {
     let repository = repository.with(&[("components/keeper/component.yaml", keeper)]);
     assert_eq!(lines(&repository.render().1), "");
 }
+
+#[test]
+fn example_names_are_reported_in_a_real_zone() {
+    let repository = Repository::starter()
+        .edited("cluster.yaml", "domain: example.org", "domain: shop.test")
+        .with(&[(
+            "zones/shop.test.yaml",
+            &zone("@ MX 10 mail.example.net. | @ MX 20 myexample.net."),
+        )]);
+    let found = loaded(&repository);
+    assert!(found.contains("WL198 zones/shop.test.yaml:6 "), "{found}");
+    assert!(!found.contains("WL198 zones/shop.test.yaml:7 "), "{found}");
+    assert!(!found.contains("WL198 zones/example.org.yaml"), "{found}");
+}
+
+#[test]
+fn dns_at_a_provider_needs_no_zone() {
+    let mut repository = Repository::starter();
+    repository.snapshot.entries.remove(ZONE);
+    assert_eq!(loaded(&repository), "");
+}

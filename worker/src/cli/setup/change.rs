@@ -179,7 +179,8 @@ impl RepoChange {
                 0 => "the repository is unchanged",
                 _ => "some files could not be restored (see `git status`)",
             }))
-        })?;
+        })
+        .inspect_err(|_| interruption::give_way())?;
         Ok(paths.into_iter().map(str::to_owned).collect())
     }
 

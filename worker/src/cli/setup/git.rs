@@ -13,7 +13,12 @@ pub(in crate::cli) fn run(dir: &Path, words: &[&str]) -> Result<String> {
     let ended = git.arg("-C").arg(dir).args(words).output();
     let ended = ended.context("cannot run `git` (Debian package git)")?;
     let errors = String::from_utf8_lossy(&ended.stderr);
-    ensure!(ended.status.success(), "git failed: {}", errors.trim());
+    ensure!(
+        ended.status.success(),
+        "git failed ({}): {}",
+        ended.status,
+        errors.trim()
+    );
     Ok(String::from_utf8_lossy(&ended.stdout).trim_end().to_owned())
 }
 

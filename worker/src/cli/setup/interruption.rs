@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::signal::unix::{SignalKind, signal};
@@ -48,6 +49,14 @@ async fn first_signal(ready: mpsc::Sender<()>) -> std::io::Result<()> {
         _ = hangup.recv() => {}
     }
     Ok(())
+}
+
+/// Ctrl-C also ends our child processes. Called after one has failed, this lets the signal be
+/// reported as the cause. Without a signal it returns.
+pub(super) fn give_way() {
+    if WATCHING.load(Ordering::Relaxed) {
+        std::thread::sleep(Duration::from_secs(1));
+    }
 }
 
 /// Signals wait until `write` has succeeded, or has failed and cleaned up.

@@ -1,0 +1,139 @@
+//! The README's quick start, unchanged, on a machine that has only systemd and sshd.
+
+use std::fs;
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use windlass_tests::cluster::{Authority, Said, program};
+use windlass_tests::lab::{Base, Disk, LabSpec, Node, wait_until};
+use windlass_tests::manual;
+
+use super::owner::Owner;
+use super::provider::Provider;
+
+/// The README's machine. The owner's SSH configuration maps it to one of the lab.
+const EXAMPLE: &str = "203.0.113.7";
+/// What the machines' mirror offers.
+const PACKAGES: &str = "age bubblewrap ca-certificates curl git haproxy iptables iputils-ping \
+    openssl procps socat wireguard-go wireguard-tools";
+
+fn quick_start() -> Result<Vec<String>> {
+    let readme = manual::page("../README");
+    let blocks = readme.split("```sh\n").skip(1);
+    let mut blocks = blocks.filter_map(|rest| rest.split("```").next());
+    let block = blocks.find(|block| block.contains("windlass init"));
+    let lines = block.context("the README has no quick start")?.lines();
+    Ok(lines.map(str::to_owned).collect())
+}
+
+fn rent(owner: &Owner, node: &Node) -> Result<()> {
+    let mut mirror = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/lab/packages.sh"));
+    Said::of(mirror.arg(node.root()).args(PACKAGES.split(' ')))?.ended(0);
+    fs::copy(
+        owner.home.join(".resolv.conf"),
+        node.root().join("etc/resolv.conf"),
+    )?;
+    // nspawn covers this file, which keeps the worker's sandbox from mounting /proc.
+    node.sh("umount /proc/kmsg").map(drop)
+}
+
+fn await_https(owner: &Owner, host: &str, node: &Node) -> Result<()> {
+    let (ip, name) = (node.ip(), node.name());
+    let visit = format!(
+        "sleep 2; curl -fsS -m 5 --cacert ~/roots.pem --resolve {host}:443:{ip} https://{host}/ | grep 'This is {name}'"
+    );
+    let is_confirmed = "cd /var/lib/windlass && grep -qx confirmed attempts/$(cat attempt)/phase";
+    let served = wait_until(Duration::from_secs(300), || {
+        Said::of(&mut owner.command(&visit)).is_ok_and(|said| said.code == Some(0))
+            && node.sh(is_confirmed).is_ok()
+    });
+    served.with_context(|| {
+        drop(owner.runs("windlass status; windlass cert list"));
+        let log = owner
+            .lab
+            .node("vps1")
+            .sh("journalctl -u windlass -n 80 -o cat");
+        format!("{name} does not serve {host}:\n{}", log.unwrap_or_default())
+    })
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
+    let owner = Owner::boot(&LabSpec {
+        base: Base::Bare,
+        disk: Disk::Memory { mib: 1024 },
+        ..LabSpec::only(&["vps1", "vps2"])
+    })?;
+    let first = owner.lab.node("vps1");
+    rent(&owner, first)?;
+    first.sh("echo Port 2222 >>/etc/ssh/sshd_config && systemctl restart ssh")?;
+    let config = format!(
+        "Host {EXAMPLE}\nHostName {}\nPort 2222\nIdentityFile ~/.ssh/servers\n",
+        first.ip()
+    );
+    fs::write(owner.home.join(".ssh/config"), config)?;
+    let provider = Provider::start(&owner)?;
+    let authority = Authority::asking(&owner.lab, provider.dns)?;
+    let roots = [fs::read(authority.own_root())?, fs::read(authority.root())?];
+    fs::write(owner.home.join("roots.pem"), roots.concat())?;
+    // Debug information would triple what is copied to the machine.
+    let folder = tempfile::tempdir()?;
+    let stripped = folder.path().join("windlass");
+    Said::of(
+        Command::new("strip")
+            .arg("-o")
+            .arg(&stripped)
+            .arg(program()?),
+    )?
+    .ended(0);
+    owner.add_to_profile(&format!(
+        "export WINDLASS_ACME_DIRECTORY={} WINDLASS_CA_FILE=$HOME/roots.pem WINDLASS_WORKER_PROGRAM={}",
+        authority.directory(),
+        stripped.display()
+    ))?;
+
+    let lines = quick_start()?;
+    assert!(lines.len() <= 5, "{lines:#?}");
+    for line in lines {
+        let command = line.split('#').next().unwrap_or_default();
+        assert!(
+            !command.contains(['&', ';', '|']),
+            "several commands: {line}"
+        );
+        if line.starts_with("cd ") {
+            owner.add_to_profile(&line)?;
+        } else {
+            provider.enter(&owner.types(&line, "y")?.ended(0).out)?;
+        }
+    }
+    await_https(&owner, "example.org", first)?;
+    await_https(&owner, "www.example.org", first)?;
+    first.sh("! command -v named")?;
+    assert_eq!(owner.succeeds("git status --short")?.out, "");
+    a_push_sets_up_a_second_machine(&owner, &provider)
+}
+
+fn a_push_sets_up_a_second_machine(owner: &Owner, provider: &Provider<'_>) -> Result<()> {
+    let second = owner.lab.node("vps2");
+    rent(owner, second)?;
+    let add = format!("windlass node add admin@{}", second.ip());
+    let added = owner.types(&add, "y")?.ended(0);
+    owner.succeeds("git push")?;
+    await_https(owner, "example.org", second)?;
+    // The CA may now ask this node, which must reach the worker.
+    let challenge = format!(
+        "curl -sS -o /dev/null -w '%{{http_code}}' -H 'Host: example.org' http://{}/.well-known/acme-challenge/none",
+        second.ip()
+    );
+    assert_eq!(owner.succeeds(&challenge)?.out, "404");
+    owner.runs("windlass doctor --dns")?.ended(1);
+    provider.enter(&added.out)?;
+    owner.succeeds("windlass doctor --dns")?;
+    owner
+        .runs("windlass node remove vps1")?
+        .ended(2)
+        .names(&["worker"]);
+    Ok(())
+}
