@@ -309,7 +309,7 @@ guard() { # the lock, the cluster and the fence, in this order, before anything 
 	[ "$fence" -ge "$highest" ] || end fenced "fence $fence is behind $highest, held by $by"
 	if [ "$fence" -gt "$highest" ]; then
 		# Only a new roll is kept out: one that has begun must be able to go back.
-		[ $((fence / 1000)) = $((highest / 1000)) ] || ! in_rolling_task || end refused "the rolling task $got is under way"
+		[ $((fence / 1000)) = $((highest / 1000)) ] || ! in_rolling_task || end refused "the rolling task $got is in progress"
 		put "$root/fence" "$fence$tab$holder" || unwritable
 	elif [ "$holder" != "$by" ]; then
 		end fenced "fence $fence is held by $by"

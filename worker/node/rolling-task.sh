@@ -86,16 +86,16 @@ is_in_roll() {
 
 open() { # the caller has defined write_files
 	[ "$(get id)" != "$id" ] || return 0
-	if is_open || systemctl -q is-active "$unit"; then refuse "the rolling task $(get task) is under way"; fi
+	if is_open || systemctl -q is-active "$unit"; then refuse "the rolling task $(get task) is in progress"; fi
 	# Such as a restore, which must not lose its database half way.
 	for other in /run/windlass-task-*/disruptive; do
 		if pid=$(cat "${other%/*}/pid" 2>/dev/null) && kill -0 "$pid" 2>/dev/null; then
-			refuse "the task $(cat "$other") is under way"
+			refuse "the task $(cat "$other") is in progress"
 		fi
 	done
 	# Under the agent's lock, either a roll finds this run, or this run finds the roll.
 	exec 9>>"$root/lock"
-	if ! flock -w 10 9 || is_in_roll; then refuse "a roll is under way or stuck"; fi
+	if ! flock -w 10 9 || is_in_roll; then refuse "a roll is in progress or stuck"; fi
 	rm -rf new
 	mkdir -p new/running new/undraining
 	(cd new && write_files)

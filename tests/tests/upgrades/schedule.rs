@@ -97,7 +97,7 @@ fn a_push_waits_a_lock_stops_the_run_and_a_failure_alerts() -> Result<()> {
     cluster.replace("cluster.yaml", "policy:\n", lock)?;
     let commit = cluster.commit("Lock the cluster")?;
     cluster.push()?;
-    let is_deferred = |events: String| events.contains("chores.work is under way");
+    let is_deferred = |events: String| events.contains("chores.work is in progress");
     wait("the push waits", &|| {
         worker.get("/api/v1/events").is_ok_and(is_deferred)
     })?;

@@ -182,7 +182,7 @@ fn excludes_others(lab: &Lab, cluster: &Cluster) -> Result<()> {
         "content: b",
     )?;
     cluster.commit("Change a file")?;
-    let busy = ["chores.work is under way"];
+    let busy = ["chores.work is in progress"];
     let refused = [RUN, "roll --yes"].map(|command| says(cluster, command, 1, &busy));
     let rollback = cluster.says(&["rollback", "vps2", "--yes"])?;
     first.interrupt()?;
@@ -201,14 +201,14 @@ fn excludes_others(lab: &Lab, cluster: &Cluster) -> Result<()> {
     cluster.replace(FILE, "#!/bin/sh", "#!/bin/dash")?;
     cluster.commit("Change all nodes")?;
     let rolling = cluster.until_turn(lab.node("vps1"))?;
-    let refused = says(cluster, RUN, 1, &["a roll is under way"]);
+    let refused = says(cluster, RUN, 1, &["a roll is in progress"]);
     ended(&rolling.finish()?, 0, &[]).and(refused)
 }
 
 fn waits_for_other_tasks(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let restore = ["run", "chores", "restore", "--node", "vps2", "--yes"];
     let restore = cluster.until(&restore, "restoring")?;
-    let refused = says(cluster, RUN, 1, &["chores.restore is under way"]);
+    let refused = says(cluster, RUN, 1, &["chores.restore is in progress"]);
     restore.interrupt()?;
     restore.finish()?;
     refused.and(has_notes(lab, ""))

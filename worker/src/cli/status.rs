@@ -47,7 +47,7 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
         prober: &prober,
     };
     if let Some(task) = observed.rolling_task().map(report::escape::clean) {
-        let text = format!("The rolling task {task} is under way, so a node may be down.");
+        let text = format!("The rolling task {task} is in progress, so a node may be down.");
         session.output.note(&text);
     }
     let health = check_health(session, probes, reachable, &observed).await?;

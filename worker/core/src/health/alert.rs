@@ -111,7 +111,7 @@ impl HealthReport {
         let mut alerts: Vec<HealthAlert> = alerts.collect();
         alerts.sort_by_key(|alert| !alert.is_urgent());
         let task = facts.observed.rolling_task();
-        let remark = task.map(|task| Text::fill("The rolling task {} is under way.", [task]));
+        let remark = task.map(|task| Text::fill("The rolling task {} is in progress.", [task]));
         for alert in &mut alerts {
             alert.message.about.extend(remark.clone());
         }

@@ -30,7 +30,7 @@ pub(super) fn cluster(input: &Input<'_>) -> Findings {
         findings.push(Finding::error(codes::LOCKED, message).hint(hint));
     }
     if let Some(task) = input.observed.rolling_task() {
-        let message = format!("the rolling task {task} is under way");
+        let message = format!("the rolling task {task} is in progress");
         findings.push(Finding::error(codes::UNFINISHED, message).hint("wait until it ends"));
     }
     if input.incomplete {
