@@ -129,7 +129,7 @@ impl<'a> Checkout<'a> {
     }
 
     /// The newest commit whose definitions have no errors, so that its nodes are known.
-    fn last_sound(&self) -> Option<(Arc<Model>, Arc<Snapshot>)> {
+    pub(super) fn last_sound(&self) -> Option<(Arc<Model>, Arc<Snapshot>)> {
         (0..COMMITS_BACK).find_map(|back| {
             let snapshot = self.snapshot(Some(&format!("HEAD~{back}"))).ok()?;
             Some((model::load(&snapshot).model?, snapshot))

@@ -41,6 +41,24 @@ pub(super) fn given(arguments: impl IntoIterator<Item = OsString>) -> String {
     given
 }
 
+/// A command line without those options, whose paths mean nothing on another machine.
+pub(super) fn without_given(arguments: impl IntoIterator<Item = String>) -> Vec<String> {
+    let mut arguments = arguments.into_iter();
+    let mut rest = Vec::new();
+    while let Some(argument) = arguments.next() {
+        let name = argument.split('=').next().unwrap_or_default();
+        if argument == "--" {
+            rest.push(argument);
+            rest.extend(arguments.by_ref());
+        } else if argument == REPO || KEPT.contains(&argument.as_str()) {
+            arguments.next();
+        } else if !KEPT.contains(&name) && !name.starts_with(REPO) {
+            rest.push(argument);
+        }
+    }
+    rest
+}
+
 /// A word as a shell takes it.
 pub(super) fn quoted(word: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "/._-+~@^:,%".contains(c);
@@ -64,6 +82,13 @@ mod tests {
         );
         assert_eq!(given("-C../a status -- --state x"), " -C ../a");
         assert_eq!(given("status --state"), "");
+    }
+
+    #[test]
+    fn another_machine_gets_no_local_paths() {
+        let line = "-C a -Cb cert --state=s show --identity k --format json -- --state";
+        let rest = without_given(line.split(' ').map(str::to_owned));
+        assert_eq!(rest.join(" "), "cert show --format json -- --state");
     }
 
     #[test]

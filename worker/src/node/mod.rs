@@ -17,6 +17,7 @@ mod refusal;
 mod response;
 mod script;
 mod session;
+mod shell;
 mod ssh_config;
 mod state;
 mod task;

@@ -136,6 +136,15 @@ impl Connection {
         ssh
     }
 
+    pub(super) async fn forward_port(
+        &self,
+        local: SocketAddr,
+        remote: SocketAddr,
+    ) -> Result<(), openssh::Error> {
+        let kind = openssh::ForwardType::Local;
+        self.session.request_port_forward(kind, local, remote).await
+    }
+
     /// A TCP connection that the node makes. The inner error is the node's reason against it.
     pub(super) async fn relay(
         &self,

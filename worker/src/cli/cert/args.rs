@@ -115,7 +115,7 @@ pub enum CertCommand {
 }
 
 impl CertCommand {
-    pub(super) fn cluster_option(&self) -> &ClusterOption {
+    pub(in crate::cli) fn cluster_option(&self) -> &ClusterOption {
         match self {
             Self::List { of, .. }
             | Self::Show { of, .. }

@@ -1,0 +1,25 @@
+name: windlass-worker
+description: Opens the worker's port for ACME challenges, and watches its service. `windlass worker install` adds it.
+on: { role: windlass-worker }
+
+vars:
+  machine: null
+
+var_types:
+  machine:
+    description: The worker's machine, if it is no node.
+    keys:
+      address: { description: Its address or host name., either: [address, hostname], required: true }
+      port: { description: Its SSH port., type: port, required: true }
+      user: { description: The login; any but root needs sudo., type: text, required: true }
+      host_keys: { description: Its public host keys., list: text, required: true }
+
+offers:
+  ports: [{ port: 8402, for: all }]
+
+# Not in `units`: a rollback must never stop the worker that carries it out.
+watch:
+  - label: the worker runs
+    command: systemctl is-active --quiet windlass
+    impact: This node deploys no pushes and renews no certificates.
+    advice: windlass worker install

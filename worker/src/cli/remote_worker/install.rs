@@ -1,0 +1,313 @@
+//! `windlass worker install`. The checkout changes last, so a failure leaves it as it was, and the
+//! same command continues.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use windlass_core::ids::NodeName;
+use windlass_core::model::Model;
+use windlass_core::report::escape::clean_lines;
+use windlass_core::report::message::{Level, Message, Step};
+
+use super::args::InstallArgs;
+use super::machine::{WorkerMachine, run_step};
+use super::payload::WorkerPayload;
+use super::workers::{self, ROLE, WorkerHost};
+use super::{definitions, git_remote};
+use crate::cli::session::Checkout;
+use crate::cli::setup::change::RepoChange;
+use crate::cli::setup::login::{Destination, Login};
+use crate::cli::{BuiltInFiles, Exit, examples};
+use crate::git::checkout;
+use crate::node::SshTarget;
+
+/// A line of `authorized_keys` for each worker, with `windlass-worker@NAME` as its comment.
+const PUBLIC_KEYS: &str = "keys/worker.pub";
+/// Removes the lines that have one of the keys on standard input.
+const REVOKE: &str = r#"set -e; file=$(readlink -f ~/.ssh/authorized_keys); cp -p "$file" "$file.new"
+grep -vFf - "$file" >"$file.new"; sync "$file.new"; mv "$file.new" "$file""#;
+
+struct Installation<'a> {
+    session: &'a Checkout<'a>,
+    args: &'a InstallArgs,
+    model: &'a Model,
+    branch: String,
+    /// The nodes that answer.
+    nodes: BTreeMap<NodeName, Login>,
+    /// Installed workers come first, and further ones get their shared keys from the first.
+    machines: Vec<WorkerMachine>,
+}
+
+pub(super) fn run(session: &Checkout<'_>, files: &BuiltInFiles, args: &InstallArgs) -> Result<Exit> {
+    let mut change = RepoChange::open(session)?;
+    let model = change.model()?;
+    let branch = git_remote::current_branch(session.repo())?;
+    if let Some(why) = examples::example_nodes(&model, &SshTarget::all(&model)).values().next() {
+        bail!("{why}");
+    }
+    let payload = WorkerPayload::gather(session, files, args, &model, &branch)?;
+    let mut hosts = workers::defined(&model)?;
+    let new = new_hosts(session, args, &model, &hosts)?;
+    hosts.extend(new.iter().cloned());
+    ensure!(
+        hosts.len() == 1 || hosts.iter().all(|host| host.node.is_some()),
+        "several workers must all be nodes; to move the worker, see `windlass help deploy-on-push`"
+    );
+    definitions::add_component(&mut change, session, files)?;
+    for host in &new {
+        definitions::add_worker(&mut change, &model, host)?;
+    }
+    let authority = if args.no_acme {
+        None
+    } else {
+        definitions::set_up_acme(&mut change, &model, args, &new)?
+    };
+    change.verify(session)?;
+    change.refuse_uncommitted()?;
+
+    let mut installation = Installation {
+        session,
+        args,
+        model: &model,
+        branch,
+        nodes: reachable_nodes(session, &model, &hosts)?,
+        machines: Vec::new(),
+    };
+    installation.inspect(&hosts, payload.elf_machine)?;
+    if !installation.is_confirmed(authority) {
+        session.output.error("Nothing was changed.");
+        return Ok(Exit::Findings);
+    }
+    let (keys, recipient) = installation.prepare(payload)?;
+    let previous = change.text(PUBLIC_KEYS).unwrap_or_default();
+    if keys != previous {
+        change.put(PUBLIC_KEYS, &keys);
+    }
+    definitions::add_recipient(&mut change, session, &recipient)?;
+    change.refuse_uncommitted()?;
+    installation.authorize(&keys)?;
+    let bare_branch = installation.start()?;
+    installation.revoke(&previous, &keys)?;
+    let subject = format!("Install the worker on {}", installation.names());
+    let committed = change.apply(Some(&subject))?;
+    installation.finish(bare_branch.as_deref(), !committed.is_empty())
+}
+
+/// The machines of the command line that the definitions do not have as workers yet.
+fn new_hosts(
+    session: &Checkout<'_>,
+    args: &InstallArgs,
+    model: &Model,
+    defined: &[WorkerHost],
+) -> Result<Vec<WorkerHost>> {
+    let targets = SshTarget::all(model);
+    let nodes: Vec<WorkerHost> = model
+        .in_order()
+        .filter(|(_, node)| !node.is_retired())
+        .filter_map(|(name, _)| {
+            Some(WorkerHost {
+                node: Some(name.clone()),
+                target: targets.get(name)?.clone(),
+            })
+        })
+        .collect();
+    if args.machines.is_empty() && defined.is_empty() {
+        return Ok(vec![nodes.first().context("the cluster has no node")?.clone()]);
+    }
+    let mut new: Vec<WorkerHost> = Vec::new();
+    for name in &args.machines {
+        let mut known = defined.iter().chain(&nodes);
+        let host = if name.contains('@') {
+            let to: Destination = name.parse().map_err(|why| anyhow!("{name}: {why}"))?;
+            let target = Login::first_contact(session, &to, &args.trust)?.target.clone();
+            let same = known.find(|host| host.target.host == target.host && host.target.port == target.port);
+            same.cloned().unwrap_or(WorkerHost { node: None, target })
+        } else {
+            let node = known.find(|host| host.name() == name).cloned();
+            node.with_context(|| format!("no node is named {name}; write another machine as USER@HOST"))?
+        };
+        if !defined.iter().chain(&new).any(|other| other.name() == host.name()) {
+            new.push(host);
+        }
+    }
+    Ok(new)
+}
+
+/// A node that is down must not prevent an upgrade, unless it runs a worker.
+fn reachable_nodes(
+    session: &Checkout<'_>,
+    model: &Model,
+    hosts: &[WorkerHost],
+) -> Result<BTreeMap<NodeName, Login>> {
+    let mut nodes = BTreeMap::new();
+    for (name, target) in SshTarget::all(model) {
+        let login = Login::of_node(session, &target)
+            .and_then(|login| login.as_root("true", &[]).map(|_| login))
+            .with_context(|| format!("cannot log in to {name}"));
+        match login {
+            Err(error) if !hosts.iter().any(|host| host.node.as_ref() == Some(&name)) => {
+                session.output.error(&clean_lines(&format!("warning: {error:#}")));
+            }
+            login => {
+                nodes.insert(name, login?);
+            }
+        }
+    }
+    Ok(nodes)
+}
+
+fn joined<'a>(words: impl Iterator<Item = &'a str>, separator: &str) -> String {
+    Vec::from_iter(words).join(separator)
+}
+
+impl Installation<'_> {
+    fn names(&self) -> String {
+        joined(self.machines.iter().map(|machine| machine.host.name()), ", ")
+    }
+
+    /// Changes nothing on the machines.
+    fn inspect(&mut self, hosts: &[WorkerHost], elf_machine: u16) -> Result<()> {
+        let (args, mut empty) = (self.args, Vec::new());
+        for host in hosts {
+            let peers = hosts.iter().map(WorkerHost::name).filter(|name| *name != host.name());
+            let settings = args.repository.iter().chain(&args.acme_resolver).map(String::as_str);
+            let machine = WorkerMachine {
+                host: host.clone(),
+                login: Login::of_node(self.session, &host.target)?,
+                variables: vec![
+                    ("cluster", self.model.cluster.name.to_string()),
+                    ("branch", self.branch.clone()),
+                    ("elf_machine", elf_machine.to_string()),
+                    ("forge", args.repository.clone().unwrap_or_default()),
+                    ("settings", joined(settings, "\n")),
+                    ("peers", joined(peers, " ")),
+                    ("nodes", joined(self.nodes.keys().map(NodeName::as_str), " ")),
+                ],
+            };
+            let found = machine.run("inspect", &[])?;
+            ensure!(
+                found.get("head").is_none_or(|id| checkout::has(self.session.repo(), id)),
+                "{} has commits that this checkout lacks: run `git pull` first",
+                host.name()
+            );
+            if found.get("installed").is_some() {
+                self.machines.push(machine);
+            } else {
+                empty.push(machine);
+            }
+        }
+        self.machines.append(&mut empty);
+        Ok(())
+    }
+
+    fn is_confirmed(&self, authority: Option<&str>) -> bool {
+        let output = self.session.output;
+        output.error(&format!(
+            "{} will have root on all nodes and can read all secrets. So can anyone who may push to the watched branch.",
+            self.names()
+        ));
+        if let Some(directory) = authority {
+            output.error(&format!(
+                "Certificates will be ordered from {directory}; you accept that authority's terms."
+            ));
+        }
+        self.args.yes || output.confirm("Install the worker?")
+    }
+
+    /// Returns the workers' public SSH keys, and their age recipient.
+    fn prepare(&self, mut payload: WorkerPayload) -> Result<(String, String)> {
+        let (mut keys, mut recipient) = (BTreeMap::new(), String::new());
+        for machine in &self.machines {
+            let name = machine.host.name();
+            self.session.output.note(&format!("{name}: copying the program"));
+            machine.run("upload", &payload.program)?;
+            self.session.output.note(&format!("{name}: installing packages and keys"));
+            let made = machine.run("prepare", &payload.archive()?)?;
+            let (ssh, age) = made.get("ssh").zip(made.get("age"))
+                .with_context(|| format!("{name} reported no keys"))?;
+            if recipient.is_empty() {
+                recipient = age.to_owned();
+                if self.machines.len() > 1 {
+                    payload.add("inherited", machine.run("export_shared", &[])?.0);
+                }
+            }
+            ensure!(
+                age == recipient,
+                "/etc/windlass/worker/age.key on {name} differs from the first worker's: copy that file there"
+            );
+            keys.insert(name, format!("{ssh} {ROLE}@{name}\n"));
+        }
+        Ok((keys.into_values().collect(), recipient))
+    }
+
+    fn authorize(&self, keys: &str) -> Result<()> {
+        for login in self.nodes.values() {
+            login.authorize(keys)?;
+        }
+        for machine in &self.machines {
+            machine.run("verify", &[])?;
+        }
+        Ok(())
+    }
+
+    /// Returns the watched branch, if the workers have a bare repository.
+    fn start(&self) -> Result<Option<String>> {
+        let mut branch = None;
+        for machine in &self.machines {
+            let started = machine.run("start", &[])?;
+            let state = started.get("restarted").map_or("up to date", |_| "started");
+            self.session.output.note(&format!("{}: {state}", machine.host.name()));
+            branch = started.get("branch").map(str::to_owned);
+        }
+        Ok(branch)
+    }
+
+    /// Stops former workers, and removes their keys and those of replaced machines.
+    fn revoke(&self, previous: &str, current: &str) -> Result<()> {
+        let gone = previous
+            .lines()
+            .filter(|line| line.contains(&format!(" {ROLE}@")))
+            .filter_map(|line| line.split_whitespace().nth(1))
+            .filter(|key| !current.contains(key));
+        let gone = joined(gone, "\n");
+        if gone.is_empty() {
+            return Ok(());
+        }
+        let cluster = [("cluster", self.model.cluster.name.to_string())];
+        for (name, login) in &self.nodes {
+            if !self.machines.iter().any(|machine| machine.host.name() == name.as_str()) {
+                run_step(login, "retire", &cluster, &[])?;
+            }
+        }
+        for login in self.nodes.values() {
+            login.as_user(REVOKE, gone.as_bytes())?;
+        }
+        Ok(())
+    }
+
+    fn finish(&self, bare_branch: Option<&str>, has_committed: bool) -> Result<Exit> {
+        let (repo, output) = (self.session.repo(), self.session.output);
+        let push = match (bare_branch, &self.args.repository) {
+            (Some(branch), _) => git_remote::connect(repo, &git_remote::transport(self.session)?, branch)?,
+            (None, Some(url)) => git_remote::connect(repo, url, &self.branch)?,
+            (None, None) => "git push".to_owned(),
+        };
+        let mut message = Message::new(Level::Fine, format!("The worker runs on {}.", self.names()));
+        if has_committed {
+            message = message.about("Its settings and public keys are committed.");
+        }
+        let missed = self.model.nodes.keys().filter(|name| !self.nodes.contains_key(*name));
+        let missed = joined(missed.map(NodeName::as_str), ", ");
+        if !missed.is_empty() {
+            message = message.about(format!(
+                "Its keys were not updated on {missed}: run this command again when you can log in there."
+            ));
+        }
+        let message = message
+            .option(Step::new("Deploy:").command(push))
+            .option(Step::new("See the result:").command("windlass status"))
+            .option(Step::new("Open the web UI:").command("windlass worker ui"));
+        output.text(&output.layout().message(&message));
+        Ok(if missed.is_empty() { Exit::Done } else { Exit::Findings })
+    }
+}
