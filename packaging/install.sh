@@ -173,6 +173,8 @@ prepare() {
 export_shared() {
     if is_configured; then set -- worker.yaml; fi
     tar -c -f "$stage/export" -C "${shared%/*}" worker "$@"
+    # A failure without a message would be explained by standard output.
+    echo "copying the shared keys" >&2
     base64 "$stage/export"
 }
 
