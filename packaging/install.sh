@@ -299,4 +299,7 @@ retire() {
     fi
 }
 
-"$step"
+# A step of an interrupted command may still be running.
+exec 9>/run/windlass-install.lock
+flock 9
+"$step" 9>&-

@@ -288,6 +288,41 @@ suites:
       - worker/src/daemon/systemd.rs
       - worker/src/deploy/
 
+  - name: worker-install
+    image: core
+    tests:
+      - windlass-tests::worker_install
+    inputs:
+      - docs/ci.md
+      - packaging/install.sh
+      - packaging/windlass.
+      - repo-template/components/windlass-worker/
+      - tests/tests/worker_install
+      - worker/src/cli/remote_worker/
+      - worker/src/cli/setup/
+      - worker/src/node/shell.rs
+
+  - name: worker-failover
+    image: core
+    tests:
+      - "windlass-tests::worker_install worker_install::three_workers::"
+    inputs:
+      - packaging/install.sh
+      - packaging/replicate.sh
+      - repo-template/components/rabbitmq/
+      - tests/tests/worker_install/fixture.rs
+      - tests/tests/worker_install/three_workers.rs
+      - worker/src/cli/remote_worker/
+
+  - name: rabbitmq
+    image: core
+    tests:
+      - "windlass-tests::members members::rabbitmq::"
+    inputs:
+      - repo-template/components/rabbitmq/
+      - tests/tests/members/rabbitmq.rs
+      - tests/tests/members/lifecycle.rs
+
   - name: machines
     image: core
     tests:

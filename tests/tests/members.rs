@@ -14,6 +14,7 @@ mod members {
     mod lifecycle;
     mod on_call;
     mod operations;
+    mod rabbitmq;
     mod registry;
     mod restarts;
     mod swarm;

@@ -9,6 +9,7 @@ mod identity;
 mod lifecycle;
 mod network;
 mod node;
+mod packages;
 mod slot;
 mod spec;
 mod wait;

@@ -57,10 +57,22 @@ pub struct Setting {
 
 /// `cluster` gives the component to vps1, vps2 and vps3, and was not rolled out yet.
 pub fn run<'a>(lab: &'a mut Lab, cluster: &'a Cluster, system: &'a System) -> Result<()> {
+    run_provisioned(lab, cluster, system, |_| Ok(()))
+}
+
+/// `provision` gives each empty machine what its image lacks.
+pub fn run_provisioned<'a>(
+    lab: &'a mut Lab,
+    cluster: &'a Cluster,
+    system: &'a System,
+    provision: fn(&Node) -> Result<()>,
+) -> Result<()> {
+    lab.nodes().iter().try_for_each(provision)?;
     let mut life = Lifecycle {
         lab,
         cluster,
         system,
+        provision,
         acknowledged: BTreeSet::new(),
     };
     life.phase("bootstrap", Lifecycle::bootstrap)?;
@@ -75,6 +87,7 @@ struct Lifecycle<'a> {
     lab: &'a mut Lab,
     cluster: &'a Cluster,
     system: &'a System,
+    provision: fn(&Node) -> Result<()>,
     /// Kept here too, because a replaced machine loses its own list.
     acknowledged: BTreeSet<String>,
 }
@@ -166,6 +179,7 @@ impl Lifecycle<'_> {
         self.lab.node("vps1").kill()?;
         self.collect_acknowledged();
         self.lab.reinstall("vps1")?;
+        (self.provision)(self.lab.node("vps1"))?;
         self.cluster.replace(
             "nodes/vps1.yaml",
             &old_key,
@@ -307,7 +321,7 @@ fn every_clustered_component_of_the_starter_has_a_lifecycle_test() -> Result<()>
             let file = format!("tests/members/{name}.rs");
             let source = fs::read_to_string(tests.join(&file)).unwrap_or_default();
             ensure!(
-                source.contains("lifecycle::run("),
+                source.contains("lifecycle::run"),
                 "tests/{file} must call lifecycle::run"
             );
             clustered += 1;

@@ -39,6 +39,7 @@ mod program;
 mod progress;
 mod recovery;
 mod recovery_text;
+mod remote_worker;
 mod render;
 mod roll;
 mod roll_driver;
@@ -119,6 +120,14 @@ fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Resu
         Some(mirror) => Checkout::of_worker(mirror, output),
         None => Checkout::new(&cli.global, output),
     };
+    if let Some(command) = &cli.worker {
+        return remote_worker::run(session, files, command);
+    }
+    if let AnyCommand::Public(command) = &cli.command
+        && let Some(exit) = remote_worker::forward(session, command)?
+    {
+        return Ok(exit);
+    }
     let exit = match &cli.command {
         AnyCommand::Public(command) => run_public(cli, command, session, files),
         AnyCommand::Node(command) => node::run(session, command),

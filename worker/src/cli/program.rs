@@ -12,6 +12,7 @@ use super::doctor_dns::DnsCheckArgs;
 use super::init::InitArgs;
 use super::node::NodeCommand;
 use super::options::{Global, ResyncArgs};
+use super::remote_worker::args::WorkerCommand;
 use super::task::RunArgs;
 
 /// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
@@ -27,6 +28,8 @@ pub(super) struct CommandLine {
     pub(super) init: InitArgs,
     #[arg(skip)]
     pub(super) doctor: DnsCheckArgs,
+    #[arg(skip)]
+    pub(super) worker: Option<WorkerCommand>,
 }
 
 impl CommandLine {
@@ -37,6 +40,9 @@ impl CommandLine {
         match matches.subcommand() {
             Some(("init", given)) => cli.init = InitArgs::from_arg_matches(given)?,
             Some(("doctor", given)) => cli.doctor = DnsCheckArgs::from_arg_matches(given)?,
+            Some(("worker", given)) if given.subcommand().is_some() => {
+                cli.worker = Some(WorkerCommand::from_arg_matches(given)?);
+            }
             _ => {}
         }
         Ok(cli)
@@ -70,6 +76,7 @@ pub(super) enum AnyCommand {
 pub fn command_line() -> clap::Command {
     CommandLine::command()
         .mut_subcommand("doctor", DnsCheckArgs::augment_args)
+        .mut_subcommand("worker", WorkerCommand::augment_subcommands)
         .mut_subcommand("init", |init| {
             InitArgs::augment_args(init).mut_arg("dir", |dir| {
                 dir.required(false)

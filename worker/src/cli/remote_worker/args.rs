@@ -48,7 +48,12 @@ pub(in crate::cli) struct InstallArgs {
     #[arg(long, value_name = "FILE", requires = "repository")]
     pub(super) token_file: Option<PathBuf>,
     /// The host key of an ssh repository's server, as "ssh-ed25519 AAAA…"; may be given again.
-    #[arg(long, value_name = "KEY", requires = "repository", conflicts_with = "token_file")]
+    #[arg(
+        long,
+        value_name = "KEY",
+        requires = "repository",
+        conflicts_with = "token_file"
+    )]
     pub(super) repository_host_key: Vec<String>,
     /// The ACME directory of the certificate authority (default: as in cluster.yaml, else Let's Encrypt).
     #[arg(long, value_name = "URL", env = "WINDLASS_ACME_DIRECTORY")]

@@ -55,6 +55,9 @@ pub(super) fn set_up_acme<'a>(
     args: &'a InstallArgs,
     new: &[WorkerHost],
 ) -> Result<Option<&'a str>> {
+    if args.no_acme {
+        return Ok(None);
+    }
     let before = workers::defined(model)?;
     let text = change.text(CLUSTER)?;
     let has_acme = model.cluster.acme.is_some();
@@ -66,13 +69,27 @@ pub(super) fn set_up_acme<'a>(
         let mut authorities = listed.as_array().into_iter().flatten();
         authorities.any(|authority| authority["directory"] == url)
     };
-    let directory = args.acme_directory.as_deref().or(default).filter(|url| !is_listed(url));
+    let directory = args
+        .acme_directory
+        .as_deref()
+        .or(default)
+        .filter(|url| !is_listed(url));
     if let Some(url) = directory {
-        let name = if url == LETS_ENCRYPT { "letsencrypt" } else { "ca" };
+        let name = if url == LETS_ENCRYPT {
+            "letsencrypt"
+        } else {
+            "ca"
+        };
         let value = format!("[{{ name: {name}, directory: {} }}]", json!(url));
-        change.edit(CLUSTER, |text| yaml_edit::set(text, &["acme", "authorities"], &value))?;
+        change.edit(CLUSTER, |text| {
+            yaml_edit::set(text, &["acme", "authorities"], &value)
+        })?;
     }
-    let needs_servers = if has_acme { !new.is_empty() } else { directory.is_some() };
+    let needs_servers = if has_acme {
+        !new.is_empty()
+    } else {
+        directory.is_some()
+    };
     if needs_servers && change.has("components/haproxy/component.yaml") {
         let servers: Vec<String> = (before.iter().chain(new))
             .map(|host| json!(challenge_address(model, host)).to_string())
@@ -86,7 +103,10 @@ pub(super) fn set_up_acme<'a>(
 /// In the internal network if every node is in it, because a provider may filter the public one.
 fn challenge_address(model: &Model, host: &WorkerHost) -> String {
     let internal = model.cluster.internal.as_ref().filter(|network| {
-        model.nodes.values().all(|node| address_of(node, &network.value).is_some())
+        model
+            .nodes
+            .values()
+            .all(|node| address_of(node, &network.value).is_some())
     });
     let of_node = host.node.as_ref().and_then(|name| match internal {
         Some(network) => address_of(model.nodes.get(name)?, &network.value),
@@ -98,8 +118,16 @@ fn challenge_address(model: &Model, host: &WorkerHost) -> String {
     }
 }
 
-pub(super) fn add_recipient(change: &mut RepoChange, session: &Checkout<'_>, key: &str) -> Result<()> {
+pub(super) fn add_recipient(
+    change: &mut RepoChange,
+    session: &Checkout<'_>,
+    key: &str,
+) -> Result<()> {
     let before = change.text(CLUSTER)?;
+    // With the worker as their only recipient, later secrets would be lost with its machine.
+    if yaml_edit::get(&before, &["secrets", "recipients"]).is_none() {
+        return Ok(());
+    }
     let after = yaml_edit::append(&before, &["secrets", "recipients"], key)?;
     if after == before {
         return Ok(());

@@ -26,7 +26,14 @@ pub(in crate::cli) fn forward(
     use CliCommand::{AcceptRewind, Cert, Event, Forge, Health, Notify, Retry, Status};
     let needs_worker = matches!(
         command,
-        Status | Retry { .. } | AcceptRewind { .. } | Health { .. } | Cert(_) | Event(_) | Forge(_) | Notify(_)
+        Status
+            | Retry { .. }
+            | AcceptRewind { .. }
+            | Health { .. }
+            | Cert(_)
+            | Event(_)
+            | Forge(_)
+            | Notify(_)
     );
     let arguments = std::env::args_os().skip(1);
     let words = typed::without_given(arguments.map(|word| word.to_string_lossy().into_owned()));

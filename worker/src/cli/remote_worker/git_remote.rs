@@ -66,10 +66,16 @@ pub(super) fn connect(dir: &Path, url: &str, branch: &str) -> Result<String> {
     let tracking = format!("+refs/heads/*:refs/remotes/{remote}/*");
     config.set_str(&format!("remote.{remote}.fetch"), &tracking)?;
     let upstream = format!("branch.{branch}.remote");
-    if config.get_string(&upstream).is_ok_and(|name| name != remote) {
+    if config
+        .get_string(&upstream)
+        .is_ok_and(|name| name != remote)
+    {
         return Ok(format!("git push {remote} {}", quoted(branch)));
     }
     config.set_str(&upstream, remote)?;
-    config.set_str(&format!("branch.{branch}.merge"), &format!("refs/heads/{branch}"))?;
+    config.set_str(
+        &format!("branch.{branch}.merge"),
+        &format!("refs/heads/{branch}"),
+    )?;
     Ok("git push".to_owned())
 }

@@ -38,11 +38,18 @@ struct Installation<'a> {
     machines: Vec<WorkerMachine>,
 }
 
-pub(super) fn run(session: &Checkout<'_>, files: &BuiltInFiles, args: &InstallArgs) -> Result<Exit> {
+pub(super) fn run(
+    session: &Checkout<'_>,
+    files: &BuiltInFiles,
+    args: &InstallArgs,
+) -> Result<Exit> {
     let mut change = RepoChange::open(session)?;
     let model = change.model()?;
     let branch = git_remote::current_branch(session.repo())?;
-    if let Some(why) = examples::example_nodes(&model, &SshTarget::all(&model)).values().next() {
+    if let Some(why) = examples::example_nodes(&model, &SshTarget::all(&model))
+        .values()
+        .next()
+    {
         bail!("{why}");
     }
     let payload = WorkerPayload::gather(session, files, args, &model, &branch)?;
@@ -57,11 +64,7 @@ pub(super) fn run(session: &Checkout<'_>, files: &BuiltInFiles, args: &InstallAr
     for host in &new {
         definitions::add_worker(&mut change, &model, host)?;
     }
-    let authority = if args.no_acme {
-        None
-    } else {
-        definitions::set_up_acme(&mut change, &model, args, &new)?
-    };
+    let authority = definitions::set_up_acme(&mut change, &model, args, &new)?;
     change.verify(session)?;
     change.refuse_uncommitted()?;
 
@@ -112,21 +115,32 @@ fn new_hosts(
         })
         .collect();
     if args.machines.is_empty() && defined.is_empty() {
-        return Ok(vec![nodes.first().context("the cluster has no node")?.clone()]);
+        return Ok(vec![
+            nodes.first().context("the cluster has no node")?.clone(),
+        ]);
     }
     let mut new: Vec<WorkerHost> = Vec::new();
     for name in &args.machines {
         let mut known = defined.iter().chain(&nodes);
         let host = if name.contains('@') {
             let to: Destination = name.parse().map_err(|why| anyhow!("{name}: {why}"))?;
-            let target = Login::first_contact(session, &to, &args.trust)?.target.clone();
-            let same = known.find(|host| host.target.host == target.host && host.target.port == target.port);
+            let target = Login::first_contact(session, &to, &args.trust)?
+                .target
+                .clone();
+            let same = known
+                .find(|host| host.target.host == target.host && host.target.port == target.port);
             same.cloned().unwrap_or(WorkerHost { node: None, target })
         } else {
             let node = known.find(|host| host.name() == name).cloned();
-            node.with_context(|| format!("no node is named {name}; write another machine as USER@HOST"))?
+            node.with_context(|| {
+                format!("no node is named {name}; write another machine as USER@HOST")
+            })?
         };
-        if !defined.iter().chain(&new).any(|other| other.name() == host.name()) {
+        if !defined
+            .iter()
+            .chain(&new)
+            .any(|other| other.name() == host.name())
+        {
             new.push(host);
         }
     }
@@ -146,7 +160,9 @@ fn reachable_nodes(
             .with_context(|| format!("cannot log in to {name}"));
         match login {
             Err(error) if !hosts.iter().any(|host| host.node.as_ref() == Some(&name)) => {
-                session.output.error(&clean_lines(&format!("warning: {error:#}")));
+                session
+                    .output
+                    .error(&clean_lines(&format!("warning: {error:#}")));
             }
             login => {
                 nodes.insert(name, login?);
@@ -162,15 +178,25 @@ fn joined<'a>(words: impl Iterator<Item = &'a str>, separator: &str) -> String {
 
 impl Installation<'_> {
     fn names(&self) -> String {
-        joined(self.machines.iter().map(|machine| machine.host.name()), ", ")
+        joined(
+            self.machines.iter().map(|machine| machine.host.name()),
+            ", ",
+        )
     }
 
     /// Changes nothing on the machines.
     fn inspect(&mut self, hosts: &[WorkerHost], elf_machine: u16) -> Result<()> {
         let (args, mut empty) = (self.args, Vec::new());
         for host in hosts {
-            let peers = hosts.iter().map(WorkerHost::name).filter(|name| *name != host.name());
-            let settings = args.repository.iter().chain(&args.acme_resolver).map(String::as_str);
+            let peers = hosts
+                .iter()
+                .map(WorkerHost::name)
+                .filter(|name| *name != host.name());
+            let settings = args
+                .repository
+                .iter()
+                .chain(&args.acme_resolver)
+                .map(String::as_str);
             let machine = WorkerMachine {
                 host: host.clone(),
                 login: Login::of_node(self.session, &host.target)?,
@@ -181,12 +207,17 @@ impl Installation<'_> {
                     ("forge", args.repository.clone().unwrap_or_default()),
                     ("settings", joined(settings, "\n")),
                     ("peers", joined(peers, " ")),
-                    ("nodes", joined(self.nodes.keys().map(NodeName::as_str), " ")),
+                    (
+                        "nodes",
+                        joined(self.nodes.keys().map(NodeName::as_str), " "),
+                    ),
                 ],
             };
             let found = machine.run("inspect", &[])?;
             ensure!(
-                found.get("head").is_none_or(|id| checkout::has(self.session.repo(), id)),
+                found
+                    .get("head")
+                    .is_none_or(|id| checkout::has(self.session.repo(), id)),
                 "{} has commits that this checkout lacks: run `git pull` first",
                 host.name()
             );
@@ -219,11 +250,17 @@ impl Installation<'_> {
         let (mut keys, mut recipient) = (BTreeMap::new(), String::new());
         for machine in &self.machines {
             let name = machine.host.name();
-            self.session.output.note(&format!("{name}: copying the program"));
+            self.session
+                .output
+                .note(&format!("{name}: copying the program"));
             machine.run("upload", &payload.program)?;
-            self.session.output.note(&format!("{name}: installing packages and keys"));
+            self.session
+                .output
+                .note(&format!("{name}: installing packages and keys"));
             let made = machine.run("prepare", &payload.archive()?)?;
-            let (ssh, age) = made.get("ssh").zip(made.get("age"))
+            let (ssh, age) = made
+                .get("ssh")
+                .zip(made.get("age"))
                 .with_context(|| format!("{name} reported no keys"))?;
             if recipient.is_empty() {
                 recipient = age.to_owned();
@@ -256,7 +293,9 @@ impl Installation<'_> {
         for machine in &self.machines {
             let started = machine.run("start", &[])?;
             let state = started.get("restarted").map_or("up to date", |_| "started");
-            self.session.output.note(&format!("{}: {state}", machine.host.name()));
+            self.session
+                .output
+                .note(&format!("{}: {state}", machine.host.name()));
             branch = started.get("branch").map(str::to_owned);
         }
         Ok(branch)
@@ -275,7 +314,11 @@ impl Installation<'_> {
         }
         let cluster = [("cluster", self.model.cluster.name.to_string())];
         for (name, login) in &self.nodes {
-            if !self.machines.iter().any(|machine| machine.host.name() == name.as_str()) {
+            if !self
+                .machines
+                .iter()
+                .any(|machine| machine.host.name() == name.as_str())
+            {
                 run_step(login, "retire", &cluster, &[])?;
             }
         }
@@ -288,15 +331,22 @@ impl Installation<'_> {
     fn finish(&self, bare_branch: Option<&str>, has_committed: bool) -> Result<Exit> {
         let (repo, output) = (self.session.repo(), self.session.output);
         let push = match (bare_branch, &self.args.repository) {
-            (Some(branch), _) => git_remote::connect(repo, &git_remote::transport(self.session)?, branch)?,
+            (Some(branch), _) => {
+                git_remote::connect(repo, &git_remote::transport(self.session)?, branch)?
+            }
             (None, Some(url)) => git_remote::connect(repo, url, &self.branch)?,
             (None, None) => "git push".to_owned(),
         };
-        let mut message = Message::new(Level::Fine, format!("The worker runs on {}.", self.names()));
+        let mut message =
+            Message::new(Level::Fine, format!("The worker runs on {}.", self.names()));
         if has_committed {
             message = message.about("Its settings and public keys are committed.");
         }
-        let missed = self.model.nodes.keys().filter(|name| !self.nodes.contains_key(*name));
+        let missed = self
+            .model
+            .nodes
+            .keys()
+            .filter(|name| !self.nodes.contains_key(*name));
         let missed = joined(missed.map(NodeName::as_str), ", ");
         if !missed.is_empty() {
             message = message.about(format!(
@@ -308,6 +358,10 @@ impl Installation<'_> {
             .option(Step::new("See the result:").command("windlass status"))
             .option(Step::new("Open the web UI:").command("windlass worker ui"));
         output.text(&output.layout().message(&message));
-        Ok(if missed.is_empty() { Exit::Done } else { Exit::Findings })
+        Ok(if missed.is_empty() {
+            Exit::Done
+        } else {
+            Exit::Findings
+        })
     }
 }

@@ -58,7 +58,9 @@ impl WorkerLink {
             match link.read(SERVICE_STATE, &[]) {
                 Ok(state) if state.trim() == "active" => return Ok(link),
                 Ok(state) if state.is_empty() => {
-                    reasons.push(format!("{name} has no worker: run `windlass worker install`"));
+                    reasons.push(format!(
+                        "{name} has no worker: run `windlass worker install`"
+                    ));
                 }
                 Ok(state) => {
                     let text = format!("The worker on {name} is {}.", state.trim());
@@ -104,7 +106,12 @@ impl WorkerLink {
     }
 
     /// The command finds the file as `name` in its working directory.
-    pub(super) fn windlass_with_file(&self, words: &[String], name: &str, file: File) -> Result<u8> {
+    pub(super) fn windlass_with_file(
+        &self,
+        words: &[String],
+        name: &str,
+        file: File,
+    ) -> Result<u8> {
         let mut ssh = self.ssh(AS_WORKER, &self.arguments(name, words), false)?;
         ssh.stdin(file);
         self.wait(ssh)
@@ -132,7 +139,9 @@ impl WorkerLink {
         }
         // An idle connection would end, and this command also ends when the connection is lost.
         let mut ssh = self.ssh("cat", &[], false)?;
-        ssh.stdin(Stdio::piped()).process_group(0).kill_on_drop(true);
+        ssh.stdin(Stdio::piped())
+            .process_group(0)
+            .kill_on_drop(true);
         self.runtime.block_on(Box::pin(async {
             let mut interrupt = signal(SignalKind::interrupt())?;
             let mut terminate = signal(SignalKind::terminate())?;
@@ -155,11 +164,16 @@ impl WorkerLink {
 
     fn arguments<'a>(&'a self, file: &'a str, words: &'a [String]) -> Vec<&'a str> {
         let words = words.iter().map(String::as_str);
-        [self.cluster.as_str(), file].into_iter().chain(words).collect()
+        [self.cluster.as_str(), file]
+            .into_iter()
+            .chain(words)
+            .collect()
     }
 
     fn ssh(&self, script: &str, arguments: &[&str], terminal: bool) -> Result<Command> {
-        let command = self.nodes.root_command(&self.node, script, arguments, terminal);
+        let command = self
+            .nodes
+            .root_command(&self.node, script, arguments, terminal);
         Ok(self.runtime.block_on(command)?)
     }
 
@@ -170,7 +184,12 @@ impl WorkerLink {
     fn read(&self, script: &str, arguments: &[&str]) -> Result<String> {
         let ended = self.ssh(script, arguments, false)?.into_std().output()?;
         let why = String::from_utf8_lossy(&ended.stderr);
-        ensure!(self.exit_status(ended.status)? == 0, "{}: {}", self.node, why.trim());
+        ensure!(
+            self.exit_status(ended.status)? == 0,
+            "{}: {}",
+            self.node,
+            why.trim()
+        );
         Ok(String::from_utf8(ended.stdout)?)
     }
 

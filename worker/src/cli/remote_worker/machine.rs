@@ -22,7 +22,9 @@ pub(super) struct StepReply(pub(super) String);
 
 impl StepReply {
     pub(super) fn get(&self, key: &str) -> Option<&str> {
-        self.0.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(' '))
+        self.0
+            .lines()
+            .find_map(|line| line.strip_prefix(key)?.strip_prefix(' '))
     }
 }
 

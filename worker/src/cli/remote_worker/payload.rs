@@ -18,9 +18,18 @@ use crate::git::checkout;
 use crate::node::SshTarget;
 
 const PACKAGED: [(&str, &str); 3] = [
-    ("windlass.service", include_str!("../../../packaging/windlass.service")),
-    ("windlass.sysusers", include_str!("../../../packaging/windlass.sysusers")),
-    ("replicate.sh", include_str!("../../../packaging/replicate.sh")),
+    (
+        "windlass.service",
+        include_str!("../../../packaging/windlass.service"),
+    ),
+    (
+        "windlass.sysusers",
+        include_str!("../../../packaging/windlass.sysusers"),
+    ),
+    (
+        "replicate.sh",
+        include_str!("../../../packaging/replicate.sh"),
+    ),
 ];
 
 const SSH_OPTIONS: &str = "\
@@ -50,10 +59,16 @@ impl WorkerPayload {
         model: &Model,
         branch: &str,
     ) -> Result<Self> {
-        let path = args.program.clone().map_or_else(std::env::current_exe, Ok)?;
+        let path = args
+            .program
+            .clone()
+            .map_or_else(std::env::current_exe, Ok)?;
         let program = read(&path)?;
         let Some(&[0x7f, b'E', b'L', b'F', .., low, high]) = program.get(..20) else {
-            bail!("{} is no Linux program: give one with --program FILE", path.display());
+            bail!(
+                "{} is no Linux program: give one with --program FILE",
+                path.display()
+            );
         };
         let mut payload = Self {
             program,
@@ -64,10 +79,16 @@ impl WorkerPayload {
             payload.add(name, text);
         }
         let hook = built_in.starter.get_file("hooks/post-receive");
-        payload.add("post-receive", hook.context("the starter has no hook")?.contents());
+        payload.add(
+            "post-receive",
+            hook.context("the starter has no hook")?.contents(),
+        );
         let folder = checkout::within(session.repo());
         payload.add("worker.yaml", worker_yaml(args, model, branch, &folder)?);
-        payload.add("forge_hosts", known_hosts("forge", &args.repository_host_key));
+        payload.add(
+            "forge_hosts",
+            known_hosts("forge", &args.repository_host_key),
+        );
         payload.add_ssh_config(model)?;
         if let Some(file) = &args.token_file {
             payload.add("replacing/git-token", read(file)?);
@@ -76,7 +97,10 @@ impl WorkerPayload {
             payload.add("replacing/ca.pem", read(file)?);
         }
         let given = session.directories();
-        for (name, folder) in [("secrets", given.secrets), ("certificates", given.certificates)] {
+        for (name, folder) in [
+            ("secrets", given.secrets),
+            ("certificates", given.certificates),
+        ] {
             if let Some(folder) = folder {
                 let added = payload.add_folder(name, &folder);
                 added.with_context(|| format!("cannot copy {}", folder.display()))?;

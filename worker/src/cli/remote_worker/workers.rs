@@ -56,7 +56,11 @@ pub(super) fn defined(model: &Model) -> Result<Vec<WorkerHost>> {
     let mut hosts = Vec::new();
     for (name, _) in model.in_order().filter(|(_, node)| node.has_role(ROLE)) {
         let node = Some(name.clone());
-        hosts.extend(targets.remove(name).map(|target| WorkerHost { node, target }));
+        hosts.extend(
+            targets
+                .remove(name)
+                .map(|target| WorkerHost { node, target }),
+        );
     }
     let variable = (model.cluster.components.iter())
         .find(|(name, _)| name.as_str() == ROLE)
