@@ -25,7 +25,7 @@ units: [rabbitmq-server]
 files:
   - path: /etc/rabbitmq/rabbitmq.conf
     template: rabbitmq.conf.tera
-  - path: /etc/rabbitmq/rabbitmq-env.conf
+  - path: /etc/rabbitmq/windlass-env.conf
     content: |
       NODENAME=rabbit@{{ node.addresses[vars.network] | default(value="") }}
       USE_LONGNAME=true

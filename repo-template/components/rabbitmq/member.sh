@@ -7,7 +7,7 @@ cookie=/var/lib/rabbitmq/.erlang.cookie
 joining=/run/windlass-rabbitmq.joining
 password=/etc/windlass/rabbitmq/password
 
-own_name() { sed -n 's/^NODENAME=//p' /etc/rabbitmq/rabbitmq-env.conf; }
+own_name() { sed -n 's/^NODENAME=//p' /etc/rabbitmq/windlass-env.conf; }
 random() { od -An -v -N"$1" -tx1 /dev/urandom | tr -d ' \n'; }
 
 # One earlier copy is kept. So is the data of a RabbitMQ from before Windlass, which has another node name.
@@ -26,6 +26,10 @@ clear_data() {
 start_empty() {
     clear_data
     printf %s "$1" | install -m 0400 -o rabbitmq -g rabbitmq /dev/stdin $cookie
+    # The package creates this file, so no release can own it.
+    include='if [ -f /etc/rabbitmq/windlass-env.conf ]; then . /etc/rabbitmq/windlass-env.conf; fi'
+    grep -qsxF "$include" /etc/rabbitmq/rabbitmq-env.conf || printf '\n%s\n' "$include" >>/etc/rabbitmq/rabbitmq-env.conf
+    chmod 0644 /etc/rabbitmq/rabbitmq-env.conf
     trap 'rm -f $joining' EXIT
     touch $joining
     systemctl daemon-reload

@@ -3,7 +3,7 @@
 set -eu
 property() { systemctl show --property="$1" --value rabbitmq-server; }
 
-address=$(sed -n 's/^NODENAME=rabbit@//p' /etc/rabbitmq/rabbitmq-env.conf)
+address=$(sed -n 's/^NODENAME=rabbit@//p' /etc/rabbitmq/windlass-env.conf)
 data=/var/lib/rabbitmq/mnesia
 if [ ! -s $data/windlass-id ] || [ ! -d "$data/rabbit@$address" ]; then
     echo none
