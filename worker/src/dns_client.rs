@@ -26,7 +26,8 @@ pub(crate) enum NoAnswer {
     Other(String),
 }
 
-pub(crate) async fn query(
+/// The response, whatever its code.
+pub(crate) async fn response(
     server: SocketAddr,
     name: &str,
     kind: RecordType,
@@ -34,9 +35,19 @@ pub(crate) async fn query(
 ) -> Result<Message, NoAnswer> {
     let name = fqdn(name).map_err(|_| NoAnswer::NoName(name.to_owned()))?;
     let question = Query::query(name, kind);
-    let answer = tokio::time::timeout(timeout, exchange(server, question, timeout))
+    tokio::time::timeout(timeout, exchange(server, question, timeout))
         .await
-        .map_err(|_| NoAnswer::Silence)??;
+        .map_err(|_| NoAnswer::Silence)?
+        .map_err(NoAnswer::from)
+}
+
+pub(crate) async fn query(
+    server: SocketAddr,
+    name: &str,
+    kind: RecordType,
+    timeout: Duration,
+) -> Result<Message, NoAnswer> {
+    let answer = response(server, name, kind, timeout).await?;
     let refused = match answer.metadata.response_code {
         ResponseCode::NoError => return Ok(answer),
         ResponseCode::ServFail => "SERVFAIL: the server could not load the zone".to_owned(),

@@ -3,15 +3,19 @@
 //! authority validate, because a failed validation counts against its limits.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use windlass_core::acme::desired::Dns;
 use windlass_core::acme::{ChallengeProof, DesiredCertificate, OrderFailure};
 use windlass_core::model::names::CertName;
-use windlass_core::secrets::SecretText;
+use windlass_core::model::{Challenge, Model};
+use windlass_core::secrets::{RenderSecrets, SecretText};
 
 use super::dns_update::{Texts, update};
 use super::dns01_propagation::{self, everywhere};
+use super::dns01_provider::ProviderRecords;
 use super::error::OrderError;
 use super::resolver::Resolver;
 
@@ -25,6 +29,7 @@ pub struct Dns01Records {
     /// How long secondaries may take to fetch a change from the primary.
     patience: Duration,
     resolver: Resolver,
+    provider: Arc<Mutex<Option<Arc<ProviderRecords>>>>,
 }
 
 impl Dns01Records {
@@ -32,6 +37,38 @@ impl Dns01Records {
         Self {
             patience: Duration::from_secs(60),
             resolver,
+            provider: Arc::default(),
+        }
+    }
+
+    /// Sets the DNS provider for the following orders; `DesiredCertificate` has no field for it.
+    pub(crate) fn configure(&self, model: &Model, materials: &RenderSecrets) {
+        *self.provider.lock() = model.dns_provider().map(|provider| {
+            let secret = provider
+                .secret()
+                .and_then(|name| materials.secrets.get(name));
+            let certificates = model
+                .certificates
+                .iter()
+                .filter(|(_, certificate)| model.by_dns(certificate))
+                .map(|(name, _)| name.clone());
+            Arc::new(ProviderRecords {
+                secret: secret.cloned(),
+                certificates: certificates.collect(),
+                resolver: self.resolver.clone(),
+                provider,
+            })
+        });
+    }
+
+    pub(super) fn provider(&self) -> Option<Arc<ProviderRecords>> {
+        self.provider.lock().clone()
+    }
+
+    pub(crate) fn challenge(&self, wanted: &DesiredCertificate) -> Challenge {
+        match self.provider() {
+            Some(provider) if provider.certificates.contains(&wanted.name) => Challenge::Dns,
+            _ => wanted.challenge(),
         }
     }
 
@@ -141,6 +178,6 @@ fn texts(dns: &Dns, proofs: &[ChallengeProof]) -> Result<Texts, OrderError> {
     Ok(texts)
 }
 
-fn broken(why: String) -> OrderError {
+pub(super) fn broken(why: String) -> OrderError {
     OrderError::new(OrderFailure::PathBroken, why)
 }

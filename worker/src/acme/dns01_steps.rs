@@ -4,6 +4,7 @@ use windlass_core::acme::DesiredCertificate;
 use windlass_core::model::Challenge;
 
 use super::credentials::AcmeCredentials;
+use super::dns01::broken;
 use super::error::OrderError;
 use super::order_journal::OpenOrder;
 use super::order_runner::{OrderRunner, PublishIssued};
@@ -34,6 +35,13 @@ impl<A: PublishIssued> OrderRunner<A> {
         wanted: &DesiredCertificate,
         access: &AcmeCredentials,
     ) -> Result<(), OrderError> {
+        if open.order.begun.challenge == Challenge::Dns
+            && let Some(provider) = self.dns01_records.provider()
+        {
+            return Box::pin(provider.write(&open.order.proofs))
+                .await
+                .map_err(broken);
+        }
         match &wanted.dns {
             Some(dns) if open.order.begun.challenge == Challenge::Dns => {
                 let key = access.zone_key.as_ref();
@@ -52,6 +60,11 @@ impl<A: PublishIssued> OrderRunner<A> {
         access: &AcmeCredentials,
     ) {
         let begun = &open.order.begun;
+        if begun.challenge == Challenge::Dns
+            && let Some(provider) = self.dns01_records.provider()
+        {
+            return Box::pin(provider.remove(&open.order.proofs)).await;
+        }
         let (Some(dns), Challenge::Dns) = (&wanted.dns, begun.challenge) else {
             return;
         };

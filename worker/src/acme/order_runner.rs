@@ -85,11 +85,12 @@ impl<A: PublishIssued> OrderRunner<A> {
         let _ours = self.claim().await;
         self.journal.try_now(&wanted.name).await?;
         let at = directory(wanted, due.authority, due.rehearsal);
+        let challenge = self.dns01_records.challenge(wanted);
         let fitting = |open: &OpenOrder| {
             let begun = &open.order.begun;
             let same = begun.terms == wanted.terms()
                 && begun.directory == at
-                && begun.challenge == wanted.challenge();
+                && begun.challenge == challenge;
             same || open.order.next() == OrderStep::Announce
         };
         let mut open = match self.journal.open(&wanted.name).await? {
@@ -98,7 +99,7 @@ impl<A: PublishIssued> OrderRunner<A> {
                 if let Some(mut outdated) = outdated {
                     self.abandon(&mut outdated, wanted, access).await?;
                 }
-                let Some(begun) = order_request(wanted, due) else {
+                let Some(begun) = order_request(wanted, due, challenge) else {
                     return Ok(None);
                 };
                 self.journal.begin(begun).await?
@@ -245,7 +246,7 @@ impl<A: PublishIssued> OrderRunner<A> {
             why: why.clone(),
             settings: named
                 .next()
-                .map(|own| access.settings(own, wanted.challenge())),
+                .map(|own| access.settings(own, open.order.begun.challenge)),
         };
         self.journal.append(open, &entry, None).await?;
         Ok(Some(OrderResult::Failed { failure, why }))
@@ -339,7 +340,11 @@ impl<A: PublishIssued> OrderRunner<A> {
     }
 }
 
-fn order_request(wanted: &DesiredCertificate, due: &Due) -> Option<OrderRequest> {
+fn order_request(
+    wanted: &DesiredCertificate,
+    due: &Due,
+    challenge: Challenge,
+) -> Option<OrderRequest> {
     let authority = wanted.authorities.get(due.authority)?;
     Some(OrderRequest {
         certificate: wanted.name.clone(),
@@ -350,7 +355,7 @@ fn order_request(wanted: &DesiredCertificate, due: &Due) -> Option<OrderRequest>
         profile: wanted.profile.clone(),
         terms: wanted.terms(),
         rehearsal: due.rehearsal,
-        challenge: wanted.challenge(),
+        challenge,
     })
 }
 

@@ -178,7 +178,7 @@ impl HttpClient for Transport {
 }
 
 /// reqwest's own message only says that the request failed; the innermost one says why.
-fn innermost(error: &reqwest::Error) -> String {
+pub(super) fn innermost(error: &reqwest::Error) -> String {
     let mut words = error.to_string();
     let mut inner = error.source();
     while let Some(reason) = inner {

@@ -79,6 +79,9 @@ impl<A: PublishIssued> Renewer<A> {
         let identities = &self.directories.age_identities;
         // Rendering reports what cannot be decrypted.
         repository::add(&snapshot, identities, &self.decrypted, &mut materials);
+        self.order_runner
+            .dns01_records
+            .configure(&model, &materials);
         let begun = Instant::now();
         let round = Round {
             snapshot: &snapshot,
@@ -242,9 +245,10 @@ impl<A: PublishIssued> Renewer<A> {
             again = again.min(suggestion.again);
             known.window = suggestion.window;
         }
+        let challenge = self.order_runner.dns01_records.challenge(wanted);
         known
             .failures
-            .retain(|failed| !may_be_fixed(failed, wanted, round));
+            .retain(|failed| !may_be_fixed(failed, wanted, challenge, round));
         Ok((known, again))
     }
 
@@ -373,7 +377,12 @@ impl Round<'_> {
 
 /// Whether a change since the failure may have fixed its cause: a roll the routes, another setting
 /// the authority's refusal.
-fn may_be_fixed(failed: &FailedAttempt, wanted: &DesiredCertificate, round: &Round<'_>) -> bool {
+fn may_be_fixed(
+    failed: &FailedAttempt,
+    wanted: &DesiredCertificate,
+    challenge: model::Challenge,
+    round: &Round<'_>,
+) -> bool {
     match failed.failure {
         OrderFailure::PathBroken => round.rolled.is_some_and(|rolled| failed.at < rolled),
         OrderFailure::RateLimited { .. } | OrderFailure::OrderLost => false,
@@ -386,8 +395,7 @@ fn may_be_fixed(failed: &FailedAttempt, wanted: &DesiredCertificate, round: &Rou
                 let staging = own.staging.as_ref().map(|at| &at.value);
                 own.directory.value == failed.directory || staging == Some(&failed.directory)
             });
-            let now = own
-                .map(|(index, own)| access(wanted, index, round).settings(own, wanted.challenge()));
+            let now = own.map(|(index, own)| access(wanted, index, round).settings(own, challenge));
             failed.settings.is_some() && now.is_some() && failed.settings != now
         }
     }

@@ -143,7 +143,7 @@ pub fn desired(model: &Model) -> Vec<DesiredCertificate> {
         let dns = dns(model, certificate);
         let hosts = names
             .iter()
-            .filter(|_| dns.is_none())
+            .filter(|_| !model.by_dns(certificate))
             .filter_map(CertName::host);
         let (mut ways, mut through) = (BTreeMap::new(), BTreeMap::new());
         for host in hosts {

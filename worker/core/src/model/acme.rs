@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::dns_provider::WrittenChallengeZone;
 use super::names::{DomainName, Label};
 use crate::yaml::At;
 
@@ -48,8 +49,7 @@ pub enum Challenge {
 
 /// Where records for authorities stand.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-#[serde(rename = "Dynamic")]
+#[serde(rename = "Dynamic", from = "WrittenChallengeZone")]
 pub struct ChallengeZone {
     /// A zone that the worker writes to and nothing else; absent: `acme` below the cluster's domain. Where no file of
     /// `zones/` describes it, it is served like the zone that it lies in.
@@ -58,6 +58,16 @@ pub struct ChallengeZone {
     /// The network in which the worker asks the zones' servers; absent: where sites are published.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub network: Option<At<Label>>,
+}
+
+/// `further_keys` reads the provider.
+impl From<WrittenChallengeZone> for ChallengeZone {
+    fn from(written: WrittenChallengeZone) -> Self {
+        Self {
+            zone: written.zone,
+            network: written.network,
+        }
+    }
 }
 
 /// A certificate authority. Its terms of service are agreed to by writing it here.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::dns_provider::ChallengeProvider;
 use super::names::{CertName, DomainName, HostName};
 use super::record_set::{RecordSet, Sets, add, is_delegated, relative};
 use super::scalars::Seconds;
@@ -31,10 +32,17 @@ pub struct Alias {
 }
 
 impl Model {
+    /// Set if challenges are written to a DNS provider, and not to a zone of the cluster.
+    #[doc(hidden)]
+    pub fn dns_provider(&self) -> Option<ChallengeProvider> {
+        self.cluster.further.acme_dns.provider()
+    }
+
     /// The zone that the worker writes challenges to.
     pub fn dynamic_zone(&self) -> Option<DomainName> {
         let dynamic = self.cluster.acme.as_ref()?.dns.as_ref()?;
         match &dynamic.zone {
+            _ if self.dns_provider().is_some() => None,
             Some(zone) => Some(zone.value.clone()),
             None => format!("acme.{}", self.cluster.domain).parse().ok(),
         }

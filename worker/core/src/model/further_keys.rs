@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 
 use super::cluster::WrittenOverride;
 use super::definitions::{PlacementForm, Upstream, UpstreamForm, WrittenForward};
+use super::dns_provider::WrittenChallengeZone;
 use super::names::Label;
 use super::regressions::RegressionPolicy;
 use super::scalars::Several;
@@ -26,6 +27,12 @@ struct OfCluster {
     components: BTreeMap<ComponentName, WrittenOverride>,
     #[serde(default)]
     policy: RegressionPolicy,
+    acme: Option<OfAcme>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct OfAcme {
+    dns: Option<WrittenChallengeZone>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -60,10 +67,12 @@ pub(super) fn add(snapshot: &Snapshot, model: &mut Model, findings: &mut Finding
         internal,
         components,
         policy,
+        acme,
     }) = reading.parse(&model.cluster.file)
     {
         let further = &mut model.cluster.further;
         further.regressions = policy;
+        *further.acme_dns = acme.and_then(|acme| acme.dns).unwrap_or_default();
         further.internals = internal.as_deref().unwrap_or_default().to_vec();
         further.placements = components
             .into_iter()

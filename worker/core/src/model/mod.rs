@@ -21,6 +21,8 @@ mod custom_kinds;
 pub(crate) mod definition_secrets;
 pub mod definitions;
 pub mod derive;
+#[doc(hidden)]
+pub mod dns_provider;
 #[cfg(test)]
 pub(crate) mod example;
 mod files;
@@ -103,6 +105,8 @@ pub(crate) struct FurtherKeys {
     pub(crate) placements: BTreeMap<ComponentName, At<Selector>>,
     /// Of cluster.yaml.
     pub(crate) regressions: regressions::RegressionPolicy,
+    /// Of cluster.yaml: `acme.dns`.
+    acme_dns: Box<dns_provider::WrittenChallengeZone>,
     /// Of a site, forward or zone: the `roles` from which its list of nodes was made.
     pub(crate) roles: Vec<At<Label>>,
     /// Of a node: its jump nodes after the first.

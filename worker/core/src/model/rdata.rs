@@ -14,7 +14,7 @@ mod words;
 
 pub(crate) use names::{Pointer, is_host, is_name, owner};
 pub(crate) use problem::Problem;
-pub(crate) use text::{joined, unquoted};
+pub(crate) use text::{joined, quoted, unquoted};
 
 use super::names::DomainName;
 use super::zone::RecordType;

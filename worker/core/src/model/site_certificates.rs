@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::acme::{Group, Ordered};
-use super::names::{CertName, HostName, Label};
+use super::names::{CertName, DomainName, HostName, Label};
 use super::{Certificate, Defined, Model, Site, zone_of};
 use crate::finding::Location;
 use crate::yaml::At;
@@ -85,21 +85,33 @@ pub(super) fn derive_certificates(model: &mut Model) -> Vec<NameClash> {
     clashes
 }
 
+/// The host's zone. With DNS at a provider, the cluster's domain counts as a zone.
+fn shared_domain<'a>(model: &'a Model, host: &HostName) -> Option<&'a DomainName> {
+    let domain = &model.cluster.domain;
+    match zone_of(model, host) {
+        Some((zone, _)) => Some(zone),
+        None => (model.dns_provider().is_some() && host.is_in(domain)).then_some(domain),
+    }
+}
+
 fn certificate_name(model: &Model, group: Group, name: &Label, site: &Site) -> Label {
     let zone = match group {
         Group::Site => None,
-        Group::Zone | Group::Wildcard => site.held().next().and_then(|host| zone_of(model, host)),
+        Group::Zone | Group::Wildcard => site
+            .held()
+            .next()
+            .and_then(|host| shared_domain(model, host)),
     };
     // If the zone's name is too long or odd for a file, each of its sites has its own certificate.
-    let of_zone = zone.and_then(|(zone, _)| zone.as_str().replace('.', "-").parse().ok());
+    let of_zone = zone.and_then(|zone| zone.as_str().replace('.', "-").parse().ok());
     of_zone.unwrap_or_else(|| name.clone())
 }
 
 /// The names that a site's certificate has for one of its hosts.
 fn names_for(model: &Model, group: Group, host: &HostName) -> Vec<CertName> {
     let own = CertName::from(host);
-    let zone = zone_of(model, host).filter(|_| group == Group::Wildcard);
-    let Some((zone, _)) = zone else {
+    let zone = shared_domain(model, host).filter(|_| group == Group::Wildcard);
+    let Some(zone) = zone else {
         return vec![own];
     };
     let above = match host.as_str().split_once('.') {

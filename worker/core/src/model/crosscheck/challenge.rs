@@ -18,6 +18,10 @@ pub(super) fn zone(view: &View<'_>, findings: &mut Findings) {
     let Some(dynamic) = cluster.acme.as_ref().and_then(|acme| acme.dns.as_ref()) else {
         return;
     };
+    findings.extend(provider_keys(view));
+    if model.dns_provider().is_some() {
+        return;
+    }
     let place = || match &dynamic.zone {
         Some(zone) => cluster.place(zone),
         None => cluster.whole(),
@@ -33,7 +37,7 @@ pub(super) fn zone(view: &View<'_>, findings: &mut Findings) {
         let message = format!("the challenge zone{shown} is in no zone of this repository");
         findings.push(
             wrong(message, place()).hint(
-                "name one below a zone of `zones/` in `acme.dns.zone`, or write a file for it",
+                "name one below a zone of `zones/` in `acme.dns.zone`, or write a file for it. For DNS at a provider, set `acme.dns.provider` or `acme.dns.hook`",
             ),
         );
         return;
@@ -58,6 +62,49 @@ pub(super) fn zone(view: &View<'_>, findings: &mut Findings) {
     if let Some(network) = &dynamic.network {
         reachable_in(view, name, zone, network, findings);
     }
+}
+
+/// The keys of `acme.dns` describe one way to write the records.
+fn provider_keys(view: &View<'_>) -> Option<Finding> {
+    let cluster = &view.model.cluster;
+    let dns = &cluster.further.acme_dns;
+    let has_provider = dns.provider().is_some();
+    let zone = dns.zone.as_ref().map(|zone| cluster.place(zone));
+    let of_bind = zone.or_else(|| Some(cluster.place(dns.network.as_ref()?)));
+    let is_name = |name: &str| {
+        !name.is_empty()
+            && name
+                .bytes()
+                .all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'))
+    };
+    let (at, message, hint) = match (&dns.hook, of_bind, &dns.secret) {
+        (Some(hook), ..) if dns.provider.is_some() => (
+            cluster.place(hook),
+            "`acme.dns` has both `provider` and `hook`",
+            "keep one of them",
+        ),
+        (_, Some(at), _) if has_provider => (
+            at,
+            "`zone` and `network` have no effect with a DNS provider",
+            "remove the key: the worker finds the zone at the provider",
+        ),
+        (.., Some(secret)) if !has_provider => (
+            cluster.place(secret),
+            "`secret` has no effect without a DNS provider",
+            "add `provider: cloudflare` or `hook: NAME`",
+        ),
+        (.., Some(secret)) if !is_name(secret.as_str()) => (
+            cluster.whole(),
+            "`acme.dns.secret` is not the name of a secret",
+            "write a name of a-z, 0-9 and `_`, and store the token with `windlass secret set NAME`",
+        ),
+        _ => return None,
+    };
+    Some(
+        Finding::error(codes::CHALLENGE_ZONE, message)
+            .at(at)
+            .hint(hint),
+    )
 }
 
 /// All servers of the zone have an address in the network in which the worker queries them.
