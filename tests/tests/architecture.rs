@@ -31,7 +31,7 @@ const CORE_ORDER: [&[&str]; 23] = [
     &["regression"],
     &["roll"],
     &["report"],
-    &["preview", "health"],
+    &["preview", "health", "import"],
     &["schema"],
 ];
 

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use windlass_core::health::HealthGrid;
 use windlass_core::ids::{Digest, NodeName};
+use windlass_core::import::{ImportNote, ZoneComparison};
 use windlass_core::members::Standing;
 use windlass_core::observed::Observed;
 use windlass_core::report::applications::ApplicationTable;
@@ -101,4 +102,17 @@ pub(crate) struct MissingFix {
     /// Whether the problem is a security hole, or can lose data.
     pub(crate) security: bool,
     pub(crate) problem: String,
+}
+
+/// The result of `windlass import`.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct ImportSummary {
+    /// Whether `files` were written.
+    pub(crate) written: bool,
+    /// Paths of the new definitions.
+    pub(crate) files: Vec<String>,
+    /// The input files, with those that they refer to.
+    pub(crate) read: Vec<String>,
+    pub(crate) zones: Vec<ZoneComparison>,
+    pub(crate) notes: Vec<ImportNote>,
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::certificates::{CertificateStatus, CertificateView};
 use crate::inbound::commands::{EventSelection, WakeRequest, WakeResult};
-use crate::json_output::{ClusterStatus, ListedComponent, RenderSummary};
+use crate::json_output::{ClusterStatus, ImportSummary, ListedComponent, RenderSummary};
 use crate::queue::{
     BulkResult, CertificateDue, CertificatesIssued, Event, OperatorRequest, QueueEntry,
     ReplicationEvent, RequestChanged,
@@ -34,6 +34,7 @@ pub fn own() -> Vec<(&'static str, Value)> {
         ("certificates.json", schema_of::<Vec<CertificateView>>()),
         ("certificates-seen.json", schema_of::<CertificateStatus>()),
         ("components.json", schema_of::<Vec<ListedComponent>>()),
+        ("import.json", schema_of::<ImportSummary>()),
         ("status.json", schema_of::<ClusterStatus>()),
         ("summary.json", schema_of::<SummaryResponse<'_>>()),
         ("rendered.json", schema_of::<RenderSummary>()),

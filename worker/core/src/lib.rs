@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! ids ─ reason ─ fence ─ finding ─ snapshot ─ (encrypted_secrets) ─ model ─ (acme) ─ gates ─ component
-//!     ─ render ─► release ─ check ─ observed ─ members ─ plan ─ effects ─ regression ─ roll ─ report ─ preview, health
+//!     ─ render ─► release ─ check ─ observed ─ members ─ plan ─ effects ─ regression ─ roll ─ report ─ preview, health, import
 //! ```
 
 pub mod acme;
@@ -21,6 +21,8 @@ pub mod gates;
 #[doc(hidden)]
 pub mod health;
 pub mod ids;
+#[doc(hidden)]
+pub mod import;
 pub mod members;
 pub mod model;
 pub mod observed;

@@ -24,6 +24,7 @@ mod forge;
 mod formats;
 mod held;
 mod history;
+mod import;
 mod init;
 mod manual;
 mod members;
@@ -131,6 +132,7 @@ fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Resu
     let exit = match &cli.command {
         AnyCommand::Public(command) => run_public(cli, command, session, files),
         AnyCommand::Node(command) => node::run(session, command),
+        AnyCommand::Import(args) => import::run(session, args),
         AnyCommand::Resync(args) => recovery::resync(session, args),
         AnyCommand::Component(command) => component::run(output, files, &cli.global.repo, command),
         AnyCommand::Run(args) => return task::run(session, args),

@@ -9,6 +9,7 @@ use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcomma
 use super::args::{AFTER_HELP, CliCommand};
 use super::component::ComponentCommand;
 use super::doctor_dns::DnsCheckArgs;
+use super::import::ImportArgs;
 use super::init::InitArgs;
 use super::node::NodeCommand;
 use super::options::{Global, ResyncArgs};
@@ -59,6 +60,9 @@ pub(super) enum AnyCommand {
     /// Adds a machine to the cluster, or removes one; see `windlass help machines`.
     #[command(subcommand, display_order = 0)]
     Node(NodeCommand),
+    /// Turns zone files or an haproxy.cfg into definitions, and lists what it leaves out; see `windlass help import.md`.
+    #[command(display_order = 1)]
+    Import(ImportArgs),
     /// Erases one broken member's data, and copies it again from the members that serve.
     ///
     /// It shows each member's state and asks first. It is refused if NODE is healthy, or no other member is.

@@ -1,0 +1,126 @@
+//! A `frontend`, `backend` or `listen` section, with a note for each directive that has no counterpart.
+
+use std::collections::BTreeMap;
+
+use super::acl::{Acl, NamedAcls};
+use super::config::{CfgLine, CfgSection};
+use super::endpoint::ProxyEndpoint;
+use super::pattern::{MatchMethod, RuleContext};
+use super::rule::{ProxyRule, RuleAction};
+use super::sample::SampleFormat;
+use crate::import::draft::ImportDraft;
+use crate::import::sources::{ImportSources, InputLine};
+
+/// Read when a site or a forward is written.
+const CARRIED: &str = "bind,server,default-server,default_backend,balance,cookie,timeout server,option httpchk,http-check";
+const REPLACED: &str = "mode,log,log-format,timeout,retries,maxconn,stats,description,errorfile,errorfiles,\
+    option httplog,option tcplog,option dontlognull,option forwardfor,option redispatch,option http-server-close,\
+    option http-keep-alive,option httpclose,option log-health-checks,tcp-request inspect-delay,\
+    http-request set-header X-Forwarded-Proto,http-request add-header X-Forwarded-Proto,\
+    http-request set-header X-Forwarded-For %[src],http-request set-header X-Real-IP %[src]";
+
+pub(super) struct ProxySection<'a> {
+    pub(super) section: &'a CfgSection,
+    pub(super) binds: Vec<ProxyEndpoint>,
+    pub(super) servers: Vec<ProxyEndpoint>,
+    pub(super) default_backend: Option<&'a CfgLine>,
+    /// In the order of evaluation.
+    pub(super) rules: Vec<ProxyRule>,
+    /// Those that its rules name.
+    pub(super) hosts: BTreeMap<String, InputLine>,
+}
+
+impl<'a> ProxySection<'a> {
+    pub(super) fn parse(
+        section: &'a CfgSection,
+        all: &[CfgSection],
+        sources: &mut ImportSources,
+        draft: &mut ImportDraft,
+    ) -> Self {
+        let mut context = RuleContext {
+            sources,
+            hosts: BTreeMap::new(),
+            notes: Vec::new(),
+            variables: variables(section),
+        };
+        let mut acls = NamedAcls::new();
+        for line in section.with_defaults() {
+            if let ["acl", name, test @ ..] = line.words().as_slice() {
+                acls.entry((*name).to_owned()).or_default().push(Acl::parse(
+                    test,
+                    &line.at,
+                    &mut context,
+                ));
+            }
+        }
+        let mut rules = Vec::new();
+        for line in section.with_defaults().filter(|line| !line.begins("acl")) {
+            let is_among = |list: &str| list.split(',').any(|keywords| line.begins(keywords));
+            match ProxyRule::parse(line, &acls, &mut context) {
+                Some(rule) => rules.push(rule),
+                None if is_among(CARRIED) => {}
+                None if is_among(REPLACED) => context.notes.push(line.at.replaced()),
+                None => context.notes.push(line.at.not_imported(
+                    "a site has no key for this; if you need it, add it under `vars.haproxy`: `windlass help sites`",
+                )),
+            }
+        }
+        rules.sort_by_key(|rule| rule.phase);
+        for rule in &rules {
+            if let RuleAction::UseBackend(format) = &rule.action {
+                add_backend_hosts(format, all, &mut context);
+            }
+        }
+        draft.notes.extend(context.notes);
+        Self {
+            section,
+            binds: ProxyEndpoint::binds(section),
+            servers: ProxyEndpoint::servers(section),
+            default_backend: section.setting("default_backend"),
+            rules,
+            hosts: context.hosts,
+        }
+    }
+}
+
+/// Those that are set once, without a condition.
+fn variables(section: &CfgSection) -> BTreeMap<String, String> {
+    let mut variables: BTreeMap<&str, Option<&str>> = BTreeMap::new();
+    for line in section.with_defaults() {
+        let name = line
+            .word(1)
+            .strip_prefix("set-var(")
+            .and_then(|rest| rest.strip_suffix(')'));
+        if let Some(name) = name {
+            let is_constant = line.word(3).is_empty() && !variables.contains_key(name);
+            variables.insert(name, is_constant.then(|| line.word(2)));
+        }
+    }
+    variables
+        .into_iter()
+        .filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned())))
+        .collect()
+}
+
+/// With `use_backend be_%[req.hdr(host)]`, the backends name the hosts.
+fn add_backend_hosts(format: &SampleFormat, all: &[CfgSection], context: &mut RuleContext<'_>) {
+    if format
+        .sample
+        .as_ref()
+        .is_none_or(|sample| sample.is_mapped())
+    {
+        return;
+    }
+    for section in all
+        .iter()
+        .filter(|section| section.header.begins("backend"))
+    {
+        let host = section
+            .name()
+            .strip_prefix(&format.before)
+            .and_then(|rest| rest.strip_suffix(&format.after));
+        if let Some(host) = host.filter(|host| host.contains('.')) {
+            context.add_host(host, MatchMethod::Exact, &section.header.at);
+        }
+    }
+}
