@@ -663,6 +663,12 @@ suites:
 
   # The starter's systems
 
+  - name: import
+    image: core
+    tests:
+      - "windlass::definitions import::"
+    inputs: [worker/core/src/import/, worker/src/cli/import.rs, worker/tests/definitions/import/]
+
   - name: definitions
     image: core
     tests:

@@ -181,6 +181,10 @@ clusters:
     }
 
     pub(super) fn start(&self) -> Worker {
+        self.start_with(&[])
+    }
+
+    pub(super) fn start_with(&self, environment: &[(&str, String)]) -> Worker {
         let log = fs::OpenOptions::new()
             .create(true)
             .append(true)
@@ -190,6 +194,7 @@ clusters:
             .windlass()
             .args(["worker", "--config"])
             .arg(self.path("worker.yaml"))
+            .envs(environment.iter().cloned())
             .env_remove("NOTIFY_SOCKET")
             .stderr(Stdio::from(log))
             .spawn();

@@ -16,3 +16,5 @@ mod killed;
 #[path = "../../src/acme/tests/pebble.rs"]
 #[expect(dead_code, reason = "the tests of orders use more of it")]
 mod pebble;
+#[cfg(test)]
+mod provider;

@@ -28,6 +28,8 @@ mod generated;
 #[cfg(test)]
 mod host_names;
 #[cfg(test)]
+mod import;
+#[cfg(test)]
 mod kinds;
 #[cfg(test)]
 mod mistakes;

@@ -1,0 +1,73 @@
+use std::fs;
+
+use super::{Checkout, assert_notes, data};
+use crate::edge::{Edge, OFFICE, STRANGER};
+
+#[test]
+#[ignore = "lab: needs root"]
+fn haproxy_answers_alike_before_and_after() {
+    let checkout = Checkout::new();
+    let summary = checkout.import("haproxy --host other.example.net", &[data("routes.cfg")]);
+    assert_notes(&summary, &data("routes.cfg"));
+    let repository = checkout
+        .repository()
+        .with_secret("users_staging_example_net", "ann:hunter2");
+    let after = repository.bundle();
+    let mut before = after.clone();
+    let files = &mut before.releases.get_mut("vps1").unwrap().contents;
+    for (from, to) in [("routes.cfg", "haproxy.cfg"), ("routes.map", "routes.map")] {
+        files.insert(
+            format!("/etc/haproxy/{to}").parse().unwrap(),
+            fs::read(data(from)).unwrap().into(),
+        );
+    }
+    let requests = fs::read_to_string(data("routes.requests")).unwrap();
+    for bundle in [before, after] {
+        let edge = Edge::start(tempfile::tempdir().unwrap(), &bundle, &["192.0.2.11"]);
+        for line in requests.lines() {
+            let (request, answer) = line.split_once(" => ").unwrap();
+            let (from, url) = request
+                .strip_prefix("office ")
+                .map_or((STRANGER, request), |url| (OFFICE, url));
+            edge.answers(from, &[url], &[answer]);
+        }
+    }
+}
+
+#[test]
+fn what_no_site_can_express_is_reported_and_stays_closed() {
+    let checkout = Checkout::new();
+    let summary = checkout.import("haproxy", &[data("difficult.cfg")]);
+    assert_notes(&summary, &data("difficult.cfg"));
+    assert!(!summary.to_string().contains("hunter2"));
+    let repository = checkout.repository();
+    let mut written = String::new();
+    for path in summary["files"].as_array().unwrap() {
+        let path = path.as_str().unwrap();
+        written += &format!("# {path}\n{}", repository.text(path));
+    }
+    assert_eq!(
+        written,
+        fs::read_to_string(data("difficult.written")).unwrap()
+    );
+    let again = fs::read_to_string(data("difficult.cfg")).unwrap();
+    checkout.writes_nothing("haproxy", &again, 1, "is already in sites/");
+}
+
+#[test]
+fn a_refused_import_leaves_the_repository_as_it_was() {
+    let checkout = Checkout::new();
+    let hosts = Vec::from_iter((0..1001).map(|number| format!("h{number}.example.net"))).join(" ");
+    let too_many = format!("frontend f\nacl all hdr(host) {hosts}\n");
+    for (text, message) in [
+        ("server {\n  listen 80;\n}\n", "input:1: expected a section"),
+        ("frontend f\nacl a path \"/x\n", "input:2: a quote"),
+        (
+            "frontend f\n.if defined(X)\nbind :80\n.endif\n",
+            "conditional blocks",
+        ),
+        (too_many.as_str(), "at most 1000"),
+    ] {
+        checkout.writes_nothing("haproxy", text, 2, message);
+    }
+}
