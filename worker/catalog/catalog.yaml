@@ -119,6 +119,11 @@ fixes:
     kind: security
     problem: every port is open to meshes, VPNs and LANs
     action: "Private networks reach only offered ports now. Offer or `allow` the others, or set the firewall's `private: open`."
+  - id: ssh-socket
+    components: [sshd]
+    after: "0.2.0-post1"
+    kind: other
+    problem: with ssh.socket, as on Ubuntu, a new SSH port is not opened
   - id: variable-types
     components:
       [base, bind-primary, bind-secondary, consul, consul-dns, firewall, galera, haproxy, hello, netfilter, sshd, tinc, wireguard]
