@@ -134,6 +134,7 @@ const OF_SITES: &[Incident] = &[
             "www.example.org is DOWN: hello@www.service is not running on vps1 and vps2.",
             "503",
             "systemctl restart hello@www",
+            "Start it on vps2",
         ],
         recovery: "www.example.org is up again.",
     },
@@ -280,6 +281,7 @@ const OF_MEMBERS: &[Incident] = &[Incident {
         "galera is degraded: 2 of 3 members are up, vps2 is down",
         "mariadb is not running on vps2.",
         "journalctl -n 50 -u mariadb",
+        "systemctl restart mariadb",
     ],
     recovery: "galera is up again, with all members.",
 }];

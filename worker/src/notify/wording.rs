@@ -39,7 +39,7 @@ pub(super) fn reminder(
 
 pub(super) fn resolved(headline: &str, age: SignedDuration) -> Message {
     Message::new(Level::Fine, format!("Resolved: {headline}"))
-        .about(format!("It lasted {}.", length(age)))
+        .about(format!("The alert was open for {}.", length(age)))
 }
 
 pub(super) fn report_message(report: &Report, change: NotificationChange) -> Message {

@@ -2,22 +2,26 @@
 //! wherever the alert is read.
 
 use std::collections::BTreeMap;
+use std::iter::once;
 
 use super::facts::HealthFacts;
 use super::item::HealthItem::{
     self, Disk, Link, Node, Service, Site, Turn, Unit, Vitals, Watch, Zone,
 };
 use super::sites::{SiteStatus, servers, split_url};
+use super::vitals::UnitStatus;
 use super::watch::WatchReading;
 use super::zones::ZoneStatus;
 use crate::gate::Probe;
 use crate::ids::{ComponentName, NodeName};
-use crate::members::Standing;
+use crate::members::{Standing, Wait};
 use crate::observed::Observed;
 use crate::reason::ProbeFailure;
 use crate::report::members;
 use crate::report::message::{Step, Text};
 use crate::report::status::{self, ClusterFacts};
+
+const MOST_STARTS: usize = 3;
 
 /// A node reports these words, and they pass through two shells.
 fn word(text: &str) -> String {
@@ -54,18 +58,22 @@ pub(super) fn steps(fault: HealthItem<'_>, facts: &HealthFacts) -> Vec<Step> {
             );
             vec![on(node, "Find what fills it", &command)]
         }
-        Unit(node, unit) => vec![
-            on(
+        Unit(node, unit) => {
+            let read = on(
                 node,
                 "Read its log",
                 &format!("journalctl -n 50 -u {}", word(&unit.name)),
-            ),
-            on(
-                node,
-                "Start it",
-                &format!("systemctl restart {}", word(&unit.name)),
-            ),
-        ],
+            );
+            let stopped = facts
+                .topology
+                .order
+                .iter()
+                .filter(|node| failing_units(node, facts).any(|it| it.name == unit.name));
+            let starts = stopped
+                .take(MOST_STARTS)
+                .map(|node| start(node, unit, facts));
+            once(read).chain(starts).collect()
+        }
         Link(reading) | Watch(reading) => {
             let nodes = fault.nodes(facts);
             vec![watch(
@@ -78,6 +86,22 @@ pub(super) fn steps(fault: HealthItem<'_>, facts: &HealthFacts) -> Vec<Step> {
         Zone(status) => Vec::from_iter(zone(status, facts)),
         Site(status) => Vec::from_iter(site(status, facts)),
     }
+}
+
+fn failing_units<'a>(
+    node: &NodeName,
+    facts: &'a HealthFacts,
+) -> impl Iterator<Item = &'a UnitStatus> + use<'a> {
+    facts
+        .vitals_of(node)
+        .into_iter()
+        .flat_map(|vitals| &vitals.units)
+        .filter(|unit| unit.activity.state().is_failing())
+}
+
+fn start(node: &NodeName, unit: &UnitStatus, facts: &HealthFacts) -> Step {
+    let command = format!("systemctl restart {}", word(&unit.name));
+    Step::new(format!("Start it on {node}:")).command(facts.topology.remote(node, &command))
 }
 
 fn unreachable(node: &NodeName, facts: &HealthFacts) -> Vec<Step> {
@@ -117,7 +141,8 @@ fn watch(reading: &WatchReading, node: &NodeName, facts: &HealthFacts) -> Step {
     let failing = facts.watches.iter().filter(|it| {
         it.component == reading.component && it.name == reading.name && it.state.is_failing()
     });
-    step.evidence(failing.map(|it| format!("{}: {}", it.label, it.seen)))
+    let results = failing.map(|it| format!("{}: {}", it.label, it.seen));
+    step.evidence(once("The check reports:".to_owned()).chain(results))
 }
 
 fn service(standing: &Standing, facts: &HealthFacts) -> Vec<Step> {
@@ -129,7 +154,20 @@ fn service(standing: &Standing, facts: &HealthFacts) -> Vec<Step> {
             Step::new(format!("Follow the state of {}:", standing.component))
                 .command("windlass status")
         });
-    let mut steps = vec![first.evidence(members::answers(standing))];
+    let mut answers = members::answers(standing);
+    if !answers.is_empty() {
+        answers.insert(0, "The members report:".to_owned());
+    }
+    let mut steps = vec![first.evidence(answers)];
+    // Only beside members that serve is a plain start enough.
+    if let Some(Wait::ByHand(nodes)) = &standing.wait
+        && !standing.is_down()
+    {
+        for node in nodes {
+            let units = failing_units(node, facts).filter(|it| it.component == standing.component);
+            steps.extend(units.map(|unit| start(node, unit, facts)));
+        }
+    }
     steps.extend(members::failures(standing, &facts.now));
     steps
 }
@@ -182,7 +220,12 @@ fn site(status: &SiteStatus, facts: &HealthFacts) -> Option<Step> {
                 .command(topology.remote(node, &format!("ss -ltnp sport = :{port}")))
         }
         (failure, _) if failure.is_silent() => Step::new(format!(
-            "Check that the proxy on {edge} listens, and that no firewall blocks it:"
+            "Check that the proxy on {edge} listens for {}, and that no firewall blocks it:",
+            if status.url.starts_with("https:") {
+                "HTTPS"
+            } else {
+                "HTTP"
+            }
         ))
         .command(topology.remote(edge, "ss -ltnp")),
         _ => Step::new("Repeat the request:").command(format!("curl -v {}", word(&status.url))),

@@ -33,7 +33,7 @@ fn a_concern_opens_is_recalled_after_a_day_and_then_weekly_and_resolves() {
     cluster.concerns.open.clear();
     let resolved = &cluster.poll()[0].notification;
     assert_eq!(resolved.title, "[demo] Resolved: vps1 is still unwell.");
-    assert_eq!(resolved.text, "It lasted 15 days.");
+    assert_eq!(resolved.text, "The alert was open for 15 days.");
     assert_eq!(cluster.changes(), "");
 }
 
