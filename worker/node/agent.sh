@@ -1298,7 +1298,8 @@ verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; w
 # Values are read from files, so no shell parses them. The dot keeps newlines at their ends.
 task_starter='
 _in=$1
-echo $$ >"$_in/pid" || exit
+# The folder is gone if the task was stopped before its start.
+echo $$ 2>/dev/null >"$_in/pid" || exit
 _limit=$(cat "$_in/limit")
 set --
 for _file in "$_in"/argument/* "$_in"/word/*; do
