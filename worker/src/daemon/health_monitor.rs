@@ -9,6 +9,7 @@ use anyhow::Context as _;
 use futures_util::future::join_all;
 use jiff::Timestamp;
 use tokio::sync::Mutex;
+use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
 use windlass_core::gate::{Gate, Probe};
 use windlass_core::health::{HealthFacts, HealthTopology};
@@ -16,6 +17,7 @@ use windlass_core::ids::{NodeName, is_full_commit};
 use windlass_core::members::{Standing, Wait};
 use windlass_core::model::Drift;
 use windlass_core::observed::{AttemptPhase, NodeState, Observed};
+use windlass_core::release::Bundle;
 use windlass_core::report::site_health::SiteHealth;
 use windlass_core::report::status::{ClusterFacts, RolledBy};
 
@@ -38,6 +40,8 @@ const INTERVAL: Duration = Duration::from_secs(60);
 const INCIDENT_INTERVAL: Duration = Duration::from_secs(15);
 /// Until a result that may be chance is checked again.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// A slower rendering continues in the background, so that it delays no alert.
+const RENDER_WAIT: Duration = Duration::from_secs(3);
 /// How often it is checked whether a roll has ended.
 const TICK: Duration = Duration::from_millis(500);
 
@@ -61,6 +65,7 @@ struct Definitions {
     topology: Arc<HealthTopology>,
     wanted: Option<Wanted>,
     nodes: Arc<Nodes>,
+    rendering: Option<JoinHandle<Option<Arc<Bundle>>>>,
     is_rendered: bool,
     /// Empty until it is rendered.
     site_gates: BTreeMap<NodeName, Vec<Gate>>,
@@ -290,6 +295,7 @@ impl HealthMonitor {
                 nodes: Arc::new(nodes.context("cannot set up ssh")?),
                 topology: Arc::new(topology),
                 wanted,
+                rendering: None,
                 is_rendered: false,
                 site_gates: BTreeMap::new(),
             });
@@ -302,9 +308,15 @@ impl HealthMonitor {
         let Some(defined) = self.defined.as_mut().filter(|own| !own.is_rendered) else {
             return;
         };
+        let (deployer, commit) = (Arc::clone(&self.deployer), defined.commit.clone());
+        let rendering = defined.rendering.get_or_insert_with(|| {
+            tokio::spawn(async move { deployer.reconciler.pipeline.bundle_of(&commit).await })
+        });
+        let Ok(rendered) = timeout(RENDER_WAIT, rendering).await else {
+            return;
+        };
         defined.is_rendered = true;
-        let reconciler = &self.deployer.reconciler;
-        let bundle = reconciler.pipeline.bundle_of(&defined.commit).await;
+        let (reconciler, bundle) = (&self.deployer.reconciler, rendered.ok().flatten());
         let releases = bundle.iter().flat_map(|own| &own.releases);
         let gates = releases.map(|(node, release)| {
             let gates = release.meta.gates.iter();

@@ -97,6 +97,15 @@ impl HealthGrid {
                 put(&mut grid.services, "DNS answers", node, cell);
             }
         }
+        for site in facts.sites.iter().filter(|it| it.site.is_some()) {
+            for (node, result) in &site.edges {
+                let cell = match state_of(result.as_ref()) {
+                    Down => GridCell::new(Down, "failing", &site.name),
+                    state => GridCell::plain(state),
+                };
+                put(&mut grid.services, "sites", node, cell);
+            }
+        }
         for (node, result) in facts.sites.iter().flat_map(|site| &site.ipv6) {
             let cell = match state_of(result.as_ref()) {
                 Unknown => GridCell::new(Unknown, "unknown", "the worker has no IPv6"),

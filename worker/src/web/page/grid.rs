@@ -115,7 +115,7 @@ fn site(view: &PageView, health: &HealthSnapshot, status: &SiteStatus) -> Value 
         "name": clean(&status.name),
         "state": cell(Some(&state), health.is_stale(&known.now)),
         "strip": Vec::from_iter(strip),
-        "share": percent.map_or_else(|| "not checked".to_owned(), |it| format!("up {it}% of the checked time")),
+        "share": percent.map_or_else(|| "not checked".to_owned(), |it| format!("fully up {it}% of the checked time")),
         "certificate": certificate.map(|(mark, left)| json!({ "mark": mark, "left": left })),
     })
 }
