@@ -1003,6 +1003,7 @@ suites:
 
   - name: quick-start
     image: bare
+    needs: [authority, package, secrets]
     tests:
       - "windlass-tests::onboarding onboarding::quick_start::"
     inputs:
@@ -1013,6 +1014,7 @@ suites:
       - worker/src/cli/setup/
 
   - name: onboarding
+    needs: [authority, secrets]
     image: core
     tests:
       - windlass-tests::onboarding
