@@ -22,6 +22,11 @@ fn one_command_installs_and_upgrades_the_worker() -> Result<()> {
         "certificates/wildcard.yaml",
         "names: ['*.example.org', example.org]\n",
     )?;
+    // The worker's own port answers it, whatever a firewall would do.
+    cluster.write(
+        "components/shut/component.yaml",
+        "name: shut\non: all\nfiles: [{ path: /etc/shut, content: x }]\ngates: [{ closed: { tcp: 8402 } }]\n",
+    )?;
     cluster.commit("Log in as admin")?;
     failures_change_nothing(&owner)?;
 

@@ -15,6 +15,9 @@ pub(super) async fn open(address: SocketAddr, timeout: Duration) -> Result<Strin
 
 pub(super) async fn closed(address: SocketAddr, timeout: Duration) -> Result<String, String> {
     match tokio::time::timeout(timeout, TcpStream::connect(address)).await {
+        Ok(Ok(stream)) if is_own_node(&stream) => {
+            Ok("not tested: the worker runs on this node".to_owned())
+        }
         Ok(Ok(_)) => Err("a connection was accepted".to_owned()),
         Ok(Err(error)) => match error.kind() {
             ErrorKind::ConnectionRefused | ErrorKind::HostUnreachable | ErrorKind::TimedOut => {
@@ -27,6 +30,15 @@ pub(super) async fn closed(address: SocketAddr, timeout: Duration) -> Result<Str
         },
         Err(_) => Ok(NO_ANSWER.to_owned()),
     }
+}
+
+/// A connection to one of the machine's own addresses bypasses its firewall. A loopback address is
+/// different: whoever probes it means a local client.
+fn is_own_node(stream: &TcpStream) -> bool {
+    let (Ok(local), Ok(peer)) = (stream.local_addr(), stream.peer_addr()) else {
+        return false;
+    };
+    !peer.ip().is_loopback() && local.ip() == peer.ip()
 }
 
 pub(super) async fn connect(address: SocketAddr, timeout: Duration) -> Result<TcpStream, String> {

@@ -207,6 +207,10 @@ clusters:
         text += "      key_file: worker/git-key\n";
         writeln!(text, "      host_keys: {}", json!(args.repository_host_key))?;
     }
+    if args.repository.is_none() {
+        // Of several workers, those that do not roll learn of a commit only by polling.
+        text += "    poll: 10s\n";
+    }
     let dir = tempfile::tempdir()?;
     let file = dir.path().join("worker.yaml");
     fs::write(&file, &text)?;
