@@ -24,7 +24,7 @@ var_types:
       daily: { type: integer, min: 0, default: 14 }
       weekly: { type: integer, min: 0, default: 8 }
       monthly: { type: integer, min: 0, default: 6 }
-  reserve: { description: The disk space that pulls and drills leave free. The alert comes at twice as much., type: size, unit: B, min: 1M }
+  reserve: { description: The disk space that pulls and drills leave free., type: size, unit: B, min: 1M }
   timeout: { description: The longest time for pulling or test-restoring one data set., type: duration, unit: s, min: 1m }
   max_age: { description: An alert is raised when the newest backup of a data set is older., type: duration, unit: s, min: 1m }
   max_restored_age: { description: The same for the newest backup that has passed a drill., type: duration, unit: s, min: 1m }
@@ -57,9 +57,6 @@ watch:
     command: windlass-backups losses
     impact: Earlier snapshots are kept until you accept the change.
     advice: windlass run backup-store list
-  - label: the backup disk has room
-    command: windlass-backups room
-    impact: New snapshots stop when the disk is full. Existing snapshots stay.
 
 tasks:
   pull:

@@ -56,6 +56,7 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/recovery.py, source: windlass_backups/recovery.py }
   - { path: /usr/local/lib/windlass/windlass_backups/reports.py, source: windlass_backups/reports.py }
   - { path: /usr/local/lib/windlass/windlass_backups/restore.py, source: windlass_backups/restore.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/retry.py, source: windlass_backups/retry.py }
   - { path: /usr/local/lib/windlass/windlass_backups/sandbox.py, source: windlass_backups/sandbox.py }
   - { path: /usr/local/lib/windlass/windlass_backups/scratch.py, source: windlass_backups/scratch.py }
   - { path: /usr/local/lib/windlass/windlass_backups/store.py, source: windlass_backups/store.py }
@@ -120,10 +121,7 @@ tasks:
     when: *galera
     at: "{{ vars.logs_at }}"
     on_each: true
-    # A stopped server has an alert of its own, and is dumped when it starts.
-    run: |
-      systemctl is-active --quiet mariadb || exit 75
-      windlass-backups logs
+    run: windlass-backups logs
   checksums:
     description: Record the checksums of the live tables, which the next drill must reproduce.
     when: *galera

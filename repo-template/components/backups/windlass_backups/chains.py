@@ -2,13 +2,14 @@
 
 TIME-FIRSTLOG/   dump.sql.gz, dump.json, users.sql, log-NUMBER-CLOSED.gz, checksums-NUMBER-TIME.json
 
-The names alone say which times it can restore, so the store need not parse what a node has sent.
+The names alone say which times it can restore, so the store need not parse dumps or logs.
 """
 
 import re
 from dataclasses import dataclass
 from pathlib import Path
 
+from .system import read_json
 from .units import STAMP, parse_time
 
 
@@ -41,6 +42,10 @@ class Chain:
 
     def end(self) -> int:
         return max([self.start, *(parse_time(log.stem.rpartition("-")[2]) for log in self.logs()[-1:])])
+
+    def data_size(self) -> int:
+        """As the node reports it, within bounds."""
+        return min(max(int(read_json(self.path / "dump.json").get("size", 0)), 0), 1 << 60)
 
     def checksums(self) -> Path | None:
         """The newest that the logs reach."""

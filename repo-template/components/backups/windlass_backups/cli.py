@@ -7,11 +7,16 @@ from collections.abc import Callable
 
 from . import datasets, galera_backup, offsite, postgres, pull, recovery, reports, restore, scratch
 from .errors import EXPECTED, Failure, NotHere, printable
+from .retry import despite_upgrades
 from .system import read_json, settings
 
 
 def _dump_postgres() -> None:
     datasets.for_each((it for it in datasets.defined() if it.kind == "postgres" and it.is_here), postgres.dump)
+
+
+def _with_galera(step: Callable[[], None]) -> None:
+    despite_upgrades(lambda: galera_backup.unless_stopped(step))
 
 
 def _check() -> None:
@@ -22,24 +27,23 @@ def _check() -> None:
 
 COMMANDS: dict[str, Callable[..., int | None]] = {
     "check": _check,
-    "dump": galera_backup.dump,
-    "logs": galera_backup.logs,
-    "checksums": galera_backup.checksums,
-    "dump-postgres": _dump_postgres,
+    "dump": lambda: _with_galera(galera_backup.dump),
+    "logs": lambda: _with_galera(galera_backup.logs),
+    "checksums": lambda: _with_galera(galera_backup.checksums),
+    "dump-postgres": lambda: despite_upgrades(_dump_postgres),
     "serve": pull.serve,
     "prepare": restore.prepare,
     "apply": restore.apply,
     "discard": restore.discard,
-    "pull": pull.pull,
-    "drill": recovery.drill,
+    "pull": lambda: despite_upgrades(pull.pull),
+    "drill": lambda: despite_upgrades(recovery.drill),
     "extract": recovery.extract,
     "scratch": lambda: scratch.main(read_json(scratch.WORK / "request.json")),
     "list": reports.show,
     "accept": reports.accept,
     "age": reports.age,
     "losses": reports.check_losses,
-    "room": reports.check_room,
-    "copy": offsite.copy,
+    "copy": lambda: despite_upgrades(offsite.copy),
     "fetch": offsite.fetch,
     "restic": lambda *words: offsite.restic(list(words)),
 }

@@ -1,5 +1,6 @@
 """Dumps, binary logs and checksums on a member of Galera."""
 
+import gzip
 import itertools
 import re
 import time
@@ -8,8 +9,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from .chains import Chain, chains, log_number
-from .errors import Failure
+from .errors import Failure, NotHere
 from .mariadb import DATA, GALERA, compressed
+from .retry import patiently
 from .system import SPOOL, chunks, expire, lock, output, publish, read_json, run, save, save_json, settings, workspace
 from .units import moment, stamp
 
@@ -24,6 +26,21 @@ class Gap(Failure):
 def _server_run() -> str:
     """Changes at each start. A state transfer or a crash changes data without logging it, and both involve a start."""
     return run("systemctl", "show", "--property=InvocationID", "--value", "mariadb")
+
+
+def _require_running() -> None:
+    if run("systemctl", "show", "--property=ActiveState", "--value", "mariadb") != "active":
+        raise NotHere("MariaDB is not running; it is dumped when it starts")
+
+
+def unless_stopped(step: Callable[[], None]) -> None:
+    """A stopped server has an alert of its own. Timers also fire at boot, before it is up."""
+    _require_running()
+    try:
+        step()
+    except Failure:
+        _require_running()
+        raise
 
 
 def _log_path(number: int) -> Path:
@@ -79,14 +96,16 @@ def _extend() -> bool:
         return True
 
 
-def _patiently(step: Callable[[], object]) -> None:
-    """Galera aborts a reader whose table is altered, and refuses readers while it catches up."""
-    for pause in (5, 20):
-        with suppress(Failure):
-            step()
-            return
-        time.sleep(pause)
-    step()
+def data_size(dump: Path) -> int:
+    """Without the databases of restores, whose deletion is no loss. They are dumped, because later logs may use them."""
+    total, counts = 0, True
+    with gzip.open(dump) as lines:
+        for line in lines:
+            if line.startswith(b"USE `"):
+                counts = not line.startswith((b"USE `windlass_replaced_", b"USE `windlass_restore_"))
+            if counts:
+                total += len(line)
+    return total
 
 
 def _record_checksums(folder: Path) -> None:
@@ -111,7 +130,7 @@ def _dump() -> None:
             raise Failure("the dump names no position in the binary log")
         first = log_number(position[1].decode())
         save(folder / "users.sql", GALERA.dump("--system=users", "--insert-ignore"))
-        save_json(folder / "dump.json", {**facts, "position": int(position[2])})
+        save_json(folder / "dump.json", {**facts, "position": int(position[2]), "size": data_size(folder / "dump.sql.gz")})
         save_json(folder / ".next", {"logs": [_identity(_log_path(first))]})
         _record_checksums(folder)
         time.sleep(max(start - time.time(), 0))
@@ -125,7 +144,7 @@ def _dump() -> None:
 
 def dump() -> None:
     with lock("dump"):
-        _patiently(_dump)
+        patiently(_dump)
 
 
 def logs() -> None:
@@ -137,13 +156,13 @@ def logs() -> None:
         raise Failure(f"the binary logs have a gap: {gap}. A new dump was made") from gap
     with lock("dump"):
         # Another run may have dumped while this one waited.
-        _patiently(lambda: None if _extend() else _dump())
+        patiently(lambda: None if _extend() else _dump())
 
 
 def checksums() -> None:
     logs()
     with lock("dump"):
-        _patiently(lambda: _record_checksums(chains(FOLDER)[-1].path))
+        patiently(lambda: _record_checksums(chains(FOLDER)[-1].path))
     logs()
 
 

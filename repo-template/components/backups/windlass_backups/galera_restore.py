@@ -5,6 +5,7 @@ from pathlib import Path
 
 from .errors import Failure, NotHere
 from .mariadb import GALERA, compare, compressed, identifier, text
+from .retry import patiently
 from .system import STATE, Json, read_json, require_room, save, settings, uninterrupted
 from .units import stamp
 
@@ -57,9 +58,22 @@ def _repoint_foreign_keys(database: str, staging: str, kept: str) -> list[str]:
     return statements
 
 
+def _was_renamed(staging: str, staged: list[str], kept: str) -> bool:
+    """The client also fails if its connection is lost after the server has taken the RENAME."""
+    try:
+        # Galera runs schema changes in one order, so this one ends after a RENAME that still runs.
+        patiently(lambda: GALERA.sql(f"CREATE DATABASE IF NOT EXISTS {identifier(staging)}"))
+        return not GALERA.tables(staging) if staged else bool(GALERA.tables(kept))
+    except Failure as error:
+        raise Failure(
+            f"MariaDB stopped responding during the swap: {error}. The tables may have been replaced, and may lack their "
+            f"triggers. Repeat the restore when it is back, and check that no foreign key refers to {kept} or {staging}"
+        ) from error
+
+
 def _swap(what: str, files: Path, staging: str, kept: str) -> None:
-    database, live = what.partition(".")[0], _replaced(what)
-    moves = [(database, kept, table) for table in live] + [(staging, database, table) for table in GALERA.tables(staging)]
+    database, live, staged = what.partition(".")[0], _replaced(what), list(GALERA.tables(staging))
+    moves = [(database, kept, table) for table in live] + [(staging, database, table) for table in staged]
     renames = ", ".join(f"{identifier(old, table)} TO {identifier(new, table)}" for old, new, table in moves)
     old_triggers = files.parent / "old-triggers.sql.gz"
     options = ("--no-data", "--no-create-info", "--add-drop-trigger", "--", database, *live)
@@ -73,9 +87,11 @@ def _swap(what: str, files: Path, staging: str, kept: str) -> None:
     try:
         GALERA.sql(*statements, f"RENAME TABLE {renames}" if moves else "DO 0")
     except Failure as error:
-        GALERA.load(old_triggers, f"--database={database}")
-        GALERA.sql(f"DROP DATABASE {identifier(staging)}")
-        raise Failure(f"no table was replaced: {error}") from error
+        if not _was_renamed(staging, staged, kept):
+            GALERA.load(old_triggers, f"--database={database}")
+            unused = [staging] if GALERA.tables(kept) else [staging, kept]
+            GALERA.sql(*(f"DROP DATABASE IF EXISTS {identifier(name)}" for name in unused))
+            raise Failure(f"no table was replaced: {error}") from error
     try:
         GALERA.sql("SET foreign_key_checks = 0", *_repoint_foreign_keys(database, staging, kept))
         for part in ("triggers", "routines", "views"):

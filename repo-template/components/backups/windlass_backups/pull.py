@@ -66,7 +66,7 @@ def _data_size(dataset: Dataset, files: Path, total: int) -> int:
     if dataset.kind == "galera":
         # This also refuses impossible times in names, before they are stored.
         ends = [chain.end() for chain in chains(files)]
-        return (chains(files)[-1].path / "dump.sql.gz").stat().st_size if ends else 0
+        return chains(files)[-1].data_size() if ends else 0
     if dataset.kind == "postgres":
         return sum(path.stat().st_size for dump in postgres.dumps(files)[-1:] for path in dump.iterdir())
     return total

@@ -7,7 +7,7 @@ from . import datasets, store
 from .errors import Failure
 from .recovery import points
 from .store import Series
-from .system import STATE, reading, require_room, save_json, settings
+from .system import STATE, reading, save_json, settings
 from .units import moment, size
 
 
@@ -83,9 +83,3 @@ def age(of: str) -> int:
 def check_losses() -> None:
     if found := [f"{series.name} {loss}" for series in store.all_series() for loss in series.losses()[-1:]]:
         raise Failure("; ".join(found))
-
-
-def check_room() -> None:
-    """Before pulls begin to fail."""
-    reserve = settings("store")["reserve"]
-    require_room(store.root(), 2 * reserve)
