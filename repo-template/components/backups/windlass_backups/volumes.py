@@ -37,7 +37,9 @@ def origin(dataset: Dataset) -> str:
     """Changes when the data was started anew, as on a replaced machine."""
     if dataset.is_shared:
         return "".join(re.findall(r"(?m)^volume-id=(.+)", GLUSTER_VOLUME.read_text()))
-    return Path("/etc/machine-id").read_text().strip()
+    # systemd derives a virtual machine's id from its UUID, which a reinstallation keeps.
+    machine = Path("/etc/machine-id")
+    return f"{machine.read_text().strip()} {int(machine.stat().st_mtime)}"
 
 
 def beside(path: Path, purpose: str) -> Path:
