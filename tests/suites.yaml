@@ -809,6 +809,7 @@ suites:
   - name: backups-store
     image: stack
     tests:
+      - "windlass-tests::backups backups::nat::"
       - "windlass-tests::backups backups::store::"
     inputs:
       - repo-template/components/backup

@@ -1,5 +1,8 @@
 //! Backups and restores on real machines.
 
+#[path = "home/fixture.rs"]
+#[expect(dead_code, reason = "it also serves the tests of the home lab")]
+mod home;
 #[path = "members/fixture.rs"]
 #[expect(dead_code, reason = "it also serves the tests of members")]
 mod machines;
@@ -7,6 +10,7 @@ mod machines;
 mod backups {
     mod fixture;
     mod galera;
+    mod nat;
     mod stacks;
     mod store;
 }

@@ -1,18 +1,20 @@
-//! Machines with backups. The last one is the store. Timers are off, so that tests choose the moments.
+//! Machines with backups. homelab is the store. Timers are off, so that tests choose the moments.
 
 use std::fs;
 use std::process::Command;
+use std::time::Instant;
 
 use anyhow::{Context, Result};
 use windlass_tests::cluster::{Cluster, Said};
 use windlass_tests::lab::{Base, Disk, Lab, LabSpec, Node, wait_until};
 
-use crate::machines::{PATIENCE, add, bare, connect, give, roll};
+use crate::machines::{PATIENCE, add, bare, connect, give};
 
-const VARIABLES: &str = "internal: mesh
+const GALERA: &str = "internal: mesh
 components:
   galera: { vars: { memory: 32M, settings: { innodb_log_file_size: 16M, wsrep_provider_options: gcache.size=16M } } }
-  backups: { vars: { reserve: 8M, dump_at: 2099-01-01, logs_at: 2099-01-01, checksums_at: 2099-01-01, postgres_at: 2099-01-01 } }
+";
+const BACKUPS: &str = "  backups: { vars: { reserve: 8M, dump_at: 2099-01-01, logs_at: 2099-01-01, checksums_at: 2099-01-01, postgres_at: 2099-01-01 } }
   backup-store: { vars: { reserve: 8M, pull_at: 2099-01-01, drill_at: 2099-01-01 } }
 ";
 
@@ -24,6 +26,12 @@ pub struct BackedUp {
 impl BackedUp {
     /// The VPSs get `roles`. Nothing is rolled yet.
     pub fn new(names: &[&str], roles: &str, components: &[&str]) -> Result<Self> {
+        let it = Self::without_backups(names, roles, components)?;
+        it.add_backups()?;
+        Ok(it)
+    }
+
+    pub fn without_backups(names: &[&str], roles: &str, components: &[&str]) -> Result<Self> {
         let disk = if roles.contains("swarm") {
             Disk::Host
         } else {
@@ -46,28 +54,45 @@ impl BackedUp {
             ],
         )?;
         connect(&mut cluster, &lab)?;
-        add(&cluster, &["backups"])?;
         add(&cluster, components)?;
-        cluster.append("cluster.yaml", VARIABLES)?;
+        cluster.append("cluster.yaml", GALERA)?;
         let vpss = Vec::from_iter(names.iter().copied().filter(|name| *name != "homelab"));
         give(&cluster, roles, &vpss)?;
-        give(&cluster, "backup-store", &names[names.len() - 1..])?;
         Ok(Self { cluster, lab })
+    }
+
+    pub fn add_backups(&self) -> Result<()> {
+        add(&self.cluster, &["backups"])?;
+        self.cluster.append("cluster.yaml", BACKUPS)?;
+        give(&self.cluster, "backup-store", &["homelab"])
     }
 
     pub fn roll(&self) -> Result<()> {
         self.cluster.says(&["secret", "make"])?.ended(0);
-        roll(&self.cluster, "Change the cluster")?.ended(0);
+        self.cluster.commit("Change the cluster")?;
+        self.windlass("roll --yes")?.ended(0);
         Ok(())
+    }
+
+    /// An empty machine with a new host key takes the node's place.
+    pub fn replace(&mut self, name: &str) -> Result<()> {
+        let old_key = self.lab.node(name).host_key().to_owned();
+        self.lab.reinstall(name)?;
+        let new_key = self.lab.node(name).host_key();
+        self.cluster
+            .replace(&format!("nodes/{name}.yaml"), &old_key, new_key)
+    }
+
+    pub fn windlass(&self, line: &str) -> Result<Said> {
+        let began = Instant::now();
+        let said = self.cluster.says(&Vec::from_iter(line.split(' ')))?;
+        println!("$ windlass {line}  # {:.0?}\n{said}", began.elapsed());
+        Ok(said)
     }
 
     /// `windlass run` with these words.
     pub fn run(&self, line: &str) -> Result<Said> {
-        let said = self
-            .cluster
-            .says(&Vec::from_iter(["run"].into_iter().chain(line.split(' '))))?;
-        println!("$ windlass run {line}\n{said}");
-        Ok(said)
+        self.windlass(&format!("run {line}"))
     }
 
     pub fn ok(&self, line: &str) -> Result<Said> {

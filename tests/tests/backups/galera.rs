@@ -9,13 +9,9 @@ use super::fixture::{BackedUp, eventually, file};
 use crate::machines::THREE;
 
 const CHAINS: &str = "ls /var/backups/windlass/galera | wc -l";
+const NODES: [&str; 4] = ["vps1", "vps2", "vps3", "homelab"];
 
-fn shop() -> Result<BackedUp> {
-    let it = BackedUp::new(
-        &["vps1", "vps2", "vps3", "homelab"],
-        "galera",
-        &["databases"],
-    )?;
+fn open_shop(it: &BackedUp) -> Result<()> {
     it.cluster
         .write("databases/shop.yaml", "password: shop_db\n")?;
     it.roll()?;
@@ -23,8 +19,7 @@ fn shop() -> Result<BackedUp> {
     let writer = it.lab.node("vps2");
     fs::copy(file("load.sh"), writer.root().join("root/load.sh"))?;
     writer.sh("systemd-run --unit=load sh /root/load.sh")?;
-    more_orders(&it)?;
-    Ok(it)
+    more_orders(it)
 }
 
 fn more_orders(it: &BackedUp) -> Result<()> {
@@ -51,9 +46,14 @@ fn orders(it: &BackedUp, node: &str) -> Result<BTreeSet<String>> {
 #[test]
 #[ignore = "lab: needs root"]
 fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
-    let it = shop()?;
+    let it = BackedUp::without_backups(&NODES, "galera", &["databases"])?;
+    open_shop(&it)?;
+    it.add_backups()?;
+    it.roll()?;
     let writer = it.lab.node("vps2");
-    it.ok("backups dump")?;
+    for node in THREE {
+        eventually(it.lab.node(node), &format!("[ $({CHAINS}) -gt 0 ]"))?;
+    }
     it.sql(
         "vps3",
         "ALTER USER shop ACCOUNT UNLOCK; ALTER TABLE shop.customers ADD mail TEXT",
@@ -67,8 +67,6 @@ fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
     it.ok("backups logs")?;
     writer.sh("systemctl stop load")?;
     it.ok("backup-store pull")?;
-    it.ok("backup-store drill")?
-        .names(&["galera/vps3: 7 tables", "match their checksums"]);
 
     it.run("backups restore shop.orders --yes")?
         .ended(2)
@@ -88,6 +86,12 @@ fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
     assert_eq!(it.sql("vps1", "SELECT COUNT(*) FROM shop.visits")?, visits);
     a_live_table_is_kept(&it, &until)?;
 
+    // The checksums of vps1 follow the restores. Those of the others were taken under load.
+    it.ok("backups checksums --node vps1")?;
+    it.ok("backup-store pull")?;
+    it.ok("backup-store drill")?
+        .names(&["galera/vps1: 8 tables", "galera/vps3: 7 tables"]);
+
     // A state transfer.
     let refilled = it.lab.node("vps3");
     let chains = refilled.sh(CHAINS)?;
@@ -97,8 +101,23 @@ fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
 }
 
 fn a_live_table_is_kept(it: &BackedUp, until: &str) -> Result<()> {
+    let restore = format!("backups restore shop.orders {until} --node vps1 --yes");
+    let node = it.lab.node("vps1");
+    let lose_connection = |when| {
+        fs::copy(
+            file("lossy-client.sh"),
+            node.root().join("usr/local/bin/mariadb"),
+        )?;
+        node.sh(&format!("echo {when} >/run/lose"))
+    };
+    lose_connection("before")?;
+    it.run(&restore)?.ended(1).names(&["no table was replaced"]);
+    assert_eq!(it.sql("vps3", "SHOW DATABASES LIKE 'windlass_re%'")?, "");
     it.sql("vps1", "INSERT INTO shop.orders (id) VALUES (-1)")?;
-    it.ok(&format!("backups restore shop.orders {until} --yes"))?;
+
+    lose_connection("after")?;
+    it.ok(&restore)?.names(&["The replaced tables are in"]);
+    node.sh("test ! -e /run/lose")?;
     assert!(!orders(it, "vps3")?.contains("-1"));
     let kept = it.sql("vps3", "SHOW DATABASES LIKE 'windlass_re%'")?;
     assert_eq!(
@@ -120,7 +139,8 @@ fn a_live_table_is_kept(it: &BackedUp, until: &str) -> Result<()> {
 #[test]
 #[ignore = "lab: needs root"]
 fn three_lost_machines_are_rebuilt_from_git_and_the_store() -> Result<()> {
-    let mut it = shop()?;
+    let mut it = BackedUp::new(&NODES, "galera", &["databases"])?;
+    open_shop(&it)?;
     let saved = acknowledged(&it, "1")?;
     let others = "USE shop; SELECT id, HEX(bytes), fraction, ST_AsText(place), address, old, twice FROM `odd ``näme`; \
                   SELECT name, doubled(2), total > 9 FROM customers, totals; SELECT cents FROM prices FOR SYSTEM_TIME ALL";
@@ -134,17 +154,11 @@ fn three_lost_machines_are_rebuilt_from_git_and_the_store() -> Result<()> {
         .ended(0)
         .names(&["galera/vps3: 1 snapshots"]);
     for name in THREE {
-        let old_key = it.lab.node(name).host_key().to_owned();
-        it.lab.reinstall(name)?;
-        it.cluster.replace(
-            &format!("nodes/{name}.yaml"),
-            &old_key,
-            it.lab.node(name).host_key(),
-        )?;
+        it.replace(name)?;
     }
-    crate::machines::roll(&it.cluster, "Replace all VPSs")?;
-    it.cluster
-        .says(&["bootstrap", "galera", "vps1", "--confirm", "galera"])?
+    it.cluster.commit("Replace all VPSs")?;
+    it.windlass("roll --yes")?;
+    it.windlass("bootstrap galera vps1 --confirm galera")?
         .ended(0);
 
     // The store has pulled the empty cluster before anybody restores.

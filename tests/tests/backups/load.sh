@@ -6,5 +6,5 @@ while id=$((id + 1)); do
     if mariadb shop -e "INSERT INTO visits VALUES (); INSERT INTO orders (id) VALUES ($id)"; then
         echo "$id $began $(date +%s)" >>/run/orders
     fi
-    sleep 0.1
+    sleep 0.2
 done

@@ -1,4 +1,4 @@
-//! Volumes and a real PostgreSQL, on one node that is also the store.
+//! Volumes and a real PostgreSQL, on one node that is lost at the end.
 
 use std::fs;
 use std::process::Command;
@@ -25,8 +25,7 @@ services:
 volumes: { data: {}, pages: {}, uploads: { x-shared: true } }
 ";
 const REGISTRY: &str = "echo '{ version: 0.1, storage: { filesystem: { rootdirectory: /root/images } }, http: { addr: \"127.0.0.1:5001\" } }' >/root/registry.yml
-    systemd-run docker-registry serve /root/registry.yml
-    docker import /root/postgres.tar 127.0.0.1:5001/postgres:15";
+    systemd-run docker-registry serve /root/registry.yml";
 const PSQL: &str = r#"windlass-stacks exec wiki db sh -c 'PGPASSWORD=$POSTGRES_PASSWORD psql -qAt -v ON_ERROR_STOP=1 -U wiki postgres'"#;
 const WEB: &str = "windlass-stacks exec wiki web";
 
@@ -38,11 +37,16 @@ fn psql(node: &Node, script: &str) -> Result<String> {
 #[ignore = "lab: needs root"]
 fn volumes_and_postgres_are_restored() -> Result<()> {
     let image = Said::of(&mut Command::new(file("../../lab/images/postgres.sh")))?.ended(0);
-    let it = BackedUp::new(&["vps1"], "swarm, gluster", &["stacks", "gluster"])?;
+    let mut it = BackedUp::new(
+        &["vps1", "homelab"],
+        "swarm, gluster",
+        &["stacks", "gluster"],
+    )?;
     let node = it.lab.node("vps1");
     it.roll()?;
     fs::copy(image.out.trim(), node.root().join("root/postgres.tar"))?;
     node.sh(REGISTRY)?;
+    node.sh("docker import /root/postgres.tar 127.0.0.1:5001/postgres:15")?;
     eventually(node, "docker push 127.0.0.1:5001/postgres:15")?;
     it.cluster.write("stacks/wiki/compose.yaml", WIKI)?;
     it.roll()?;
@@ -83,7 +87,40 @@ fn volumes_and_postgres_are_restored() -> Result<()> {
         node.sh("cat /srv/shared/wiki/.windlass-replaced-*/file")?,
         "bad"
     );
-    restores_postgres(&it, node)
+    restores_postgres(&it, node)?;
+    rebuilds_the_node(&mut it)
+}
+
+/// As the manual describes it.
+fn rebuilds_the_node(it: &mut BackedUp) -> Result<()> {
+    // The registry stands for one outside the cluster, so its images survive.
+    it.lab
+        .node("vps1")
+        .sh("tar -C /root -cf /root/images.tar images")?;
+    let images = fs::read(it.lab.node("vps1").root().join("root/images.tar"))?;
+    it.replace("vps1")?;
+    let node = it.lab.node("vps1");
+    fs::write(node.root().join("root/images.tar"), images)?;
+    node.sh("tar -C /root -xf /root/images.tar")?;
+    node.sh(REGISTRY)?;
+    it.cluster.commit("Replace the VPS")?;
+    it.windlass("roll --yes")?;
+    for service in ["gluster", "swarm"] {
+        it.windlass(&format!("bootstrap {service} vps1 --confirm {service}"))?;
+    }
+    it.windlass("roll --yes")?.ended(0);
+    eventually(node, &format!("{PSQL} </dev/null"))?;
+    it.ok("backups dump-postgres")?;
+    it.ok("backup-store pull")?;
+    for volume in ["pages", "uploads"] {
+        it.ok(&format!(
+            "backups restore volume/wiki_{volume} before-loss --yes"
+        ))?;
+        eventually(node, &format!("{WEB} cat /{volume}/file | grep good"))?;
+    }
+    it.ok("backups restore postgres/wiki_db before-loss --yes")?;
+    assert_eq!(psql(node, "SELECT count(*) > 0 FROM debit")?, "t");
+    Ok(())
 }
 
 fn restores_postgres(it: &BackedUp, node: &Node) -> Result<()> {

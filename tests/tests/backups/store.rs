@@ -7,9 +7,10 @@ use windlass_tests::cluster::Said;
 use windlass_tests::lab::wait_until;
 
 use super::fixture::{BackedUp, eventually, file};
-use crate::machines::PATIENCE;
+use crate::machines::{PATIENCE, add};
 
 const MAIL: &str = "/srv/backups/folder/vps1_mail";
+const PULL: &str = "windlass-task-backup-store.pull.service";
 const IN_CHAIN: &str = "set -e; cd $(ls -d /var/backups/windlass/galera/* | tail -n 1)";
 const LISTING: &str = "cd /srv/mail; find . ! -type p -printf '%p %y %m %U %T@ %l\\n' | sort; cat a sub/* | sha256sum";
 
@@ -22,7 +23,8 @@ fn streams_and_retention() -> Result<()> {
 #[test]
 #[ignore = "lab: needs root"]
 fn the_store_outlasts_its_node() -> Result<()> {
-    let it = BackedUp::new(&["vps1", "homelab"], "galera", &["backup-offsite"])?;
+    let it = BackedUp::new(&["vps1", "homelab"], "galera", &[])?;
+    add(&it.cluster, &["backup-offsite"])?;
     let offsite = "  backup-offsite: { vars: { repository: /srv/restic, copy_at: 2099-01-01 } }\n";
     it.cluster.append("cluster.yaml", offsite)?;
     let vars =
@@ -36,6 +38,11 @@ fn the_store_outlasts_its_node() -> Result<()> {
         "vps1",
         "CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); INSERT INTO d.t VALUES (1)",
     )?;
+    let replaced = "CREATE DATABASE windlass_replaced_1; USE windlass_replaced_1; CREATE TABLE t (id INT PRIMARY KEY, noise BLOB); \
+                    INSERT INTO t SELECT seq, RANDOM_BYTES(1000) FROM seq_1_to_1500";
+    it.sql("vps1", replaced)?;
+    it.ok("backups dump")?;
+    it.sql("vps1", "DROP DATABASE windlass_replaced_1")?;
     it.ok("backups checksums")?;
     it.ok("backup-store pull")?;
     it.ok("backup-store drill")?;
@@ -44,6 +51,9 @@ fn the_store_outlasts_its_node() -> Result<()> {
     a_full_disk_damages_nothing(&it)?;
     the_drill_finds_faults(&it)?;
     gaps_are_found(&it)?;
+    // By now the dumps lack the replaced tables.
+    home.sh("windlass-backups losses")?;
+    maintenance_fails_no_task(&it)?;
     an_emptied_folder_returns_from_off_site(&it)?;
 
     // Timers alone bring a write home.
@@ -97,9 +107,7 @@ fn a_full_disk_damages_nothing(it: &BackedUp) -> Result<()> {
         .names(&["disk is full"]);
     vps.sh("rm /srv/mail/huge")?;
     home.sh("! cat /dev/zero >/srv/backups/filler")?;
-    it.run("backup-store pull")?
-        .ended(1)
-        .names(&["disk is full"]);
+    home.sh(&format!("! systemctl start {PULL}"))?;
     it.cluster
         .says(&["status"])?
         .ended(1)
@@ -165,6 +173,23 @@ fn gaps_are_found(it: &BackedUp) -> Result<()> {
         .ended(1)
         .names(&["deleted before it was copied"]);
     it.ok("backup-store pull").map(drop)
+}
+
+fn maintenance_fails_no_task(it: &BackedUp) -> Result<()> {
+    let (vps, home) = (it.lab.node("vps1"), it.lab.node("homelab"));
+    vps.sh("systemctl stop mariadb")?;
+    vps.sh("systemctl start windlass-task-backups.dump.service")?;
+    vps.sh("galera_new_cluster && mv /srv/mail /srv/away")?;
+    let run = "/var/lib/windlass/rolling/run";
+    home.sh(&format!(
+        "mkdir -p {run}; touch {run}/holder; echo idle >{run}/phase; systemctl start --no-block {PULL}"
+    ))?;
+    let record = "/var/lib/windlass/tasks/backup-store.pull";
+    eventually(home, &format!("grep retrying {record}/output"))?;
+    vps.sh("mv /srv/away /srv/mail")?;
+    home.sh(&format!("rm -r {run}; flock {record}/lock true"))?;
+    assert_eq!(home.sh(&format!("cut -d ' ' -f 2 {record}/last"))?, "0");
+    Ok(())
 }
 
 fn an_emptied_folder_returns_from_off_site(it: &BackedUp) -> Result<()> {
