@@ -60,6 +60,11 @@
       var firewall deny "['$NET6:11', '$NET6:12']"
     finds: port-closed 53 public6
     turn: homelab
+  - name: zone updates for everyone
+    edit: >-
+      echo 'vars: { bind-primary: { zone: "allow-update { any; };" } }' >>$ZONE
+    finds: dns-exposed update example.org
+    turn: homelab
   - name: passwords for one user
     edit: >-
       printf 'Match User guest\n  PasswordAuthentication yes\n' >>$SSHD
@@ -175,11 +180,6 @@
     edit: >-
       swap $RULES 'WINDLASS-PRIVATE -p icmp' WINDLASS-PRIVATE
     finds: port-opened 3306 lan
-    turn: homelab
-  - name: zone updates for everyone
-    edit: >-
-      echo 'vars: { bind-primary: { zone: "allow-update { any; };" } }' >>$ZONE
-    finds: dns-exposed update example.org
     turn: homelab
   - name: a live site without its records
     edit: >-
