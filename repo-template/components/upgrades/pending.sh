@@ -1,17 +1,22 @@
 # shellcheck shell=bash disable=SC2154 # part of windlass-upgrade
 # Which updates are pending, and whether the node needs a reboot.
 
-# Lines of "PACKAGE VERSION [security]". Health checks call it every minute, so apt runs only after a change.
+# What apt-get would install with these arguments, as lines of "PACKAGE VERSION [security]".
+planned() {
+    apt-get --simulate "$@" | awk '$1 == "Inst" {
+        package = $2
+        sub(/^[^(]*\(/, "")
+        sub(/\).*/, "")
+        print package, $1 (tolower($0) ~ /-security/ ? " security" : "")
+    }'
+}
+
+# Also those that an upgrade keeps back. Health checks call it every minute, so apt runs only after a change.
 pending_updates() (
     flock 9
     inputs=$(find /var/lib/dpkg/status /var/lib/apt/lists /etc/apt -type f -printf '%p %s %C@\n' | sha256sum)
     if [ "$inputs" != "$(cat "$state/pending.inputs" 2>/dev/null)" ]; then
-        apt-get --simulate --with-new-pkgs upgrade | awk '$1 == "Inst" {
-            package = $2
-            sub(/^[^(]*\(/, "")
-            sub(/\).*/, "")
-            print package, $1 (tolower($0) ~ /-security/ ? " security" : "")
-        }' >"$state/pending" || exit
+        planned --ignore-hold full-upgrade >"$state/pending" || exit
         echo "$inputs" >"$state/pending.inputs"
     fi
     cat "$state/pending"

@@ -1,8 +1,18 @@
 # shellcheck shell=bash disable=SC2154 # part of windlass-upgrade
 # The upgrade to Debian's next release. It can be repeated after a failure at any step.
 
+unfinished=$state/release-unfinished
+
 # shellcheck disable=SC1091
 codename() { (. /etc/os-release && echo "${VERSION_CODENAME:-}"); }
+
+# An ordinary upgrade would install half of a release, unattended. The version of base-files begins with the release's.
+refuse_other_release() {
+    local versions
+    [ ! -e "$unfinished" ] || die "a release upgrade is unfinished: repeat it with --node"
+    versions=$(apt-cache policy base-files | sed -nE 's/^ *(Installed|Candidate): ([0-9]+).*/\2/p' | uniq | wc -l)
+    [ "$versions" -le 1 ] || die "apt's sources offer another release than $(codename): correct them, or run the task release"
+}
 
 switch_sources() { # FROM TO
     local files
@@ -40,7 +50,7 @@ upgrade_mariadb() {
 }
 
 upgrade_release() { # FROM TO
-    local further=() unfinished=$state/release-unfinished
+    local further=()
     # Debian 13 has Docker's client in a package of its own.
     [ "$(dpkg-query --show --showformat='${db:Status-Want}' docker.io 2>/dev/null)" != install ] || further=(docker-cli)
     if [ -e "$unfinished" ]; then

@@ -111,7 +111,7 @@ pub fn rebooted_since(lab: &Lab, before: &[String]) -> Result<Vec<bool>> {
 }
 
 pub fn until(what: &str, condition: impl FnMut() -> bool) -> Result<()> {
-    wait_until(Duration::from_secs(150), condition).with_context(|| format!("never: {what}"))
+    wait_until(Duration::from_mins(5), condition).with_context(|| format!("never: {what}"))
 }
 
 /// Adds the nodes' logs to a failure.

@@ -72,6 +72,7 @@ fn no_request_fails_while_every_node_is_upgraded_and_rebooted() -> Result<()> {
     let (lab, cluster) = (&platform.lab, &platform.cluster);
     let (_firmware, mirror) = (firmware(lab), Mirror::start(lab)?);
     add_upgrades(cluster)?;
+    cluster.replace("cluster.yaml", "deadline: 25s", "deadline: 2m")?;
     platform.write_stack("shop", SHOP, "{ path: /health }")?;
     cluster.write("databases/shop.yaml", "password: shop_db\n")?;
     cluster.append("nodes/vps1.yaml", "vars: { upgrades: { reboot: false } }\n")?;

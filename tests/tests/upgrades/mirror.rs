@@ -58,14 +58,14 @@ impl Mirror {
         ))
     }
 
-    /// Offers a security update of the package `widget`, with this maintainer script.
-    pub fn publish_widget(&self, version: u32, postinst: &str) -> Result<()> {
+    /// Offers a security update of an empty package, with this maintainer script.
+    pub fn publish(&self, name: &str, version: u32, postinst: &str) -> Result<()> {
         self.sh(&format!(
-            r#"mkdir -p widget/DEBIAN
-            printf '%s\n' 'Package: widget' 'Version: {version}' 'Architecture: all' 'Maintainer: root' 'Description: test' >widget/DEBIAN/control
-            printf '%s\n' '#!/bin/sh' '{postinst}' >widget/DEBIAN/postinst
-            chmod -R 755 widget
-            dpkg-deb --build widget pool/bookworm-security
+            r#"mkdir -p tree/DEBIAN
+            printf '%s\n' 'Package: {name}' 'Version: {version}' 'Architecture: all' 'Maintainer: root' 'Description: test' >tree/DEBIAN/control
+            printf '%s\n' '#!/bin/sh' '{postinst}' >tree/DEBIAN/postinst
+            chmod -R 755 tree
+            dpkg-deb --build tree pool/bookworm-security
             "$0" index "$PWD" bookworm-security
             # The server compares times in whole seconds.
             touch -d '+{version} min' dists/bookworm-security/Release"#

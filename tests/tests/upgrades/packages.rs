@@ -19,7 +19,7 @@ fn version(node: &Node) -> Result<String> {
 
 /// Whether apt's timer installs this version, and whether needrestart restarts the service.
 fn automation(mirror: &Mirror, node: &Node, next: u32) -> Result<[bool; 2]> {
-    mirror.publish_widget(next, "true")?;
+    mirror.publish("widget", next, "true")?;
     let process = || node.sh("systemctl show -p MainPID widget");
     let before = process()?;
     node.sh(
@@ -39,7 +39,7 @@ fn updates_wait_for_their_turn() -> Result<()> {
     })?;
     let (_firmware, mirror, node) = (firmware(&lab), Mirror::start(&lab)?, lab.node("vps1"));
     mirror.fetch("bookworm", node, "install unattended-upgrades needrestart")?;
-    mirror.publish_widget(1, REPLACE)?;
+    mirror.publish("widget", 1, REPLACE)?;
     node.sh(r#"set -e
         apt-get update
         DEBIAN_FRONTEND=noninteractive apt-get install -y widget unattended-upgrades needrestart
@@ -71,7 +71,7 @@ fn upgrade(lab: &Lab, cluster: &Cluster, mirror: &Mirror) -> Result<()> {
         cluster,
         "status",
         0,
-        &["security updates", "reboot required"],
+        &["security updates 1", "reboot required yes"],
     )?;
     node.sh("touch -d '-15 days' /var/lib/windlass-upgrade/security-since")?;
     says(
@@ -81,12 +81,12 @@ fn upgrade(lab: &Lab, cluster: &Cluster, mirror: &Mirror) -> Result<()> {
         &["security updates have been pending since"],
     )?;
 
-    mirror.publish_widget(4, "exit 1")?;
+    mirror.publish("widget", 4, "exit 1")?;
     says(cluster, NOW, 1, &["error processing package widget"])?;
     says(cluster, "status", 1, &["error processing package widget"])?;
     ensure!(rebooted_since(lab, &before)? == [false]);
 
-    mirror.publish_widget(5, "true")?;
+    mirror.publish("widget", 5, "true")?;
     says(
         cluster,
         NOW,
@@ -94,15 +94,21 @@ fn upgrade(lab: &Lab, cluster: &Cluster, mirror: &Mirror) -> Result<()> {
         &["packages upgraded: 1; rebooted for a new widget"],
     )?;
     ensure!(version(node)? == "5" && rebooted_since(lab, &before)? == [true]);
-    says(cluster, "status", 0, &[])?;
+    let settled = ["security updates 0", "reboot required no"];
+    says(cluster, "status", 0, &settled)?;
 
     let database = || node.sh("systemctl show -p InvocationID mariadb");
     let before = database()?;
-    mirror.publish_widget(6, "true")?;
+    mirror.publish("widget", 6, "true")?;
+    node.sh("apt-mark hold widget")?;
+    says(cluster, NOW, 0, &["upgraded: 0; kept back: widget"])?;
+    node.sh("windlass-upgrade security-updates | grep -x '1: widget' && apt-mark unhold widget")?;
     says(cluster, NOW, 0, &["packages upgraded: 1"])?;
     let sources = || node.sh("cat /etc/apt/sources.list /etc/apt/sources.list.d/*");
     let old = sources()?;
     says(cluster, "run upgrades release trixie --yes", 1, &["trixie"])?;
+    mirror.publish("base-files", 13, "true")?;
+    says(cluster, NOW, 1, &["another release than bookworm"])?;
     ensure!(sources()? == old && database()? == before);
     node.sh("touch /boot/vmlinuz-9; windlass-upgrade reboot-required | grep 'a new kernel'")
         .map(drop)

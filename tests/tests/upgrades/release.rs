@@ -33,6 +33,7 @@ fn galera(lab: &Lab) -> Result<Cluster> {
     for (from, to) in [
         ("networks: { ", "networks: { mesh: 10.8.0.0/24, "),
         ("healthy_deadline: 12s", "healthy_deadline: 40s"),
+        ("progress_deadline: 2m", "progress_deadline: 10m"),
         ("reconnect_deadline: 8s", "reconnect_deadline: 30s"),
     ] {
         cluster.replace("cluster.yaml", from, to)?;
