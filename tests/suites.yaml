@@ -658,6 +658,12 @@ suites:
       - repo-template/components/tinc/
       - repo-template/components/wireguard/
 
+  - name: ubuntu-defaults
+    image: core
+    tests:
+      - windlass-tests::ubuntu
+    inputs: [tests/tests/ubuntu, repo-template/components/firewall/, repo-template/components/sshd/]
+
   - name: firewall
     image: core
     debian_13: true

@@ -50,11 +50,7 @@ checks:
 apply:
   - when: /etc/ssh/sshd_config.d/**
     label: reload ssh
-    run: |
-      # sshd ends itself on a bad file at a plain HUP; the unit's reload asks first.
-      sshd -t
-      systemctl enable --quiet ssh
-      if systemctl is-active --quiet ssh; then systemctl reload ssh; else systemctl start ssh; fi
+    run: sh reload.sh start
 
 remove:
-  - run: if systemctl is-active --quiet ssh; then systemctl reload ssh; fi
+  - run: sh reload.sh

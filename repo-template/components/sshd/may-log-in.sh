@@ -33,10 +33,9 @@ if [ "$user" = root ] && has 'permitrootlogin no'; then
     echo "root could not log in: PermitRootLogin is no"
     exit 1
 fi
-# A router has translated the port that the worker dialled. Where systemd listens for sshd, sshd's own ports say nothing.
+# A router has translated the port that the worker dialled.
 arrived=${WINDLASS_SSH_PORT-}
-if [ -n "$arrived" ] && [ "$arrived" != "${DIALLED:-$arrived}" ] && ! has "listenaddress .*:$arrived" &&
-    ! [ -L /etc/systemd/system/sockets.target.wants/ssh.socket ]; then
+if [ -n "$arrived" ] && [ "$arrived" != "${DIALLED:-$arrived}" ] && ! has "listenaddress .*:$arrived"; then
     echo "the worker dials port $DIALLED and arrives at port $arrived, where sshd would not listen:" \
         "write \`ssh: { port: $DIALLED, listen: $arrived }\` in the node's file"
     exit 1
