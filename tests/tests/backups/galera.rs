@@ -174,8 +174,14 @@ fn three_lost_machines_are_rebuilt_from_git_and_the_store() -> Result<()> {
     }
     it.lab.node("vps3").sh("windlass-databases login shop")?;
     it.ok("backup-store accept galera/* --yes")?;
-    it.lab
-        .node("homelab")
-        .sh("windlass-backups losses")
-        .map(drop)
+    it.lab.node("homelab").sh("windlass-backups losses")?;
+
+    // Replaced tables do not depend on the live database, so later dumps can be loaded without it.
+    it.ok("backups logs --node vps1")?;
+    it.ok("backup-store pull")?;
+    it.ok("backups restore shop from=vps1 --yes")?;
+    it.sql("vps1", "DROP DATABASE shop")?;
+    it.ok("backups dump --node vps1")?;
+    it.ok("backup-store pull")?;
+    it.ok("backup-store drill").map(drop)
 }

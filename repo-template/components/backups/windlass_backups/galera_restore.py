@@ -58,6 +58,13 @@ def _repoint_foreign_keys(database: str, staging: str, kept: str) -> list[str]:
     return statements
 
 
+def _detach_sequences(kept: str) -> None:
+    """A kept table still names the live sequence. No dump could be loaded in which that comes later, or is missing."""
+    source = f"information_schema.columns WHERE table_schema = {text(kept)} AND column_default REGEXP '(next|last|set)val[(]`'"
+    for table, column in GALERA.select("table_name, column_name", source):
+        GALERA.sql(f"ALTER TABLE {identifier(kept, table)} ALTER {identifier(column)} DROP DEFAULT")
+
+
 def _was_renamed(staging: str, staged: list[str], kept: str) -> bool:
     """The client also fails if its connection is lost after the server has taken the RENAME."""
     try:
@@ -96,6 +103,7 @@ def _swap(what: str, files: Path, staging: str, kept: str) -> None:
         GALERA.sql("SET foreign_key_checks = 0", *_repoint_foreign_keys(database, staging, kept))
         for part in ("triggers", "routines", "views"):
             GALERA.load(files / f"{part}.sql.gz", f"--database={database}")
+        _detach_sequences(kept)
         GALERA.sql(f"DROP DATABASE {identifier(staging)}")
     except Failure as error:
         raise Failure(f"the tables are restored and the old ones are in {kept}, but a later step failed: {error}") from error
