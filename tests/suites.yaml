@@ -713,6 +713,12 @@ suites:
       - repo-template/components/tinc/
       - repo-template/components/wireguard/
 
+  - name: ubuntu-defaults
+    image: core
+    tests:
+      - windlass-tests::ubuntu
+    inputs: [tests/tests/ubuntu, repo-template/components/firewall/, repo-template/components/sshd/]
+
   - name: firewall
     image: core
     debian_13: true
@@ -865,6 +871,7 @@ suites:
   - name: backups-store
     image: stack
     tests:
+      - "windlass-tests::backups backups::nat::"
       - "windlass-tests::backups backups::store::"
     inputs:
       - repo-template/components/backup
