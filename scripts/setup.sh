@@ -20,7 +20,7 @@ cargo_tool() {
     "$cargo" install --locked --debug "cargo-$1${2:+@$2}"
 }
 
-everything="build check lab outside authority broker secrets clock mail page monitoring scripts newer-pebble rabbitmq4"
+everything="build check lab outside authority broker secrets clock mail page monitoring package scripts newer-pebble rabbitmq4"
 wanted=${1:-all}
 case $wanted in
 all) groups=$everything ;;

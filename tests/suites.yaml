@@ -1010,7 +1010,7 @@ suites:
 
   - name: quick-start
     image: bare
-    needs: [authority, package, secrets]
+    needs: [authority, package]
     tests:
       - "windlass-tests::onboarding onboarding::quick_start::"
     inputs:
@@ -1021,7 +1021,7 @@ suites:
       - worker/src/cli/setup/
 
   - name: onboarding
-    needs: [authority, secrets]
+    needs: [authority]
     image: core
     tests:
       - windlass-tests::onboarding

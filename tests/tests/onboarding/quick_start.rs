@@ -28,8 +28,7 @@ fn quick_start() -> Result<Vec<String>> {
 }
 
 fn rent(owner: &Owner, node: &Node) -> Result<()> {
-    let mut mirror = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/lab/packages.sh"));
-    Said::of(mirror.arg(node.root()).args(PACKAGES.split(' ')))?.ended(0);
+    node.offer_packages(&Vec::from_iter(PACKAGES.split(' ')))?;
     fs::copy(
         owner.home.join(".resolv.conf"),
         node.root().join("etc/resolv.conf"),

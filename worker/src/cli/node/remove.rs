@@ -37,6 +37,11 @@ pub(super) fn run(session: &Checkout<'_>, args: &NodeRemoveArgs) -> Result<()> {
         );
     };
     ensure!(before.nodes.len() > 1, "{name} is the cluster's only node");
+    // Its worker would keep running, with root access to the other nodes.
+    ensure!(
+        args.gone || !node.has_role("windlass-worker"),
+        "{name} runs a worker; move or remove that first: see `windlass help deploy-on-push`"
+    );
     change.edit(CLUSTER, |text| without_worker(text, name, node))?;
     let was_name_server = leave_name_servers(&mut change, &before, name)?;
     let is_published = was_name_server || node.has_role(before.cluster.edge.role.as_str());
