@@ -172,7 +172,7 @@ fn another_component_must_leave_the_member_in(cluster: &Cluster) -> Result<()> {
     let tidy = "name: tidy\non: { nodes: [vps2] }\napply: [{ stop: club }]\n";
     cluster.write("components/tidy/component.yaml", tidy)?;
     let back = roll(cluster, "Tidy up")?.ended(1);
-    back.names(&["Rolled back: the gate is up failed on vps2"]);
+    back.names(&["Rolled back: the gate membership failed on vps2"]);
     cluster.git(&["revert", "--no-edit", "HEAD"]).map(drop)
 }
 

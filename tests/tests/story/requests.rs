@@ -67,7 +67,7 @@ pub(crate) fn are_told(day: &Day) -> Result<()> {
             " They do not run now, but when files of haproxy change next.\n",
         ),
         (11, "Push a fix, and it is checked again."),
-        (12, "**Review it first,** then comment `windlass preview`"),
+        (12, "**Review it first:** then comment `windlass preview`"),
     ] {
         day.shows(request, part)?;
     }

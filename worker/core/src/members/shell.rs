@@ -22,7 +22,7 @@ pub(super) fn says(members: &Members) -> String {
 pub fn is_in(component: &ComponentName, members: &Members, node: &NodeName) -> Gate {
     let ask = "said=$(says)\necho \"it says ${said:-nothing}\"\ncase $said in in | 'in '*) ;; *) exit 1 ;; esac\n";
     Gate {
-        label: format!("{component}: is up on {node}"),
+        label: format!("{component}: membership on {node}"),
         component: component.clone(),
         probe: Probe::Command {
             run: says(members) + ask,

@@ -264,7 +264,7 @@ fn a_node_whose_member_is_down_is_skipped_unless_the_turn_may_repair_it() {
 fn every_turn_must_leave_its_member_in_once_the_mesh_can_have_recovered() {
     let awaited = |plan: &Plan, name: &str| {
         let mut gates = turn(plan, name).gates.iter();
-        let gate = gates.find(|gate| gate.label == format!("db: is up on {name}"))?;
+        let gate = gates.find(|gate| gate.label == format!("db: membership on {name}"))?;
         assert!(plan.known.has(&node(name), gate));
         Some(gate.needs.clone())
     };

@@ -36,7 +36,7 @@ pub fn describe_merge(preview: &Preview, limits: &CommentLimits) -> Message {
         Verdict::Withheld { why } => {
             let head = short_commit(&preview.request.head);
             let typed = limits.typed("preview", &preview.cluster);
-            let advice = "Review it first, then comment {} (needs merge permission). That checks {} and no later commit.";
+            let advice = "Review it first: then comment {} (needs merge permission). That checks {} and no later commit.";
             message("Not checked until someone with merge permission requests it.")
                 .about("Nothing of this pull request was run.")
                 .step(Text::fill(advice, [typed.as_str(), head]))
