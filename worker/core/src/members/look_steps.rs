@@ -142,6 +142,8 @@ impl<'a> ComponentLook<'a> {
             let is_ready = held.needs.iter().all(|other| is_in(other, node))
                 && (held.members.is_none() || self.is_in(node))
                 && !heard.state.is_changing()
+                // The step would be blamed for the gates of a node in its turn.
+                && heard.state.rolling_task().is_none()
                 && !waits_for_earlier(heard.state, held, |other| is_in(other, node));
             if is_ready && heard.is_due(DueMark::Apply) {
                 let step = is_whole.then(|| (node.clone(), JobKind::Apply));

@@ -200,6 +200,20 @@ fn a_restart_that_a_turn_left_waits_until_all_are_in() {
 }
 
 #[test]
+fn deferred_actions_wait_for_a_rolling_task_but_members_start() {
+    let mut scene = Scene::new(IN);
+    scene.own(&node("b")).due.insert(DueMark::Once);
+    assert_eq!(scene.due(true).len(), 1);
+    for seen in scene.observed.nodes.values_mut() {
+        if let NodeObservation::State(state) = seen {
+            state.set_rolling_task("upgrades.now");
+        }
+    }
+    scene.say(["in id=x", "in id=x", "out id=x"]);
+    assert_eq!(scene.due(true), ["c starts"]);
+}
+
+#[test]
 fn a_machines_own_line_outlives_an_older_copy_and_a_broken_note_stays() {
     let mut scene = Scene::new(["in id=x", "none", "none"]);
     scene.with(|look| look.prepare(&node("b"), &JobKind::Join));
