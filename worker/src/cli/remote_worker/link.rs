@@ -126,7 +126,7 @@ impl WorkerLink {
     }
 
     pub(super) fn serve_ui(&self, output: &Output, port: u16, show_token: bool) -> Result<u8> {
-        let config: serde_yaml::Value =
+        let config: serde_json::Value =
             serde_yaml::from_str(&self.read(r#"cat "$1""#, &[SERVICE_CONFIG])?)?;
         let listen = config["listen"].as_str();
         let remote: SocketAddr = listen.context("worker.yaml has no `listen`")?.parse()?;
