@@ -797,6 +797,7 @@ suites:
 
   - name: backups-galera
     image: stack
+    debian_13: true
     tests:
       - "windlass-tests::backups backups::galera::"
     inputs:

@@ -12,9 +12,6 @@ const CHAINS: &str = "ls /var/backups/windlass/galera | wc -l";
 const NODES: [&str; 4] = ["vps1", "vps2", "vps3", "homelab"];
 
 fn open_shop(it: &BackedUp) -> Result<()> {
-    it.cluster
-        .write("databases/shop.yaml", "password: shop_db\n")?;
-    it.roll()?;
     it.sql("vps1", &fs::read_to_string(file("shop.sql"))?)?;
     let writer = it.lab.node("vps2");
     fs::copy(file("load.sh"), writer.root().join("root/load.sh"))?;
@@ -46,7 +43,12 @@ fn orders(it: &BackedUp, node: &str) -> Result<BTreeSet<String>> {
 #[test]
 #[ignore = "lab: needs root"]
 fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
-    let it = BackedUp::without_backups(&NODES, "galera", &["databases"])?;
+    let it = BackedUp::without_backups(&NODES, "galera", &[])?;
+    it.roll()?;
+    it.sql(
+        "vps1",
+        "CREATE DATABASE shop; CREATE USER shop; GRANT ALL ON shop.* TO shop",
+    )?;
     open_shop(&it)?;
     it.add_backups()?;
     it.roll()?;
@@ -90,7 +92,7 @@ fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
     it.ok("backups checksums --node vps1")?;
     it.ok("backup-store pull")?;
     it.ok("backup-store drill")?
-        .names(&["galera/vps1: 8 tables", "galera/vps3: 7 tables"]);
+        .names(&["galera/vps1: 7 tables", "galera/vps3: 6 tables"]);
 
     // A state transfer.
     let refilled = it.lab.node("vps3");
@@ -140,6 +142,10 @@ fn a_live_table_is_kept(it: &BackedUp, until: &str) -> Result<()> {
 #[ignore = "lab: needs root"]
 fn three_lost_machines_are_rebuilt_from_git_and_the_store() -> Result<()> {
     let mut it = BackedUp::new(&NODES, "galera", &["databases"])?;
+    fs::remove_dir_all(it.cluster.checkout().join("components/db-proxy"))?;
+    it.cluster
+        .write("databases/shop.yaml", "password: shop_db\n")?;
+    it.roll()?;
     open_shop(&it)?;
     let saved = acknowledged(&it, "1")?;
     let others = "USE shop; SELECT id, HEX(bytes), fraction, ST_AsText(place), address, old, twice FROM `odd ``näme`; \
