@@ -5,6 +5,15 @@ export DEBIAN_FRONTEND=noninteractive
 apt-get update -qq
 NEEDRESTART_SUSPEND=1 apt-get install -qq --no-install-recommends needrestart systemd-resolved ufw
 
+# The stub resolver needs an upstream: an empty root zone, under a name that no component takes for BIND.
+mkdir /srv/upstream
+cd /srv/upstream
+cp /usr/sbin/named upstream
+printf '@ 60 SOA ns root 1 60 60 60 60\n@ 60 NS ns\nns 60 A 127.0.0.1\n' >root
+echo 'options { directory "/srv/upstream"; listen-on port 5300 { 127.0.0.1; }; listen-on-v6 { none; };
+    pid-file none; session-keyfile none; recursion no; }; controls { }; zone "." { type primary; file "root"; };' >conf
+systemd-run --unit=upstream /srv/upstream/upstream -f -n 1 -c /srv/upstream/conf
+printf 'DNS=127.0.0.1:5300\nLLMNR=no\nMulticastDNS=no\n' >>/etc/systemd/resolved.conf
 ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
 systemctl enable --now systemd-resolved
 
