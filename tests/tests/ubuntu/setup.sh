@@ -11,11 +11,13 @@ cd /srv/upstream
 cp /usr/sbin/named upstream
 printf '@ 60 SOA ns root 1 60 60 60 60\n@ 60 NS ns\nns 60 A 127.0.0.1\n' >root
 echo 'options { directory "/srv/upstream"; listen-on port 5300 { 127.0.0.1; }; listen-on-v6 { none; };
-    pid-file none; session-keyfile none; recursion no; }; controls { }; zone "." { type primary; file "root"; };' >conf
+    pid-file none; session-keyfile none; recursion no; dnssec-validation no; };
+    controls { }; zone "." { type primary; file "root"; };' >conf
 systemd-run --unit=upstream /srv/upstream/upstream -f -n 1 -c /srv/upstream/conf
 printf 'DNS=127.0.0.1:5300\nLLMNR=no\nMulticastDNS=no\n' >>/etc/systemd/resolved.conf
 ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
-systemctl enable --now systemd-resolved
+systemctl enable systemd-resolved
+systemctl restart systemd-resolved
 
 # needrestart restarts outdated services after each run of apt. This is such a service.
 echo "\$nrconf{restart} = 'a';" >/etc/needrestart/conf.d/ubuntu.conf
