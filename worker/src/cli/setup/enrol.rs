@@ -45,7 +45,6 @@ pub(in crate::cli) struct NodeChoices {
 
 pub(in crate::cli) struct EnrolledNode {
     pub(in crate::cli) name: NodeName,
-    pub(in crate::cli) is_edge: bool,
     /// Where other nodes reach it.
     pub(in crate::cli) internal: Option<IpAddr>,
     /// What the owner should know about it.
@@ -121,7 +120,6 @@ impl NewMachine {
                 .map(|note| Text::told(note))
                 .collect(),
             internal: draft.mesh.map(|(_, address)| address).or(published),
-            is_edge: draft.is_edge,
             name: draft.name,
         })
     }
