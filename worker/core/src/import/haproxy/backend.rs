@@ -67,20 +67,7 @@ pub(super) fn site_keys(
             item.notes.insert(server.at.not_imported(reason));
         }
     }
-    let on =
-        if first.host == "127.0.0.1" && hosts.len() == 1 {
-            item.notes.insert(first.at.review(
-                "the application is assumed to run on every edge node; otherwise narrow `on`",
-            ));
-            format!("role: {}", scalar(model.cluster.edge.role.as_str()))
-        } else if node_at(model, &first.host).is_some() {
-            item.notes.insert(first.at.review(
-                "on a node, the application must listen on 127.0.0.1 and in the `internal` network",
-            ));
-            format!("nodes: {}", sequence(&hosts))
-        } else {
-            format!("address: {}", sequence(&hosts))
-        };
+    let on = placement(first, &hosts, model, item);
     let mut keys = format!("on: {{ {on} }}\nport: {}\n", first.ports);
     if first.has("ssl") {
         keys.push_str("scheme: https\n");
@@ -210,4 +197,27 @@ fn timeout(section: &CfgSection, item: &mut DraftItem) -> Option<String> {
         "timeout: {}\n",
         Seconds::new(milliseconds.div_ceil(1000))
     ))
+}
+
+fn placement(
+    first: &ProxyEndpoint,
+    hosts: &BTreeSet<&str>,
+    model: &Model,
+    item: &mut DraftItem,
+) -> String {
+    if first.host == "127.0.0.1" && hosts.len() == 1 {
+        item.notes.insert(
+            first.at.review(
+                "the application is assumed to run on every edge node; otherwise narrow `on`",
+            ),
+        );
+        format!("role: {}", scalar(model.cluster.edge.role.as_str()))
+    } else if node_at(model, &first.host).is_some() {
+        item.notes.insert(first.at.review(
+            "on a node, the application must listen on 127.0.0.1 and in the `internal` network",
+        ));
+        format!("nodes: {}", sequence(hosts))
+    } else {
+        format!("address: {}", sequence(hosts))
+    }
 }

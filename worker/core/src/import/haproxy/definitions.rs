@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use super::backend::{account_for, node_at, site_keys};
 use super::endpoint::ProxyEndpoint;
 use super::host::{HostAnalysis, HostRoutes, PathRoute};
+use super::proxy::ProxySection;
 use super::router::{HostRouter, ProxyIndex, RequestFate};
 use super::rule::RulePhase;
 use crate::import::draft::{DraftItem, scalar, sequence};
@@ -143,20 +144,7 @@ impl<'a> DefinitionWriter<'a> {
     pub(super) fn forward(&mut self, section: usize) -> Result<DraftItem, String> {
         let index = self.index;
         let proxy = &index.proxies[section];
-        if proxy
-            .binds
-            .iter()
-            .any(|bind| !bind.is_wildcard() || bind.has("ssl") || bind.has("accept-proxy"))
-        {
-            return Err(
-                "a forward listens on all addresses, without TLS or the PROXY protocol".to_owned(),
-            );
-        }
-        if proxy.rules.iter().any(|rule| {
-            rule.phase == RulePhase::UseBackend && rule.condition.acls().next().is_some()
-        }) {
-            return Err("a forward cannot choose among backends".to_owned());
-        }
+        require_plain_listener(proxy)?;
         let mut analysis = HostAnalysis {
             router: HostRouter::new(index, ""),
             host: "",
@@ -233,4 +221,24 @@ fn allow(route: &PathRoute) -> String {
         return String::new();
     }
     format!("allow: {}\n", sequence(&route.allow))
+}
+
+fn require_plain_listener(proxy: &ProxySection<'_>) -> Result<(), String> {
+    if proxy
+        .binds
+        .iter()
+        .any(|bind| !bind.is_wildcard() || bind.has("ssl") || bind.has("accept-proxy"))
+    {
+        return Err(
+            "a forward listens on all addresses, without TLS or the PROXY protocol".to_owned(),
+        );
+    }
+    if proxy
+        .rules
+        .iter()
+        .any(|rule| rule.phase == RulePhase::UseBackend && rule.condition.acls().next().is_some())
+    {
+        return Err("a forward cannot choose among backends".to_owned());
+    }
+    Ok(())
 }

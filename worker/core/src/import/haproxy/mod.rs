@@ -54,20 +54,7 @@ pub fn import_haproxy(
     }
     let index = ProxyIndex::new(&proxies);
     let entries = web_entries(&index, &mut draft);
-    let mut hosts: BTreeMap<String, InputLine> = BTreeMap::new();
-    for proxy in proxies.iter().rev() {
-        hosts.extend(proxy.hosts.clone());
-    }
-    for host in extra_hosts {
-        let at = InputLine::new(&format!("--host {host}").into(), 0, "");
-        hosts.entry(host.to_string()).or_insert(at);
-    }
-    if hosts.len() > MAX_HOSTS {
-        return Err(ImportError(format!(
-            "the rules name {} hosts, and one import takes at most {MAX_HOSTS}",
-            hosts.len()
-        )));
-    }
+    let mut hosts = named_hosts(&proxies, extra_hosts)?;
     for site in model.sites.values() {
         for (host, at) in site
             .names()
@@ -196,4 +183,26 @@ fn add_sites(
         }
     }
     draft.leave_out_wildcards(failed);
+}
+
+/// Each with the first line that names it.
+fn named_hosts(
+    proxies: &[ProxySection<'_>],
+    extra_hosts: &[CertName],
+) -> Result<BTreeMap<String, InputLine>, ImportError> {
+    let mut hosts: BTreeMap<String, InputLine> = BTreeMap::new();
+    for proxy in proxies.iter().rev() {
+        hosts.extend(proxy.hosts.clone());
+    }
+    for host in extra_hosts {
+        let at = InputLine::new(&format!("--host {host}").into(), 0, "");
+        hosts.entry(host.to_string()).or_insert(at);
+    }
+    if hosts.len() > MAX_HOSTS {
+        return Err(ImportError(format!(
+            "the rules name {} hosts, and one import takes at most {MAX_HOSTS}",
+            hosts.len()
+        )));
+    }
+    Ok(hosts)
 }

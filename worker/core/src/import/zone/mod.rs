@@ -14,7 +14,7 @@ use std::fmt::Write as _;
 pub use compare::{ZoneComparison, compare_zones};
 
 use super::draft::{DraftItem, ImportDraft, scalar};
-use super::sources::{ImportError, ImportSources, InputLine};
+use super::sources::{ImportError, ImportSources, InputFile, InputLine};
 use crate::model::names::{DomainName, is_under};
 use crate::model::record_set::relative;
 use crate::model::scalars::Seconds;
@@ -33,18 +33,7 @@ pub fn import_zone(
 ) -> Result<(), ImportError> {
     let file = sources.read(path, None)?;
     let whole = InputLine::new(&file.name, 0, "");
-    let stated = match name {
-        Some(name) => Some(name.clone()),
-        None => origin::stated(&file)?,
-    };
-    if stated.is_none() {
-        draft
-            .notes
-            .insert(whole.review("the zone is named after the file; `--origin` sets another name"));
-    }
-    let zone = stated
-        .or_else(|| origin::from_file_name(path))
-        .ok_or_else(|| whole.error("the file does not name its zone: add `--origin NAME`"))?;
+    let zone = zone_name(name, &file, &whole, draft)?;
     let target = format!("zones/{zone}.yaml");
     if draft
         .items
@@ -127,4 +116,24 @@ fn definition(record: &ZoneFileRecord, zone: &DomainName, zone_ttl: u32) -> Resu
         _ = write!(text, "  # {}", comment(&record.comment));
     }
     Ok(text + "\n")
+}
+
+fn zone_name(
+    name: Option<&DomainName>,
+    file: &InputFile,
+    whole: &InputLine,
+    draft: &mut ImportDraft,
+) -> Result<DomainName, ImportError> {
+    let stated = match name {
+        Some(name) => Some(name.clone()),
+        None => origin::stated(file)?,
+    };
+    if stated.is_none() {
+        draft
+            .notes
+            .insert(whole.review("the zone is named after the file; `--origin` sets another name"));
+    }
+    stated
+        .or_else(|| origin::from_file_name(&file.name))
+        .ok_or_else(|| whole.error("the file does not name its zone: add `--origin NAME`"))
 }
