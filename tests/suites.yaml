@@ -390,6 +390,7 @@ suites:
       - "windlass-tests::upgrades upgrades::schedule::"
       - "windlass-tests::upgrades upgrades::turns::"
     inputs:
+      - docs/clustered-components.md
       - tests/tests/upgrades
       - worker/core/src/plan/rolling_task/
       - worker/core/src/render/rolling_task
@@ -456,7 +457,7 @@ suites:
     needs: [authority, broker]
     tests:
       - "windlass-tests::kept kept::recorder::"
-    inputs: [tests/tests/kept]
+    inputs: [docs/clustered-components.md, tests/tests/kept]
 
   - name: story
     image: core
@@ -746,7 +747,7 @@ suites:
       - "windlass-tests::members members::club::"
       - "windlass-tests::members members::fetched::"
     inputs:
-      - docs/members.md
+      - docs/clustered-components.md
       - tests/tests/members.rs
       - tests/tests/members/club.rs
       - tests/tests/members/fetched.rs

@@ -70,7 +70,7 @@ impl Recorder {
         cluster.write_ordered_site("shop", 8082)?;
         cluster.encrypt_secrets()?;
         cluster.write(APP, &app("one"))?;
-        cluster.write_examples("members")?;
+        cluster.write_examples("clustered-components")?;
         cluster.replace("components/club/component.yaml", "role: club", "role: web")?;
         cluster.says(&["secret", "make"])?.ended(0);
         cluster.commit("Define everything")?;

@@ -1,4 +1,4 @@
-//! The small system of docs/members.md, as it stands there.
+//! The small system of docs/clustered-components.md, as it stands there.
 
 use anyhow::Result;
 use windlass_tests::broker::Broker;
@@ -48,7 +48,7 @@ const FORGED: &str = r#"{
 
 fn written(lab: &Lab) -> Result<Cluster> {
     let cluster = bare(lab, &[])?;
-    cluster.write_examples("members")?;
+    cluster.write_examples("clustered-components")?;
     cluster.replace(CLUB, "members:\n", "members:\n  settle: 4s\n")?;
     give(&cluster, "club", &THREE)?;
     Ok(cluster)

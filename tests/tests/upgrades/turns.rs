@@ -71,7 +71,7 @@ fn a_rolling_task_takes_one_node_at_a_time() -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&THREE))?;
     let _firmware = firmware(&lab);
     let cluster = chores(&lab)?;
-    cluster.write_examples("members")?;
+    cluster.write_examples("clustered-components")?;
     cluster.replace(
         "components/club/component.yaml",
         "on: { role: club }",
