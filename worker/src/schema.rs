@@ -5,6 +5,7 @@ use schemars::generate::SchemaSettings;
 use serde_json::Value;
 
 use crate::certificates::{CertificateStatus, CertificateView};
+use crate::config::Config;
 use crate::inbound::commands::{EventSelection, WakeRequest, WakeResult};
 use crate::json_output::{ClusterStatus, ImportSummary, ListedComponent, RenderSummary};
 use crate::queue::{
@@ -47,6 +48,7 @@ pub fn own() -> Vec<(&'static str, Value)> {
         ("queued-event.json", schema_of::<QueueEntry>()),
         ("request-changed.json", schema_of::<RequestChanged>()),
         ("told.json", schema_of::<ReplicationEvent>()),
+        ("worker.json", schema_of::<Config>()),
     ]
 }
 

@@ -61,7 +61,7 @@ fn component() -> Value {
     crate::component::roll_keys::describe(&mut schema);
     schema["definitions"]["VarType"] = declaration_schema(reference);
     schema["properties"]["var_types"] = json!({
-        "description": "What each variable of `vars` and `definition_vars` takes.",
+        "description": "The type of each variable in `vars` and `definition_vars`.",
         "type": "object",
         "additionalProperties": { "$ref": reference },
     });

@@ -1,4 +1,4 @@
-//! The pages for authors of components: the example works, and the reference lists every key.
+//! The example in the page for component authors works.
 
 use std::fs;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::path::Path;
 use windlass_core::render::{Inputs, RenderCache, component_test_runner, render};
 use windlass_core::secrets::{RenderSecrets, SecretText};
 use windlass_core::snapshot::Snapshot;
-use windlass_core::{component, model, schema};
+use windlass_core::{component, model};
 
 #[expect(clippy::unwrap_used, reason = "a test fails by it")]
 fn page(name: &str) -> String {
@@ -48,34 +48,4 @@ fn its_example_loads_renders_and_passes_its_test() {
     assert_eq!(bundle.releases["vps1"].meta.gates.len(), 2);
     let checks = &bundle.releases["vps1"].meta.components[0].checks;
     assert!(checks[0].scripts.contains_key("syntax.sh"));
-}
-
-#[test]
-fn it_names_every_key() {
-    let page = page("component-yaml.md");
-    let mut missing = Vec::new();
-    for (name, schema) in schema::all() {
-        if name.starts_with("component") {
-            keys(&schema, &mut |key| {
-                let named = [format!("`{key}`"), format!("{key}:"), format!(".{key}`")];
-                if !named.iter().any(|form| page.contains(form)) {
-                    missing.push(key.to_owned());
-                }
-            });
-        }
-    }
-    assert!(missing.is_empty(), "the page does not name {missing:?}");
-}
-
-fn keys(schema: &serde_json::Value, visit: &mut impl FnMut(&str)) {
-    match schema {
-        serde_json::Value::Object(map) => {
-            if let Some(serde_json::Value::Object(properties)) = map.get("properties") {
-                properties.keys().for_each(|key| visit(key));
-            }
-            map.values().for_each(|value| keys(value, visit));
-        }
-        serde_json::Value::Array(values) => values.iter().for_each(|value| keys(value, visit)),
-        _ => {}
-    }
 }

@@ -9,43 +9,48 @@ use windlass_core::yaml::At;
 
 use crate::ports::forge::ForgeKind;
 
-/// The Git server's own interface: requests are looked at, and told of in comments and commit statuses.
+/// The Git server's API, for pull request comments and commit statuses.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ForgeConfig {
+    /// The forge's software.
     pub kind: ForgeKind,
-    /// The address that people see in their browser: `https://git.example.org`. For github.com and gitlab.com it may
-    /// be left out.
+    /// The forge's address in a browser. Plain HTTP is allowed only on this machine. Default:
+    /// github.com or gitlab.com.
     pub url: Option<At<String>>,
-    /// `owner/name`, as it stands in the project's address; with GitLab also `group/subgroup/name`.
+    /// `owner/name`; with GitLab also `group/subgroup/name`.
     pub project: At<String>,
-    /// File with an access token of the account that is to comment.
+    /// A file with the access token of the account that comments.
     pub token_file: PathBuf,
-    /// PEM file with further authorities that the forge's certificate may come from.
+    /// A PEM file with additional CAs for the forge, read when the worker starts. Default: the
+    /// worker's `ca_file`.
     pub ca_file: Option<PathBuf>,
+    /// Who gets automatic previews.
     #[serde(default)]
     pub previews: PreviewsConfig,
-    /// How often the forge is asked for requests that no webhook told of.
+    /// How often the forge is polled for events that no webhook delivered; at least `5s`.
     #[serde(default = "default_poll")]
     pub poll: Seconds,
 }
 
-/// Who gets previews without being asked. Someone who may merge can ask for any by a comment: `windlass preview`.
+/// Who gets automatic previews. Anyone with merge rights can request others by commenting
+/// `windlass preview`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct PreviewsConfig {
+    /// Whose pull requests are previewed. Default: `members`.
     pub from: PreviewsFrom,
-    /// Further authors by their login, such as a bot that updates versions.
+    /// Additional logins, such as a bot that updates versions.
     pub authors: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PreviewsFrom {
-    /// Those who may merge.
+    /// Users with merge rights.
     #[default]
     Members,
-    /// Whoever can open a request; their templates and checks run in the sandbox.
+    /// Anyone; their templates and checks run in the sandbox.
     Everyone,
     Nobody,
 }

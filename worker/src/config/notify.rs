@@ -16,38 +16,43 @@ use crate::notify::quiet_hours::QuietHours;
 use crate::notify::target::TargetMistake;
 use crate::notify::targets::TargetConfig;
 
-/// Where and when the worker reports what needs a person.
+/// Where and when the worker sends notifications.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NotifyConfig {
-    /// Each gets every notification.
+    /// Each target gets every notification.
     #[serde(default)]
     pub targets: Vec<At<TargetConfig>>,
+    /// Lets an external monitor detect a dead worker.
     pub heartbeat: Option<At<HeartbeatConfig>>,
-    /// Announce every roll that succeeds, not only the first after a failure.
+    /// Announces every successful roll, not only the first after a failure.
     #[serde(default)]
     pub success: bool,
-    /// In these hours only urgent notifications are sent; one summary follows.
+    /// Daily quiet hours, such as `22:00-07:00`. Only urgent notifications are sent then, and a
+    /// summary follows.
     pub quiet: Option<QuietHours>,
-    /// For `quiet` and the times in summaries: `Europe/Berlin`; absent: the machine's.
+    /// The time zone of `quiet` and of summaries, such as `Europe/Berlin`. Default: the machine's.
     pub time_zone: Option<At<String>>,
-    /// Notifications beyond this many in an hour go into a summary.
+    /// The hourly limit over all clusters, counted separately for rolls and alerts. The rest goes
+    /// into a summary. Urgent alerts have no limit.
     #[serde(default = "default_per_hour")]
     pub per_hour: At<u16>,
 }
 
-/// An address that the worker calls while all is well, so that its silence is noticed.
+/// A URL that the worker requests regularly while everything is healthy.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HeartbeatConfig {
-    /// File with the URL, which is called by GET.
+    /// A file with the URL, which is requested with GET.
     pub url_file: PathBuf,
+    /// The monitor's interval. Requests are sent after five sixths of it, plus up to 2 seconds.
     #[serde(default = "default_every")]
     pub every: Seconds,
-    /// Call it also while a cluster needs a person.
+    /// Keeps sending while a cluster has alerts. Otherwise the monitor raises its alarm then too,
+    /// even in quiet hours.
     #[serde(default)]
     pub despite_concerns: bool,
-    /// Allows plain http to another machine, in a network that you trust.
+    /// Allows plain HTTP to another machine, in a network that you trust.
     #[serde(default)]
     pub unencrypted: bool,
 }

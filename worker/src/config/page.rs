@@ -6,15 +6,15 @@ use axum::http::HeaderName;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-/// Who may read the page and press its buttons, besides those who sign in with the API's token.
+/// Sign-in to the web UI through an authenticating proxy.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PageConfig {
-    /// The header in which a proxy names the person whom it has authenticated: `Remote-User`. The proxy must replace
-    /// what a browser sends in it.
+    /// The header with the user's name, such as `Remote-User`. The proxy must overwrite any value
+    /// that a browser sends.
     pub user_header: String,
-    /// The addresses or networks from which that proxy connects: `[127.0.0.1]`, `[172.18.0.0/24]`. From others the
-    /// header is ignored.
+    /// The addresses or CIDR ranges that the proxy connects from. The header is ignored from all
+    /// others.
     pub proxies: Vec<ProxyAddress>,
 }
 

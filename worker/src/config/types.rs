@@ -13,52 +13,60 @@ use windlass_core::yaml::At;
 use super::notify::NotifyConfig;
 use super::{ForgeConfig, PageConfig};
 
-/// Configuration of `windlass worker`. Paths may begin with `$CREDENTIALS_DIRECTORY/`; relative ones are taken
-/// from the folder of this file.
+/// The configuration of `windlass worker`. Paths are relative to the file's folder, and may start
+/// with `$CREDENTIALS_DIRECTORY/`.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
-    /// Where the worker keeps its database and the mirrors.
+    /// The state directory, with the database and the Git mirrors. Each worker needs its own.
     #[serde(default = "default_state")]
     pub state: PathBuf,
-    /// Where hooks, API and metrics are served; absent: nowhere. Put a TLS proxy before it if it must be reached
-    /// from elsewhere.
+    /// The address and port for webhooks, the API, metrics and the web UI. Put a TLS proxy in front
+    /// for remote access. Default: no HTTP server.
     #[schemars(with = "Option<String>")]
     pub listen: Option<At<SocketAddr>>,
-    /// Where people reach `listen` with their browsers: `https://windlass.example.org`. Comments on requests then link to the
-    /// full preview; absent: they do not.
+    /// The HTTPS URL at which browsers reach `listen`. Pull request comments and notifications then
+    /// link to the web UI.
     pub public_url: Option<At<String>>,
+    /// Enables the webhook.
     pub hook: Option<At<HookConfig>>,
-    /// Who may change something over the API; absent: nobody, it only reads.
+    /// Enables API calls that change something. Default: read-only.
     pub api: Option<At<ApiConfig>>,
-    /// A proxy that names who reads the page; absent: people sign in with the API's token.
+    /// Lets a proxy authenticate users of the web UI. Default: sign-in with the API token.
     pub page: Option<At<PageConfig>>,
+    /// The SSH key for the nodes.
     #[serde(default)]
     pub ssh: SshConfig,
-    /// Folder with `<name>.pem` (chain and key) for each certificate that the definitions name.
+    /// A folder with `<name>.pem` (chain and key) for each certificate that you provide.
     pub certificates: Option<PathBuf>,
-    /// Folder with one file for each secret that templates name.
+    /// A folder with one file for each secret that templates use.
     pub secrets: Option<PathBuf>,
-    /// Files with identities of age: who the worker is among the recipients of the repository's encrypted secrets.
+    /// Files with age identities that decrypt the repository's secrets. The worker also encrypts
+    /// its stored certificate and account keys to them.
     #[serde(default)]
     pub age_identities: Vec<PathBuf>,
-    /// Certificates are ordered as the clusters' `acme` says; absent: they are given as files alone.
+    /// Lets the worker order certificates. With RabbitMQ, all workers order and need
+    /// `age_identities`.
     pub acme: Option<At<AcmeConfig>>,
-    /// PEM file with further authorities that https and tls gates trust.
+    /// A PEM file with additional CAs to trust for gates, notifications, ACME, Git, forges and
+    /// RabbitMQ.
     pub ca_file: Option<PathBuf>,
-    /// `embedded`: the worker's own durable queue. `amqp://user@host:port/vhost` or `amqps://…`: RabbitMQ, through
-    /// which several workers share their clusters' work; without a password in it.
+    /// `embedded`, or a RabbitMQ URL for several workers: `amqp://user@host:port/vhost` or
+    /// `amqps://…`. Write the vhost `/` as `%2f`. A password in the URL is refused.
     #[serde(default = "default_queue")]
     pub queue: At<String>,
+    /// Credentials and failover for RabbitMQ.
     #[serde(default)]
     pub broker: BrokerConfig,
-    /// How often the nodes are compared with the newest commit even if nothing was pushed.
+    /// The interval of the drift check, which compares the nodes with the newest commit.
     #[serde(default = "default_sweep")]
     pub sweep: Seconds,
+    /// The log's format and level.
     #[serde(default)]
     pub log: LogConfig,
-    /// Where the worker reports what needs a person; absent: only in its log and on its page.
+    /// Enables notifications.
     pub notify: Option<At<NotifyConfig>>,
+    /// The clusters to manage.
     pub clusters: Vec<At<ClusterConfig>>,
 }
 
@@ -84,48 +92,50 @@ impl Config {
     }
 }
 
-/// Who may wake the worker by `POST /hooks/git`.
+/// Authentication of `POST /hooks/git`.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HookConfig {
-    /// Files that hold the shared secret; two while it is being replaced.
+    /// A file with the webhook secret of at least 16 characters, or two files while you rotate it.
     pub secret_files: Vec<PathBuf>,
 }
 
-/// Who may wake clusters and answer dead events over the API.
+/// Authentication of the API and the web UI.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ApiConfig {
-    /// File with the token that requests show as `Authorization: Bearer …`: 16 characters at least.
+    /// A file with the bearer token, of at least 16 characters.
     pub token_file: PathBuf,
 }
 
-/// How the worker logs in to the broker that `queue` names. The files are read anew for every connection.
+/// The connection to the broker in `queue`. The files are read again for every connection.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BrokerConfig {
-    /// Further nodes of the same broker, `host` or `host:port`: tried in turn when the one in the URL is away.
+    /// More nodes of the same broker, as `host` or `host:port`. The worker tries the next when a
+    /// node is unreachable or disconnects.
     #[serde(default)]
     pub hosts: Vec<String>,
-    /// File with the password of the user in the URL.
+    /// A file with the password of the user in the URL.
     pub password_file: Option<PathBuf>,
-    /// PEM file with further authorities that the broker's certificate may come from.
+    /// A PEM file with additional CAs for amqps. Default: the worker's `ca_file`.
     pub ca_file: Option<PathBuf>,
-    /// PEM file with the worker's own certificate: chain and key.
+    /// A PEM file with a client certificate, chain and key. To log in with it, append
+    /// `?auth_mechanism=external` to the vhost and omit user and password.
     pub certificate_file: Option<PathBuf>,
 }
 
-/// What the worker needs of its machine to order certificates.
+/// The worker's own settings for ordering certificates.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct AcmeConfig {
-    /// A second address, which serves answers to authorities and nothing else: the edge nodes send the questions here.
-    /// Absent: they are answered at `listen` alone.
+    /// A separate address and port that serves only the HTTP challenges, which the edge nodes
+    /// forward. Default: the worker's `listen`.
     #[schemars(with = "Option<String>")]
     pub listen: Option<At<SocketAddr>>,
-    /// Recursive name servers that tell where names lead before an authority is asked to look: `9.9.9.9`,
-    /// `192.0.2.1:5300`, `[2620:fe::9]:53`. They are asked in this order. Absent: those that this machine asks, which is
-    /// wrong where its own network is answered otherwise than the world.
+    /// Recursive resolvers for checking names in public DNS, tried in order:
+    /// `[9.9.9.9, "192.0.2.1:5300"]`. Set them if the worker sees split DNS. Default: the
+    /// machine's.
     pub resolvers: Vec<At<ResolverAddress>>,
 }
 
@@ -152,17 +162,19 @@ impl TryFrom<String> for ResolverAddress {
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SshConfig {
-    /// Private key for the nodes; absent: ssh's own defaults and agent.
+    /// The private key for the nodes. Default: ssh's usual keys and agent.
     pub identity_file: Option<PathBuf>,
 }
 
-/// What is written to standard error.
+/// The log, which goes to standard error.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LogConfig {
+    /// The format of each line. Default: `text`.
     #[serde(default)]
     pub format: LogFormat,
-    /// A filter of the tracing crate: `info`, `debug`, `windlass::git=trace`.
+    /// A level such as `debug`, or a filter of the Rust crate tracing. Module paths may change
+    /// between releases. Default: `info`.
     pub filter: Option<String>,
 }
 
@@ -178,13 +190,14 @@ pub enum LogFormat {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClusterConfig {
-    /// As in the repository's `cluster.yaml`.
+    /// The name in the repository's `cluster.yaml`.
     pub name: ClusterName,
+    /// The Git repository.
     pub repository: RepositoryConfig,
-    /// How often the branch is looked at; a hook makes it faster.
+    /// How often the branch is checked for new commits.
     #[serde(default = "default_poll")]
     pub poll: Seconds,
-    /// The Git server's own interface; absent: requests are not looked at.
+    /// Enables pull request previews.
     pub forge: Option<ForgeConfig>,
 }
 
@@ -192,25 +205,30 @@ pub struct ClusterConfig {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RepositoryConfig {
-    /// `https://…`, `ssh://…`, `user@host:path` or an absolute path; without a password in it.
+    /// `https://…`, `ssh://…`, `user@host:path`, `file://…` or an absolute path. A password in the
+    /// URL is refused.
     pub url: At<String>,
+    /// The watched branch.
     #[serde(default = "default_branch")]
     pub branch: String,
-    /// The folder with `cluster.yaml`, where it is not the repository's root.
+    /// The folder with `cluster.yaml`. Default: the repository's root.
     #[serde(default)]
     pub path: String,
-    /// User name that goes with the token; most forges take any.
+    /// The user name for the token. Most forges accept any.
     #[serde(default = "default_user")]
     pub user: String,
-    /// File with an access token, for https.
+    /// For HTTPS: a file with an access token.
     pub token_file: Option<PathBuf>,
-    /// PEM file with the authority that the Git server's certificate must come from; absent: the machine's roots.
+    /// For HTTPS: a PEM file with the only CA that may have issued the server's certificate, which
+    /// may be an intermediate CA. Default: the machine's CAs and the worker's `ca_file`.
     pub ca_file: Option<PathBuf>,
-    /// File of those who may sign commits, as ssh-keygen's ALLOWED SIGNERS; absent: signatures are not looked at.
+    /// An allowed signers file in the format of `ssh-keygen`. Only commits that they signed are
+    /// rolled.
     pub signed_by: Option<PathBuf>,
-    /// File with a private deploy key, for ssh.
+    /// For SSH: a file with an unencrypted private deploy key.
     pub key_file: Option<PathBuf>,
-    /// The Git server's host keys as `ssh-keyscan` prints them, without the host name: `ssh-ed25519 AAAA…`.
+    /// Required for SSH: the server's host keys of any type, as `ssh-keyscan` prints them but
+    /// without the host name.
     #[serde(default)]
     pub host_keys: Vec<String>,
 }

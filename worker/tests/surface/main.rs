@@ -5,6 +5,8 @@
 #[cfg(test)]
 mod commands;
 #[cfg(test)]
+mod key_reference;
+#[cfg(test)]
 mod library;
 #[cfg(test)]
 mod record;

@@ -10,7 +10,7 @@ use windlass_core::codes::{self, CodeEntry};
 const NOTICE: &str =
     "<!-- Generated: BLESS=1 cargo test -p windlass --test surface reference:: -->";
 
-fn compare(name: &str, blocks: &[String]) {
+pub(super) fn compare(name: &str, blocks: &[String]) {
     // Tests run in their package's folder.
     let path = Path::new("../docs").join(name);
     let page = format!("{}\n\n{NOTICE}\n", blocks.join("\n\n"));

@@ -1,7 +1,6 @@
 //! What the program reads and writes, as sets: a schema becomes a line for each key, type and value
 //! in it.
 
-use schemars::generate::SchemaSettings;
 use serde_json::Value;
 
 use super::record::{self, Lines};
@@ -33,10 +32,7 @@ const KEPT: [&str; 8] = [
 ];
 
 fn today() -> Lines {
-    let mut all = windlass::schema::all();
-    let generator = SchemaSettings::draft07().into_generator();
-    let config = generator.into_root_schema_for::<windlass::config::Config>();
-    all.push(("worker.json", config.to_value()));
+    let all = windlass::schema::all();
     let mut lines = Lines::new();
     for (file, schema) in &all {
         let reader = Reader {

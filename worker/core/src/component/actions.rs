@@ -7,74 +7,75 @@ use crate::model::scalars::{OneOrMany, Seconds};
 use crate::release::CheckOn;
 use crate::yaml::At;
 
-/// A program asked whether the candidate is good. It sees the candidate files at their final paths, in
-/// namespaces of its own: no network, nothing live is touched.
+/// A command that validates the new files. It sees them at their final paths, in a sandbox without
+/// a network.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckEntry {
-    /// Shell text; may hold template expressions. Words that name a file of the component's folder bring that
-    /// file along, in the working directory (`sh trial.sh`).
+    /// A shell command (template). Files of the component's folder that it names are copied to its
+    /// working directory.
     pub run: At<String>,
-    /// A regular expression; output that matches means failure, whatever the exit status.
+    /// A regular expression. Matching output fails the check, whatever the exit status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fail_on: Option<At<String>>,
-    /// A regular expression with the named groups `message` and, where the program tells them, `file` and `line`;
-    /// each match becomes a finding.
+    /// A regular expression with the group `message`, and optionally `file` and `line`. Each match
+    /// becomes a finding that quotes the rendered line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub finding: Option<At<String>>,
-    /// Where it runs.
+    /// Where the check runs.
     #[serde(default)]
     pub on: CheckOn,
-    /// When it is killed and counts as failed.
+    /// After this time the command is killed and fails.
     #[serde(default = "half_a_minute")]
     pub timeout: At<Seconds>,
-    /// A template condition; where it is false there is no such check.
+    /// A condition. The entry is left out where it is false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<At<String>>,
-    /// Its name in reports; absent: the command.
+    /// The name in reports. Default: the command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
 }
 
-/// A command that looks at a machine as it is, before a plan for it is made. Each line that it prints is told.
+/// A command that inspects a machine before the component is first installed there.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct QuestionEntry {
-    /// Shell text; may hold template expressions. Words that name a file of the component's folder bring that file along.
-    /// `ends NAME: …` is something that would be served no more, `blocks: …` something that must go first; all else is a remark.
+    /// A shell command (template), which may name files of the component's folder. It prints
+    /// `ends NAME: why`, `blocks: what`, or remarks.
     pub run: At<String>,
-    /// What the command finds on its standard input; may hold template expressions.
+    /// The command's standard input (template). Put what differs between nodes here, because
+    /// previews show every changed command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub given: Option<At<String>>,
-    /// Paths, or globs: it is asked later as well, whenever a file that matches is new. `$WINDLASS_NEW` names a file with all
-    /// new paths.
+    /// Globs. The command runs again whenever a matching file is new. `$WINDLASS_NEW` names a file
+    /// with one new path per line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<At<OneOrMany<String>>>,
-    /// When it is killed and counts as failed.
+    /// After this time the command is killed and fails.
     #[serde(default = "half_a_minute")]
     pub timeout: At<Seconds>,
-    /// Its name in reports; absent: the command.
+    /// The name in reports. Default: the command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
 }
 
-/// Something done on the node. Exactly one of `reload`, `restart`, `start`, `stop` and `run`.
+/// An action on the node. Set exactly one of `reload`, `restart`, `start`, `stop` and `run`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Action {
-    /// Paths, or globs (`**` crosses slashes), whose change calls for it; absent: any file of the component.
-    /// Only in `apply`.
+    /// Only in `apply`: globs (templates) of the paths whose creation, change or removal triggers
+    /// the action. `**` crosses slashes, and `*` does not. Default: any file of the component.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<At<OneOrMany<String>>>,
-    /// Due only where nothing but paths that `when` matches has changed, and then the only action of the component that
-    /// is: what is enough for these files alone. Only in `apply`.
+    /// Only in `apply`, with `when`: if only matching paths changed, this action replaces all
+    /// others of the component. Otherwise it is skipped.
     #[serde(default = "no")]
     pub alone: At<bool>,
-    /// It runs on one node for all, in the last turn. Exit status 75 means "not yet": it is tried again at each look.
-    /// Only in `apply`.
+    /// Only in `apply`: runs on one node for the whole cluster, in the last turn. After exit status
+    /// 75 it is retried at each membership check.
     #[serde(default = "no")]
     pub once: At<bool>,
-    /// Enables the unit, and reloads it if it runs, else starts it.
+    /// Enables the unit and reloads it, or starts it if it is stopped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reload: Option<At<String>>,
     /// Enables the unit and restarts it.
@@ -86,16 +87,17 @@ pub struct Action {
     /// Disables the unit and stops it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stop: Option<At<String>>,
-    /// Shell text, run with `sh -eu`; may hold template expressions, and name scripts of the component's folder.
+    /// A command for `sh -eu` (template), which may run scripts of the component's folder.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<At<String>>,
-    /// Shell text that must succeed afterwards: many a reload fails and says that all is well.
+    /// A command for `sh -eu` that must succeed afterwards, because a failed reload often reports
+    /// success.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verify: Option<At<String>>,
-    /// When it is killed and counts as failed.
+    /// After this time the command is killed and fails.
     #[serde(default = "a_minute")]
     pub timeout: At<Seconds>,
-    /// Its name in reports; absent: "reload haproxy", or the command.
+    /// The name in reports; with `each`, a template. Default: the action or command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
 }

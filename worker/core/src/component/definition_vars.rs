@@ -8,26 +8,29 @@ use serde::{Deserialize, Serialize};
 
 use crate::yaml::At;
 
-/// Kind of definition → variable → what its lines must keep to.
+/// The variables that each kind of definition may set, with rules for their lines.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct DefinitionVars {
+    /// The variables of sites.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub sites: BTreeMap<String, LineRules>,
+    /// The variables of forwards.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub forwards: BTreeMap<String, LineRules>,
+    /// The variables of zones.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub zones: BTreeMap<String, LineRules>,
 }
 
-/// `{}` takes any value. With a rule the value is a text or a list of lines.
+/// `{}` sets no rules. With a rule, the value must be a string or a list of lines.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct LineRules {
-    /// Lines that are refused.
+    /// A matching line is an error.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub refuse: Vec<LineRule>,
-    /// What the pattern's first group finds in one file may stand in no other.
+    /// It is an error if the pattern's first group matches the same text in two files.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unique: Vec<LineRule>,
 }
@@ -35,9 +38,9 @@ pub struct LineRules {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LineRule {
-    /// A regular expression, for a line without the blanks around it.
+    /// A regular expression, matched against each trimmed line.
     pub pattern: At<String>,
-    /// Why, and what to write instead.
+    /// The hint of the error message.
     pub hint: String,
 }
 

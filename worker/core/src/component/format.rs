@@ -21,77 +21,83 @@ pub use crate::model::selector::Selector;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Component {
-    /// The name of its folder.
+    /// The name of the component's folder.
     pub name: At<ComponentName>,
-    /// What it is, in a sentence, for people.
+    /// A one-sentence summary.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub description: String,
-    /// The nodes that have it.
+    /// The nodes that get the component, unless cluster.yaml overrides it. Retired nodes keep the
+    /// components for `all`.
     pub on: Selector,
-    /// Components that come before it on a node. Those that the node does not have do not matter.
+    /// Components that are applied before this one, if the node has them. Otherwise components are
+    /// ordered by name.
     #[serde(default)]
     pub after: Vec<At<ComponentName>>,
-    /// Components that come after it on a node, without naming it. Those that do not exist do not matter.
+    /// Components that are applied after this one. They need not exist in the repository.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub precedes: Vec<At<ComponentName>>,
-    /// Values for its templates (`vars`). `components.<name>.vars` of cluster.yaml and `vars.<name>` of a node
-    /// override them, key by key.
+    /// Variables with their defaults. cluster.yaml overrides them, and a node overrides both.
+    /// Overriding a variable that is not listed here is an error.
     #[serde(default)]
     pub vars: Map<String, Value>,
-    /// The variables that sites, forwards and zones may set below `vars.<name>`.
+    /// The variables that sites, forwards and zones may set under `vars.<component>`.
     #[serde(default, skip_serializing_if = "DefinitionVars::is_empty")]
     pub definition_vars: DefinitionVars,
-    /// The protocols of `routes` that it serves, with all their keys.
+    /// The protocols of `routes` that the component serves. A definition that is only in `routes`
+    /// is refused if no component of its nodes carries it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub carries: Vec<Carried>,
-    /// Debian packages that are installed where they are missing.
+    /// Debian packages to install before anything changes. With `"docker-cli | docker.io"`, the
+    /// first that apt offers is used.
     #[serde(default)]
     pub packages: Vec<At<String>>,
-    /// Secrets that its templates may see as `secrets.<name>`; the worker is given them as files, never by Git.
-    /// `sites.auth`, `zones.key` and `<kind>.<key>` stand for all that definitions name there, `offers.<list>.<key>` for
-    /// those in an offered list.
+    /// The secrets that templates see as `secrets.<name>`. `sites.auth`, `zones.key`,
+    /// `<kind>.<key>`, `stacks.*` and `offers.<list>.<key>` stand for all secrets named in those
+    /// places.
     #[serde(default)]
     pub secrets: Vec<SecretEntry>,
-    /// systemd units: their last log lines explain a failure, and going back restores their state.
+    /// Its systemd units (templates). A stopped unit raises an alert, failure reports quote their
+    /// logs, and a rollback restores their state.
     #[serde(default)]
     pub units: Vec<At<String>>,
-    /// The files it puts on a node.
+    /// The files to install.
     #[serde(default)]
     pub files: Vec<FileEntry>,
-    /// Programs asked whether the candidate is good, before anything live is touched.
+    /// Commands that validate the new files before anything changes.
     #[serde(default)]
     pub checks: Vec<CheckEntry>,
-    /// Questions to a machine that does not have the component yet: what it does already, and would do no more.
+    /// Commands that report what a machine already serves, before it first gets the component.
     #[serde(default)]
     pub takeover: Vec<QuestionEntry>,
-    /// What to do when its files have changed, in this order.
+    /// Actions to run, in order, when the component's files have changed.
     #[serde(default)]
     pub apply: Vec<Action>,
-    /// Takes the node out of service before its files change.
+    /// Actions that take the node out of service before its files change.
     #[serde(default)]
     pub drain: Vec<Action>,
-    /// Puts it back into service.
+    /// Actions that put the node back into service.
     #[serde(default)]
     pub undrain: Vec<Action>,
-    /// What to do after its files are gone, because the node no longer has the component.
+    /// Actions to run after the component's files were removed. They also run when its first
+    /// release is rolled back, unless its units were already in use.
     #[serde(default)]
     pub remove: Vec<Action>,
-    /// Conditions that must hold before a node's turn begins.
+    /// Gates that must pass before a node's turn.
     #[serde(default)]
     #[schemars(with = "Vec<WrittenGate>")]
     pub before: Vec<GateEntry>,
-    /// Conditions that must hold after a node's turn.
+    /// Gates that must pass after a node's turn.
     #[serde(default)]
     #[schemars(with = "Vec<WrittenGate>")]
     pub gates: Vec<GateEntry>,
-    /// Conditions that are asked between rolls. One that does not hold is reported, and takes nothing back.
+    /// Gates that are probed between rolls. A failure raises an alert, but blocks no roll.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<WrittenGate>")]
     pub watch: Vec<GateEntry>,
-    /// Makes it one system on all its nodes, which is founded once.
+    /// Makes the component a clustered service, which requires `units`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<MembersEntry>,
-    /// What it has for others on each of its nodes: ports, and lists of your own. All templates see it.
+    /// Ports and custom lists that the templates of all components can read.
     #[serde(default, skip_serializing_if = "Offers::is_empty")]
     pub offers: Offers,
 }
@@ -137,49 +143,55 @@ pub enum Carried {
     Udp,
 }
 
-/// A file, or with `each` one file an item. Its text comes from exactly one of `template`, `content`, `source` and `url`.
+/// A file on the node. Set exactly one of `template`, `content`, `source` and `url`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FileEntry {
-    /// Where it goes on the node; may hold template expressions.
+    /// An absolute, normalised path (template) that no other entry uses. `/proc`, `/run`, `/tmp`,
+    /// `/etc/passwd` and similar paths are refused.
     pub path: At<String>,
     /// A template in the component's folder.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<At<String>>,
-    /// A template written here.
+    /// An inline template.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<At<String>>,
-    /// A file of the component's folder. A text gets LF line ends, unless `.gitattributes` marks it `-text`.
+    /// A file to copy from the component's folder. Text gets LF line endings, unless
+    /// `.gitattributes` marks it `-text`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<At<String>>,
-    /// Where the node fetches it, with `sha256`; may hold template expressions.
+    /// A download of up to 2 GiB (template), which the node fetches while staging. It requires
+    /// `sha256`, and installs `curl` and `ca-certificates`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<At<String>>,
-    /// The digest of what `url` gives; may hold template expressions.
+    /// The digest of the download (template). On a mismatch, nothing is changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sha256: Option<At<String>>,
-    /// The file's path in the archive that `url` gives: zip, tar, or a Debian package; may hold template expressions.
+    /// The file's path (template) in a downloaded zip or tar archive or Debian package. It installs
+    /// `unzip`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inside: Option<At<String>>,
-    /// Four octal digits; absent: `0644`, or `0600` for a secret file.
+    /// Four octal digits in quotes. Setuid is refused. Default: `"0644"`, or `"0600"` with
+    /// `secret`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mode: Option<At<String>>,
     /// `user:group`, by name.
     #[serde(default = "owner")]
     pub owner: At<String>,
-    /// `zone in zones`: one file an item, which the path and the template see under that name.
-    /// A list of such clauses nests them.
+    /// Creates one file per item, as in `zone in zones`. A list of clauses nests them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "clauses::read")]
     #[schemars(with = "Option<WrittenClauses>")]
     pub each: Option<At<String>>,
-    /// A template condition; where it is false there is no such file.
+    /// A condition. The entry is left out where it is false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<At<String>>,
-    /// Never shown, diffed or logged.
+    /// The file is never shown, diffed, logged or world-readable. Required if it contains a secret
+    /// or a certificate's key.
     #[serde(default)]
     pub secret: bool,
-    /// A zone file whose SOA serial (`soa_serial()`) is set by the node, higher with every change.
+    /// For a zone file that calls `soa_serial()`: the node raises the serial whenever the rest of
+    /// the file changes.
     #[serde(default)]
     pub serial: bool,
 }

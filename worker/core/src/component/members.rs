@@ -7,32 +7,38 @@ use super::actions::Action;
 use crate::model::scalars::Seconds;
 use crate::yaml::At;
 
-/// One machine begins the system, the others join, and after a power cut somebody is first again. The texts are
-/// templates, and may name files of the component's folder.
+/// How a clustered service is bootstrapped and joined. The commands are templates, and may run
+/// scripts of the component's folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MembersEntry {
-    /// Shell text that only looks. Its last line is `none`, `out [id=ID] [position=N]` or `in [id=ID] [members=A,B]`.
+    /// A read-only command whose last line is `none`, `out [id=ID] [position=N]` or
+    /// `in [id=ID] [members=A,B]`.
     pub state: At<String>,
-    /// By which the system knows this machine: `$WINDLASS_ADDRESS` for the others.
+    /// The address by which the service knows this member; other members get it as
+    /// `$WINDLASS_ADDRESS`. Names and addresses in `nodes/` are recognised without it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<At<String>>,
-    /// Begins the system on this machine, with the data that is here; absent: `apply`.
+    /// Actions that bootstrap the service from this node's data. Default: `apply`.
     #[serde(default)]
     pub bootstrap: Vec<Action>,
-    /// Runs on a member for a newcomer. What it prints is the input of `join`.
+    /// Runs on a member if a new node has not joined after `apply`. Its output is the input of
+    /// `join`, and is kept only in memory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invite: Option<At<String>>,
-    /// Runs on the newcomer, after `apply`.
+    /// Runs on the new node, after `apply` and `invite`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join: Option<At<String>>,
-    /// Runs on a member for one that leaves, died or is an empty machine now. It may run twice.
+    /// Runs on a member to remove another that is leaving, is dead and has lost its role, or was
+    /// reinstalled. It may run twice.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forget: Option<At<String>>,
-    /// For how long all answers must stay the same before it is begun again after a power cut.
+    /// How long all members must report the same state before the service is bootstrapped after a
+    /// full outage.
     #[serde(default = "a_minute")]
     pub settle: At<Seconds>,
-    /// In which time a member that was started must be in; also the limit of `invite`, `join` and `forget`.
+    /// How long a started member may take to join. It is also the timeout of `invite`, `join` and
+    /// `forget`.
     #[serde(default = "ten_minutes")]
     pub deadline: At<Seconds>,
 }

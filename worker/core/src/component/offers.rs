@@ -37,25 +37,25 @@ pub struct Offers {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PortEntry {
-    /// `8090`, `51820/udp`, `6000:6010`, or a list of them; texts may hold template expressions.
+    /// The ports (templates), such as `8090`, `51820/udp` or `"6000:6010"`.
     pub port: PortTexts,
-    /// The network on which it listens, or `local` for the machine itself; absent: all of them. May hold template
-    /// expressions. Nodes without an address there offer nothing.
+    /// A network name (template), or `local` for the machine itself. A node without an address
+    /// there offers nothing. Default: all networks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<At<String>>,
-    /// Who may connect; absent: the nodes that have this component.
+    /// Who may connect. Default: the component's nodes.
     #[serde(default, rename = "for", skip_serializing_if = "Option::is_none")]
     pub to: Option<AudienceEntry>,
-    /// `forward in forwards`: ports for each item, which the texts see under that name.
-    /// A list of such clauses nests them.
+    /// Offers ports for each item, as in `forward in forwards`. A list of clauses nests them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "clauses::read")]
     #[schemars(with = "Option<WrittenClauses>")]
     pub each: Option<At<String>>,
-    /// A template condition; where it is false nothing is offered.
+    /// A condition. The entry is left out where it is false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<At<String>>,
-    /// `false`: something else listens there, so that another component may offer the same port.
+    /// Set `false` if another program listens there, so that another component may offer the same
+    /// port.
     #[serde(default = "yes")]
     pub listens: bool,
 }
@@ -64,7 +64,7 @@ pub struct PortEntry {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum AudienceEntry {
-    /// The whole world.
+    /// Any address.
     Everyone,
     /// Every node.
     All,

@@ -253,10 +253,12 @@ pub(crate) fn describe(schema: &mut Value) {
 
 fn describe_top(properties: &mut Value) {
     let mut wants = properties["after"].clone();
-    wants["description"] = json!("Like `after`, for components that the repository may lack.");
+    wants["description"] = json!(
+        "Like `after`, for components that the repository may lack. `windlass component add` does not add them."
+    );
     properties["wants"] = wants;
     properties["fallback"] = json!({
-        "description": "It carries a forward without `by` only where the node has no other carrier of the protocol.",
+        "description": "Set this on a second carrier of a protocol. It then gets a forward without `by` only if the node has no other carrier.",
         "type": "boolean",
         "default": false,
     });
@@ -266,24 +268,26 @@ fn describe_top(properties: &mut Value) {
 fn describe_nested(definitions: &mut Map<String, Value>) {
     if let Some(action) = definitions.get_mut("Action") {
         action["properties"]["once"] = json!({
-            "description": "It runs on one node for all: `true` at the end of the last turn, `first` before the component's other actions in the first. Exit status 75 means \"not yet\". Only in `apply`.",
+            "description": "Only in `apply`: runs on one node for the whole cluster. `true` runs it in the last turn, and `first` in the first, before the component's other actions.",
             "anyOf": [{ "type": "boolean" }, { "type": "string", "const": FIRST }],
             "default": false,
         });
         action["properties"]["always"] = json!({
-            "description": "It runs in every turn of the node, also if its component has not changed. Only in `drain` and `undrain`.",
+            "description": "Only in `drain` and `undrain`: runs in every turn of the node, except one that adds or removes the component. It never causes a turn.",
             "type": "boolean",
             "default": false,
         });
-        action["properties"]["each"] = units::each_schema("`peer in members`: one action an item.");
+        action["properties"]["each"] = units::each_schema(
+            "Creates one action per item, as in `peer in members`. It excludes `once` and `alone`.",
+        );
         action["properties"]["finding"] = json!({
-            "description": "A regular expression with the group `message`. Its last match in the output says why the action failed.",
+            "description": "A regular expression with the group `message`. Its last match in the output of a failed action replaces the exit status in reports.",
             "type": ["string", "null"],
         });
     }
     if let Some(members) = definitions.get_mut("MembersEntry") {
         members["properties"]["reapply"] = json!({
-            "description": "After a node bootstrapped or joined, the components that come after this one run `apply` there again.",
+            "description": "After a node bootstraps or joins, components that name this one in `after` or `wants` run `apply` there again. Use it if a rebuild loses what they deployed.",
             "type": "boolean",
             "default": false,
         });

@@ -22,21 +22,21 @@ pub struct SecretEntry {
     pub each: Option<SecretHolder>,
 }
 
-/// What `windlass secret make` makes.
+/// The kind of secret that `windlass secret make` generates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum KeyKind {
     /// 32 random bytes in base64.
     Random,
-    /// A key for hmac-sha256, in base64.
+    /// An hmac-sha256 key in base64.
     Tsig,
-    /// A Curve25519 key in base64, with a public half.
+    /// A Curve25519 key pair in base64.
     Wireguard,
-    /// An Ed25519 key as OpenSSH stores it, with a public half.
+    /// An Ed25519 key pair in OpenSSH format.
     Ssh,
-    /// An RSA key of 3072 bits as PEM, with a public half.
+    /// A 3072-bit RSA key pair as PEM.
     Rsa,
-    /// A self-signed certificate and its key as PEM; the public half is the certificate.
+    /// A private key and its public, self-signed certificate as PEM.
     X509,
 }
 
@@ -50,41 +50,41 @@ impl KeyKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum SecretHolder {
-    /// Each node of the component; no other node gets it.
+    /// Each node gets only its own.
     Node,
 }
 
-/// A secret that Windlass makes, or that each node has one of.
+/// A generated secret, or one that differs between nodes.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "SecretMap")]
 struct SecretMap<K> {
-    /// As templates name it: `secrets.<name>`, and `keys.<name>` for public halves.
+    /// Templates read the secret as `secrets.<name>`, and its public key as `keys.<name>`.
     name: At<String>,
-    /// What `windlass secret make` makes where it is missing.
+    /// What `windlass secret make` generates if the secret is missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     make: Option<K>,
-    /// Absent: one for all nodes.
+    /// Keeps separate secrets. Default: one for all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     each: Option<SecretHolder>,
 }
 
-/// What `windlass secret make` makes.
+/// The kind of secret that `windlass secret make` generates.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(rename = "KeyKind")]
 enum WrittenKind {
     /// 32 random bytes in base64.
     Random,
-    /// A key for hmac-sha256, in base64.
+    /// An hmac-sha256 key in base64.
     Tsig,
-    /// A Curve25519 key in base64, with a public half.
+    /// A Curve25519 key pair in base64.
     Wireguard,
-    /// An Ed25519 key as OpenSSH stores it, with a public half.
+    /// An Ed25519 key pair in OpenSSH format.
     Ssh,
-    /// An RSA key of 3072 bits as PEM, with a public half.
+    /// A 3072-bit RSA key pair as PEM.
     Rsa,
-    /// A self-signed certificate and its key as PEM; the public half is the certificate.
+    /// A private key and its public, self-signed certificate as PEM.
     X509,
     /// 32 letters and digits.
     Password,

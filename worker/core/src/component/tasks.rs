@@ -29,33 +29,36 @@ pub(crate) struct TaskEntry {
     /// One line for the list of tasks.
     #[serde(default)]
     pub(crate) description: String,
-    /// Shell text, run with `sh -eu`; may hold template expressions, and name scripts of the component's folder.
+    /// A command for `sh -eu` (template), which may run scripts of the component's folder.
     pub(crate) run: At<String>,
     /// A command on another node, whose output is the standard input of `prepare`, or else of `run`.
     pub(crate) input: Option<TaskInput>,
-    /// Shell text like `run`. It runs on the same node before `confirm` is asked, to show what will happen.
+    /// A command that runs on the same node before the confirmation, also with `--yes`, to show
+    /// what will happen.
     pub(crate) prepare: Option<At<String>>,
-    /// Names with types as in `var_types`, in the order in which they are given. They arrive as environment variables.
+    /// The arguments in order, by lower-case name. Each has a single-value type, and may have
+    /// `required` or `default`.
     #[serde(default)]
     pub(crate) args: Map<String, Value>,
-    /// A template condition; where it is false the node has no such task.
+    /// A condition. The entry is left out where it is false.
     pub(crate) when: Option<At<String>>,
-    /// When it is killed; absent: never.
+    /// After this time the task is killed, with exit status 124. Default: unlimited.
     pub(crate) timeout: Option<At<Seconds>>,
-    /// A warning that must be confirmed before it runs; may hold template expressions.
+    /// A warning (template) that the user must confirm first.
     pub(crate) confirm: Option<At<String>>,
-    /// It gets a terminal if standard input is one.
+    /// Gives the task a terminal if standard input is one.
     #[serde(default)]
     pub(crate) terminal: bool,
-    /// It runs on every node that has it, one after the other.
+    /// Runs the task on every node that has it, one after the other.
     #[serde(default)]
     pub(crate) on_each: bool,
-    /// It runs on one node at a time, with quorum, `drain` and gates as in a roll. Exit status 194 reboots the node.
+    /// Makes it a rolling task, with quorum, `drain` and gates. Exit status 194 reboots the node.
+    /// It excludes `terminal`, `on_each` and `late`.
     #[serde(default)]
     pub(crate) turn: bool,
-    /// A calendar event of systemd, at which each node runs it; may hold template expressions.
+    /// A schedule (template) in the format of systemd's `OnCalendar`, in the node's time zone.
     pub(crate) at: Option<At<String>>,
-    /// With `at`: `windlass status` reports it after so long without a success.
+    /// With `at`: raises an alert this long after the last success or the installation.
     pub(crate) late: Option<At<Seconds>>,
 }
 
@@ -63,9 +66,9 @@ pub(crate) struct TaskEntry {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct TaskInput {
-    /// Shell text like the task's own, with the same arguments.
+    /// A shell command (template), which gets the task's arguments.
     pub(crate) run: At<String>,
-    /// A template condition; it runs on the component's first reachable node where this is true.
+    /// A condition. The command runs on the component's first reachable node where it is true.
     pub(crate) when: Option<At<String>>,
 }
 
@@ -76,7 +79,7 @@ pub(crate) struct TaskKeys {
     before: Vec<WrittenGate>,
     #[schemars(skip)]
     gates: Vec<WrittenGate>,
-    /// Conditions that are asked between rolls. One that does not hold is reported, and takes nothing back.
+    /// Gates that are probed between rolls. A failure raises an alert, but blocks no roll.
     watch: Vec<Extended<WrittenGate, WatchKeys>>,
     /// Commands for `windlass run` and for timers, by name.
     tasks: BTreeMap<String, TaskEntry>,

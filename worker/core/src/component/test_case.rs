@@ -10,13 +10,16 @@ use serde_json::Value;
 use crate::ids::{NodeName, NodePath};
 use crate::yaml::At;
 
-/// Given these definitions, the rendered files look like that.
+/// A file in the component's `tests` folder, which `windlass check` runs. Tests of `steps` and
+/// `state` run only once a node has the component.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TestCase {
     /// What is tested, in a few words.
     pub name: String,
+    /// The test's input.
     pub given: TestInput,
+    /// The expected results.
     pub expect: Vec<Expectation>,
 }
 
@@ -24,21 +27,23 @@ pub struct TestCase {
 #[serde(deny_unknown_fields)]
 #[serde(rename = "Given")]
 pub struct TestInput {
-    /// The node whose files are looked at.
+    /// The node whose files are rendered. A `state` test without `definitions` defaults to the
+    /// first node that has the component.
     #[serde(default = "first_node")]
     pub node: At<NodeName>,
-    /// Path → definition, as YAML or as a text that holds it. They are laid over a small cluster of three nodes
-    /// that never changes (docs/components.md shows it); `null` takes one of its files away. Absent: the
-    /// repository's own definitions.
+    /// Definitions by path, laid over a fixed three-node cluster whose roles decide who has the
+    /// component. Each replaces a whole file; `null` removes one. Default: the repository's
+    /// definitions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub definitions: Option<BTreeMap<String, Value>>,
-    /// For `steps`: what each machine answers, in the cluster's order. An empty text is silence.
+    /// For `steps`: the state that each member reports, in the cluster's order, or `silent` for no
+    /// response.
     #[serde(default, skip_serializing_if = "serde_json::Map::is_empty")]
     pub machines: serde_json::Map<String, Value>,
-    /// For `state`: path → content of the files on the machine.
+    /// For `state`: the contents of files on the machine, by path.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<NodePath, String>,
-    /// For `state`: name → shell text of the programs that it calls.
+    /// For `state`: shell scripts that replace the programs it calls, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub programs: BTreeMap<String, String>,
 }
@@ -50,22 +55,24 @@ fn first_node() -> At<NodeName> {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
-    /// The path on the node; absent with `steps` or `state`.
+    /// A path on the node. Omit it with `steps` or `state`.
     #[serde(default = "no_file")]
     pub file: At<String>,
-    /// Texts that it holds; several lines must follow each other as they do here.
+    /// Strings of one or more lines that the file must contain.
     #[serde(default)]
     pub contains: Vec<At<String>>,
-    /// Texts that it does not hold.
+    /// Strings that the file must not contain.
     #[serde(default)]
     pub not_contains: Vec<At<String>>,
-    /// There is no such file.
+    /// The file must not exist.
     #[serde(default)]
     pub absent: bool,
-    /// What follows from `given.machines`, such as `vps2 bootstraps`; empty: it waits.
+    /// The steps that follow from `given.machines`: a node's name with `bootstraps`, `joins`,
+    /// `starts` or `forgets vps2`. `[]` means none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<At<Vec<String>>>,
-    /// What `members.state` says with `given.files` and `given.programs`; `silent` where it gives no answer.
+    /// What `members.state` prints with `given.files` and `given.programs`, or `silent` for no
+    /// result.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<At<String>>,
 }

@@ -70,9 +70,9 @@ pub(super) fn entry_schema() -> Value {
     json!({ "anyOf": [{ "type": "string" }, {
         "type": "object",
         "properties": {
-            "name": { "description": "May hold template expressions.", "type": "string" },
-            "each": each_schema("`peer in members`: one unit an item."),
-            "when": { "description": "A template condition; where it is false there is no such unit.", "type": "string" },
+            "name": { "description": "The unit's name (template).", "type": "string" },
+            "each": each_schema("Lists one unit per item, as in `peer in members`."),
+            "when": { "description": "A condition. The entry is left out where it is false.", "type": "string" },
         },
         "required": ["name"],
         "additionalProperties": false,

@@ -14,19 +14,24 @@ use crate::yaml::At;
 #[derive(Debug, Default, JsonSchema)]
 #[schemars(rename = "WatchEntry")]
 pub(crate) struct WatchKeys {
-    /// With `command`: the application whose health and version it reports; may hold template expressions.
+    /// With `command`: the application (template) whose health and version it reports.
     application: Option<At<String>>,
-    /// With `command`: the name of the value in its last line; may hold template expressions.
+    /// With `command`: the name (template) of a row in `windlass status` and the web UI, and of a
+    /// `windlass_watch_value` series.
     value: Option<At<String>>,
-    /// With `value`: what the number means; absent: `count`.
+    /// With `value`: the unit. `boolean` is 0 or 1; `timestamp` is Unix time, shown as an age.
+    /// Default: `count`.
     pub(crate) unit: Option<ValueUnit>,
-    /// With `command`: a sentence for the alert on what a failure means; may hold template expressions.
+    /// With `command`: a sentence (template) for the alert about the effect of a failure.
     impact: Option<At<String>>,
-    /// With `command`: the command that the alert suggests; may hold template expressions.
+    /// With `command`: the command (template) that the alert suggests. Default: showing the log of
+    /// `units`.
     advice: Option<At<String>>,
-    /// With `command`: `false` shows a failure without raising an alert.
+    /// With `command`: `false` marks a failure in the table, without an alert or a failing exit
+    /// code. Default: `true`.
     pub(crate) alert: Option<bool>,
-    /// With `command`: it tests the network to the node of `each`, so its failure can be the cause of others.
+    /// With `command` and `each` over `members` or `nodes`: the entry tests the network to that
+    /// node, so its failure can explain other alerts.
     pub(crate) link: Option<bool>,
 }
 

@@ -16,7 +16,7 @@ use crate::yaml::At;
 pub struct ClosedGate {
     /// The port.
     pub tcp: At<Port>,
-    /// The network whose address is tried; absent: the one where sites are published.
+    /// The network of the node's address to probe. Default: the edge network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<At<Label>>,
 }

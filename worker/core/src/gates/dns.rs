@@ -14,36 +14,39 @@ use crate::model::scalars::Port;
 use crate::model::{RecordType, Zone, spelling};
 use crate::yaml::At;
 
-/// Either `zone` with `expect`, or `name`, `type` and `answer`.
+/// Set either `zone` and `expect`, or `name`, `type` and `answer`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DnsGate {
-    /// `every` zone that this node serves, or the name of one.
+    /// A zone's name, or `every`. Nodes that do not serve the zone are not queried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<At<String>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect: Option<ZoneExpect>,
+    /// The name to query.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<At<String>>,
+    /// The record type to query.
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     pub kind: Option<At<String>>,
-    /// Records that the answer holds, as zone files write them.
+    /// Records that the answer must include, in zone file syntax.
     #[serde(default)]
     pub answer: Vec<String>,
+    /// The name server's port.
     #[serde(default = "domain")]
     pub port: At<Port>,
-    /// The network whose address is asked; absent: the one where sites are published.
+    /// The network of the node's address to probe. Default: the edge network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<At<Label>>,
 }
 
-/// What a name server says of a zone.
+/// What is required of the zone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ZoneExpect {
-    /// The primary's serial, or a higher one.
+    /// A secondary has at least the primary's serial, and the primary is authoritative.
     Serial,
-    /// It answers for the zone.
+    /// The answer is authoritative.
     Authoritative,
 }
 

@@ -19,47 +19,48 @@ use crate::yaml::At;
 const ONE_KIND: &str =
     "a gate has exactly one of `http`, `tls`, `tcp`, `closed`, `dns` and `command`";
 
-/// A condition that must hold. Exactly one of `http`, `tls`, `tcp`, `closed`, `dns` and `command`.
+/// A gate. Set exactly one of `http`, `tls`, `tcp`, `closed`, `dns` and `command`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GateEntry {
-    /// A request to this node, whatever DNS says.
+    /// Sends an HTTP request to this node, regardless of DNS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<HttpGate>,
-    /// The certificate that this node serves.
+    /// Verifies the certificate that this node serves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsGate>,
-    /// A TCP port that is open.
+    /// Requires an open TCP port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tcp: Option<TcpGate>,
-    /// A TCP port that must not be reachable from the worker.
+    /// Requires a TCP port to be unreachable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub closed: Option<ClosedGate>,
-    /// An answer of this node's name server.
+    /// Queries this node's name server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dns: Option<DnsGate>,
-    /// A command on the node that succeeds; may hold template expressions.
+    /// A shell command (template) that must succeed on the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub command: Option<At<String>>,
-    /// How long it must hold without a break.
+    /// How long the gate must pass without interruption.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hold: Option<At<Seconds>>,
-    /// When it must have begun to hold; absent: the policy's `healthy_deadline`.
+    /// How soon the gate must start to pass. Default: the policy's `healthy_deadline`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<At<Seconds>>,
-    /// Whose turns it watches.
+    /// When the gate is probed.
     #[serde(default)]
     pub scope: GateScope,
-    /// A template condition; where it is false there is no such gate.
+    /// A condition. The entry is left out where it is false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<At<String>>,
-    /// `other in members`: one gate an item. One about another node counts once that node had its turn.
-    /// A list of such clauses nests them.
+    /// Creates one gate per item. Over `members` or `nodes`, a gate counts once the other node has
+    /// had its turn or needs none, and not while that node is skipped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "clauses::read")]
     #[schemars(with = "Option<WrittenClauses>")]
     pub each: Option<At<String>>,
-    /// Its name in reports; may hold template expressions. Absent: what it asks.
+    /// The name in reports (template). Different gates with the same label are numbered. Default: a
+    /// description of the probe.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<At<String>>,
 }

@@ -13,29 +13,30 @@ use crate::model::SitesByHost;
 use crate::model::names::Label;
 use crate::yaml::At;
 
-/// Exactly one of `site` and `url`.
+/// Set either `site` or `url`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HttpGate {
-    /// `every`, or the name of a site: each of its hosts at its health path, with its scheme and status.
+    /// A site's name, or `every`. Each host is requested at its health path, over HTTPS if the site
+    /// has `tls`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub site: Option<At<String>>,
-    /// An address of the web; may hold template expressions.
+    /// The URL to request. Its host is used for SNI and the `Host` header.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<At<String>>,
-    /// Accepted status codes; absent: the site's, or 200.
+    /// The accepted status codes. Default: the site's, or 200.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<Vec<u16>>,
-    /// Something that the body contains.
+    /// Text that the first 256 KiB of the body must contain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub body: Option<String>,
-    /// The certificate must be one that the worker trusts.
+    /// Requires a certificate that the worker trusts.
     #[serde(default = "yes")]
     pub verify: bool,
-    /// Who asks.
+    /// Has no effect. To probe from a node, write `from` beside `http`.
     #[serde(default)]
     pub from: From,
-    /// The network whose address is asked; absent: the one where sites are published.
+    /// The network of the node's address to probe. Default: the edge network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<At<Label>>,
 }

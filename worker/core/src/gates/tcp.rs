@@ -14,8 +14,9 @@ use crate::yaml::At;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TcpGate {
+    /// The port.
     pub port: At<Port>,
-    /// The network whose address is asked; absent: the one where sites are published.
+    /// The network of the node's address to probe. Default: the edge network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<At<Label>>,
 }

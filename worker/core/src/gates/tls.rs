@@ -14,14 +14,16 @@ use crate::yaml::At;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TlsGate {
-    /// `every`, or the name of a certificate: served for each host of the sites that use it.
+    /// A certificate's name, or `every`. It must be served for each host of the sites that use it.
     pub certificate: At<String>,
+    /// The TLS port.
     #[serde(default = "https")]
     pub port: At<Port>,
-    /// It must not expire within this many days; absent: 7, or a quarter of a shorter life; 0 where the worker orders it.
+    /// The certificate must stay valid for this many days. Default: 7, or a quarter of a shorter
+    /// lifetime; 0 if the worker orders it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub days_left: Option<u32>,
-    /// The network whose address is asked; absent: the one where sites are published.
+    /// The network of the node's address to probe. Default: the edge network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<At<Label>>,
 }

@@ -23,35 +23,35 @@ use crate::yaml::At;
 
 type Setting<T> = At<Templated<T>>;
 
-/// A condition that must hold. Exactly one of `http`, `tls`, `tcp`, `closed`, `dns` and `command`. Every value may be a template.
+/// A gate. Set exactly one of `http`, `tls`, `tcp`, `closed`, `dns` and `command`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "GateEntry")]
 pub(crate) struct WrittenGate {
-    /// A request to this node, whatever DNS says.
+    /// Sends an HTTP request to this node, regardless of DNS.
     http: Option<WrittenHttp>,
-    /// The certificate that this node serves.
+    /// Verifies the certificate that this node serves.
     tls: Option<WrittenTls>,
-    /// A TCP port that is open.
+    /// Requires an open TCP port.
     tcp: Option<WrittenTcp>,
-    /// A TCP port that must not be reachable from the worker, or from the node in `from`.
+    /// Requires a TCP port to be unreachable.
     closed: Option<WrittenClosed>,
-    /// An answer of this node's name server.
+    /// Queries this node's name server.
     dns: Option<WrittenDns>,
-    /// A command on the node that succeeds.
+    /// A shell command (template) that must succeed on the node.
     command: Option<At<String>>,
-    /// The node that makes the connection; absent: the worker. The gate counts once that node had its turn.
+    /// The node that makes the connection. It cannot be used with `command`. Default: `worker`.
     from: Option<At<String>>,
-    /// How long it must hold without a break.
+    /// How long the gate must pass without interruption.
     hold: Option<Setting<Seconds>>,
-    /// When it must have begun to hold; absent: the policy's `healthy_deadline`.
+    /// How soon the gate must start to pass. Default: the policy's `healthy_deadline`.
     deadline: Option<Setting<Seconds>>,
-    /// Whose turns it watches.
+    /// When the gate is probed.
     #[serde(default = "own_node")]
     scope: Setting<GateScope>,
-    /// A template condition; where it is false there is no such gate.
+    /// A condition. The entry is left out where it is false.
     when: Option<At<String>>,
-    /// `other in members`: one gate an item. One about another node counts once that node had its turn.
-    /// A list of such clauses nests them.
+    /// Creates one gate per item. Over `members` or `nodes`, a gate counts once the other node has
+    /// had its turn or needs none, and not while that node is skipped.
     #[serde(
         default,
         deserialize_with = "clauses::read",
@@ -59,51 +59,56 @@ pub(crate) struct WrittenGate {
     )]
     #[schemars(with = "Option<WrittenClauses>")]
     each: Option<At<String>>,
-    /// Its name in reports. Absent: what it asks.
+    /// The name in reports (template). Different gates with the same label are numbered. Default: a
+    /// description of the probe.
     label: Option<At<String>>,
 }
 
-/// Exactly one of `site` and `url`.
+/// Set either `site` or `url`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "HttpGate")]
 struct WrittenHttp {
-    /// `every`, or the name of a site: each of its hosts at its health path, with its scheme and status.
+    /// A site's name, or `every`. Each host is requested at its health path, over HTTPS if the site
+    /// has `tls`.
     site: Option<At<String>>,
-    /// An address of the web.
+    /// The URL to request. Its host is used for SNI and the `Host` header.
     url: Option<At<String>>,
-    /// Accepted status codes; absent: the site's, or 200.
+    /// The accepted status codes. Default: the site's, or 200.
     status: Option<Vec<Setting<u16>>>,
-    /// Something that the body contains.
+    /// Text that the first 256 KiB of the body must contain.
     body: Option<String>,
-    /// The certificate must be one that the worker trusts.
+    /// Requires a certificate that the worker trusts.
     #[serde(default = "verified")]
     verify: Setting<bool>,
-    /// Has no effect. To ask from a node, write `from` beside `http`.
+    /// Has no effect. To probe from a node, write `from` beside `http`.
     #[serde(default, deserialize_with = "worker_only")]
     #[schemars(with = "http::From")]
     from: http::From,
-    /// The network whose address is asked; absent: the one where sites are published.
+    /// The network of the node's address to probe. Default: the edge network.
     on: Option<Setting<Label>>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "TlsGate")]
 struct WrittenTls {
-    /// `every`, or the name of a certificate: served for each host of the sites that use it.
+    /// A certificate's name, or `every`. It must be served for each host of the sites that use it.
     certificate: At<String>,
+    /// The TLS port.
     #[serde(default = "port::<443>")]
     port: Setting<Port>,
-    /// It must not expire within this many days; absent: 7, or a quarter of a shorter life; 0 where the worker orders it.
+    /// The certificate must stay valid for this many days. Default: 7, or a quarter of a shorter
+    /// lifetime; 0 if the worker orders it.
     days_left: Option<Setting<u32>>,
-    /// The network whose address is asked; absent: the one where sites are published.
+    /// The network of the node's address to probe. Default: the edge network.
     on: Option<Setting<Label>>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "TcpGate")]
 struct WrittenTcp {
+    /// The port.
     port: Setting<Port>,
-    /// The network whose address is asked; absent: the one where sites are published.
+    /// The network of the node's address to probe. Default: the edge network.
     on: Option<Setting<Label>>,
 }
 
@@ -112,26 +117,29 @@ struct WrittenTcp {
 struct WrittenClosed {
     /// The port.
     tcp: Setting<Port>,
-    /// The network whose address is tried; absent: the one where sites are published.
+    /// The network of the node's address to probe. Default: the edge network.
     on: Option<Setting<Label>>,
 }
 
-/// Either `zone` with `expect`, or `name`, `type` and `answer`.
+/// Set either `zone` and `expect`, or `name`, `type` and `answer`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "DnsGate")]
 struct WrittenDns {
-    /// `every` zone that this node serves, or the name of one.
+    /// A zone's name, or `every`. Nodes that do not serve the zone are not queried.
     zone: Option<At<String>>,
     expect: Option<Setting<ZoneExpect>>,
+    /// The name to query.
     name: Option<At<String>>,
+    /// The record type to query.
     #[serde(rename = "type")]
     kind: Option<At<String>>,
-    /// Records that the answer holds, as zone files write them.
+    /// Records that the answer must include, in zone file syntax.
     #[serde(default)]
     answer: Vec<String>,
+    /// The name server's port.
     #[serde(default = "port::<53>")]
     port: Setting<Port>,
-    /// The network whose address is asked; absent: the one where sites are published.
+    /// The network of the node's address to probe. Default: the edge network.
     on: Option<Setting<Label>>,
 }
 

@@ -7,55 +7,58 @@ use super::dns_provider::WrittenChallengeZone;
 use super::names::{DomainName, Label};
 use crate::yaml::At;
 
-/// How certificates are ordered.
+/// How the worker orders certificates.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Acme {
-    /// Certificate authorities. The first is asked; the next one only when those before it fail for long.
+    /// The certificate authorities (CAs). The worker orders from the first, and uses the next only
+    /// while the earlier ones keep failing.
     pub authorities: Vec<At<Authority>>,
-    /// Mail addresses that the authorities may write to.
+    /// Mail addresses that the CAs may write to.
     #[serde(default)]
     pub contact: Vec<At<String>>,
     /// Which sites share a certificate.
     #[serde(default)]
     pub group: Group,
+    /// The type of the private keys.
     #[serde(default)]
     pub key: KeyType,
-    /// The authority's word for a kind of certificate, such as `shortlived`; absent: its usual one.
+    /// The CA's certificate profile, such as `shortlived`. Some profiles allow fewer names.
+    /// Default: the CA's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<Label>,
-    /// A certificate that is in force for fewer days than this is told (WL328); absent: when half of the time in which
-    /// it should have been renewed has passed.
+    /// A certificate with fewer days left raises an alert (WL328). Default: halfway through its
+    /// renewal period.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alert_days: Option<u32>,
-    /// How names are proven. Wildcards are proven through DNS in any case.
+    /// How names are validated. Wildcards always use DNS.
     #[serde(default)]
     pub challenge: Challenge,
-    /// Proving through DNS: `{}` sets it up.
+    /// Enables DNS challenges. `{}` uses the cluster's own name servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dns: Option<ChallengeZone>,
 }
 
-/// How an authority is shown that a name is ours.
+/// How a CA validates a name.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Challenge {
-    /// It fetches a token over HTTP from each edge node (HTTP-01).
+    /// HTTP-01, through the edge nodes.
     #[default]
     Http,
-    /// It asks the name servers for a record (DNS-01); the only way for wildcards.
+    /// DNS-01.
     Dns,
 }
 
-/// Where records for authorities stand.
+/// Where the worker writes the records for DNS challenges.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Dynamic", from = "WrittenChallengeZone")]
 pub struct ChallengeZone {
-    /// A zone that the worker writes to and nothing else; absent: `acme` below the cluster's domain. Where no file of
-    /// `zones/` describes it, it is served like the zone that it lies in.
+    /// The challenge zone, which only the worker writes to. Unless it has a file in `zones/`, it is
+    /// served like its parent zone. Default: `acme` below `domain`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<At<DomainName>>,
-    /// The network in which the worker asks the zones' servers; absent: where sites are published.
+    /// The network in which the worker queries the name servers. Default: the edge network.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub network: Option<At<Label>>,
 }
@@ -70,30 +73,33 @@ impl From<WrittenChallengeZone> for ChallengeZone {
     }
 }
 
-/// A certificate authority. Its terms of service are agreed to by writing it here.
+/// A certificate authority. By listing it, you agree to its terms of service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Authority {
+    /// A name of your choice.
     pub name: Label,
-    /// URL of its ACME directory.
+    /// The HTTPS URL of its ACME directory.
     pub directory: At<String>,
-    /// URL of a directory for rehearsals: a certificate's first order is placed there before it is placed for real.
+    /// The URL of a staging directory, where each certificate's first order is tried first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub staging: Option<At<String>>,
-    /// PEM file of this repository with the roots that the directory's own certificate comes from; absent: the
-    /// machine's.
+    /// A PEM file in this repository with the roots for the directory's own TLS certificate.
+    /// Default: the worker's trusted roots.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub root: Option<At<String>>,
+    /// External account binding, for CAs that require it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub eab: Option<Eab>,
 }
 
-/// External account binding: proof of an account that one has with the authority already.
+/// The credentials of an account that you already have with the CA.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Eab {
+    /// The key ID that the CA issued.
     pub key_id: String,
-    /// Name of the secret that holds the key, in base64url as authorities give it.
+    /// The name of the secret with the HMAC key, in base64url.
     pub secret: String,
 }
 
@@ -101,12 +107,13 @@ pub struct Eab {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Group {
-    /// None: each site has its own, named like the site.
+    /// Each site has its own, named after the site.
     #[default]
     Site,
-    /// Those whose first host lies in the same zone; named like the zone, with `-` for each dot.
+    /// Sites whose first host is in the same zone share one, named after the zone with `-` for each
+    /// dot.
     Zone,
-    /// Like `zone`, with `*.` for what lies directly below it: a further site needs no further certificate.
+    /// Like `zone`, but with wildcard names, so a new site needs no new certificate.
     Wildcard,
 }
 
@@ -125,17 +132,20 @@ pub enum KeyType {
     Rsa4096,
 }
 
-/// What one certificate has otherwise than the cluster's `acme` says.
+/// Overrides of the cluster's `acme` settings for one certificate.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Ordered {
+    /// The type of the private key. Default: the cluster's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<KeyType>,
+    /// The CA's certificate profile. Default: the cluster's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub profile: Option<Label>,
+    /// How the names are validated. Default: the cluster's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub challenge: Option<Challenge>,
-    /// Names of authorities, in the order in which they are asked.
+    /// The names of the CAs to try, in order. Default: the cluster's.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub authorities: Vec<At<Label>>,
 }

@@ -20,39 +20,43 @@ use super::selector::Selector;
 use crate::ids::{ClusterName, ComponentName, NodeName};
 use crate::yaml::At;
 
-/// The cluster: its name, networks, nodes' order and policy.
+/// The settings of the whole cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
-    /// Nodes remember which cluster they belong to: a new name needs `renamed_from`.
+    /// The cluster's name. Nodes record it and refuse another cluster's worker, so a new name needs
+    /// `renamed_from`.
     pub name: ClusterName,
-    /// The name before this one. Nodes that still have it take the new one with the next roll; then this can go.
+    /// The previous name. Remove it once every node has been rolled with the new name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub renamed_from: Option<At<ClusterName>>,
-    /// The cluster's own domain.
+    /// The cluster's domain, for templates.
     pub domain: DomainName,
-    /// Name of a network → its addresses in CIDR form, one or a list. Nodes' addresses must lie inside.
+    /// The CIDR ranges of each network, by name. A node's address must be inside the network that
+    /// it names.
     #[schemars(with = "BTreeMap<Label, OneOrMany<String>>")]
     pub networks: BTreeMap<Label, At<OneOrMany<IpNet>>>,
-    /// Every node once, in the order in which they take their turns.
+    /// Every node once, in the order of their turns. A zone's primary may come before or after its
+    /// secondaries.
     pub order: Vec<At<NodeName>>,
     /// Where sites are published.
     pub edge: Edge,
-    /// The network in which nodes ask each other, where both are in it: instances of sites, zone transfers, forwards.
-    /// Of a list, two nodes use the first that both are in.
+    /// The network for traffic between nodes: site instances, zone transfers and forwards. With a
+    /// list, two nodes use the first network that they share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "first_internal")]
     #[schemars(schema_with = "internal_schema")]
     pub internal: Option<At<Label>>,
+    /// Waves, deadlines and safety limits of rolls.
     #[serde(default)]
     pub policy: Policy,
-    /// Certificates that the worker orders by itself.
+    /// Enables automatic certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acme: Option<Acme>,
-    /// Who can read the encrypted secrets of `secrets/`.
+    /// Who can decrypt the files in `secrets/`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<Secrets>,
-    /// Overrides of components' variables and nodes for the whole cluster.
+    /// Cluster-wide settings of each component, by name.
     #[serde(default, deserialize_with = "variables_only")]
     #[schemars(with = "BTreeMap<ComponentName, WrittenOverride>")]
     pub components: BTreeMap<ComponentName, ComponentOverride>,
@@ -62,22 +66,24 @@ pub struct Cluster {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Secrets {
-    /// Public keys of age, as `age-keygen -y` prints them: the worker's, and those of the people who change secrets.
+    /// The age public keys of the worker and of everyone who edits secrets, as `age-keygen -y`
+    /// prints them.
     pub recipients: Vec<At<Recipient>>,
 }
 
-/// The nodes whose addresses sites' names resolve to.
+/// The nodes that the sites' host names resolve to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Edge {
+    /// The role of the edge nodes. Each needs an address in `network` or `network6`.
     pub role: At<Label>,
-    /// The network whose addresses are published.
+    /// The edge network, whose addresses are published in DNS.
     pub network: At<Label>,
-    /// A second network to publish, usually the IPv6 one.
+    /// A second network to publish, usually for IPv6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network6: Option<At<Label>>,
-    /// A domain whose servers know which nodes are up. The hosts of a site become aliases of `<site>.<this>`, except
-    /// those that cannot be one.
+    /// A domain for DNS failover, such as Consul's. Where a CNAME is possible, a site's hosts
+    /// become aliases of `<site>.<domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aliases: Option<At<DomainName>>,
 }
@@ -85,6 +91,7 @@ pub struct Edge {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ComponentOverride {
+    /// Overrides the component's variables on all nodes. A node's own `vars` take precedence.
     #[serde(default)]
     pub vars: Map<String, Value>,
 }
@@ -92,9 +99,10 @@ pub struct ComponentOverride {
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename = "ComponentOverride", deny_unknown_fields)]
 pub(super) struct WrittenOverride {
+    /// Overrides the component's variables on all nodes. A node's own `vars` take precedence.
     #[serde(default)]
     vars: Map<String, Value>,
-    /// The nodes that have the component, instead of those that its component.yaml names.
+    /// The nodes that get the component. Default: `on` of its component.yaml.
     pub(super) on: Option<At<Selector>>,
 }
 
@@ -119,66 +127,72 @@ fn variables_only<'de, D: Deserializer<'de>>(
     Ok(written.into_iter().map(plain).collect())
 }
 
-/// How a roll goes, and what stops it.
+/// How a roll proceeds, and what stops it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(from = "WrittenPolicy")]
 pub struct Policy {
-    /// The sizes of the waves: a number of nodes, a share of them (`30%`) or named nodes. What is left goes one node at a time.
+    /// The waves, each a count, a share of the roll's nodes (`30%`, rounded down, at least one) or
+    /// a list of nodes. Remaining nodes go one at a time.
     pub serial: Vec<At<Wave>>,
-    /// How long a node's gates must hold before it counts as healthy.
+    /// How long a node's gates must keep passing before the next turn.
     pub min_healthy_time: At<Seconds>,
     /// How long a node may take to become healthy.
     pub healthy_deadline: At<Seconds>,
-    /// How long the roll may go on without a node becoming healthy.
+    /// How long the roll may continue without any node becoming healthy.
     pub progress_deadline: At<Seconds>,
-    /// How long a node waits for a new connection after its change before it goes back by itself.
+    /// The rollback timer: how long a changed node waits for a new SSH connection before it rolls
+    /// back automatically.
     pub reconnect_deadline: At<Seconds>,
     pub on_failure: OnFailure,
     pub on_newer_commit: OnNewerCommit,
     pub unreachable: Unreachable,
     pub drift: Drift,
     pub on_divergence: OnDivergence,
-    /// Role → how many of its nodes must be reachable before a roll begins.
+    /// How many nodes of each role must be reachable before a roll starts, such as `{ edge: 2 }`.
     pub quorum: BTreeMap<Label, At<u32>>,
+    /// Guards against mass deletion.
     pub limits: Limits,
-    /// Times in which nothing is rolled.
+    /// Periods in which nothing is rolled.
     pub freeze: Vec<At<Freeze>>,
-    /// Nothing is rolled while it is there.
+    /// Blocks all rolls until it is removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lock: Option<Lock>,
 }
 
-/// How a roll goes, and what stops it.
+/// How a roll proceeds, and what stops it.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename = "Policy", deny_unknown_fields, default)]
 #[schemars(inline)]
 struct WrittenPolicy {
-    /// The sizes of the waves: a number of nodes, a share of them (`30%`) or named nodes. What is left goes one node at a time.
+    /// The waves, each a count, a share of the roll's nodes (`30%`, rounded down, at least one) or
+    /// a list of nodes. Remaining nodes go one at a time.
     serial: Vec<At<Wave>>,
-    /// How long a node's gates must hold before it counts as healthy.
+    /// How long a node's gates must keep passing before the next turn.
     min_healthy_time: At<Seconds>,
     /// How long a node may take to become healthy.
     healthy_deadline: At<Seconds>,
-    /// How long the roll may go on without a node becoming healthy.
+    /// How long the roll may continue without any node becoming healthy.
     progress_deadline: At<Seconds>,
-    /// How long a node waits for a new connection after its change before it goes back by itself.
+    /// The rollback timer: how long a changed node waits for a new SSH connection before it rolls
+    /// back automatically.
     reconnect_deadline: At<Seconds>,
     on_failure: OnFailure,
     on_newer_commit: OnNewerCommit,
     unreachable: Unreachable,
     drift: Drift,
     on_divergence: OnDivergence,
-    /// Role → how many of its nodes must be reachable before a roll begins.
+    /// How many nodes of each role must be reachable before a roll starts, such as `{ edge: 2 }`.
     quorum: BTreeMap<Label, At<u32>>,
+    /// Guards against mass deletion.
     limits: Limits,
-    /// Times in which nothing is rolled.
+    /// Periods in which nothing is rolled.
     freeze: Vec<At<Freeze>>,
-    /// Nothing is rolled while it is there.
+    /// Blocks all rolls until it is removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     lock: Option<Lock>,
     // `further_keys` reads these two.
     on_regression: OnRegression,
-    /// Regressions that are intended, as a roll's report names them.
+    /// Intended regressions, as the roll's report names them.
     accept: Vec<RegressionId>,
 }
 
@@ -249,68 +263,72 @@ impl Default for Policy {
     }
 }
 
-/// What happens to the roll's other nodes when one fails.
+/// What happens when a node fails.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum OnFailure {
-    /// Every node of the roll goes back, in reverse order.
+    /// All nodes of the roll are rolled back, in reverse order.
     #[default]
     RollbackAll,
-    /// The failed node goes back, the nodes done stay.
+    /// The failed node is rolled back; finished nodes keep the release unless their gates are still
+    /// pending.
     Stop,
 }
 
-/// A newer commit while a roll is under way and healthy. One that waits for a gate which does not hold goes back for it
-/// in any case.
+/// What a healthy roll does when a newer commit arrives. A roll with a failing gate is always
+/// rolled back.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum OnNewerCommit {
-    /// It waits until the roll has ended.
+    /// It finishes first.
     #[default]
     Wait,
-    /// The nodes in the middle of their turns end them, and the newer commit is rolled from there; nothing goes back.
+    /// It ends after the current turns, without a rollback.
     Stop,
 }
 
-/// A node that cannot be reached when a roll begins.
+/// What happens if a node is unreachable when a roll starts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Unreachable {
-    /// It is left behind and catches up when it returns.
+    /// The node is skipped, and catches up when it returns.
     #[default]
     Skip,
     /// Nothing is rolled.
     Refuse,
 }
 
-/// A node that holds something else than it last confirmed.
+/// What happens if managed files were edited on a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Drift {
-    /// Nothing is rolled to it until someone decides.
+    /// The roll is refused.
     #[default]
     Refuse,
-    /// What was changed by hand is replaced; a copy is kept.
+    /// The files are replaced, and a copy is kept.
     Overwrite,
 }
 
-/// A merged request whose result is not what was reviewed, because the branch moved on meanwhile.
+/// What happens if a merged pull request differs from its preview.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum OnDivergence {
-    /// It is rolled, and the request is told how it differs.
+    /// It is rolled, and the difference is reported.
     #[default]
     Roll,
-    /// Nothing is rolled until someone who may merge releases what is shown then.
+    /// Nothing is rolled until someone with merge rights comments `windlass release`.
     Wait,
 }
 
-/// The share of what exists that one roll may remove, counted from 10 existing up.
+/// How much one roll may remove. A limit applies once at least 10 such items exist.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Limits {
+    /// The share of DNS records.
     pub dns_records: Percent,
+    /// The share of backends.
     pub backends: Percent,
+    /// The share of managed files.
     pub files: Percent,
 }
 
@@ -327,6 +345,7 @@ impl Default for Limits {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Lock {
+    /// The reason shown when a roll is refused.
     pub reason: String,
 }
 

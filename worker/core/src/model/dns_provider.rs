@@ -8,25 +8,26 @@ use crate::yaml::At;
 
 const CLOUDFLARE_SECRET: &str = "cloudflare_token";
 
-/// Where records for authorities stand.
+/// Where the worker writes the records for DNS challenges.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "Dynamic", deny_unknown_fields, default)]
 #[schemars(inline)]
 pub(crate) struct WrittenChallengeZone {
-    /// A zone that the worker writes to and nothing else; absent: `acme` below the cluster's domain. Where no file of
-    /// `zones/` describes it, it is served like the zone that it lies in.
+    /// The challenge zone, which only the worker writes to. Unless it has a file in `zones/`, it is
+    /// served like its parent zone. Default: `acme` below `domain`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) zone: Option<At<DomainName>>,
-    /// The network in which the worker asks the zones' servers; absent: where sites are published.
+    /// The network in which the worker queries the name servers. Default: the edge network.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) network: Option<At<Label>>,
-    /// The DNS provider whose API takes the records, instead of the cluster's own name servers.
+    /// The DNS provider whose API receives the records, instead of the cluster's own name servers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) provider: Option<At<BuiltInProvider>>,
     /// For other providers: the program `windlass-dns-<hook>` on the worker's machine writes the records.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) hook: Option<At<Label>>,
-    /// Name of the secret with the provider's API token. Default for Cloudflare: `cloudflare_token`.
+    /// The name of the secret with the provider's API token. Default: `cloudflare_token` for
+    /// Cloudflare.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) secret: Option<At<String>>,
 }

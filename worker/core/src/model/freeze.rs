@@ -36,22 +36,24 @@ pub struct Moment {
     time: Time,
 }
 
-/// Times in which nothing is rolled.
+/// A period in which nothing is rolled. Set either `from` and `until`, or `weekly`.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Freeze")]
 struct FreezeFields {
-    /// `2026-12-24T00:00[Europe/London]`
+    /// The start, such as `2026-12-24T00:00[Europe/London]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     from: Option<String>,
+    /// The end, in the same format.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     until: Option<String>,
-    /// `fri 16:00 - mon 08:00`
+    /// A period of every week, such as `fri 16:00 - mon 08:00`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     weekly: Option<String>,
-    /// Of `weekly`: `Europe/London`; UTC where absent.
+    /// The time zone of `weekly`, such as `Europe/London`. Default: `UTC`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     timezone: Option<String>,
+    /// The reason shown when a roll is refused.
     reason: String,
 }
 

@@ -5,11 +5,11 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Something that worked before a node's turn and does not after it, or that the turn exposed.
+/// What happens if a turn breaks or exposes something.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum OnRegression {
-    /// The turn fails and is rolled back.
+    /// The turn is rolled back. The starter repository sets this.
     Refuse,
     /// It is reported, and the roll continues.
     #[default]

@@ -14,35 +14,40 @@ use super::names::{DomainName, HostName};
 use super::scalars::Seconds;
 use crate::yaml::At;
 
-/// A zone; its name is the file's. Addresses of sites are derived, everything else stands in `records`.
+/// A DNS zone, named after its file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Zone {
-    /// Of every record that has none of its own.
+    /// The default TTL of the records.
     #[serde(default = "hour")]
     pub ttl: At<Seconds>,
-    /// Mail address of whoever looks after the zone.
+    /// The mail address of the zone's operator.
     pub contact: At<String>,
-    /// The one node that holds the zone file.
+    /// The single node that has the zone file.
     pub primary: Placement,
-    /// The servers that fetch the zone and answer for it. Without any, the primary answers.
+    /// The servers that transfer and serve the zone. Without any, list the primary in
+    /// `nameservers`.
     #[serde(default, skip_serializing_if = "Secondaries::is_left_out")]
     pub secondaries: Secondaries,
-    /// Names for the NS records. One called `<node>.<zone>` gets that node's address; any other name inside the
-    /// zone needs an address record.
+    /// The names for the NS records. `<node>.<zone>` gets that node's addresses; any other name
+    /// inside the zone needs an address record.
     pub nameservers: Vec<At<HostName>>,
+    /// How often secondaries check the serial.
     #[serde(default = "hour")]
     pub refresh: At<Seconds>,
+    /// How soon secondaries retry a failed refresh.
     #[serde(default = "quarter")]
     pub retry: At<Seconds>,
+    /// How long secondaries serve the zone without reaching the primary.
     #[serde(default = "fortnight")]
     pub expire: At<Seconds>,
-    /// How long a "there is no such name" is remembered.
+    /// How long resolvers cache negative answers.
     #[serde(default = "five_minutes")]
     pub minimum: At<Seconds>,
+    /// All records that are not derived from sites and name servers.
     #[serde(default)]
     pub records: Vec<Record>,
-    /// Lines of your own, below the name of the component that writes them.
+    /// Custom configuration, under the name of the component that uses it.
     #[serde(default, skip_serializing_if = "OwnVars::is_empty")]
     pub vars: OwnVars,
 }
@@ -81,19 +86,23 @@ fn five_minutes() -> At<Seconds> {
     At::nowhere(Seconds::new(300))
 }
 
-/// One record set. Exactly one of `value` and `values`.
+/// A record set. Set either `value` or `values`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Record {
-    /// `www`, `@` for the zone itself, or a full name with a dot at its end.
+    /// A relative name, `@` for the apex, or an absolute name with a final dot.
     pub name: At<String>,
+    /// Any record type, in upper or lower case, or by number as in `TYPE65`.
     #[serde(rename = "type")]
     pub kind: At<RecordType>,
-    /// What follows the type in a zone file. A text needs no quotes.
+    /// What follows the type in a zone file. A TXT value needs no quotes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<At<String>>,
+    /// Several values, one for each record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values: Option<Vec<At<String>>>,
+    /// Records with the same name and type all get the first one's TTL. Zero or more than 7 days
+    /// gets a warning. Default: the zone's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl: Option<At<Seconds>>,
 }

@@ -13,7 +13,7 @@ use crate::notify::http::{self, HttpCall};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url, one_of};
 
-/// A server of Apprise's API.
+/// An Apprise API server. Set either `url` or `url_file`.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct AppriseTarget {

@@ -28,15 +28,18 @@ use crate::notify::target::{Sending, TargetKind, TargetMistake};
 pub(super) struct EmailTarget {
     /// The server's name or address, without a port.
     host: At<String>,
-    /// Absent: 587 with `starttls`, 465 with `implicit`, 25 with `none`.
+    /// The server's port. Default: 587 with `starttls`, 465 with `implicit`, 25 with `none`.
     port: Option<u16>,
+    /// The encryption. With `starttls`, the server must offer it. Default: `starttls`.
     #[serde(default)]
     tls: SmtpTls,
+    /// The login name.
     user: Option<String>,
     /// File with the user's password.
     password_file: Option<PathBuf>,
-    /// `windlass@example.org`, or `Windlass <windlass@example.org>`.
+    /// The sender: `windlass@example.org`, or `Windlass <windlass@example.org>`.
     from: At<String>,
+    /// The recipients.
     to: Vec<At<String>>,
 }
 

@@ -17,9 +17,9 @@ macro_rules! kinds {
         #[derive(Debug, Clone, Deserialize, JsonSchema)]
         #[serde(deny_unknown_fields)]
         pub struct TargetConfig {
-            /// Names it in the log, in metrics and for `windlass notify test`; absent: its kind.
+            /// The name in the log, in metrics and for `windlass notify test`. Default: its kind.
             name: Option<String>,
-            /// Allows plain http or SMTP to another machine, in a network that you trust.
+            /// Allows plain HTTP or SMTP to another machine, in a network that you trust.
             #[serde(default)]
             unencrypted: bool,
             $($key: Option<$key::$kind>,)*

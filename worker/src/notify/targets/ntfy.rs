@@ -19,6 +19,7 @@ use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url, one_o
 pub(super) struct NtfyTarget {
     /// The server, without the topic: `https://ntfy.sh`.
     url: At<String>,
+    /// The topic. Set either this or `topic_file`.
     topic: Option<String>,
     /// File with the topic: on a server without accounts, the topic is the password.
     topic_file: Option<PathBuf>,

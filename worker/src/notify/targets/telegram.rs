@@ -24,7 +24,7 @@ pub(super) struct TelegramTarget {
     token_file: PathBuf,
     /// The chat's id or the channel's name, in quotes: `"-1001234567890"`, `"@name"`.
     chat: String,
-    /// A Bot API server of your own; absent: Telegram's.
+    /// Your own Bot API server. Default: Telegram's.
     url: Option<At<String>>,
 }
 

@@ -22,22 +22,23 @@ use crate::notify::http::{self, HttpCall};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url, one_of};
 
-/// Any server that takes a POST.
+/// Any server that accepts a POST request.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct WebhookTarget {
+    /// The URL. Set either this or `url_file`.
     url: Option<At<String>>,
     /// File with the URL, where that is a secret.
     url_file: Option<PathBuf>,
-    /// A Tera template that sees the notification's fields, escaped for JSON or a form as `content_type` says; absent:
-    /// these fields as JSON.
+    /// A Tera template with the notification's fields. Values are escaped only if `content_type` is
+    /// JSON or a form. Default: all fields as JSON.
     body: Option<At<String>>,
-    /// Absent: `application/json`.
+    /// The body's media type. Default: `application/json`.
     content_type: Option<String>,
-    /// Further headers.
+    /// Additional headers.
     #[serde(default)]
     headers: BTreeMap<String, String>,
-    /// Further headers whose values are secrets, each with its file.
+    /// Additional headers whose values are read from files.
     #[serde(default)]
     header_files: BTreeMap<String, PathBuf>,
     /// File with the secret for `X-Windlass-Signature-256`, the body's HMAC-SHA-256.

@@ -94,33 +94,41 @@ pub(crate) fn declaration_schema(reference: &str) -> Value {
     let named = json!({ "type": "object", "additionalProperties": var_type });
     let (text, flag) = (json!({ "type": "string" }), json!({ "type": "boolean" }));
     let amount = json!({ "type": ["string", "integer"] });
+    let key = |schema: &Value, description: &str| {
+        let mut schema = schema.clone();
+        schema["description"] = description.into();
+        schema
+    };
     let rule = json!({
         "type": "object",
-        "properties": { "pattern": text, "hint": text },
+        "properties": {
+            "pattern": key(&text, "A regular expression, which may match anywhere."),
+            "hint": key(&text, "The hint of the error message."),
+        },
         "additionalProperties": false,
     });
     let keys = json!({
-        "type": names,
-        "choice": { "type": "array" },
-        "list": var_type,
-        "keys": named,
-        "matching": named,
-        "map": var_type,
-        "either": { "type": "array", "items": var_type },
-        "description": text,
-        "hint": text,
-        "example": {},
-        "empty": flag,
-        "required": flag,
-        "default": {},
-        "unique": text,
-        "pattern": text,
-        "refuse": { "type": "array", "items": rule },
-        "min": amount,
-        "max": amount,
-        "unit": text,
-        "unit_from": { "type": "integer" },
-        "brackets": flag,
+        "type": key(&names, "The name of a basic type, such as `port`."),
+        "choice": { "type": "array", "description": "Accepts one of these values, in any case. Templates get it as declared." },
+        "list": { "allOf": [var_type], "description": "Accepts a list of this type, or one item. Templates get a list." },
+        "keys": key(&named, "Accepts a map with these keys. An omitted key without a default is undefined."),
+        "matching": key(&named, "Accepts a map whose keys match these regular expressions. The first match applies."),
+        "map": { "allOf": [var_type], "description": "Accepts a map with any keys. `keys`, `matching` and `map` can be combined, and apply in this order." },
+        "either": { "type": "array", "items": var_type, "description": "Accepts any of these types. The first that fits applies." },
+        "description": key(&text, "One line for editors and the manual."),
+        "hint": key(&text, "A hint for error messages."),
+        "example": { "description": "A valid value for error messages. Default: the variable's default." },
+        "empty": key(&flag, "Also accepts an empty string."),
+        "required": key(&flag, "In an entry of `keys`: the key must be set."),
+        "default": { "description": "In an entry of `keys`: the value if the key is omitted." },
+        "unique": key(&text, "For `list`: the key that identifies an item. Duplicates are errors, and `+` adds to the inherited item."),
+        "pattern": key(&text, "For `text`, `lines` and maps: a regular expression for the whole text, or for each whole key that is not in `keys`."),
+        "refuse": { "type": "array", "items": rule, "description": "For `text`, `lines` and maps: patterns that must not occur in the text, or in a key that is not in `keys`." },
+        "min": key(&amount, "For `integer`, `duration` and `size`: the lowest value."),
+        "max": key(&amount, "For `integer`, `duration` and `size`: the highest value."),
+        "unit": key(&text, "Templates get a `duration` as a whole number of `ms`, `s`, `m`, `h` or `d`, and a `size` in `B`, `K`, `M`, `G` or `T`."),
+        "unit_from": { "type": "integer", "description": "For `duration`: numbers from this one up need a unit. Use it for programs that count in milliseconds." },
+        "brackets": key(&flag, "For `address`: templates get an IPv6 address in brackets."),
     });
     json!({ "anyOf": [names, { "type": "object", "properties": keys, "additionalProperties": false }] })
 }

@@ -63,11 +63,12 @@ impl JsonSchema for Client {
     }
 }
 
-/// A password that the browser asks for.
+/// HTTP basic authentication.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Auth {
-    /// The name of a secret with a line `name:password` for each user.
+    /// The name of a secret with one `name:password` line for each user. Hashed passwords are
+    /// refused.
     pub users: At<String>,
 }
 

@@ -7,16 +7,17 @@ use crate::model::acme::Ordered;
 use crate::model::names::CertName;
 use crate::yaml::At;
 
-/// A certificate by its names; chain and key never stand in Git in the clear.
+/// A certificate. Its private key is never in Git unencrypted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Certificate {
-    /// Host names that it covers; `*.` covers exactly one label.
+    /// The host names that it covers. `*.` covers exactly one label.
     pub names: Vec<At<CertName>>,
-    /// The worker orders it; absent: chain and key are given.
+    /// With `{}` or any overrides, the worker orders the certificate. Otherwise you provide it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acme: Option<Ordered>,
-    /// The secret that holds chain and key, in PEM; absent: a file in the worker's directory of certificates does.
+    /// The secret with the certificate, chain and private key as PEM. Default: `<name>.pem` in the
+    /// worker's `certificates` folder.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<At<String>>,
 }

@@ -12,44 +12,49 @@ use crate::model::ports::PortRange;
 use crate::model::scalars::{Port, Several};
 use crate::yaml::At;
 
-/// Ports of some nodes that lead elsewhere.
+/// TCP or UDP ports that nodes forward to another machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(from = "WrittenForward")]
 pub struct Forward {
-    /// `25`, `6000-6010`, `27015/udp`, or a list of them.
+    /// The ports, such as `25`, `6000-6010` or `27015/udp`.
     pub listen: Several<PortRange>,
     /// The nodes that listen.
     pub on: Placement,
+    /// The target.
     pub to: At<Target>,
-    /// Who may connect: addresses, CIDRs and names of `networks`. Absent: everyone.
+    /// The addresses, CIDR ranges and network names that may connect. The carrier enforces this,
+    /// not the firewall. Default: everyone.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub allow: Option<Several<Client>>,
-    /// Lines of your own, below the name of the component that writes them.
+    /// Settings for the carrier, under its name.
     #[serde(skip_serializing_if = "OwnVars::is_empty")]
     pub vars: OwnVars,
 }
 
-/// Ports of some nodes that lead elsewhere.
+/// TCP or UDP ports that nodes forward to another machine.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename = "Forward", deny_unknown_fields)]
 #[schemars(inline)]
 pub(in crate::model) struct WrittenForward {
-    /// `25`, `6000-6010`, `27015/udp`, or a list of them.
+    /// The ports, such as `25`, `6000-6010` or `27015/udp`.
     listen: Several<PortRange>,
     /// The nodes that listen.
     pub(in crate::model) on: PlacementForm,
+    /// The target.
     to: At<Target>,
-    /// Who may connect: addresses, CIDRs and names of `networks`. Absent: everyone.
+    /// The addresses, CIDR ranges and network names that may connect. The carrier enforces this,
+    /// not the firewall. Default: everyone.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
         deserialize_with = "not_empty"
     )]
     allow: Option<Several<Client>>,
-    /// Lines of your own, below the name of the component that writes them.
+    /// Settings for the carrier, under its name.
     #[serde(default, skip_serializing_if = "OwnVars::is_empty")]
     vars: OwnVars,
-    /// The component that carries it. Absent: the node's usual one for the protocol.
+    /// The carrier. This component must be on every listening node, and support every protocol of
+    /// `listen` (WL194). Default: `haproxy` for TCP, `nat` for UDP.
     pub(in crate::model) by: Option<At<ComponentName>>,
 }
 
@@ -65,22 +70,23 @@ impl From<WrittenForward> for Forward {
     }
 }
 
-/// A node's address in a network, or an address outside the cluster.
+/// The target of a forward. Set either `node` or `address`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Target {
+    /// A node of the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<At<NodeName>>,
-    /// May be left out where the node is in one of the cluster's `internal` networks.
+    /// The network of the node's address. It is optional if the node is in an `internal` network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<At<Label>>,
-    /// An address, or a name that is looked up while the forward runs.
+    /// An address, or a name that is resolved at run time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<At<Host>>,
-    /// Absent: the one that the client came to.
+    /// The target's port. Default: the port that the client used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<At<Port>>,
-    /// Tells the target the client's address. The target must expect it.
+    /// Sends the client's address with the PROXY protocol, which the target must expect.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -92,9 +98,9 @@ pub struct Target {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ProxyProtocol {
-    /// A line of text.
+    /// The text format.
     V1,
-    /// Binary.
+    /// The binary format.
     V2,
 }
 

@@ -14,22 +14,24 @@ use crate::model::retired::Retired;
 use crate::model::scalars::{OneOrMany, Port, Several};
 use crate::yaml::At;
 
-/// A machine of the cluster; its name is the file's.
+/// A machine of the cluster, named after its file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Node {
-    /// What the node is for; components and sites choose nodes by role.
+    /// Components and definitions select nodes by role. An unused role gets a warning (WL227).
     pub roles: Vec<At<Label>>,
-    /// Name of a network → the node's address in it.
+    /// The address in each network that clients, other nodes and the worker connect to.
     pub addresses: BTreeMap<Label, At<IpAddr>>,
-    /// Name of a network → what `ip addr` shows, where a provider or router translates the address in `addresses`.
+    /// Behind NAT: the address in each network that `ip addr` shows. Default: `addresses`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub listen: BTreeMap<Label, At<IpAddr>>,
+    /// How the worker logs in.
     pub ssh: Ssh,
-    /// The machine goes: `soon` takes its addresses out of the zones, `true` its roles as well.
+    /// `soon` removes the node's addresses from the zones; `true` also removes its roles. Default:
+    /// `false`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retired: Option<At<Retired>>,
-    /// Values for templates; those of a component stand under its name.
+    /// Values for templates. Values under a component's name override that component's variables.
     #[serde(default)]
     pub vars: Map<String, Value>,
 }
@@ -46,33 +48,34 @@ impl Node {
     }
 }
 
-/// How the worker reaches the node. One of `network` and `address`.
+/// The SSH connection to the node. Set either `network` or `address`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Ssh {
-    /// The node's address in this network.
+    /// Connects to the node's address in this network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<At<Label>>,
-    /// A host name or address that stands in no network of the cluster.
+    /// Connects to this host name or address, which need not be in a network of the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<At<Host>>,
-    /// Where the worker dials.
+    /// The port that the worker connects to.
     #[serde(default = "ssh_port")]
     pub port: At<Port>,
-    /// Where sshd itself listens, a port or a list, if that is not `port` alone: behind a router, or while the port moves.
+    /// The ports that sshd listens on, behind port forwarding or while you change the port.
+    /// Default: `port`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listen: Option<At<OneOrMany<Port>>>,
-    /// Another node through which the worker connects, as with `ssh -J`. That node dials the address and port.
-    /// Several are tried in order.
+    /// The node to connect through, as with `ssh -J`. Several nodes are tried in order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "jumps::first")]
     #[schemars(with = "Option<Several<NodeName>>")]
     pub jump: Option<At<NodeName>>,
+    /// The login name.
     #[serde(default = "ssh_user")]
     pub user: UserName,
-    /// The node's public host keys as in /etc/ssh/ssh_host_*_key.pub; any other is refused.
+    /// The public host keys, as in `/etc/ssh/ssh_host_*_key.pub`. Any other key is refused.
     pub host_keys: Vec<At<String>>,
-    /// Run the agent through `sudo -n`.
+    /// Runs the agent through `sudo -n`.
     #[serde(default)]
     pub sudo: bool,
 }

@@ -41,7 +41,7 @@ impl From<PlacementForm> for Placement {
     }
 }
 
-/// Where an application runs: on nodes, or on machines that are none.
+/// Where an application runs: on nodes or on external machines.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Upstream {
@@ -49,11 +49,11 @@ pub enum Upstream {
     Role(At<Label>),
     /// Exactly these nodes.
     Nodes(Vec<At<NodeName>>),
-    /// Machines that are no nodes: addresses, or names that are looked up while the edge runs.
+    /// External machines, by address or by a name that the edge resolves at run time.
     Address(Several<Host>),
 }
 
-/// Where an application runs: on nodes, or on machines that are none.
+/// Where an application runs: on nodes or on external machines.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename = "Upstream", rename_all = "lowercase")]
 pub(in crate::model) enum UpstreamForm {
@@ -61,7 +61,7 @@ pub(in crate::model) enum UpstreamForm {
     Role(At<Label>),
     /// Exactly these nodes.
     Nodes(Vec<At<NodeName>>),
-    /// Machines that are no nodes: addresses, or names that are looked up while the edge runs.
+    /// External machines, by address or by a name that the edge resolves at run time.
     Address(Several<Host>),
     /// The nodes on which this stack publishes its port.
     Stack(#[expect(dead_code, reason = "checked here, read with the stacks")] At<Label>),

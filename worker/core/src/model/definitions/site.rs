@@ -16,26 +16,29 @@ use crate::model::names::{Host, HostName, HostPattern, Label, PathPrefix, UrlPat
 use crate::model::scalars::{Port, Seconds, Several};
 use crate::yaml::At;
 
-/// A web site: one file feeds every system that must know about it.
+/// A website, or some paths of one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Site {
-    /// The names it answers to; the first is the main one. `*.` stands for exactly one label.
+    /// The host names; the first is the main one. `*.` matches exactly one label, and exact names
+    /// take precedence.
     pub hosts: Vec<At<HostPattern>>,
-    /// Only these paths of the hosts, with all below them; the longest path of a host wins. Absent: the whole host.
+    /// Serves only these paths and everything below them. The longest match wins. Default: the
+    /// whole host.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
         deserialize_with = "not_empty"
     )]
     pub path: Option<Several<PathPrefix>>,
-    /// The application sees `/x` for `/api/x`.
+    /// Passes `/api/x` on as `/x`, with `X-Forwarded-Prefix: /api`. The application must use that
+    /// header in its redirects.
     #[serde(default)]
     pub strip_path: At<bool>,
-    /// Further names, which lead to the first host with their path kept.
+    /// More host names, which redirect to the first host that is not a wildcard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redirect_from: Option<Several<HostPattern>>,
-    /// Where the application runs. Required, unless `redirect` is a URL.
+    /// Where the application runs. Required unless `redirect` is a URL.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -43,15 +46,17 @@ pub struct Site {
     )]
     #[schemars(with = "Option<UpstreamForm>")]
     pub on: Option<Upstream>,
-    /// Where the application listens there. Required, unless `redirect` is a URL or the stack publishes only one port.
+    /// The application's port. Required unless `redirect` is a URL or the stack publishes only one
+    /// port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<At<Port>>,
-    /// What the application speaks.
+    /// The protocol between the edge and the application.
     #[serde(default)]
     pub scheme: At<Scheme>,
+    /// The health check of each instance.
     #[serde(default)]
     pub health: Health,
-    /// `true`: a certificate is ordered. Absent: plain HTTP.
+    /// Enables HTTPS. With `true` or `{}`, the worker orders the certificate. Default: `false`.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -59,34 +64,37 @@ pub struct Site {
     )]
     #[schemars(with = "Option<TlsForm>")]
     pub tls: Option<At<Tls>>,
-    /// From http to https, where there is `tls`; or a URL, to which the site only leads.
+    /// Whether a site with `tls` redirects HTTP to HTTPS. With a URL, the whole site redirects
+    /// there and has no `on` or `port`.
     #[serde(default)]
     pub redirect: At<Redirect>,
-    /// Who may come: addresses, CIDRs and names of `networks`. Others get 403. Absent: everyone.
+    /// The addresses, CIDR ranges and network names that may connect; others get 403. A network
+    /// covers only the address families that it lists. Default: everyone.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
         deserialize_with = "not_empty"
     )]
     pub allow: Option<Several<Client>>,
-    /// A password that the browser asks for.
+    /// Requires a password. The host needs `tls`.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
         deserialize_with = "not_empty"
     )]
     pub auth: Option<Auth>,
-    /// How long the application may be silent; absent: as the edge's component says.
+    /// How long the application may send nothing, up to 24 days. Default: the component's, `60s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<At<Seconds>>,
     #[serde(default)]
     pub backend: At<Backend>,
-    /// What visitors see while no instance is healthy; absent: the cluster's page.
+    /// What visitors see while no instance is healthy. Default: the cluster's page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<Maintenance>,
+    /// The site's DNS records.
     #[serde(default)]
     pub dns: At<SiteDns>,
-    /// Lines of your own, below the name of the component that writes them.
+    /// Custom configuration, under the name of the component that uses it.
     #[serde(default, skip_serializing_if = "OwnVars::is_empty")]
     pub vars: OwnVars,
     /// Its hosts whose DNS and certificate are another site's, with that site. `derive_holders` sets it.
@@ -181,15 +189,15 @@ impl Site {
     }
 }
 
-/// What an application speaks.
+/// An application's protocol.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Scheme {
     #[default]
     Http,
-    /// TLS, with HTTP/2 where it is offered. The application's certificate is not verified.
+    /// TLS without certificate verification, with HTTP/2 if offered.
     Https,
-    /// HTTP/2 without TLS, as gRPC servers speak it.
+    /// HTTP/2 without TLS, for gRPC.
     H2c,
 }
 
@@ -203,12 +211,13 @@ impl Scheme {
     }
 }
 
-/// How a healthy instance answers.
+/// How a healthy instance responds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Health {
-    /// As the application sees it.
+    /// The path to request, as the application sees it.
     pub path: At<UrlPath>,
+    /// The accepted status codes.
     pub status: Vec<At<u16>>,
 }
 
@@ -224,7 +233,8 @@ impl Default for Health {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Tls {
-    /// The name of a file in `certificates/`; absent: ordered as `acme` in `cluster.yaml` says.
+    /// The name of a file in `certificates/`, which must cover every host. Default: ordered by the
+    /// worker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<At<Label>>,
 }
@@ -282,12 +292,12 @@ fn tls<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<At<Tls>>, D:
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Backend {
-    /// Its own instance; the others only when that is down.
+    /// Its own instance, with failover to the others.
     #[default]
     LocalFirst,
-    /// All in turn.
+    /// Round robin.
     Balance,
-    /// All in turn, and a visitor stays with one, by a cookie.
+    /// Round robin, with a cookie that keeps each visitor on one instance.
     Sticky,
 }
 
@@ -306,18 +316,19 @@ impl Backend {
 pub enum Maintenance {
     /// One sentence for the visitor.
     Text(At<String>),
-    /// An HTML file of the repository, below `errors/`.
+    /// An HTML file in `errors/`. It must fit HAProxy's buffer, which by default leaves about 12
+    /// KiB.
     Page(At<String>),
 }
 
-/// What DNS says of the site.
+/// The address records of the site's hosts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct SiteDns {
-    /// Absent: the zone's.
+    /// The TTL of the records. Default: the zone's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ttl: Option<At<Seconds>>,
-    /// Derive the address records of the hosts.
+    /// Creates the records in the zone that contains the host.
     pub manage: bool,
 }
 

@@ -25,7 +25,7 @@ pub struct Secondaries {
     pub key: Option<At<String>>,
 }
 
-/// Nodes by `role`, `roles` or `nodes`, servers of others by `address`, or both.
+/// Choose nodes with `role`, `roles` or `nodes`, external servers with `address`, or both.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Written {
@@ -38,10 +38,11 @@ struct Written {
     /// Exactly these nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     nodes: Option<Vec<At<NodeName>>>,
-    /// Servers that are no nodes. An address gets NOTIFY and transfers, a network only transfers.
+    /// External servers. An address gets NOTIFY and transfers; a CIDR range gets only transfers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     address: Vec<At<SecondaryAddress>>,
-    /// The secret that signs their transfers (TSIG, hmac-sha256, base64). The key has the same name.
+    /// The secret with the TSIG key for external servers. Their transfers then need the key, and
+    /// may come from any address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     key: Option<At<String>>,
 }
