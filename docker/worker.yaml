@@ -1,4 +1,4 @@
-# The worker's configuration in a container; docs/worker-yaml.md explains every key.
+# The worker's configuration in a container; docs/keys-worker.md explains every key.
 listen: 0.0.0.0:8320
 queue: amqp://windlass@rabbitmq/windlass
 broker: { password_file: $CREDENTIALS_DIRECTORY/broker-password }

@@ -1,4 +1,4 @@
-# The cluster as a whole. `windlass help definitions` explains every key.
+# The cluster as a whole. `windlass help keys-cluster` explains every key.
 name: example
 domain: example.org
 

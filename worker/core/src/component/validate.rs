@@ -439,7 +439,7 @@ impl View<'_> {
 
     fn bad_choice(&mut self, place: Location, message: &str) {
         let finding = Finding::error(codes::ONE_OF, message).at(place);
-        let finding = finding.hint("choose one; `windlass help component-yaml` lists every key");
+        let finding = finding.hint("choose one; `windlass help keys-component` lists every key");
         self.findings.push(finding.in_component(self.folder.name()));
     }
 

@@ -27,7 +27,7 @@ pub(super) fn cluster(
     });
     let mesh = mesh.unwrap_or_default();
     format!(
-        "# The cluster as a whole. `windlass help definitions` explains every key.
+        "# The cluster as a whole. `windlass help keys-cluster` explains every key.
 name: {name}
 domain: {domain}
 
@@ -76,7 +76,7 @@ pub(super) fn acme(args: &InitArgs, has_root: bool, worker: SocketAddr) -> Resul
 
 pub(super) fn site(domain: &HostName, https: bool) -> String {
     format!(
-        "# A greeting from the component `hello`. `windlass help sites` explains every key.
+        "# A greeting from the component `hello`. `windlass help keys-site` explains every key.
 hosts: [{domain}, www.{domain}]
 on: {{ role: web }}
 port: 8081

@@ -178,7 +178,7 @@ fn worker_yaml(args: &InstallArgs, model: &Model, branch: &str, folder: &str) ->
         "give the Git server's host key, as the forge publishes it: --repository-host-key 'ssh-ed25519 AAAA…'"
     );
     let mut text = format!(
-        "# This file is yours: upgrades keep it. `windlass help worker-yaml` has every key.
+        "# This file is yours: upgrades keep it. `windlass help keys-worker` has every key.
 listen: 127.0.0.1:8320
 ssh: {{ identity_file: $CREDENTIALS_DIRECTORY/ssh-key }}
 hook: {{ secret_files: [worker/hook.secret] }}

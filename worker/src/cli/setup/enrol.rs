@@ -240,7 +240,7 @@ impl NewMachine {
                 .iter()
                 .map(|(network, address)| entry(network, *address)),
         );
-        let mut text = "# `windlass help nodes` explains every key.\n".to_owned();
+        let mut text = "# `windlass help keys-node` explains every key.\n".to_owned();
         writeln!(text, "roles: [{}]", draft.roles.join(", "))?;
         writeln!(text, "addresses: {{ {} }}", dialled.join(", "))?;
         if !held.is_empty() {
