@@ -91,7 +91,7 @@ impl ImportDraft {
                     .iter()
                     .find_map(|name| covered.get_key_value(name))?;
                 Some(format!(
-                    "{wildcard} would also serve {host}, which is not imported"
+                    "{wildcard} would also serve what is not imported of {host}"
                 ))
             });
         }

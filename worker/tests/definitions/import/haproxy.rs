@@ -71,3 +71,27 @@ fn a_refused_import_leaves_the_repository_as_it_was() {
         checkout.writes_nothing("haproxy", text, 2, message);
     }
 }
+
+#[test]
+fn a_certificate_is_ordered_only_for_a_host_that_can_be_validated() {
+    let checkout = Checkout::new();
+    let acme = "      acme_server: 192.0.2.11:8402\nacme: { authorities: [{ name: ca, directory: 'https://localhost/' }] }\n";
+    let record = "  - { name: old, type: A, value: 198.51.100.200 }\n";
+    for (path, more) in [("cluster.yaml", acme), ("zones/example.org.yaml", record)] {
+        checkout.input(
+            &format!("cluster/{path}"),
+            checkout.repository().text(path) + more,
+        );
+    }
+    let config = checkout.input(
+        "cfg",
+        "listen web\nmode http\nbind :443 ssl crt a.pem\nserver a 10.8.0.5:80\n",
+    );
+    checkout.import(
+        "haproxy --host old.example.org --host new.example.net",
+        &[config],
+    );
+    let site = |name: &str| checkout.repository().text(&format!("sites/{name}.yaml"));
+    assert!(site("new-example-net").contains("tls: true"));
+    assert!(site("old-example-org").contains("tls: { certificate: old-example-org }"));
+}

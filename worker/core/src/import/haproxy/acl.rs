@@ -120,6 +120,15 @@ fn test(words: &[&str], at: &InputLine, context: &mut RuleContext<'_>) -> Result
 }
 
 fn network(text: &str) -> Option<IpNet> {
+    if let Some((address, mask)) = text.split_once('/')
+        && let Ok(mask) = mask.parse::<IpAddr>()
+    {
+        return Some(
+            IpNet::with_netmask(address.parse().ok()?, mask)
+                .ok()?
+                .trunc(),
+        );
+    }
     let network = text
         .parse::<IpAddr>()
         .map(IpNet::from)

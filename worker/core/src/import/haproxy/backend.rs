@@ -39,12 +39,12 @@ pub(super) fn site_keys(
         !server.has("backup")
             && !server.has("disabled")
             && !server.has_value("weight", "0")
-            && server.port().is_some()
+            && site_port(server).is_some()
             && server.host.parse::<Host>().is_ok()
     };
     let kind = |server: &ProxyEndpoint| {
         (
-            server.port(),
+            site_port(server),
             server.has("ssl"),
             server.is_loopback(),
             node_at(model, &server.host).is_some(),
@@ -67,8 +67,14 @@ pub(super) fn site_keys(
             item.notes.insert(server.at.not_imported(reason));
         }
     }
+    let port = site_port(first).unwrap_or_default();
     let on = placement(first, &hosts, model, item);
-    let mut keys = format!("on: {{ {on} }}\nport: {}\n", first.ports);
+    let mut keys = format!("on: {{ {on} }}\nport: {port}\n");
+    if first.ports.is_empty() {
+        item.notes.insert(first.at.review(format!(
+            "HAProxy connected to the port that the client used; the site uses {port}"
+        )));
+    }
     if first.has("ssl") {
         keys.push_str("scheme: https\n");
     } else if first.has_value("proto", "h2") {
@@ -89,6 +95,14 @@ pub(super) fn site_keys(
     ))
 }
 
+fn site_port(server: &ProxyEndpoint) -> Option<u16> {
+    match server.ports.as_str() {
+        "" if server.has("ssl") => Some(443),
+        "" => Some(80),
+        _ => server.port(),
+    }
+}
+
 /// Marks the line as imported, and lists the options that are not.
 pub(super) fn account_for(server: &ProxyEndpoint, section: &CfgSection, item: &mut DraftItem) {
     item.lines.insert(server.at.clone());
@@ -103,6 +117,7 @@ pub(super) fn account_for(server: &ProxyEndpoint, section: &CfgSection, item: &m
         match (option, options.peek().copied()) {
             ("check" | "ssl" | "no-ssl" | "check-ssl" | "send-proxy" | "send-proxy-v2", _) => {}
             ("inter" | "rise" | "fall" | "cookie" | "init-addr" | "id", _)
+            | ("weight", Some("1"))
             | ("verify", Some("none"))
             | ("proto", Some("h2")) => {
                 options.next();

@@ -1,6 +1,6 @@
 //! Writes sites, their certificates, and forwards.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use super::backend::{account_for, node_at, site_keys};
@@ -10,8 +10,10 @@ use super::proxy::ProxySection;
 use super::router::{HostRouter, ProxyIndex, RequestFate};
 use super::rule::RulePhase;
 use crate::import::draft::{DraftItem, scalar, sequence};
-use crate::model::Model;
-use crate::model::names::is_under;
+use crate::model::http_routing::{Routing, reach};
+use crate::model::names::{DomainName, HostName, is_under};
+use crate::model::record_set::RecordSet;
+use crate::model::{Model, derive};
 
 /// Leaves room for a number, and for the suffix of a secret.
 const MAX_NAME_CHARS: usize = 45;
@@ -20,6 +22,7 @@ pub(super) struct DefinitionWriter<'a> {
     model: &'a Model,
     index: &'a ProxyIndex<'a>,
     taken: BTreeSet<String>,
+    records: BTreeMap<&'a DomainName, Vec<RecordSet>>,
 }
 
 impl<'a> DefinitionWriter<'a> {
@@ -32,6 +35,7 @@ impl<'a> DefinitionWriter<'a> {
         Self {
             model,
             index,
+            records: derive::zones(model),
             taken: names.map(ToString::to_string).collect(),
         }
     }
@@ -114,7 +118,7 @@ impl<'a> DefinitionWriter<'a> {
             .acme
             .as_ref()
             .is_some_and(|acme| !has_wildcard || acme.dns.is_some());
-        if has_tls && can_order {
+        if has_tls && can_order && !item.hosts.iter().any(|host| self.resolves_elsewhere(host)) {
             keys.push_str("tls: true\n");
             item.notes.insert(item.origins[0].review(
                 "the certificate is not copied: HTTPS starts once the worker has ordered one, or after `windlass cert import`",
@@ -140,6 +144,17 @@ impl<'a> DefinitionWriter<'a> {
         keys
     }
 
+    /// An imported zone may still point to the old server, where no order could be validated.
+    fn resolves_elsewhere(&self, host: &str) -> bool {
+        match host
+            .parse::<HostName>()
+            .map(|host| reach(self.model, &self.records, &host))
+        {
+            Ok(Routing::Ways(ways)) => ways.iter().any(|way| way.node.is_none()),
+            _ => false,
+        }
+    }
+
     /// A section in TCP mode.
     pub(super) fn forward(&mut self, section: usize) -> Result<DraftItem, String> {
         let index = self.index;
@@ -161,7 +176,7 @@ impl<'a> DefinitionWriter<'a> {
             [server]
                 if !server.has("ssl")
                     && !server.has("disabled")
-                    && !route.has_password
+                    && !backend.section.is_http()
                     && (server.ports.is_empty() || server.port().is_some()) =>
             {
                 server

@@ -35,6 +35,9 @@ impl ProxyEndpoint {
 
     pub(super) fn binds(section: &CfgSection) -> Vec<Self> {
         let mut binds = Vec::new();
+        if section.setting("disabled").is_some() {
+            return binds;
+        }
         for line in std::iter::once(&section.header).chain(&section.lines) {
             let words = line.words();
             let (addresses, options) = match words.as_slice() {

@@ -129,7 +129,7 @@ fn web_entries<'a>(index: &ProxyIndex<'a>, draft: &mut ImportDraft) -> Vec<Proxy
     entries
 }
 
-/// Hosts that behave alike share their sites.
+/// Hosts of one domain that behave alike share their sites, and so their certificate.
 fn add_sites(
     hosts: &BTreeMap<String, InputLine>,
     entries: &[ProxyBind<'_>],
@@ -137,7 +137,7 @@ fn add_sites(
     writer: &mut DefinitionWriter<'_>,
     draft: &mut ImportDraft,
 ) {
-    let mut groups: BTreeMap<HostRoutes, DraftItem> = BTreeMap::new();
+    let mut groups: BTreeMap<(Vec<&str>, HostRoutes), DraftItem> = BTreeMap::new();
     let mut failed = Vec::new();
     let mut hosts = Vec::from_iter(hosts);
     hosts.sort_by_key(|&(host, at)| (host.starts_with('*'), at));
@@ -149,7 +149,11 @@ fn add_sites(
         };
         match analysis.routes(entries, at.number == 0) {
             Ok(routes) => {
-                let item = groups.entry(routes).or_default();
+                if !routes.routes.contains_key("") && !host.starts_with('*') {
+                    failed.push(host.clone());
+                }
+                let domain = host.rsplit('.').take(2).collect();
+                let item = groups.entry((domain, routes)).or_default();
                 item.hosts.push(host.clone());
                 item.origins.push(at.clone());
                 item.lines
@@ -169,7 +173,7 @@ fn add_sites(
             }
         }
     }
-    for (routes, mut item) in groups {
+    for ((_, routes), mut item) in groups {
         match writer.sites(&routes, &mut item) {
             Ok(()) => draft.items.push(item),
             Err(reason) => {

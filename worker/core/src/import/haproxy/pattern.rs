@@ -136,6 +136,14 @@ impl RuleContext<'_> {
     }
 
     pub(super) fn add_host(&mut self, text: &str, method: MatchMethod, at: &InputLine) {
+        if method == MatchMethod::Regex
+            && let Some(variants) = alternatives(text)
+        {
+            for variant in variants {
+                self.add_host(&variant, method, at);
+            }
+            return;
+        }
         let name = match method {
             MatchMethod::Suffix | MatchMethod::Domain if text.starts_with('.') => {
                 format!("*{text}")
@@ -189,4 +197,20 @@ impl RuleContext<'_> {
         }
         path.map(|path| path.to_string())
     }
+}
+
+/// Spells out a regular expression with one group, such as `(www\.)?` or `(de|fr)`.
+fn alternatives(regex: &str) -> Option<Vec<String>> {
+    let (before, rest) = regex
+        .split_once('(')
+        .filter(|(_, rest)| !rest.contains('('))?;
+    let (group, after) = rest.split_once(')')?;
+    let omitted = after.starts_with('?').then_some("");
+    let after = after.trim_start_matches('?');
+    let choices = omitted.into_iter().chain(group.split('|'));
+    Some(
+        choices
+            .map(|choice| format!("{before}{choice}{after}"))
+            .collect(),
+    )
 }

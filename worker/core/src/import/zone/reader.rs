@@ -271,7 +271,7 @@ impl Reader<'_> {
         let targets = words.get(name_fields(kind, words)).unwrap_or_default();
         let dotted = targets
             .iter()
-            .find(|name| name.contains('.') && !name.ends_with('.'));
+            .find(|name| name.replace("\\.", "").contains('.') && !name.ends_with('.'));
         Ok(ZoneFileRecord {
             at: entry.at.clone(),
             owner,

@@ -44,6 +44,8 @@ pub(super) fn absolute(word: &str, origin: &str) -> Result<String, String> {
             "`\\052` is `*` to Route 53 and `4` to BIND: write the character itself".to_owned(),
         );
     }
+    // GoDaddy exports `_sip._tls.@`.
+    let word = word.strip_suffix(".@").unwrap_or(word);
     let mut name = String::new();
     for (byte, is_escaped) in unescaped(word)? {
         if byte.is_ascii_alphanumeric() || b"-_*/+".contains(&byte) || byte == b'.' && !is_escaped {
