@@ -29,7 +29,7 @@ apply:
       if grep -qs WINDLASS-PUBLIC /usr/local/sbin/windlass-firewall; then exit 0; fi
       for filter in 'iptables -w 10' 'ip6tables -w 10'; do
           while $filter -t mangle -D PREROUTING -j WINDLASS-PUBLIC 2>/dev/null; do :; done
-          for chain in WINDLASS-PUBLIC WINDLASS-IN WINDLASS-PRIVATE WINDLASS-SOURCES WINDLASS-THROUGH; do
+          for chain in WINDLASS-PUBLIC WINDLASS-IN WINDLASS-PRIVATE WINDLASS-PROXIES WINDLASS-SOURCES WINDLASS-THROUGH; do
               $filter -t mangle -F "$chain" 2>/dev/null || true
               $filter -t mangle -X "$chain" 2>/dev/null || true
           done

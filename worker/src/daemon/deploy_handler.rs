@@ -67,7 +67,7 @@ impl<F: Fleet> DeployHandler<F> {
         let Some(pass) = pass.filter(|pass| pass.covers(event)) else {
             return false;
         };
-        let head = self.reconciler.pipeline.source.fetch().await;
+        let head = self.reconciler.pipeline.source.fetch_once().await;
         head.is_ok_and(|head| head == pass.commit)
     }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use futures_util::FutureExt as _;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -45,13 +46,20 @@ pub(super) struct Accepted {
     pub(super) stop: CancellationToken,
 }
 
+/// In the order of eviction.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Activity {
+    Idle(Instant),
+    Responding(Instant),
+}
+
 struct OpenConnection {
-    last_used: Arc<Mutex<Instant>>,
+    activity: Arc<Mutex<Activity>>,
     task: JoinHandle<()>,
 }
 
-/// At the limit, closes the connection whose last request is the oldest. Meanwhile further ones
-/// wait in the kernel's queue.
+/// At the limit, closes the oldest idle connection, or else the oldest request. Meanwhile further
+/// ones wait in the kernel's queue.
 async fn make_room(connections: &mut Vec<OpenConnection>) {
     loop {
         connections.retain(|connection| !connection.task.is_finished());
@@ -61,10 +69,12 @@ async fn make_room(connections: &mut Vec<OpenConnection>) {
         let oldest = connections
             .iter()
             .enumerate()
-            .map(|(index, connection)| (*connection.last_used.lock(), index))
+            .map(|(index, connection)| (*connection.activity.lock(), index))
             .min();
         match oldest {
-            Some((used, index)) if used.elapsed() >= EVICTION_GRACE => {
+            Some((Activity::Idle(since) | Activity::Responding(since), index))
+                if since.elapsed() >= EVICTION_GRACE =>
+            {
                 connections.swap_remove(index).task.abort();
             }
             _ => tokio::time::sleep(FULL_RETRY).await,
@@ -92,12 +102,15 @@ pub async fn serve(listener: TcpListener, router: Router, stop: CancellationToke
             stop: stop.clone(),
         };
         let router = TowerToHyperService::new(router.clone());
-        let last_used = Arc::new(Mutex::new(Instant::now()));
-        let used = Arc::clone(&last_used);
+        let activity = Arc::new(Mutex::new(Activity::Idle(Instant::now())));
+        let shared = Arc::clone(&activity);
         let service = service_fn(move |mut request: Request<Incoming>| {
-            *used.lock() = Instant::now();
+            *shared.lock() = Activity::Responding(Instant::now());
             request.extensions_mut().insert(accepted.clone());
-            router.call(request)
+            let shared = Arc::clone(&shared);
+            router
+                .call(request)
+                .inspect(move |_| *shared.lock() = Activity::Idle(Instant::now()))
         });
         let connection = http1().serve_connection(TokioIo::new(stream), service);
         let connection = open.watch(connection);
@@ -106,7 +119,7 @@ pub async fn serve(listener: TcpListener, router: Router, stop: CancellationToke
                 tracing::debug!(%error, "connection failed");
             }
         });
-        connections.push(OpenConnection { last_used, task });
+        connections.push(OpenConnection { activity, task });
     }
     drop(listener);
     _ = tokio::time::timeout(LAST_ANSWERS, open.shutdown()).await;
@@ -232,6 +245,20 @@ mod tests {
         let both = async { (server.ask(&request("")).await, rest(oldest).await) };
         let (response, _) = tokio::time::timeout(HEADER_TIME / 2, both).await.unwrap();
         assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_running_request_outlasts_younger_idle_connections() {
+        let open = |activity| OpenConnection {
+            activity: Arc::new(Mutex::new(activity)),
+            task: tokio::spawn(std::future::pending()),
+        };
+        let mut all = vec![open(Activity::Responding(Instant::now()))];
+        tokio::time::advance(EVICTION_GRACE).await;
+        all.resize_with(MAX_CONNECTIONS, || open(Activity::Idle(Instant::now())));
+        make_room(&mut all).await;
+        assert_eq!(all.len(), MAX_CONNECTIONS - 1);
+        assert!(matches!(*all[0].activity.lock(), Activity::Responding(_)));
     }
 
     #[tokio::test]
