@@ -9,7 +9,7 @@ use windlass_tests::cluster::{Said, program};
 
 use super::fixture::{Owner, SECRET};
 
-const JOB: &str = r#"git clone --quiet "$1" job && cd job && git checkout --quiet --detach "$2" && sh ci/roll.sh"#;
+const JOB: &str = r#"git clone --quiet "$1" job && cd job && git checkout --quiet --detach "$2" && sh .ci/roll.sh"#;
 
 fn job(owner: &Owner, commit: &str) -> Result<Said> {
     let (cluster, home, temporary) = (&owner.cluster, tempfile::tempdir()?, tempfile::tempdir()?);
@@ -59,7 +59,7 @@ fn a_ci_job_rolls_without_a_worker() -> Result<()> {
     job(&owner, &first)?.ended(0);
     assert_eq!(owner.note_on("vps1"), "first");
 
-    owner.lab.node("vps1").sh("touch /run/objection")?;
+    owner.lab.node("vps1").sh("echo second >/run/objection")?;
     let second = push("second")?;
     job(&owner, &second)?.ended(1).names(&["nobody objects"]);
     owner.lab.node("vps1").sh("rm /run/objection")?;

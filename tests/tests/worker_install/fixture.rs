@@ -14,7 +14,7 @@ const NOTE: &str = r#"name: note
 on: all
 secrets: [word]
 files: [{ path: /etc/note, content: "TEXT {{ secrets.word }}", secret: true }]
-gates: [{ label: nobody objects, command: test ! -e /run/objection, deadline: 10s }]
+gates: [{ label: nobody objects, command: "! grep -qsf /run/objection /etc/note", deadline: 10s }]
 "#;
 
 pub struct Owner {

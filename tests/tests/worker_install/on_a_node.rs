@@ -88,7 +88,7 @@ fn failures_change_nothing(owner: &Owner) -> Result<()> {
 
 fn status_and_retry_reach_the_worker(owner: &Owner) -> Result<()> {
     let (cluster, node) = (&owner.cluster, owner.lab.node("vps2"));
-    node.sh("touch /run/objection")?;
+    node.sh("echo second >/run/objection")?;
     owner.commit_note("second")?;
     let push = Said::of(
         Command::new("git")
