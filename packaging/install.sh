@@ -33,6 +33,16 @@ put() {
     mv -f "$3.new" "$3"
 }
 
+# Keeps the mode and the group that the owner chose.
+put_config() {
+    [ -f "$config" ] || put 0644 "$1" "$config"
+    if cmp -s "$1" "$config"; then return; fi
+    cp -p "$config" "$config.new"
+    cat "$1" >"$config.new"
+    sync "$config.new"
+    mv -f "$config.new" "$config"
+}
+
 # The package's example does not count.
 is_configured() {
     [ -f "$config" ] && ! grep -qF https://git.example.org/ops/cluster.git "$config"
@@ -65,6 +75,10 @@ inspect() {
             fail "several workers need the component rabbitmq on their nodes: roll it out first, see \`windlass help queue\`"
         fi
     fi
+    inspect_worker
+}
+
+inspect_worker() {
     is_configured || return 0
     [ -d "$shared" ] || fail "its worker was installed manually: upgrade it the same way, or move $config away first"
     watches_cluster || fail "its worker watches another cluster than $cluster: choose another machine, or edit $config"
@@ -158,6 +172,9 @@ prepare() {
         if is_configured; then existing=--skip-old-files; else existing=--overwrite; fi
         base64 -d "$stage/inherited" | tar -x "$existing" -C "${shared%/*}" worker
         base64 -d "$stage/inherited" | tar -x -C "$stage" --exclude worker
+        if grep -q '^broker:.* broker-password' "$stage/worker.yaml" && [ ! -s /etc/windlass/broker-password ]; then
+            fail "the worker uses RabbitMQ, so this node needs the component rabbitmq first"
+        fi
     fi
     if [ -n "$forge" ]; then check_forge; fi
     if [ -d "$stage/replacing" ]; then cp -r "$stage/replacing/." "$shared"; fi
@@ -172,16 +189,19 @@ prepare() {
 # What a further worker starts with.
 export_shared() {
     if is_configured; then set -- worker.yaml; fi
-    tar -c -f "$stage/export" -C "${shared%/*}" worker "$@"
+    archive=$(mktemp -p /run)
+    trap 'rm -f "$archive"' EXIT
+    tar -c -f "$archive" -C "${shared%/*}" worker "$@"
     # A failure without a message would be explained by standard output.
     echo "copying the shared keys" >&2
-    base64 "$stage/export"
+    base64 "$archive"
 }
 
 verify() {
     for node in $nodes; do
         printed=$(ssh -n -F "$stage/ssh_config" "$node" true 2>&1) ||
-            fail "it cannot log in to $node at the SSH address of nodes/$node.yaml:" "$printed"
+            fail "it cannot log in to $node at the SSH address of nodes/$node.yaml:" "$printed" \
+                "A provider's firewall must admit this machine, and a router must let it reach its own public address (hairpin NAT)."
     done
 }
 
@@ -269,8 +289,11 @@ start() {
     trap '' HUP PIPE
     trap 'rm -rf "$stage"' EXIT
     stage_config
-    if is_configured && [ -f "$program" ]; then ln "$program" "$stage/previous" || cp "$program" "$stage/previous"; fi
-    put 0644 "$stage/worker.yaml" "$config"
+    if is_configured && [ -f "$program" ] && [ -f "$units/windlass.service" ]; then
+        mkdir "$stage/previous"
+        cp -p "$config" "$units/windlass.service" "$program" "$stage/previous"
+    fi
+    put_config "$stage/worker.yaml"
     put 0644 "$stage/windlass.service" "$units/windlass.service"
     put 0755 "$stage/windlass" "$program"
     if uses_bare; then
@@ -281,8 +304,10 @@ start() {
     if is_current; then return; fi
     if ! restart; then
         log=$(journalctl --unit windlass --lines 12 --output cat --no-pager)
-        if [ -f "$stage/previous" ]; then
-            put 0755 "$stage/previous" "$program"
+        if [ -d "$stage/previous" ]; then
+            put_config "$stage/previous/worker.yaml"
+            put 0644 "$stage/previous/windlass.service" "$units/windlass.service"
+            put 0755 "$stage/previous/windlass" "$program"
             if restart; then fail "the new worker did not start, so the previous program runs again:" "$log"; fi
         fi
         fail "the worker did not start:" "$log"

@@ -43,10 +43,46 @@ fn one_command_installs_and_upgrades_the_worker() -> Result<()> {
     an_upgrade_keeps_everything(&owner)?;
     the_web_ui_has_the_rolls_from_before(&owner)?;
 
-    owner.lab.node("vps1").kill()?;
+    the_worker_moves_with_its_settings(&owner)?;
+
+    owner.lab.node("vps2").kill()?;
     let status = cluster.says(&["status"])?.ended(1);
-    status.names(&["from this checkout instead", "vps1 is unreachable"]);
-    owner.refused(&[], "cannot log in to vps1").map(drop)
+    status.names(&["from this checkout instead", "vps2 is unreachable"]);
+    owner.refused(&[], "cannot log in to vps2").map(drop)
+}
+
+fn the_worker_moves_with_its_settings(owner: &Owner) -> Result<()> {
+    let (cluster, old) = (&owner.cluster, owner.lab.node("vps1"));
+    let clone = format!(
+        "git -c core.sshCommand='ssh -F none -i {} -o UserKnownHostsFile={}' clone -u 'sudo git-upload-pack' admin@{}:/srv/windlass/cluster.git clone",
+        owner.lab.ssh_key().display(),
+        owner.lab.known_hosts().display(),
+        old.ip()
+    );
+    Said::of(
+        Command::new("sh")
+            .args(["-c", &clone])
+            .current_dir(cluster.dir()),
+    )?
+    .ended(0);
+    old.sh("cp -p /home/admin/.ssh/authorized_keys /root/keys")?;
+    cluster.replace("nodes/vps1.yaml", ", windlass-worker", "")?;
+    fs::remove_dir_all(cluster.checkout().join("components/shut"))?;
+    owner.commit_note("moved")?;
+    owner.install(&["vps2"])?.ended(0);
+    owner
+        .lab
+        .node("vps2")
+        .sh("grep mine /etc/windlass/worker.yaml")?;
+    let is_retired = "! systemctl is-enabled windlass && ! systemctl is-active windlass &&
+        ! grep worker@vps1 /home/admin/.ssh/authorized_keys";
+    old.sh(is_retired)?;
+    // As if the node had been down during the move.
+    old.sh("cp -p /root/keys /home/admin/.ssh/authorized_keys && systemctl enable windlass")?;
+    owner.install(&[])?.ended(0);
+    old.sh(is_retired)?;
+    cluster.git(&["push"])?;
+    owner.deployed("moved", &NODES)
 }
 
 fn save(owner: &Owner, program: &[u8]) -> Result<String> {

@@ -2,12 +2,13 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
 use windlass_core::model::{Model, address_of, published_address};
 
 use super::args::InstallArgs;
-use super::workers::{self, ACME_PORT, ROLE, WorkerHost};
+use super::public_keys;
+use super::workers::{ACME_PORT, ROLE, WorkerHost};
 use crate::cli::BuiltInFiles;
 use crate::cli::session::Checkout;
 use crate::cli::setup::change::RepoChange;
@@ -53,17 +54,18 @@ pub(super) fn set_up_acme<'a>(
     change: &mut RepoChange,
     model: &Model,
     args: &'a InstallArgs,
-    new: &[WorkerHost],
+    hosts: &[WorkerHost],
+    has_moved: bool,
 ) -> Result<Option<&'a str>> {
     if args.no_acme {
         return Ok(None);
     }
-    let before = workers::defined(model)?;
+    let is_first = !change.has(public_keys::CURRENT);
     let text = change.text(CLUSTER)?;
     let has_acme = model.cluster.acme.is_some();
     // Without `acme`, that address belongs to the owner's ACME client.
     let has_client = yaml_edit::get(&text, &ACME_SERVER).is_some();
-    let default = (before.is_empty() && !has_acme && !has_client).then_some(LETS_ENCRYPT);
+    let default = (is_first && !has_acme && !has_client).then_some(LETS_ENCRYPT);
     let listed = yaml_edit::get(&text, &["acme", "authorities"]).unwrap_or_default();
     let is_listed = |url: &str| {
         let mut authorities = listed.as_array().into_iter().flatten();
@@ -75,6 +77,10 @@ pub(super) fn set_up_acme<'a>(
         .or(default)
         .filter(|url| !is_listed(url));
     if let Some(url) = directory {
+        ensure!(
+            !has_acme,
+            "cluster.yaml names other certificate authorities than {url}: edit `acme.authorities` there"
+        );
         let name = if url == LETS_ENCRYPT {
             "letsencrypt"
         } else {
@@ -86,12 +92,13 @@ pub(super) fn set_up_acme<'a>(
         })?;
     }
     let needs_servers = if has_acme {
-        !new.is_empty()
+        has_moved
     } else {
         directory.is_some()
     };
     if needs_servers && change.has("components/haproxy/component.yaml") {
-        let servers: Vec<String> = (before.iter().chain(new))
+        let servers: Vec<String> = hosts
+            .iter()
             .map(|host| json!(challenge_address(model, host)).to_string())
             .collect();
         let value = format!("[{}]", servers.join(", "));

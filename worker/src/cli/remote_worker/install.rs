@@ -10,10 +10,10 @@ use windlass_core::report::escape::clean_lines;
 use windlass_core::report::message::{Level, Message, Step};
 
 use super::args::InstallArgs;
-use super::machine::{WorkerMachine, run_step};
+use super::machine::{StepReply, WorkerMachine, run_step};
 use super::payload::WorkerPayload;
 use super::workers::{self, ROLE, WorkerHost};
-use super::{definitions, git_remote};
+use super::{definitions, git_remote, public_keys};
 use crate::cli::session::Checkout;
 use crate::cli::setup::change::RepoChange;
 use crate::cli::setup::login::{Destination, Login};
@@ -21,8 +21,6 @@ use crate::cli::{BuiltInFiles, Exit, examples};
 use crate::git::checkout;
 use crate::node::SshTarget;
 
-/// A line of `authorized_keys` for each worker, with `windlass-worker@NAME` as its comment.
-const PUBLIC_KEYS: &str = "keys/worker.pub";
 /// Removes the lines that have one of the keys on standard input.
 const REVOKE: &str = r#"set -e; file=$(readlink -f ~/.ssh/authorized_keys); cp -p "$file" "$file.new"
 grep -vFf - "$file" >"$file.new"; sync "$file.new"; mv "$file.new" "$file""#;
@@ -52,7 +50,7 @@ pub(super) fn run(
     {
         bail!("{why}");
     }
-    let payload = WorkerPayload::gather(session, files, args, &model, &branch)?;
+    let mut payload = WorkerPayload::gather(session, files, args, &model, &branch)?;
     let mut hosts = workers::defined(&model)?;
     let new = new_hosts(session, args, &model, &hosts)?;
     hosts.extend(new.iter().cloned());
@@ -64,7 +62,9 @@ pub(super) fn run(
     for host in &new {
         definitions::add_worker(&mut change, &model, host)?;
     }
-    let authority = definitions::set_up_acme(&mut change, &model, args, &new)?;
+    let former = public_keys::former_workers(&change, &hosts);
+    let has_moved = !new.is_empty() || !former.is_empty();
+    let authority = definitions::set_up_acme(&mut change, &model, args, &hosts, has_moved)?;
     change.verify(session)?;
     change.refuse_uncommitted()?;
 
@@ -76,21 +76,20 @@ pub(super) fn run(
         nodes: reachable_nodes(session, &model, &hosts)?,
         machines: Vec::new(),
     };
-    installation.inspect(&hosts, payload.elf_machine)?;
+    if !installation.inspect(&hosts, payload.elf_machine)? {
+        installation.inherit(&former, &mut payload)?;
+    }
     if !installation.is_confirmed(authority) {
         session.output.error("Nothing was changed.");
         return Ok(Exit::Findings);
     }
     let (keys, recipient) = installation.prepare(payload)?;
-    let previous = change.text(PUBLIC_KEYS).unwrap_or_default();
-    if keys != previous {
-        change.put(PUBLIC_KEYS, &keys);
-    }
+    let revoked = public_keys::record(&mut change, &keys);
     definitions::add_recipient(&mut change, session, &recipient)?;
     change.refuse_uncommitted()?;
     installation.authorize(&keys)?;
+    installation.revoke(&revoked)?;
     let bare_branch = installation.start()?;
-    installation.revoke(&previous, &keys)?;
     let subject = format!("Install the worker on {}", installation.names());
     let committed = change.apply(Some(&subject))?;
     installation.finish(bare_branch.as_deref(), !committed.is_empty())
@@ -184,19 +183,14 @@ impl Installation<'_> {
         )
     }
 
-    /// Changes nothing on the machines.
-    fn inspect(&mut self, hosts: &[WorkerHost], elf_machine: u16) -> Result<()> {
+    /// Returns whether one of the machines has a worker. Changes nothing there.
+    fn inspect(&mut self, hosts: &[WorkerHost], elf_machine: u16) -> Result<bool> {
         let (args, mut empty) = (self.args, Vec::new());
         for host in hosts {
             let peers = hosts
                 .iter()
                 .map(WorkerHost::name)
                 .filter(|name| *name != host.name());
-            let settings = args
-                .repository
-                .iter()
-                .chain(&args.acme_resolver)
-                .map(String::as_str);
             let machine = WorkerMachine {
                 host: host.clone(),
                 login: Login::of_node(self.session, &host.target)?,
@@ -205,7 +199,7 @@ impl Installation<'_> {
                     ("branch", self.branch.clone()),
                     ("elf_machine", elf_machine.to_string()),
                     ("forge", args.repository.clone().unwrap_or_default()),
-                    ("settings", joined(settings, "\n")),
+                    ("settings", self.settings()),
                     ("peers", joined(peers, " ")),
                     (
                         "nodes",
@@ -214,20 +208,67 @@ impl Installation<'_> {
                 ],
             };
             let found = machine.run("inspect", &[])?;
-            ensure!(
-                found
-                    .get("head")
-                    .is_none_or(|id| checkout::has(self.session.repo(), id)),
-                "{} has commits that this checkout lacks: run `git pull` first",
-                host.name()
-            );
+            self.require_commits(host.name(), &found)?;
             if found.get("installed").is_some() {
                 self.machines.push(machine);
             } else {
                 empty.push(machine);
             }
         }
+        let has_worker = !self.machines.is_empty();
         self.machines.append(&mut empty);
+        Ok(has_worker)
+    }
+
+    /// What an existing worker.yaml must contain, or an option would have no effect.
+    fn settings(&self) -> String {
+        let args = self.args;
+        let values = args
+            .repository
+            .iter()
+            .chain(&args.acme_resolver)
+            .chain(&args.repository_host_key);
+        let token = args
+            .token_file
+            .is_some()
+            .then_some("token_file: worker/git-token");
+        joined(values.map(String::as_str).chain(token), "\n")
+    }
+
+    fn require_commits(&self, name: &str, found: &StepReply) -> Result<()> {
+        ensure!(
+            found
+                .get("head")
+                .is_none_or(|id| checkout::has(self.session.repo(), id)),
+            "{name} has commits that this checkout lacks: run `git pull` first"
+        );
+        Ok(())
+    }
+
+    /// A worker that moves takes its configuration and shared keys along.
+    fn inherit(&self, former: &[String], payload: &mut WorkerPayload) -> Result<()> {
+        let variables = [
+            ("cluster", self.model.cluster.name.to_string()),
+            ("settings", self.settings()),
+        ];
+        for name in former {
+            let Some(login) = self.nodes.get(name.as_str()) else {
+                continue;
+            };
+            let found = run_step(login, "inspect_worker", &variables, &[])?;
+            self.require_commits(name, &found)?;
+            if found.get("installed").is_some() {
+                payload.add("inherited", run_step(login, "export_shared", &[], &[])?.0);
+                return Ok(());
+            }
+        }
+        if !former.is_empty() {
+            self.session.output.error(&clean_lines(&format!(
+                "warning: nothing can be copied from the former worker on {}. The new one lacks its worker.yaml, \
+                 its files in /etc/windlass/worker, and commits that you have not pulled.",
+                former.join(", ")
+            )));
+        }
         Ok(())
     }
 
@@ -302,23 +343,18 @@ impl Installation<'_> {
     }
 
     /// Stops former workers, and removes their keys and those of replaced machines.
-    fn revoke(&self, previous: &str, current: &str) -> Result<()> {
-        let gone = previous
-            .lines()
-            .filter(|line| line.contains(&format!(" {ROLE}@")))
-            .filter_map(|line| line.split_whitespace().nth(1))
-            .filter(|key| !current.contains(key));
-        let gone = joined(gone, "\n");
+    fn revoke(&self, revoked: &str) -> Result<()> {
+        let gone = joined(public_keys::entries(revoked).map(|(key, _)| key), "\n");
         if gone.is_empty() {
             return Ok(());
         }
         let cluster = [("cluster", self.model.cluster.name.to_string())];
-        for (name, login) in &self.nodes {
-            if !self
+        for (_, name) in public_keys::entries(revoked) {
+            let is_worker = self
                 .machines
                 .iter()
-                .any(|machine| machine.host.name() == name.as_str())
-            {
+                .any(|machine| machine.host.name() == name);
+            if let Some(login) = self.nodes.get(name).filter(|_| !is_worker) {
                 run_step(login, "retire", &cluster, &[])?;
             }
         }

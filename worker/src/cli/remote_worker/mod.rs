@@ -8,6 +8,7 @@ mod install;
 mod link;
 mod machine;
 mod payload;
+mod public_keys;
 mod workers;
 
 use std::process::ExitCode;
