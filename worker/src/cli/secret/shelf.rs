@@ -149,13 +149,12 @@ impl<'a> CheckoutSecrets<'a> {
 }
 
 /// What to do where nobody can read secrets yet.
-fn first_recipient() -> [Step; 3] {
+fn first_recipient() -> [Step; 2] {
     [
-        Step::new("Make a key that stays out of Git:").command("age-keygen -o ../age.key"),
+        Step::new("Create a key where windlass finds it:")
+            .command("mkdir -p ~/.config/windlass && age-keygen -o ~/.config/windlass/age.key"),
         Step::new("Add the public keys, yours and the worker's, to cluster.yaml:")
             .command("secrets: { recipients: [age1…] }"),
-        Step::new("Have windlass read secrets with your key:")
-            .command("export WINDLASS_AGE_IDENTITY=../age.key"),
     ]
 }
 
