@@ -9,6 +9,8 @@ mod key_reference;
 #[cfg(test)]
 mod library;
 #[cfg(test)]
+mod links;
+#[cfg(test)]
 mod record;
 #[cfg(test)]
 mod reference;
