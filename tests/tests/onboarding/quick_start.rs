@@ -134,5 +134,10 @@ fn a_push_sets_up_a_second_machine(owner: &Owner, provider: &Provider<'_>) -> Re
         .runs("windlass node remove vps1")?
         .ended(2)
         .names(&["worker"]);
+    owner.succeeds("windlass node remove vps2")?;
+    owner
+        .runs("windlass node remove vps2")?
+        .ended(2)
+        .names(&["not pushed"]);
     Ok(())
 }

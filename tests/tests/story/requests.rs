@@ -16,7 +16,7 @@ pub(crate) fn open(day: &Day) -> Result<()> {
     day.edits(5, ZONE, ("10 ns1.", "10 ns2."))?;
     day.removes(6, "sites/wiki.yaml")?;
     day.edits(7, CLUSTER, (policy, &with("firewall", "open: [5432]")))?;
-    day.edits(8, SSHD, ("MaxAuthTries 4", "MaxAuthTries 3"))?;
+    day.edits(8, SSHD, ("MaxAuthTries 6", "MaxAuthTries 3"))?;
     let enable = "systemctl enable";
     let logged = format!("logger 'reloading haproxy'\n{enable}");
     day.edits(9, RELOAD, (enable, &logged))?;
@@ -61,7 +61,7 @@ pub(crate) fn are_told(day: &Day) -> Result<()> {
         (6, "\n- site  https://wiki.example.org/\n"),
         (7, " Anyone on the internet may connect then.\n"),
         (7, "\n+ port  5432/tcp  from everywhere\n"),
-        (8, "\n-MaxAuthTries 4\n+MaxAuthTries 3\n"),
+        (8, "\n-MaxAuthTries 6\n+MaxAuthTries 3\n"),
         (
             9,
             " They do not run now, but when files of haproxy change next.\n",

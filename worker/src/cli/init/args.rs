@@ -22,7 +22,7 @@ pub(in crate::cli) struct InitArgs {
     /// Who answers DNS queries for the domain (default: provider).
     #[arg(long, value_enum, requires = "domain")]
     pub(super) dns: Option<DnsChoice>,
-    /// The first machine's public IPv4 or IPv6 address, instead of the detected one; may be given twice.
+    /// The first machine's public IPv4 or IPv6 address, instead of all detected ones; may be given twice.
     #[arg(long = "public-address", value_name = "ADDRESS", requires = "domain")]
     pub(super) addresses: Vec<IpAddr>,
     /// A contact for the certificate authority and the zone.

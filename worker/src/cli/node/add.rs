@@ -1,13 +1,14 @@
 //! `windlass node add`.
 
 use anyhow::{Result, bail};
+use windlass_core::model::Model;
 use windlass_core::report::message::{Level, Message, Step};
 
-use super::args::{NodeAddArgs, roll_step};
+use super::args::{NodeAddArgs, WORKER_ROLE, roll_step};
 use crate::cli::session::Checkout;
 use crate::cli::setup::change::RepoChange;
-use crate::cli::setup::dns_records;
 use crate::cli::setup::enrol::{NewMachine, NodeChoices};
+use crate::cli::setup::{dns_records, owner_keys};
 
 /// The public SSH keys of the workers, as `worker install` records them.
 const WORKER_KEYS: &str = "keys/worker.pub";
@@ -39,9 +40,10 @@ pub(super) fn run(session: &Checkout<'_>, args: &NodeAddArgs) -> Result<()> {
     let mut message = Message::new(Level::Fine, format!("Added nodes/{name}.yaml."));
     message
         .steps
-        .extend(machine.key_step(session.ssh_identity()));
-    if change.has(WORKER_KEYS) {
-        machine.login.authorize(&change.text(WORKER_KEYS)?)?;
+        .extend(machine.key_step(owner_keys::remembered_ssh_key(session.repo()).as_deref()));
+    let keys = current_keys(&after, &change.text(WORKER_KEYS).unwrap_or_default());
+    if !keys.is_empty() {
+        machine.login.authorize(&keys)?;
         message = message.about(format!(
             "The worker's SSH key now has root access to {name}."
         ));
@@ -66,4 +68,23 @@ pub(super) fn run(session: &Checkout<'_>, args: &NodeAddArgs) -> Result<()> {
         .output
         .text(&layout.with_details(&message, &details));
     Ok(())
+}
+
+/// Without the keys of former workers, which stay listed until `worker install` revokes them.
+fn current_keys(model: &Model, listed: &str) -> String {
+    let component = model.cluster.components.get(WORKER_ROLE);
+    let machine = component.and_then(|component| component.vars.get("machine"));
+    let is_worker = |name: &str| {
+        model
+            .nodes
+            .get(name)
+            .is_some_and(|node| node.has_role(WORKER_ROLE))
+            || machine.is_some_and(|machine| machine["address"] == name)
+    };
+    let comment = format!(" {WORKER_ROLE}@");
+    let current = listed.lines().filter(|line| {
+        line.split_once(&comment)
+            .is_none_or(|(_, name)| is_worker(name))
+    });
+    Vec::from_iter(current).join("\n")
 }

@@ -9,6 +9,8 @@ use windlass_core::report::message::Step;
 
 use crate::cli::setup::login::{Destination, TrustArgs};
 
+pub(super) const WORKER_ROLE: &str = "windlass-worker";
+
 #[derive(Debug, Subcommand)]
 pub(in crate::cli) enum NodeCommand {
     /// Inspects a machine over SSH, and commits its definition, mesh address and keys.
@@ -32,7 +34,7 @@ pub(in crate::cli) struct NodeAddArgs {
     /// Its roles besides the mesh's (default: an edge node, if it can be one).
     #[arg(long = "role", value_name = "ROLE", value_delimiter = ',')]
     pub(super) roles: Vec<Label>,
-    /// Its public IPv4 or IPv6 address, instead of the detected one; may be given twice.
+    /// Its public IPv4 or IPv6 address, instead of all detected ones; may be given twice.
     #[arg(long = "public-address", value_name = "ADDRESS")]
     pub(super) addresses: Vec<IpAddr>,
     #[command(flatten)]

@@ -6,16 +6,17 @@ use std::net::SocketAddr;
 use anyhow::{Result, bail, ensure};
 use ipnet::IpNet;
 use serde_json::Value;
+use windlass_core::component;
 use windlass_core::encrypted_secrets::{path_of, public_path_of};
 use windlass_core::ids::NodeName;
 use windlass_core::model::{Model, Node};
 use windlass_core::report::message::{Level, Message, Step};
 
-use super::args::{NodeRemoveArgs, roll_step};
+use super::args::{NodeRemoveArgs, WORKER_ROLE, roll_step};
 use crate::cli::session::Checkout;
 use crate::cli::setup::change::RepoChange;
-use crate::cli::setup::dns_records;
 use crate::cli::setup::yaml_edit::{self, scalar};
+use crate::cli::setup::{dns_records, git};
 
 const CLUSTER: &str = "cluster.yaml";
 
@@ -37,11 +38,10 @@ pub(super) fn run(session: &Checkout<'_>, args: &NodeRemoveArgs) -> Result<()> {
         );
     };
     ensure!(before.nodes.len() > 1, "{name} is the cluster's only node");
-    // Its worker would keep running, with root access to the other nodes.
-    ensure!(
-        args.gone || !node.has_role("windlass-worker"),
-        "{name} runs a worker; move or remove that first: see `windlass help deploy-on-push`"
-    );
+    if !args.gone {
+        refuse_too_early(session, name, node)?;
+    }
+    let was_worker = node.has_role(WORKER_ROLE);
     change.edit(CLUSTER, |text| without_worker(text, name, node))?;
     let was_name_server = leave_name_servers(&mut change, &before, name)?;
     let is_published = was_name_server || node.has_role(before.cluster.edge.role.as_str());
@@ -72,14 +72,33 @@ pub(super) fn run(session: &Checkout<'_>, args: &NodeRemoveArgs) -> Result<()> {
     let layout = session.output.layout();
     let (old, new) = (dns_records::needed(&before), dns_records::needed(&after));
     let changes = dns_records::changes(&layout, &old, &new);
-    let message = message(args, stage, old != new);
+    let message = message(args, stage, old != new, was_worker);
     session
         .output
         .text(&layout.with_details(&message, &changes));
     Ok(())
 }
 
-fn message(args: &NodeRemoveArgs, stage: Stage, changes_dns: bool) -> Message {
+fn refuse_too_early(session: &Checkout<'_>, name: &NodeName, node: &Node) -> Result<()> {
+    // Its worker would keep running, with root access to the other nodes.
+    ensure!(
+        !node.has_role(WORKER_ROLE),
+        "{name} runs a worker; move or remove that first: see `windlass help deploy-on-push`"
+    );
+    // Without an upstream, rolls are manual, and their plan warns of a skipped step.
+    let file = format!("nodes/{name}.yaml");
+    let unpushed = git::run(
+        session.repo(),
+        &["diff", "--name-only", "@{upstream}", "--", &file],
+    );
+    ensure!(
+        !node.is_leaving() || unpushed.unwrap_or_default().is_empty(),
+        "the previous step in {file} is not pushed yet; push it and wait for its roll"
+    );
+    Ok(())
+}
+
+fn message(args: &NodeRemoveArgs, stage: Stage, changes_dns: bool, was_worker: bool) -> Message {
     let name = &args.name;
     let again = |when: &str| Step::new(when).command(format!("windlass node remove {name}"));
     let (headline, last) = match stage {
@@ -97,6 +116,14 @@ fn message(args: &NodeRemoveArgs, stage: Stage, changes_dns: bool) -> Message {
         ),
     };
     let mut message = Message::new(Level::Fine, headline);
+    if was_worker {
+        let revoke = Step::new("Revoke its worker's SSH key, which still has root on all nodes:");
+        message = message
+            .step(revoke.command("windlass worker install"))
+            .step(
+                "Replace the secrets if others may have its disk: the worker could decrypt them.",
+            );
+    }
     if changes_dns {
         let step = Step::new("Delete the DNS records below, and verify that:");
         message = message.step(step.command("windlass doctor --dns"));
@@ -117,7 +144,9 @@ fn without_worker(text: &str, name: &NodeName, node: &Node) -> Result<String> {
             .and_then(|text| text.parse::<SocketAddr>().ok());
         socket.is_some_and(|socket| node.addresses.values().any(|it| it.value == socket.ip()))
     };
-    let Some(server) = servers.iter().find(is_here) else {
+    // `worker install` replaces the address of a lost worker.
+    let is_replaced = servers.len() == 1 && node.has_role(WORKER_ROLE);
+    let Some(server) = servers.iter().find(is_here).filter(|_| !is_replaced) else {
         return Ok(text.to_owned());
     };
     ensure!(
@@ -165,8 +194,14 @@ fn delete(change: &mut RepoChange, name: &NodeName, node: &Node) -> Result<()> {
     change.delete(&format!("nodes/{name}.yaml"));
     // A later node of this name must not inherit the keys.
     let snapshot = change.snapshot().clone();
+    let (components, _) = component::load(&snapshot);
     for secret in windlass_core::encrypted_secrets::all(&snapshot) {
-        if secret.name.ends_with(&format!(".{name}")) {
+        let mut declared = components
+            .iter()
+            .flat_map(|folder| &folder.definition.secrets);
+        if secret.name.ends_with(&format!(".{name}"))
+            && declared.any(|entry| entry.is_stored_as(secret.name))
+        {
             change.delete(&path_of(secret.name));
             change.delete(&public_path_of(secret.name));
         }

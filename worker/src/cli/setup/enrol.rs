@@ -126,13 +126,26 @@ impl NewMachine {
 
     /// What to do if the machine needs another SSH key than later commands will offer.
     pub(in crate::cli) fn key_step(&self, offered: Option<&Path>) -> Option<Step> {
-        let key = self
-            .login
-            .identity
-            .as_deref()
-            .filter(|key| Some(*key) != offered)?;
-        let command = format!("ssh-add {}", quoted(&key.display().to_string()));
-        Some(Step::new("Give your SSH agent this machine's key:").command(command))
+        let (used, target) = (self.login.identity.as_deref(), &self.login.target);
+        let word = |key: &Path| quoted(&key.display().to_string());
+        if used == offered {
+            return None;
+        }
+        let Some(offered) = offered else {
+            let step = Step::new("Give your SSH agent this machine's key:");
+            return Some(step.command(format!("ssh-add {}", word(used?))));
+        };
+        let login = used.map(|key| format!(" -o IdentityFile={}", word(key)));
+        Some(
+            Step::new("Authorize the key that you use for the other nodes:").command(format!(
+                "ssh-copy-id -f -i {}{} -p {} {}@{}",
+                word(offered),
+                login.unwrap_or_default(),
+                target.port,
+                target.user,
+                target.host
+            )),
+        )
     }
 
     fn roles(
@@ -191,7 +204,7 @@ impl NewMachine {
         let mut chosen = addresses::choose(&self.inspection, &self.resolved, given);
         // A machine in a LAN joins a cluster on the internet through the mesh alone.
         let is_in_lan = chosen.iter().any(|address| !is_global(&address.dialled));
-        if is_in_lan && published.iter().any(is_global) {
+        if !given.is_empty() || (is_in_lan && published.iter().any(is_global)) {
             chosen.retain(|address| given.contains(&address.dialled));
         }
         let first_is_ipv6 = published.iter().any(IpAddr::is_ipv6);
@@ -282,6 +295,9 @@ impl NewMachine {
             if let Some(held) = listen {
                 notes.push(format!("{name} is behind NAT: {dialled} leads to {held}."));
             }
+            if draft.is_edge && dialled.is_ipv6() && self.inspection.arrival.is_ipv4() {
+                notes.push(format!("{dialled} was not tested from outside. If it is unreachable, remove it from nodes/{name}.yaml."));
+            }
             if draft.is_edge && !is_global(dialled) {
                 notes.push(format!("{dialled} is a private address, which visitors and certificate authorities on the internet cannot reach."));
             }
@@ -290,6 +306,11 @@ impl NewMachine {
             notes.push(format!(
                 "{name} has no public address; the worker must be able to reach {}.",
                 self.login.target.host
+            ));
+        } else {
+            let ports = draft.public_ports(self.login.target.port);
+            notes.push(format!(
+                "A provider's firewall or a router in front of {name} must let in {ports}."
             ));
         }
         for (port, program) in &self.inspection.services {
@@ -313,6 +334,19 @@ impl NewMachine {
 }
 
 impl NodeDraft {
+    /// With the components' defaults.
+    fn public_ports(&self, ssh: u16) -> String {
+        let web = self.is_edge.then_some("80/tcp, 443/tcp");
+        let of_roles = self.roles.iter().filter_map(|role| match role.as_str() {
+            "dns-primary" | SECONDARY => Some("53/tcp, 53/udp"),
+            "wireguard" => Some("51820/udp"),
+            "tinc" => Some("655/tcp, 655/udp"),
+            _ => None,
+        });
+        let further = web.into_iter().chain(of_roles);
+        further.fold(format!("{ssh}/tcp"), |all, ports| all + ", " + ports)
+    }
+
     /// cluster.yaml with this node.
     fn listed(&self, text: &str, cluster: &Cluster) -> Result<String> {
         let mut text = yaml_edit::append(text, &["order"], &scalar(self.name.as_str()))?;

@@ -12,8 +12,8 @@ use std::{env, fs};
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use windlass_core::model::names::{Host, UserName};
 
-use super::host_key;
 pub(in crate::cli) use super::host_key::TrustArgs;
+use super::{host_key, owner_keys};
 use crate::cli::session::Checkout;
 use crate::cli::typed::quoted;
 use crate::node::SshTarget;
@@ -166,8 +166,14 @@ impl Login {
         let known = host_key::known(&Vec::from_iter(files), host, port);
         host_key::confirm(session.output, host, &key, &known, trust)?;
         login.target.host_keys.push(key);
-        if login.identity.is_none() {
-            for identity in config.identities(to)? {
+        if !matches!(config.one("identityagent"), "" | "none" | "SSH_AUTH_SOCK") {
+            session.output.note("Windlass ignores IdentityAgent: to use that agent, export its socket as SSH_AUTH_SOCK.");
+        }
+        // Only a key that the command line names rules out the others.
+        let remembered = owner_keys::remembered_ssh_key(session.repo());
+        if login.identity.is_none() || login.identity == remembered {
+            let first = login.identity.take().map(Some);
+            for identity in first.into_iter().chain(config.identities(to)?) {
                 login.identity = identity;
                 if login.identity.is_none() || login.as_user("true", b"").is_ok() {
                     break;

@@ -23,7 +23,7 @@ pub(in crate::cli) fn add_defaults(global: &mut Global) {
     }
     let access = &mut global.access;
     if access.identity.is_none() {
-        access.identity = checkout::configured_path(&global.repo, SSH_KEY_SETTING);
+        access.identity = remembered_ssh_key(&global.repo);
     }
     if access.age_identities.is_empty()
         && let Ok(key) = default_age_key()
@@ -33,6 +33,10 @@ pub(in crate::cli) fn add_defaults(global: &mut Global) {
     {
         access.age_identities.push(key);
     }
+}
+
+pub(in crate::cli) fn remembered_ssh_key(dir: &Path) -> Option<PathBuf> {
+    checkout::configured_path(dir, SSH_KEY_SETTING)
 }
 
 pub(in crate::cli) fn remember_ssh_key(dir: &Path, key: &Path) -> Result<()> {
