@@ -202,6 +202,7 @@ impl<'a> DefinitionWriter<'a> {
                 .into_iter()
                 .map(|reason| at.review(reason)),
         );
+        item.notes.extend(analysis.router.lost);
         account_for(server, backend.section, &mut item);
         let listen: BTreeSet<&String> = proxy.binds.iter().map(|bind| &bind.ports).collect();
         let (listen, role) = (

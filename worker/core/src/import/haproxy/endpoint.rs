@@ -109,6 +109,16 @@ impl ProxyEndpoint {
         self.is_loopback() || self.host.contains(['/', '@'])
     }
 
+    /// Whether the internet cannot reach the address, except through NAT.
+    pub(super) fn is_private(&self) -> bool {
+        self.is_local()
+            || match self.host.parse::<IpAddr>() {
+                Ok(IpAddr::V4(ip)) => ip.is_private() || matches!(ip.octets(), [100, 64..=127, ..]),
+                Ok(IpAddr::V6(ip)) => ip.is_unique_local(),
+                Err(_) => false,
+            }
+    }
+
     /// Whether this server is HAProxy itself, at that `bind`.
     pub(super) fn connects_to(&self, bind: &Self) -> bool {
         self.ports == bind.ports

@@ -62,7 +62,7 @@ impl<'a> HostAnalysis<'a> {
     ) -> Result<HostRoutes, String> {
         let seen = self.observe(entries)?;
         if !is_given && !seen.iter().any(|one| one.is_named) {
-            return Err("no frontend on port 80 or 443 names it".to_owned());
+            return Err("no public frontend on port 80 or 443 names it".to_owned());
         }
         let (plain, secure) = (agreed(&seen, false)?, agreed(&seen, true)?);
         // A host that only the HTTP frontend routes does not belong to the default backend of HTTPS.
@@ -149,7 +149,7 @@ impl<'a> HostAnalysis<'a> {
         let public = self.request(entry, request);
         let public_took_default = self.router.took_default;
         let mut by_route: BTreeMap<PathRoute, Vec<IpNet>> = BTreeMap::new();
-        for network in self.router.networks.clone() {
+        for network in Vec::from_iter(self.router.networks.keys().copied()) {
             request.client = Some(network);
             by_route
                 .entry(self.request(entry, request))
@@ -162,10 +162,14 @@ impl<'a> HostAnalysis<'a> {
         };
         let is_private = public_took_default && special.is_served() && special.fate != public.fate;
         if (public.is_served() || matches!(public.fate, RequestFate::ToHttps(_))) && !is_private {
-            self.differences.insert(format!(
-                "the ACCESS RULES for clients such as {} are lost: all clients are treated alike",
-                allow[0]
-            ));
+            let reason =
+                "this ACCESS RULE is not enforced: a public site treats all client addresses alike";
+            for network in allow.iter().chain(by_route.values().flatten()) {
+                let rules = self.router.networks.get(network).into_iter().flatten();
+                self.router
+                    .lost
+                    .extend(rules.map(|rule| rule.not_imported(reason)));
+            }
             return Ok(public);
         }
         let has_holes = excluded

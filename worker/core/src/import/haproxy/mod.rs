@@ -104,10 +104,17 @@ fn web_entries<'a>(index: &ProxyIndex<'a>, draft: &mut ImportDraft) -> Vec<Proxy
             proxy.section.is_http() && (is_routing || only_redirects)
         });
     }
+    // Beside a public frontend, one with only private addresses is internal.
+    let public: BTreeSet<usize> = entries
+        .iter()
+        .filter(|(_, bind)| !bind.is_private())
+        .map(|(section, _)| *section)
+        .collect();
+    entries.retain(|(section, _)| public.is_empty() || public.contains(section));
     for entry in &entries {
         let (proxy, bind) = (&index.proxies[entry.0], entry.1);
         if !is_standard(entry) || !bind.is_wildcard() {
-            draft.notes.insert(bind.at.review("sites are PUBLIC on ports 80 and 443 of every edge node; restrict them with `allow`"));
+            draft.notes.insert(bind.at.not_imported("sites are PUBLIC on ports 80 and 443 of every edge node; restrict them with `allow`"));
         }
         for option in ["accept-proxy", "interface", "verify", "crt-list"]
             .into_iter()
@@ -154,6 +161,7 @@ fn add_sites(
                 }
                 let domain = host.rsplit('.').take(2).collect();
                 let item = groups.entry((domain, routes)).or_default();
+                item.notes.extend(analysis.router.lost);
                 item.hosts.push(host.clone());
                 item.origins.push(at.clone());
                 item.lines

@@ -13,7 +13,7 @@ use crate::import::sources::{ImportSources, InputLine};
 
 /// Read when a site or a forward is written.
 const CARRIED: &str = "bind,server,default-server,default_backend,balance,cookie,timeout server,option httpchk,http-check";
-const REPLACED: &str = "mode,log,log-format,timeout,retries,maxconn,stats,description,errorfile,errorfiles,\
+const REPLACED: &str = "mode,log,log-format,timeout,retries,maxconn,description,errorfile,errorfiles,\
     option httplog,option tcplog,option dontlognull,option forwardfor,option redispatch,option http-server-close,\
     option http-keep-alive,option httpclose,option log-health-checks,tcp-request inspect-delay,\
     http-request set-header X-Forwarded-Proto,http-request add-header X-Forwarded-Proto,\

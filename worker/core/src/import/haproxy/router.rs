@@ -11,6 +11,7 @@ use super::endpoint::ProxyEndpoint;
 use super::proxy::ProxySection;
 use super::rule::{ProxyRule, RuleAction, RulePhase};
 use super::sample::SimulatedRequest;
+use crate::import::notes::ImportNote;
 use crate::import::sources::InputLine;
 
 const MAX_HOPS: usize = 4;
@@ -68,7 +69,9 @@ pub(super) struct HostRouter<'a> {
     rules: BTreeMap<(usize, bool), Rc<[&'a ProxyRule]>>,
     /// What these rules distinguish.
     pub(super) paths: BTreeSet<String>,
-    pub(super) networks: BTreeSet<IpNet>,
+    pub(super) networks: BTreeMap<IpNet, Vec<&'a InputLine>>,
+    /// The rules about these networks that no site can express.
+    pub(super) lost: BTreeSet<ImportNote>,
     /// The lines that took effect.
     pub(super) lines: BTreeSet<&'a InputLine>,
     /// Whether a request has passed a section that names the host.
@@ -84,7 +87,8 @@ impl<'a> HostRouter<'a> {
             host,
             rules: BTreeMap::new(),
             paths: BTreeSet::from([String::new()]),
-            networks: BTreeSet::new(),
+            networks: BTreeMap::new(),
+            lost: BTreeSet::new(),
             lines: BTreeSet::new(),
             is_named: false,
             took_default: false,
@@ -222,11 +226,15 @@ impl<'a> HostRouter<'a> {
             .iter()
             .filter(|rule| rule.condition.concerns_host(request))
             .collect();
-        for rule in rules.iter() {
+        for &rule in rules.iter() {
             for acl in rule.condition.acls() {
                 match &acl.test {
                     AclTest::Text(sample, _) => self.paths.extend(sample.paths_of(self.host)),
-                    AclTest::Source(networks) => self.networks.extend(networks.iter().copied()),
+                    AclTest::Source(networks) => {
+                        for network in networks {
+                            self.networks.entry(*network).or_default().push(&rule.at);
+                        }
+                    }
                     _ => {}
                 }
             }
