@@ -124,11 +124,12 @@ fn message(args: &NodeRemoveArgs, stage: Stage, changes_dns: bool, was_worker: b
                 "Replace the secrets if others may have its disk: the worker could decrypt them.",
             );
     }
+    message = message.step(roll_step(args.no_commit));
     if changes_dns {
         let step = Step::new("Delete the DNS records below, and verify that:");
         message = message.step(step.command("windlass doctor --dns"));
     }
-    message.step(roll_step(args.no_commit)).step(last)
+    message.step(last)
 }
 
 /// Takes the node out of `acme_server`, unless no other worker would be left.
