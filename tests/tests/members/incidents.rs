@@ -248,8 +248,8 @@ const OF_ADDRESSES: &[Incident] = &[
 fn edit_zone_copy(lab: &Lab, awk: &str) -> Result<()> {
     let script = format!(
         "set -e; copy=/var/cache/bind/example.org.db
-        named-compilezone -q -i none -f raw -o - example.org $copy | awk '{awk} 1' >/run/zone
-        named-compilezone -i none -F raw -o $copy example.org /run/zone
+        named-compilezone -q -i none -o - example.org $copy | awk '{awk} 1' >/run/zone
+        cat /run/zone >$copy
         systemctl restart named"
     );
     lab.node("vps1").sh(&script).map(drop)

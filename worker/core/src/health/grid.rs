@@ -85,6 +85,11 @@ impl HealthGrid {
             }
         }
         grid.add_watches(facts);
+        grid.add_answers(facts);
+        grid
+    }
+
+    fn add_answers(&mut self, facts: &HealthFacts) {
         for zone in &facts.zones {
             for (node, server) in &zone.servers {
                 let cell = match state_of(server.result.as_ref()) {
@@ -94,16 +99,20 @@ impl HealthGrid {
                     }
                     state => GridCell::plain(state),
                 };
-                put(&mut grid.services, "DNS answers", node, cell);
+                put(&mut self.services, "DNS answers", node, cell);
             }
         }
         for site in facts.sites.iter().filter(|it| it.site.is_some()) {
+            for node in &site.unresolved {
+                let cell = GridCell::new(Degraded, "wrong", &site.name);
+                put(&mut self.services, "DNS answers", node, cell);
+            }
             for (node, result) in &site.edges {
                 let cell = match state_of(result.as_ref()) {
-                    Down => GridCell::new(Down, "failing", &site.name),
+                    Down => GridCell::new(Down, "failing", ""),
                     state => GridCell::plain(state),
                 };
-                put(&mut grid.services, "sites", node, cell);
+                put(&mut self.services, "HTTP answers", node, cell);
             }
         }
         for (node, result) in facts.sites.iter().flat_map(|site| &site.ipv6) {
@@ -111,14 +120,13 @@ impl HealthGrid {
                 Unknown => GridCell::new(Unknown, "unknown", "the worker has no IPv6"),
                 state => GridCell::plain(state),
             };
-            put(&mut grid.services, "sites over IPv6", node, cell);
+            put(&mut self.services, "HTTP over IPv6", node, cell);
         }
-        grid.sites = facts
+        self.sites = facts
             .sites
             .iter()
             .map(|site| (clean(&site.name), site.state))
             .collect();
-        grid
     }
 
     fn add_resources(&mut self, node: &NodeName, facts: &HealthFacts) {

@@ -133,6 +133,15 @@ impl<'a> SharedFault<'a> {
                 vec!["Resolvers get old records there, and none once the copy expires.".into()]
             }
             Zone(zone) if !zone.outdated().is_empty() => vec![outdated(zone)],
+            Zone(zone)
+                if zone.state() != HealthState::Down
+                    && zone.primary.iter().any(|it| self.nodes.contains(it)) =>
+            {
+                vec![
+                    "Without the primary, the secondaries answer only until their copies expire."
+                        .into(),
+                ]
+            }
             Disk(..) => vec!["Writes there will fail when it is full.".into()],
             _ => Vec::new(),
         }

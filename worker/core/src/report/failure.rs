@@ -81,6 +81,8 @@ fn of_gate(name: &str, seen: &str, on: &str) -> Text {
         true => Text::default().name(name),
         false => Text::fill("the gate {} failed", [name]),
     };
+    // A command may fail without any output.
+    let seen = seen.trim_end().trim_end_matches(':');
     text.words(format!("{on}: ")).join(Text::told(seen))
 }
 
