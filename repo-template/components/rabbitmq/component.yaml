@@ -36,7 +36,7 @@ files:
     template: unit.conf.tera
 
 takeover:
-  - label: the RabbitMQ that is there
+  - label: existing RabbitMQ
     run: |
       if systemctl is-active --quiet rabbitmq-server; then
           echo "blocks: RabbitMQ runs here already. Stop it, or give the role rabbitmq to another node"

@@ -155,6 +155,7 @@ fn a_component_that_knows_nothing_of_further_ssh_ports_is_named() {
         "  user: root",
         "  listen: [22, 2222]\n  user: root",
     );
+    edit("components/sshd/reload.sh", "ssh.listen", "ssh.port");
     let old = "{%- set ports = [node.ssh.port] -%}";
     edit(
         "components/sshd/50-windlass.conf.tera",

@@ -273,7 +273,7 @@ mod tests {
         let wait = || {
             Some(Disposition::RetryAfter(
                 Duration::ZERO,
-                "a roll is under way".to_owned(),
+                "a roll is in progress".to_owned(),
             ))
         };
         let broken = |why: &str| Some(Disposition::Fail(why.to_owned()));

@@ -329,6 +329,8 @@ fn a_node_that_heals_itself_after_a_lost_connection_fails_the_roll() {
     // died.
     for (reason, condemned) in [
         ("the release was not confirmed in time", true),
+        // As earlier agents stored it.
+        ("nobody confirmed in time", true),
         ("cancelled: gone", false),
     ] {
         let mut roll = roll.clone();
