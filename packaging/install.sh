@@ -166,7 +166,7 @@ prepare() {
     quietly systemd-sysusers windlass.conf
     install -d -m 2750 -g windlass "$shared" "$shared/secrets"
     # `windlass cert import` writes here, as the worker's user.
-    install -d -m 2770 -g windlass "$shared/certificates"
+    install -d -m 2750 -o windlass -g windlass "$shared/certificates"
     umask 027
     if [ -f "$stage/inherited" ]; then
         if is_configured; then existing=--skip-old-files; else existing=--overwrite; fi
