@@ -116,7 +116,7 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
 }
 
 fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Result<ExitCode> {
-    let mirror = WorkerCheckout::find(cli, output)?;
+    let mirror = WorkerCheckout::find(&cli.global, cli.command.mirror_purpose(), output)?;
     let session = &match &mirror {
         Some(mirror) => Checkout::of_worker(mirror, output),
         None => Checkout::new(&cli.global, output),

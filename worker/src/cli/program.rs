@@ -15,6 +15,7 @@ use super::node::NodeCommand;
 use super::options::{Global, ResyncArgs};
 use super::remote_worker::args::WorkerCommand;
 use super::task::RunArgs;
+use super::worker_checkout::Purpose;
 
 /// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
 /// validated first, health-checked after, and rolled back on failure.
@@ -73,6 +74,20 @@ pub(super) enum AnyCommand {
     /// The task's text is that of the release which the node has confirmed. The exit code is the task's.
     #[command(display_order = 9)]
     Run(RunArgs),
+}
+
+impl AnyCommand {
+    /// What the command does with a worker's mirror, if it can use one.
+    pub(super) fn mirror_purpose(&self) -> Option<Purpose> {
+        use CliCommand::{Adopt, Bootstrap, Drift, Plan, Rollback, Status};
+        match self {
+            Self::Public(Status | Drift | Bootstrap { .. } | Rollback { .. })
+            | Self::Resync(_)
+            | Self::Run(_) => Some(Purpose::Operate),
+            Self::Public(Adopt { .. } | Plan { .. }) => Some(Purpose::Adopt),
+            _ => None,
+        }
+    }
 }
 
 /// Every command and option, for help, man pages and completions.

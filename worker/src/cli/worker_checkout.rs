@@ -15,10 +15,8 @@ use windlass_core::finding::Severity;
 use windlass_core::ids::short_commit;
 use windlass_core::outcome::Outcome;
 
-use super::args::CliCommand;
 use super::options::Global;
 use super::output::Output;
-use super::program::{AnyCommand, CommandLine};
 use super::worker;
 use crate::config::{ClusterConfig, Config, SERVICE_CONFIG};
 use crate::daemon::certificates::directories;
@@ -34,34 +32,27 @@ pub(super) struct WorkerCheckout {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Purpose {
+pub(super) enum Purpose {
     /// The command needs only the nodes and their components.
     Operate,
     /// It plans the commit.
     Adopt,
 }
 
-fn purpose(command: &AnyCommand) -> Option<Purpose> {
-    use CliCommand::{Adopt, Bootstrap, Drift, Plan, Rollback, Status};
-    match command {
-        AnyCommand::Public(Status | Drift | Bootstrap { .. } | Rollback { .. })
-        | AnyCommand::Resync(_)
-        | AnyCommand::Run(_) => Some(Purpose::Operate),
-        AnyCommand::Public(Adopt { .. } | Plan { .. }) => Some(Purpose::Adopt),
-        _ => None,
-    }
-}
-
 impl WorkerCheckout {
     /// `None` in a checkout, with `-C`, and on a machine without a worker.
-    pub(super) fn find(cli: &CommandLine, output: &Output) -> anyhow::Result<Option<Self>> {
+    pub(super) fn find(
+        global: &Global,
+        purpose: Option<Purpose>,
+        output: &Output,
+    ) -> anyhow::Result<Option<Self>> {
         let path =
             env::var_os("WINDLASS_CONFIG").map_or_else(|| SERVICE_CONFIG.into(), PathBuf::from);
-        let applies = || !has_checkout(&cli.global) && path.try_exists().unwrap_or(true);
-        let Some(purpose) = purpose(&cli.command).filter(|_| applies()) else {
+        let applies = || !has_checkout(global) && path.try_exists().unwrap_or(true);
+        let Some(purpose) = purpose.filter(|_| applies()) else {
             return Ok(None);
         };
-        let found = Self::open(&cli.global, &path, purpose, output);
+        let found = Self::open(global, &path, purpose, output);
         found
             .map(Some)
             .context("this directory is not a checkout, and the worker's mirror cannot be used")
