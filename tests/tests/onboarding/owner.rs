@@ -21,7 +21,7 @@ impl Owner {
             lab.keep()?;
             println!("lab {} is kept", lab.number());
         }
-        let home = lab.dir().join("owner");
+        let home = lab.dir().join("home");
         fs::create_dir_all(home.join(".ssh"))?;
         fs::copy(lab.ssh_key(), home.join(".ssh/servers"))?;
         // ssh takes the home folder from /etc/passwd.
