@@ -97,8 +97,8 @@ pub(super) fn missing(inputs: &Inputs<'_>, bundle: &Bundle, offered: &Offered) -
             let (message, hint) = match &certificate.secret {
                 Some(secret) => unknown(secret, materials),
                 None if certificate.acme.is_some() => (
-                    format!("the worker has yet to order the certificate `{name}`"),
-                    "let the worker roll the commit: it does so without the certificate, and again once it has one".to_owned(),
+                    format!("only the worker orders and stores the certificate `{name}`"),
+                    "push the commit: the worker rolls it, and orders the certificate if it has none yet".to_owned(),
                 ),
                 None => (
                     message,
