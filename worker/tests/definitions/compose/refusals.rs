@@ -78,7 +78,7 @@ const KEYS: &[(&str, &str, &str)] = &[
     ("x-schedule: '0 0 1 * mon'", "error WL10", "not both"),
     ("x-schedule: '0 0 30 2 *'", "error WL10", "five fields"),
     ("depends_on: [web]", "error WL185", "wait for each other"),
-    ("extends: web", "error WL185", "circle"),
+    ("extends: web", "error WL185", "cycle"),
     (
         "labels: [traefik.enable=true]",
         "warning WL183",
