@@ -217,7 +217,8 @@ impl HealthGrid {
                     put(&mut self.values, name, other, GridCell::plain(Unknown));
                 }
             } else if state.is_failing() {
-                let cell = GridCell::new(state, "check fails", &reading.name);
+                let cell =
+                    GridCell::new(state, "check fails", &format!("expected: {}", reading.name));
                 put(&mut self.services, reading.component.as_str(), node, cell);
             } else if reading
                 .peer
