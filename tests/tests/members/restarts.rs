@@ -41,7 +41,9 @@ fn every_unit_has_a_restart_policy() -> Result<()> {
         let sections = sections(&folder)?;
         for section in &sections {
             let is_daemon = section.contains("ExecStart=") && !section.contains("Type=oneshot");
-            if is_daemon && !restarts(section) {
+            // Its socket starts a new instance for each connection.
+            let is_per_connection = section.contains("StandardInput=socket");
+            if is_daemon && !is_per_connection && !restarts(section) {
                 lacking.push(format!("{}: {section}", folder.display()));
             }
         }
@@ -54,7 +56,7 @@ fn every_unit_has_a_restart_policy() -> Result<()> {
             let is_set = if definition.contains(&format!("{path}.d/")) {
                 sections.iter().any(|section| restarts(section))
             } else {
-                definition.contains(&path) || unit.ends_with(".timer")
+                definition.contains(&path) || unit.ends_with(".timer") || unit.ends_with(".socket")
             };
             debians.extend((!is_set).then(|| unit.to_owned()));
         }
