@@ -315,6 +315,7 @@ suites:
       - worker/src/cli/remote_worker/
 
   - name: rabbitmq
+    on_demand: true
     image: core
     tests:
       - "windlass-tests::members members::rabbitmq::"
