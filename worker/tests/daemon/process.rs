@@ -82,7 +82,7 @@ fn a_push_to_a_worker_that_is_away_succeeds_and_is_seen_later() {
     let world = DaemonFixture::new();
     world.install_hook();
     let (commit, said) = world.push("name: [");
-    assert!(said.contains("it will look by itself"), "{said}");
+    assert!(said.contains("when it next polls"), "{said}");
     let _worker = world.start();
     world.wait_for_report_of(&commit);
 }
