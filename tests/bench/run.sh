@@ -1,6 +1,6 @@
 #!/bin/bash
-# Sets up what is missing, builds, and measures: `make bench`. Takes about half an hour, nearly all of it Ansible's.
-#   BENCH_ROUNDS=1 BENCH_CORE_ROUNDS=3 BENCH_TOOLS=floor,windlass make bench      makes it shorter
+# Sets up what is missing, builds, and measures: `make bench`. Takes over half an hour.
+# `tests/bench/run.sh --help` lists the variables that make it shorter.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -9,7 +9,7 @@ cache=${WINDLASS_LAB_CACHE:-/var/cache/windlass-lab}
 recipe=tests/bench/requirements.txt
 
 # If all of them are 0, no machine is booted.
-if [ "${BENCH_ROUNDS:-1}${BENCH_PUSH_ROUNDS:-1}${BENCH_PREVIEW_ROUNDS:-1}${BENCH_VIEW_ROUNDS:-1}${BENCH_TAG_ROUNDS:-1}" != 00000 ]; then
+if [ "${BENCH_ROUNDS:-1}${BENCH_PUSH_ROUNDS:-1}${BENCH_PREVIEW_ROUNDS:-1}${BENCH_VIEW_ROUNDS:-1}${BENCH_TAG_ROUNDS:-1}${BENCH_IDLE_MINUTES:-1}" != 000000 ]; then
     tests/lab/preflight.sh "make bench"
 fi
 scripts/setup.sh bench

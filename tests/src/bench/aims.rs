@@ -34,7 +34,7 @@ const AIMS: &[Aim] = &[
     ("a preview, × the checkers", 1.5, |it| {
         Some(it.previews.as_ref()?.ratio)
     }),
-    ("check with clustered services, s", 2.0, |it| {
+    ("check of the example `stack`, s", 2.0, |it| {
         Some(checked(it, RepositorySize::FULL_STACK)?.time.median / 1000.0)
     }),
     ("check of 100 nodes, s", 10.0, |it| {

@@ -18,17 +18,17 @@ use super::workspace::succeed;
 pub struct RepositorySize {
     pub nodes: usize,
     pub sites: usize,
-    /// With any, the repository also has the clustered services.
+    /// With any, the repository is the example `stack`, and each further stack adds a site.
     pub stacks: usize,
 }
 
 impl RepositorySize {
-    pub(super) const FULL_STACK: Self = Self::new(4, 2, 2);
+    pub(super) const FULL_STACK: Self = Self::new(6, 3, 2);
     pub(super) const TEN_NODES: Self = Self::new(10, 1000, 0);
     pub(super) const HUNDRED_NODES: Self = Self::new(100, 1000, 0);
     pub const ALL: [Self; 4] = [
         Self::FULL_STACK,
-        Self::new(4, 20, 20),
+        Self::new(6, 21, 20),
         Self::TEN_NODES,
         Self::HUNDRED_NODES,
     ];

@@ -1,34 +1,36 @@
-//! What a waiting worker costs: its memory, and processor time here and on the nodes.
+//! What a worker costs while it waits after a roll of the starter: its memory, and processor time
+//! here and on the nodes.
 
 use std::fs::{self, File};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, ensure};
 use serde::Serialize;
 
+use super::many_sites::{PATIENCE, get};
+use super::pushes::commit_change;
 use super::scale::status_mib;
-use super::tool::{Scenario, Tool};
-use super::workspace::{Workspace, succeed};
-use crate::lab::Lab;
+use crate::cluster::Cluster;
+use crate::lab::{CpuMeter, Lab, wait_until};
+use crate::port;
 
-/// For its first check of the nodes, and ten seconds more.
-const WAIT: Duration = Duration::from_secs(20);
-/// Long enough for one drift check.
-const WINDOW: Duration = Duration::from_secs(600);
-/// For what the nodes use without a worker.
-const BASELINE: Duration = Duration::from_secs(60);
+/// For what follows a roll: the first health check, and HAProxy's old processes.
+const SETTLING: Duration = Duration::from_secs(10);
+const DEFAULT_SWEEP: Duration = Duration::from_secs(600);
 
 #[derive(Debug, Serialize)]
 pub struct Idle {
+    pub seconds: u64,
+    /// At the end, without its `ssh` processes.
     pub resident_mib: f64,
     /// Its own memory; the rest is the program's file, which the system may drop.
     pub own_mib: f64,
     pub peak_mib: f64,
     pub binary_mib: f64,
-    /// Of one core, with the programs that it ran, but without SSH's lasting connections.
+    /// Of one core, with every process that it started.
     pub worker_cpu_percent: f64,
     /// What the worker adds on the node where it adds the most.
     pub node_cpu_percent: f64,
@@ -43,79 +45,91 @@ impl Drop for Worker {
     }
 }
 
-/// Starts `windlass worker` on the benchmark's repository, whose newest commit the nodes hold, and
-/// reads its memory.
-pub fn idle(lab: &Lab, work: &Workspace, logs: &Path) -> Result<Idle> {
-    // The benchmark has only diffed the last commit, not rolled it.
-    succeed(&mut Tool::Windlass.command(Scenario::Change, work))?;
-    let baseline = node_loads(lab, BASELINE)?;
-    let config = work.dir().join("worker.yaml");
-    let text = format!(
-        "state: {}\nssh: {{ identity_file: {} }}\nclusters:\n  - name: bench\n    repository: {{ url: {} }}\n",
-        work.dir().join("worker").display(),
-        work.identity.display(),
-        work.cluster().display()
-    );
-    fs::write(&config, text)?;
-    let log = File::create(logs.join("worker.log"))?;
-    let mut command = Command::new(&work.windlass);
-    command.arg("worker").arg("--config").arg(&config);
+/// The worker has its default intervals, but a shorter window gets a drift check too. That
+/// overstates the processor time, where leaving the check out would understate it.
+pub fn idle(
+    lab: &Lab,
+    cluster: &Cluster,
+    windlass: &Path,
+    window: Duration,
+    logs: &Path,
+) -> Result<Idle> {
+    let mut meters = vec![CpuMeter::new(lab, "worker")?];
+    for node in lab.nodes() {
+        meters.push(CpuMeter::new(lab, node.name())?);
+    }
+    commit_change(cluster, "before the idle time")?;
+    cluster.push()?;
+    let (port, config) = (port::free()?, cluster.dir().join("idle.yaml"));
+    fs::write(&config, config_text(cluster, port, window))?;
+    let log = File::create(logs.join("idle.log"))?;
+    let mut command = meters[0].command(windlass);
     command
+        .args(["worker", "--config"])
+        .arg(config)
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)
         .stderr(log);
-    let mut worker = Worker(command.spawn().context("cannot start the worker")?);
-    sleep(WAIT);
-    let before = ticks(worker.0.id());
-    let loads = node_loads(lab, WINDOW)?;
+    let worker = Worker(command.spawn().context("cannot start the worker")?);
+    let rolls = || get(port, "/api/v1/rolls");
+    wait_until(PATIENCE, || rolls().contains("\"outcome\"")).context("nothing was rolled")?;
+    ensure!(rolls().contains("\"rolled-out\""), "{}", rolls());
+    sleep(SETTLING);
+
+    let loads = cpu_percents(&meters, window)?;
+    let process = worker.0.id().to_string();
+    let memory = |key| status_mib(&process, key).context("the worker has ended");
+    let (resident_mib, own_mib, peak_mib) =
+        (memory("VmRSS")?, memory("RssAnon")?, memory("VmHWM")?);
+    fs::write(
+        logs.join("idle.smaps"),
+        fs::read(format!("/proc/{process}/smaps"))?,
+    )?;
+    drop(worker);
+    let baseline = cpu_percents(&meters, window / 6)?;
+    eprintln!(
+        "bench: % of a core, worker and nodes: {loads:.2?}; without the worker: {baseline:.2?}"
+    );
     let added = loads
         .iter()
         .zip(baseline)
+        .skip(1)
         .map(|(with, without)| with - without);
-    if let Some(status) = worker.0.try_wait()? {
-        bail!(
-            "the worker ended ({status}), see {}",
-            logs.join("worker.log").display()
-        );
-    }
-    let process = worker.0.id().to_string();
-    let of = |key| status_mib(&process, key).context("the worker's memory cannot be read");
-    let size = fs::metadata(&work.windlass)?.len();
     Ok(Idle {
-        worker_cpu_percent: (ticks(worker.0.id()) - before) / WINDOW.as_secs_f64(),
-        node_cpu_percent: added.fold(0.0, f64::max),
-        resident_mib: of("VmRSS")?,
-        own_mib: of("RssAnon")?,
-        peak_mib: of("VmHWM")?,
-        binary_mib: f64::from(u32::try_from(size / 1024)?) / 1024.0,
+        seconds: window.as_secs(),
+        resident_mib,
+        own_mib,
+        peak_mib,
+        binary_mib: fs::metadata(windlass)?.len() as f64 / 1024.0 / 1024.0,
+        worker_cpu_percent: loads[0],
+        node_cpu_percent: added.fold(f64::MIN, f64::max),
     })
 }
 
-/// Waits, and returns the percent of a core that each node used meanwhile.
-fn node_loads(lab: &Lab, time: Duration) -> Result<Vec<f64>> {
-    let sample = || -> Result<Vec<f64>> {
-        lab.nodes()
-            .iter()
-            .map(|node| Ok(node.processes()?.into_iter().map(ticks).sum::<f64>()))
-            .collect()
-    };
-    let before = sample()?;
-    sleep(time);
-    Ok(sample()?
-        .iter()
-        .zip(before)
-        .map(|(after, before)| (after - before) / time.as_secs_f64())
-        .collect())
+fn config_text(cluster: &Cluster, port: u16, window: Duration) -> String {
+    format!(
+        "state: idle-state\nlisten: 127.0.0.1:{port}\nsweep: {sweep}s\nssh: {{ identity_file: {key} }}\n\
+         certificates: {certificates}\nsecrets: {secrets}\nca_file: {ca}\n\
+         clusters:\n  - name: demo\n    repository: {{ url: {bare} }}\n",
+        sweep = window.min(DEFAULT_SWEEP).as_secs(),
+        key = cluster.ssh_key().display(),
+        certificates = cluster.certificates().display(),
+        secrets = cluster.secrets().display(),
+        ca = cluster.ca().display(),
+        bare = cluster.bare().display(),
+    )
 }
 
-/// Hundredths of a second that a process and its ended children have used: fields 14 to 17.
-fn ticks(process: u32) -> f64 {
-    let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
-    let (_, fields) = stat.rsplit_once(')').unwrap_or_default();
-    fields
-        .split_whitespace()
-        .skip(11)
-        .take(4)
-        .filter_map(|field| field.parse::<f64>().ok())
-        .sum()
+/// Waits, and returns the percent of a core that each meter counted meanwhile.
+fn cpu_percents(meters: &[CpuMeter], time: Duration) -> Result<Vec<f64>> {
+    let began = Instant::now();
+    let before: Vec<Duration> = meters.iter().map(CpuMeter::used).collect::<Result<_>>()?;
+    sleep(time);
+    meters
+        .iter()
+        .zip(before)
+        .map(|(meter, before)| {
+            Ok(100.0 * (meter.used()? - before).div_duration_f64(began.elapsed()))
+        })
+        .collect()
 }

@@ -10,7 +10,7 @@ use super::numbers::{Spread, millis};
 use super::tool::recipes;
 use crate::lab::Lab;
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 pub struct Machine {
     pub processor: String,
     pub cores: usize,

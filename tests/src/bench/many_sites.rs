@@ -167,19 +167,23 @@ impl Worker {
         self.get("/api/v1/rolls")
     }
 
-    /// Empty if it does not answer.
     pub(super) fn get(&self, path: &str) -> String {
-        let url = format!("http://127.0.0.1:{}{path}", self.port);
-        let answer = Command::new("curl").args(["--silent", &url]).output();
-        answer.map_or_else(
-            |_| String::new(),
-            |it| String::from_utf8_lossy(&it.stdout).into_owned(),
-        )
+        get(self.port, path)
     }
 
     pub(super) fn log(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_default()
     }
+}
+
+/// Empty if the worker at this port does not answer.
+pub(super) fn get(port: u16, path: &str) -> String {
+    let url = format!("http://127.0.0.1:{port}{path}");
+    let answer = Command::new("curl").args(["--silent", &url]).output();
+    answer.map_or_else(
+        |_| String::new(),
+        |it| String::from_utf8_lossy(&it.stdout).into_owned(),
+    )
 }
 
 impl Drop for Worker {

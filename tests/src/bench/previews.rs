@@ -12,13 +12,14 @@ use anyhow::{Context, Result, ensure};
 use serde::Serialize;
 use windlass_core::release::SERIAL_TOKEN;
 
-use super::many_sites::{FIRST_PORT, ManySites, NODES, PATIENCE, Worker, site};
+use super::many_sites::{FIRST_PORT, ManySites, NODES, Worker, site};
 use super::numbers::{Spread, millis, shown};
 use super::workspace::succeed;
 use crate::cluster::Cluster;
 use crate::forge::{Fake, Word};
 
-const SITES: u16 = 500;
+/// Far longer than any preview takes.
+const PATIENCE: Duration = Duration::from_secs(90);
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 
 #[derive(Debug, Serialize)]
@@ -31,19 +32,19 @@ pub struct Previews {
     pub ratio: f64,
 }
 
-pub fn previews(windlass: &Path, rounds: usize, logs: &Path) -> Result<Previews> {
-    let rolled = ManySites::roll(windlass, SITES, &logs.join("previews.log"))?;
+pub fn previews(windlass: &Path, sites: u16, rounds: usize, logs: &Path) -> Result<Previews> {
+    let rolled = ManySites::roll(windlass, sites, &logs.join("previews.log"))?;
     let (forge, worker) = (&rolled.forge, &rolled.worker);
     let tree = Tree::render(&rolled.cluster)?;
 
     // The first one is not counted: the worker fills its caches.
-    post(forge, worker, SITES, 1)?;
+    post(forge, worker, sites, 1)?;
     let (mut posted, mut programs) = (Vec::new(), Vec::new());
     for number in 2.. {
         if posted.len() == rounds {
             break;
         }
-        posted.push(post(forge, worker, SITES, number)?);
+        posted.push(post(forge, worker, sites, number)?);
         programs.push(tree.check()?);
         let last = |times: &[f64]| shown(times.last().copied().unwrap_or_default());
         let (comment, alone) = (last(&posted), last(&programs));
@@ -55,7 +56,7 @@ pub fn previews(windlass: &Path, rounds: usize, logs: &Path) -> Result<Previews>
     let posted = Spread::of(&posted).context("no rounds")?;
     let programs = Spread::of(&programs).context("no rounds")?;
     Ok(Previews {
-        sites: SITES,
+        sites,
         nodes: NODES.len(),
         ratio: posted.median / programs.median,
         posted,

@@ -1,6 +1,6 @@
-//! How long it takes from `git push` until the first node is changed, through either queue: the
-//! repository's hook, the event, fetch, render, checks, plan, and all nodes staged and checked.
-//! Only the queue differs.
+//! How long it takes from `git push` until the first node has the new file in place, through either
+//! queue: the repository's hook, the event, fetch, render, checks, plan, all nodes staged and
+//! checked, and one activated. Only the queue differs.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -14,14 +14,13 @@ use super::numbers::{Spread, millis, shown};
 use super::workspace::succeed;
 use crate::broker::Broker;
 use crate::cluster::{Cluster, Worker};
-use crate::lab::{Lab, wait_until};
+use crate::lab::{Lab, Node, wait_until};
 
 /// Longer than any roll takes.
-const PATIENCE: Duration = Duration::from_secs(180);
-/// A poll takes some milliseconds by itself.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
-/// A node's status while its files are replaced.
-const CHANGED: &str = "is changed";
+const PATIENCE: Duration = Duration::from_secs(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// Between two pushes, for the health check that follows a roll.
+const PAUSE: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Serialize)]
 pub struct Pushes {
@@ -29,22 +28,30 @@ pub struct Pushes {
     pub amqp: Spread,
 }
 
-pub fn pushes(lab: &Lab, rounds: usize) -> Result<Pushes> {
-    let cluster = Cluster::make(lab)?;
-    let embedded = measure(&cluster, &cluster.worker()?, "embedded", rounds)?;
+pub fn pushes(lab: &Lab, cluster: &Cluster, rounds: usize) -> Result<Pushes> {
+    let embedded = measure(lab, cluster, &cluster.worker()?, "embedded", rounds)?;
     let broker = Broker::start()?;
     let worker = cluster.worker_at(&broker, "v0")?;
-    let amqp = measure(&cluster, &worker, "RabbitMQ", rounds)?;
+    let amqp = measure(lab, cluster, &worker, "RabbitMQ", rounds)?;
     Ok(Pushes { embedded, amqp })
 }
 
-fn measure(cluster: &Cluster, worker: &Worker, queue: &str, rounds: usize) -> Result<Spread> {
+fn measure(
+    lab: &Lab,
+    cluster: &Cluster,
+    worker: &Worker,
+    queue: &str,
+    rounds: usize,
+) -> Result<Spread> {
     install_hook(cluster, worker)?;
     // The first one is not counted: the worker fills its caches and connects.
-    push(cluster, worker, &format!("{queue}, first"))?;
+    let first = commit_change(cluster, &format!("{queue}, first"))?;
+    cluster.push()?;
+    wait_rolled_out(worker, &first)?;
     let mut times = Vec::new();
     for round in 1..=rounds {
-        let time = push(cluster, worker, &format!("{queue}, {round}"))?;
+        sleep(PAUSE);
+        let time = push(lab, cluster, worker, &format!("{queue}, {round}"))?;
         eprintln!("bench: push {round} through {queue}: {}", shown(time));
         times.push(time);
     }
@@ -68,32 +75,44 @@ fn install_hook(cluster: &Cluster, worker: &Worker) -> Result<()> {
     )
 }
 
-/// Changes a file of every edge node; returns the milliseconds until the first node is changed.
-fn push(cluster: &Cluster, worker: &Worker, what: &str) -> Result<f64> {
+/// Commits a comment in the `haproxy.cfg` of every edge node.
+pub(super) fn commit_change(cluster: &Cluster, comment: &str) -> Result<String> {
     let template = "components/haproxy/haproxy.cfg.tera";
-    cluster.append(template, &format!("# {what}\n"))?;
-    let commit = cluster.commit(what)?;
+    cluster.append(template, &format!("# {comment}\n"))?;
+    cluster.commit(comment)
+}
+
+/// Returns the milliseconds until the first node is changed. It reads the nodes' disks, because
+/// polling the worker would slow it down.
+fn push(lab: &Lab, cluster: &Cluster, worker: &Worker, comment: &str) -> Result<f64> {
+    let commit = commit_change(cluster, comment)?;
+    let is_changed = |node: &Node| {
+        fs::read_to_string(node.root().join("etc/haproxy/haproxy.cfg"))
+            .is_ok_and(|text| text.contains(comment))
+    };
     let began = Instant::now();
     cluster.push()?;
-    let changed = loop {
-        let live = worker.live()?;
-        if live.iter().any(|(_, state)| state.starts_with(CHANGED)) {
-            break began.elapsed();
-        }
+    while !lab.nodes().iter().any(is_changed) {
         ensure!(
-            began.elapsed() < PATIENCE && worker.report(&commit)?.is_none(),
-            "no node was seen changed:\n{}",
+            began.elapsed() < PATIENCE,
+            "no node was changed:\n{}",
             worker.log_tail(20)
         );
-        sleep(LOOK_EVERY);
-    };
+        sleep(POLL_INTERVAL);
+    }
+    let changed = began.elapsed();
+    wait_rolled_out(worker, &commit)?;
+    Ok(millis(changed))
+}
+
+fn wait_rolled_out(worker: &Worker, commit: &str) -> Result<()> {
     let mut outcome = None;
     wait_until(PATIENCE, || {
-        outcome = worker.report(&commit).ok().flatten();
+        outcome = worker.reports(commit).ok().and_then(|mut all| all.pop());
         outcome.is_some()
     })
     .context("the roll does not end")?;
     let outcome = outcome.context("no outcome")?;
     ensure!(outcome.outcome == "rolled-out", "{}", outcome.text);
-    Ok(millis(changed))
+    Ok(())
 }

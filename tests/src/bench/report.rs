@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::checks::{self, CheckTime};
 use super::hooks::Hooks;
 use super::idle::Idle;
+use super::imports::{self, ImportTime};
 use super::machine::Machine;
 use super::new_tag::NewTag;
 use super::numbers::{Spread, shown};
@@ -17,12 +18,13 @@ use super::scale::Scale;
 use super::tool::{Scenario, Tool};
 use super::views::{self, Views};
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 pub struct Report {
     pub machine: Machine,
     pub nodes: Vec<Measured>,
     pub core: Vec<Scale>,
     pub checks: Vec<CheckTime>,
+    pub imports: Vec<ImportTime>,
     pub idle: Option<Idle>,
     pub hooks: Option<Hooks>,
     pub pushes: Option<Pushes>,
@@ -53,11 +55,12 @@ pub fn markdown(report: &Report) -> String {
     }
     core(&mut text, &report.core);
     checks::table(&mut text, &report.checks);
+    imports::table(&mut text, &report.imports);
     if let Some(idle) = &report.idle {
         _ = writeln!(
             text,
-            "Idle worker: {:.1} MiB resident, {:.1} MiB of it its own memory; {:.1} MiB at its peak. Binary: {:.1} MiB.\n",
-            idle.resident_mib, idle.own_mib, idle.peak_mib, idle.binary_mib
+            "Idle worker, after {} s: {:.1} MiB resident, {:.1} MiB of it its own memory; {:.1} MiB at its peak. Binary: {:.1} MiB.\n",
+            idle.seconds, idle.resident_mib, idle.own_mib, idle.peak_mib, idle.binary_mib
         );
     }
     if let Some(measured) = &report.hooks {

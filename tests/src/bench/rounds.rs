@@ -44,6 +44,7 @@ pub fn compare(
     work: &mut Workspace,
     tools: &[Tool],
     rounds: usize,
+    slow_rounds: usize,
     logs: &Path,
 ) -> Result<Vec<Measured>> {
     fs::create_dir_all(logs)?;
@@ -55,7 +56,9 @@ pub fn compare(
     }
     for round in 0..rounds {
         let mut order = tools.to_vec();
-        order.rotate_left(round % tools.len().max(1));
+        order.retain(|tool| round < slow_rounds || matches!(tool, Tool::Floor | Tool::Windlass));
+        let first = round % order.len().max(1);
+        order.rotate_left(first);
         for scenario in Scenario::ALL {
             match scenario {
                 Scenario::Change => work.set_version(&format!("v{round}"))?,

@@ -55,7 +55,7 @@ pub fn views(windlass: &Path, sites: u16, rounds: usize, logs: &Path) -> Result<
     let search = format!("/clusters/demo/sites?q={last_site}");
     // Each with words that only a view with its data has.
     let paths = [
-        ("Now", "/clusters/demo", "3 of 3 nodes"),
+        ("Now", "/clusters/demo", "vps3"),
         ("Roll", "/clusters/demo/rolls/1", "vps3"),
         ("History", "/clusters/demo/history", "rolled out"),
         ("Node", "/clusters/demo/nodes/vps1", "haproxy.cfg"),

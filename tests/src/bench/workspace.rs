@@ -193,7 +193,8 @@ pub(super) fn succeed(command: &mut Command) -> Result<()> {
         .output()
         .with_context(|| format!("cannot run {:?}", command.get_program()))?;
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stderr);
+        let said =
+            String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
         bail!("{command:?} failed: {}", said.trim_end());
     }
     Ok(())

@@ -2,15 +2,18 @@
 //! but never because of a time.
 
 use std::fs;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use clap::{Args, Parser, Subcommand};
 use windlass_tests::bench::{
     Machine, Report, RepositorySize, Tool, Workspace, aims, check_time, compare, hooks, idle,
-    markdown, measure_here, new_tag, previews, pushes, scales, views,
+    imports, markdown, measure_here, new_tag, previews, pushes, scales, views,
 };
+use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::{Lab, LabSpec};
 
 #[derive(Parser)]
@@ -26,22 +29,31 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Verb {
     /// Everything, or what the options leave.
-    Run(Run),
+    Run(Box<Run>),
     /// The core with this many sites, in this process; prints JSON.
     Core { sites: usize },
 }
 
 #[derive(Args)]
 struct Run {
-    /// How often every tool does every scenario.
+    /// How often the tools do every scenario; 0: leave it out.
     #[arg(long, default_value_t = 3, env = "BENCH_ROUNDS")]
     rounds: usize,
+    /// In how many of these rounds pyinfra and Ansible take part, which need minutes for each.
+    #[arg(long, default_value_t = 3, env = "BENCH_SLOW_ROUNDS")]
+    slow_rounds: usize,
     /// How many processes measure each size of the core; 0: leave it out.
     #[arg(long, default_value_t = 5, env = "BENCH_CORE_ROUNDS")]
     core_rounds: usize,
-    /// How often each generated repository is checked; 0: leave it out.
+    /// How often each generated repository is checked, and each input imported; 0: leave it out.
     #[arg(long, default_value_t = 3, env = "BENCH_CHECK_ROUNDS")]
     check_rounds: usize,
+    /// Generated repositories with more nodes are left out.
+    #[arg(long, default_value_t = 100, env = "BENCH_CHECK_NODES")]
+    check_nodes: u16,
+    /// How long the idle worker is measured; 0: leave it out. Under 10 overstates processor time.
+    #[arg(long, default_value_t = 10, env = "BENCH_IDLE_MINUTES")]
+    idle_minutes: u8,
     /// How often hooks are sent through RabbitMQ; 0: leave it out.
     #[arg(long, default_value_t = 5, env = "BENCH_HOOK_ROUNDS")]
     hook_rounds: usize,
@@ -54,6 +66,9 @@ struct Run {
     /// How many requests are opened until their comment says what merging would do; 0: leave it out.
     #[arg(long, default_value_t = 5, env = "BENCH_PREVIEW_ROUNDS")]
     preview_rounds: usize,
+    /// How many sites the previewed repository has.
+    #[arg(long, default_value_t = 500, env = "BENCH_PREVIEW_SITES", value_parser = clap::value_parser!(u16).range(10..=5000))]
+    preview_sites: u16,
     /// How often each view of the page is loaded; 0: leave it out.
     #[arg(long, default_value_t = 20, env = "BENCH_VIEW_ROUNDS")]
     view_rounds: usize,
@@ -71,6 +86,7 @@ struct Run {
     /// Where the tools' output goes.
     #[arg(long)]
     logs: PathBuf,
+    /// Written after each section, with the tables beside it as `.md`.
     #[arg(long)]
     json: PathBuf,
 }
@@ -95,83 +111,136 @@ fn core(sites: usize) -> Result<()> {
 }
 
 fn measure(run: &Run) -> Result<()> {
-    let mut report = Report {
-        machine: Machine::here(),
-        nodes: Vec::new(),
-        core: Vec::new(),
-        checks: Vec::new(),
-        idle: None,
-        hooks: None,
-        pushes: None,
-        new_tag: None,
-        previews: None,
-        views: None,
-        missing: Vec::new(),
-    };
-    match scales(&std::env::current_exe()?, run.core_rounds) {
-        Ok(core) => report.core = core,
-        Err(error) => report.missing.push(format!("the core: {error:#}")),
-    }
-    if run.check_rounds > 0 {
-        for size in RepositorySize::ALL {
-            match check_time(&run.windlass, size, run.check_rounds) {
-                Ok(row) => report.checks.push(row),
-                Err(error) => report.missing.push(format!("{size:?}: {error:#}")),
-            }
-        }
-    }
     fs::create_dir_all(&run.logs)?;
-    if run.hook_rounds > 0 {
-        match hooks(&run.windlass, run.hook_rounds, &run.logs) {
-            Ok(hooks) => report.hooks = Some(hooks),
-            Err(error) => report.missing.push(format!("hooks: {error:#}")),
-        }
-    }
-    if run.rounds > 0
-        && let Err(error) = on_nodes(run, &mut report)
-    {
-        report
-            .missing
-            .push(format!("the tools on the lab's nodes: {error:#}"));
-    }
-    through_a_worker(run, &mut report);
-    report.machine.finished();
-    write(&run.json, &serde_json::to_string_pretty(&report)?)?;
-    println!("{}{}", markdown(&report), aims(&report));
+    let mut sections = Sections {
+        run,
+        report: Report {
+            machine: Machine::here(),
+            ..Report::default()
+        },
+    };
+    sections.offline();
+    sections.with_aims();
+    sections.without_aims();
+    println!("{}", sections.tables());
+    sections.save()?;
     eprintln!(
-        "bench: {} has all figures, {} what the tools said",
+        "bench: {} has all figures, {} the tools' output",
         run.json.display(),
         run.logs.display()
     );
-    let failures = report.failures();
+    let failures = sections.report.failures();
     ensure!(failures.is_empty(), "failed:\n{}", failures.join("\n"));
     Ok(())
 }
 
-fn through_a_worker(run: &Run, report: &mut Report) {
-    if run.push_rounds > 0 {
-        match Lab::boot(&LabSpec::default()).and_then(|lab| pushes(&lab, run.push_rounds)) {
-            Ok(pushes) => report.pushes = Some(pushes),
-            Err(error) => report.missing.push(format!("pushes: {error:#}")),
+struct Sections<'a> {
+    run: &'a Run,
+    report: Report,
+}
+
+impl Sections<'_> {
+    /// Runs a section that has rounds. Neither its failure nor a kill loses the earlier results.
+    fn section(&mut self, name: &str, rounds: usize, work: impl FnOnce(&mut Report) -> Result<()>) {
+        if rounds == 0 {
+            return;
+        }
+        let began = Instant::now();
+        let result = catch_unwind(AssertUnwindSafe(|| work(&mut self.report)))
+            .unwrap_or_else(|_| Err(anyhow!("it panicked")));
+        eprintln!("bench: {name}: took {} s", began.elapsed().as_secs());
+        if let Err(error) = result {
+            eprintln!("bench: {name}: FAILED: {error:#}");
+            self.report.missing.push(format!("{name}: {error:#}"));
+        }
+        self.report.machine.finished();
+        if let Err(error) = self.save() {
+            eprintln!("bench: {error:#}");
         }
     }
-    if run.tag_rounds > 0 {
-        match new_tag(run.tag_rounds) {
-            Ok(times) => report.new_tag = Some(times),
-            Err(error) => report.missing.push(format!("a new tag: {error:#}")),
-        }
+
+    fn tables(&self) -> String {
+        markdown(&self.report) + &aims(&self.report)
     }
-    if run.preview_rounds > 0 {
-        match previews(&run.windlass, run.preview_rounds, &run.logs) {
-            Ok(previews) => report.previews = Some(previews),
-            Err(error) => report.missing.push(format!("previews: {error:#}")),
-        }
+
+    fn save(&self) -> Result<()> {
+        write(&self.run.json.with_extension("md"), &self.tables())?;
+        write(&self.run.json, &serde_json::to_string_pretty(&self.report)?)
     }
-    if run.view_rounds > 0 {
-        match views(&run.windlass, run.view_sites, run.view_rounds, &run.logs) {
-            Ok(views) => report.views = Some(views),
-            Err(error) => report.missing.push(format!("the page: {error:#}")),
+
+    fn offline(&mut self) {
+        let run = self.run;
+        self.section("the core", run.core_rounds, |report| {
+            report.core = scales(&std::env::current_exe()?, run.core_rounds)?;
+            Ok(())
+        });
+        for size in RepositorySize::ALL {
+            if size.nodes <= usize::from(run.check_nodes) {
+                let name = format!("check of {} nodes and {} sites", size.nodes, size.sites);
+                self.section(&name, run.check_rounds, |report| {
+                    report
+                        .checks
+                        .push(check_time(&run.windlass, size, run.check_rounds)?);
+                    Ok(())
+                });
+            }
         }
+        self.section("imports", run.check_rounds, |report| {
+            report.imports = imports(&run.windlass, run.check_rounds)?;
+            Ok(())
+        });
+    }
+
+    fn with_aims(&mut self) {
+        let (run, mut starter) = (self.run, None);
+        let idle_minutes = usize::from(run.idle_minutes);
+        self.section("the starter's lab", run.push_rounds + idle_minutes, |_| {
+            let lab = Lab::boot(&LabSpec::default())?;
+            starter = Some((Cluster::make(&lab)?, lab));
+            Ok(())
+        });
+        if let Some((cluster, lab)) = starter {
+            self.section("pushes", run.push_rounds, |report| {
+                report.pushes = Some(pushes(&lab, &cluster, run.push_rounds)?);
+                Ok(())
+            });
+            self.section("the idle worker", idle_minutes, |report| {
+                let window = Duration::from_mins(run.idle_minutes.into());
+                report.idle = Some(idle(&lab, &cluster, &run.windlass, window, &run.logs)?);
+                Ok(())
+            });
+        }
+        self.section("the tools", run.rounds, |report| on_nodes(run, report));
+        self.section("previews", run.preview_rounds, |report| {
+            report.previews = Some(previews(
+                &run.windlass,
+                run.preview_sites,
+                run.preview_rounds,
+                &run.logs,
+            )?);
+            Ok(())
+        });
+    }
+
+    fn without_aims(&mut self) {
+        let run = self.run;
+        self.section("hooks", run.hook_rounds, |report| {
+            report.hooks = Some(hooks(&run.windlass, run.hook_rounds, &run.logs)?);
+            Ok(())
+        });
+        self.section("the web UI", run.view_rounds, |report| {
+            report.views = Some(views(
+                &run.windlass,
+                run.view_sites,
+                run.view_rounds,
+                &run.logs,
+            )?);
+            Ok(())
+        });
+        self.section("a new tag", run.tag_rounds, |report| {
+            report.new_tag = Some(new_tag(run.tag_rounds)?);
+            Ok(())
+        });
     }
 }
 
@@ -185,13 +254,14 @@ fn on_nodes(run: &Run, report: &mut Report) -> Result<()> {
     report.machine.measure_login(&lab);
     let folder = tempfile::tempdir()?;
     let mut work = Workspace::create(&lab, folder.path(), &run.windlass, &run.venv)?;
-    report.nodes = compare(&lab, &mut work, &tools, run.rounds, &run.logs)?;
-    if tools.contains(&Tool::Windlass) {
-        match idle(&lab, &work, &run.logs) {
-            Ok(idle) => report.idle = Some(idle),
-            Err(error) => report.missing.push(format!("the idle worker: {error:#}")),
-        }
-    }
+    report.nodes = compare(
+        &lab,
+        &mut work,
+        &tools,
+        run.rounds,
+        run.slow_rounds,
+        &run.logs,
+    )?;
     Ok(())
 }
 

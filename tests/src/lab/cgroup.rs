@@ -137,6 +137,15 @@ impl NodeCgroup {
         self.processes().ok()?.into_iter().find(is_init)
     }
 
+    /// Its directory in the hierarchy that counts processor time.
+    pub(super) fn accounting_dir(&self) -> Result<PathBuf> {
+        let cpuacct = self.hierarchies.iter().find(|h| h.has("cpuacct"));
+        cpuacct
+            .or_else(|| self.hierarchies.iter().find(|h| h.is_v2))
+            .map(|h| h.mount.join(&self.name))
+            .context("no cgroup hierarchy counts processor time")
+    }
+
     /// The hierarchy that can freeze: v1's freezer where there is one, else v2.
     fn main(&self) -> Result<&Hierarchy> {
         let freezer = self.hierarchies.iter().find(|h| h.has("freezer"));

@@ -7,6 +7,7 @@ mod command;
 mod disk;
 mod identity;
 mod lifecycle;
+mod meter;
 mod network;
 mod node;
 mod packages;
@@ -16,6 +17,7 @@ mod wait;
 
 pub use base::{base_image, build_base};
 pub use lifecycle::Lab;
+pub use meter::CpuMeter;
 pub use node::Node;
 pub use slot::reap_stale;
 pub use spec::{Base, Disk, LabSpec, NodeSpec};

@@ -308,10 +308,6 @@ impl Node {
         self.dir().join("console.log")
     }
 
-    pub(crate) fn processes(&self) -> Result<Vec<u32>> {
-        self.cgroup()?.processes()
-    }
-
     pub(super) fn cgroup(&self) -> Result<NodeCgroup> {
         NodeCgroup::of(self.lab, &self.name)
     }
