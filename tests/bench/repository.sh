@@ -1,11 +1,17 @@
 #!/bin/bash
-# repository.sh WINDLASS DIR NODES SITES STACKS: grows the starter, commits it, and then changes one site's port.
-# All nodes but the home lab are edges, and each site runs on three of them. With stacks, vps1 to vps3 also get
-# the clustered services. The addresses lead nowhere: this is for `check`, `render` and `diff`.
+# repository.sh WINDLASS DIR NODES SITES STACKS: writes a repository, commits it, and then changes one site's port.
+# Without stacks it grows the starter: all nodes but the home lab are edges, and each site runs on three of them.
+# With stacks it is the example `stack`, which has its own nodes, three sites and the first two stacks.
+# The addresses lead nowhere: this is for `check`, `render` and `diff`.
 set -euo pipefail
-windlass=$1 dir=$2 edges=$(($3 - 1)) sites=$4 stacks=$5
+windlass=$1 dir=$2 edges=$(($3 - 1)) sites=$4 stacks=$5 changed=site-0
 
-"$windlass" init "$dir" </dev/null
+if ((stacks > 0)); then
+    "$windlass" init "$dir" --example stack </dev/null
+    edges=0 sites=0 changed=wiki
+else
+    "$windlass" init "$dir" </dev/null
+fi
 cd "$dir"
 git init --quiet --initial-branch=main
 for ((n = 4; n <= edges; n++)); do
@@ -25,26 +31,12 @@ port: $((10000 + n))
 health: { path: /health }" >"sites/site-$n.yaml"
 done
 
-if ((stacks > 0)); then
-    for component in stacks registry gluster databases db-proxy backups backup-store fail2ban icinga2; do
-        [ -d "components/$component" ] || "$windlass" component add "$component"
-    done
-    sed -i -e 's|^networks:|internal: mesh\n&\n  mesh: 10.8.0.0/24|' \
-        -e "s|^components:|&\n  consul: { vars: { url: 'https://example.net/consul.zip', sha256: $(printf 'a%.0s' {1..64}) } }|" cluster.yaml
-    n=0
-    for node in vps1 vps2 vps3 homelab; do
-        n=$((n + 1)) roles='swarm, galera, consul, gluster, fail2ban, monitored'
-        if [ $node = homelab ]; then roles='registry, backup-store, monitor'; fi
-        sed -i -e "s/^roles: \[/&tinc, $roles, /" -e "s/^addresses:\$/&\n  mesh: 10.8.0.$n/" \
-            -e "s/^addresses: {/& mesh: 10.8.0.$n,/" "nodes/$node.yaml"
-    done
-fi
-for ((n = 0; n < stacks; n++)); do
+for ((n = 2; n < stacks; n++)); do
     mkdir -p "stacks/app-$n"
     cat >"stacks/app-$n/compose.yaml" <<EOF
 services:
-  web: { image: "10.8.0.4:5000/app:1", ports: ["$((20000 + n)):8000"], environment: { CACHE: cache } }
-  jobs: { image: "10.8.0.4:5000/app:1", command: [work] }
+  web: { image: "192.168.50.20:5000/app:1", ports: ["$((20000 + n)):8000"], environment: { CACHE: cache } }
+  jobs: { image: "192.168.50.20:5000/app:1", command: [work] }
   cache: { image: "redis:7.2" }
 EOF
     printf 'hosts: [app-%s.example.org]\non: { stack: app-%s }\nhealth: { path: / }\n' $n $n >"sites/app-$n.yaml"
@@ -52,4 +44,4 @@ done
 
 git add --all
 git -c user.name=bench -c user.email=bench@example.org -c commit.gpgsign=false commit --quiet --message 'Start the cluster'
-sed -i 's/^port: .*/port: 30000/' sites/site-0.yaml
+sed -i 's/^port: .*/port: 30000/' "sites/$changed.yaml"
