@@ -71,8 +71,9 @@ fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
     it.ok("backup-store pull")?;
 
     it.run("backups restore shop.orders --yes")?
-        .ended(2)
-        .names(&["DROP TABLE `shop`.`orders` at"]);
+        .ended(1)
+        .names(&["DROP TABLE `shop`.`orders` at"])
+        .hides("incomplete");
     let visits = it.sql("vps1", "SELECT COUNT(*) FROM shop.visits")?;
     it.ok(&format!(
         "backups restore shop.orders {until} from=vps3 --yes"
@@ -171,7 +172,7 @@ fn three_lost_machines_are_rebuilt_from_git_and_the_store() -> Result<()> {
     it.ok("backups logs")?;
     it.ok("backup-store pull")?;
     it.run("backups restore shop --yes")?
-        .ended(2)
+        .ended(1)
         .names(&["started anew"]);
     it.ok("backups restore shop before-loss --yes")?;
     for node in THREE {

@@ -132,7 +132,7 @@ fn the_drill_finds_faults(it: &BackedUp) -> Result<()> {
         .names(&["differ after the restore: d.t", "bash is damaged"]);
     let before = vps.sh(LISTING)?;
     it.run("backups restore folder/vps1_mail --yes")?
-        .ended(2)
+        .ended(1)
         .names(&["is damaged"])
         .hides("Terminated");
     assert_eq!(vps.sh(LISTING)?, before);

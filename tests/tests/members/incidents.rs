@@ -92,7 +92,7 @@ const OF_ONE_NODE: &[Incident] = &[
         cause: With(|_, cluster| change(cluster, "content: good", "content: bad")),
         repair: With(|_, cluster| change(cluster, "content: bad", "content: good")),
         urgent: false,
-        alert: &["Rolled back", "windlass retry demo"],
+        alert: &["Rolled back", "in this roll", "windlass retry demo"],
         recovery: "Resolved.",
     },
 ];
@@ -326,7 +326,7 @@ const OF_DATA: &[Incident] = &[
         urgent: true,
         alert: &[
             "galera is DOWN: vps3 is unreachable.",
-            "vps1 is down, vps2 is down, vps3 is unreachable",
+            "galera is down on vps1 and vps2; vps3 is unreachable",
             "stays down until vps3 responds",
             "Warning: writes that only vps3 has are lost",
             "windlass bootstrap galera vps",

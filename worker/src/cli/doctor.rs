@@ -8,6 +8,7 @@ use windlass_core::check::needed_program;
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::model::Model;
 use windlass_core::observed::NodeObservation;
+use windlass_core::reason::SecretRemedy;
 use windlass_core::release::{Bundle, CheckOn};
 use windlass_core::report::doctor::{self, DoctorCheck, Examined, Lack, Purpose};
 use windlass_core::report::findings;
@@ -20,8 +21,6 @@ use crate::check::SandboxUnavailable;
 use crate::check::{Sandbox, SandboxLimits};
 use crate::pipeline::prepare::PreparedCommit;
 use crate::secrets::keys::{age_identity, has_terminal};
-
-const MAKE: &str = "windlass secret make";
 
 /// What was seen; where it is not fine, also what a person does about it.
 type Tried = Result<String, (String, Vec<Lack>)>;
@@ -162,29 +161,31 @@ fn materials(incomplete: &[Finding]) -> Tried {
     }
     let why = refusal(incomplete).message;
     let mut lacks: Vec<Lack> = Vec::new();
-    let is_made = |own: &&Finding| own.hint.as_ref().is_some_and(|hint| hint.contains(MAKE));
-    let (made, others): (Vec<&Finding>, Vec<&Finding>) = incomplete.iter().partition(is_made);
-    if !made.is_empty() {
-        let step = Step::new("Make them:").command(MAKE);
-        lacks.push(Lack::new("keys of components are missing", step));
-    }
-    for missing in others {
+    for lack in incomplete.iter().map(lack_of) {
         // Several components may name the same secret.
-        if lacks.iter().all(|known| known.state != missing.message) {
-            let hint = missing.hint.as_deref().unwrap_or_default();
-            lacks.push(Lack::new(&missing.message, provide(hint)));
+        if lacks.iter().all(|known| known.state != lack.state) {
+            lacks.push(lack);
         }
     }
     let said = format!("{why}; see --certificates, --secrets and --age-identity");
     Err((said, lacks))
 }
 
-/// How to provide it, with the command at the end if there is one.
-fn provide(hint: &str) -> Step {
-    let mut commands = hint.split('`').skip(1).step_by(2);
-    match commands.find(|command| command.starts_with("windlass secret set ")) {
-        Some(command) => Step::new("Put it into the repository:").command(command),
-        None => Step::new(Text::told(hint)),
+fn lack_of(missing: &Finding) -> Lack {
+    let hint = missing.hint.as_deref().unwrap_or_default();
+    match SecretRemedy::parse(hint) {
+        Some(SecretRemedy::Make | SecretRemedy::Derive) => {
+            let step = Step::new("Make them:").command("windlass secret make");
+            Lack::new("keys of components are missing", step)
+        }
+        Some(SecretRemedy::Set { name, .. }) => {
+            let step = Step::new("Put it into the repository:");
+            Lack::new(
+                &missing.message,
+                step.command(format!("windlass secret set {name}")),
+            )
+        }
+        None => Lack::new(&missing.message, Text::told(hint)),
     }
 }
 

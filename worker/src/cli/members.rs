@@ -128,6 +128,10 @@ impl Kept {
         !self.done.is_empty()
     }
 
+    pub(super) fn has_failed(&self) -> bool {
+        self.standings.iter().any(|it| !it.failed.is_empty())
+    }
+
     /// What was done earlier belongs to the same story.
     pub(super) fn after(mut self, mut earlier: Self) -> Self {
         if self.standings.is_empty() {

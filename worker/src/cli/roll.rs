@@ -290,8 +290,15 @@ impl Rolled {
             sites,
         };
         session.output.result(&kept.result(&self.outcome), || {
-            let mut message = report::roll::message(&self.outcome, &of);
-            message.about.extend(self.gates.clone());
+            let mut message = if kept.has_changed() || kept.has_failed() {
+                report::roll::message_after_steps(&self.outcome, &of)
+            } else {
+                report::roll::message(&self.outcome, &of)
+            };
+            // The count leaves out the gates of deferred actions.
+            if !kept.has_failed() {
+                message.about.extend(self.gates.clone());
+            }
             session.output.layout().message(&message) + &kept.text(session.output)
         })?;
         Ok(match Exit::from(&self.outcome) {

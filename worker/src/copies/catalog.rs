@@ -54,7 +54,7 @@ pub(crate) enum FixKind {
     Other,
 }
 
-/// The keys of a `component.yaml` that say where it belongs. All others are ignored.
+/// The keys of a `component.yaml` that say where it belongs and what it needs. All others are ignored.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub(crate) struct ComponentOutline {
     #[serde(default)]
@@ -62,6 +62,16 @@ pub(crate) struct ComponentOutline {
     pub(crate) on: Selector,
     #[serde(default)]
     pub(super) after: Vec<String>,
+    /// Untyped, so that a mistake here does not hide the other keys.
+    #[serde(default)]
+    secrets: serde_json::Value,
+}
+
+impl ComponentOutline {
+    pub(crate) fn has_generated_secrets(&self) -> bool {
+        let mut entries = self.secrets.as_array().into_iter().flatten();
+        entries.any(|entry| entry.get("make").is_some())
+    }
 }
 
 /// One component as a release had it, or as it is today.

@@ -116,7 +116,10 @@ fn a_mail_policy_is_where_and_how_receivers_read_it() {
             "@ TXT v=spf1 ipv4:192.0.2.1 -all",
             &["WL176…ipv4:192.0.2.1"],
         ),
-        ("@ TXT v=spf1 ip4:192.0.2.0/33 -all", &["WL176…not a valid term"]),
+        (
+            "@ TXT v=spf1 ip4:192.0.2.0/33 -all",
+            &["WL176…not a valid term"],
+        ),
         (
             "@ TXT v=spf1 -all include:x.example.net",
             &["WL176…follows `all`"],

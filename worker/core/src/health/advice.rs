@@ -71,7 +71,7 @@ pub(super) fn steps(fault: HealthItem<'_>, facts: &HealthFacts) -> Vec<Step> {
                 .filter(|node| failing_units(node, facts).any(|it| it.name == unit.name));
             let starts = stopped
                 .take(MOST_STARTS)
-                .map(|node| start(node, unit, facts));
+                .map(|node| start(node, &unit.name, facts));
             once(read).chain(starts).collect()
         }
         Link(reading) | Watch(reading) => {
@@ -99,8 +99,8 @@ fn failing_units<'a>(
         .filter(|unit| unit.activity.state().is_failing())
 }
 
-fn start(node: &NodeName, unit: &UnitStatus, facts: &HealthFacts) -> Step {
-    let command = format!("systemctl restart {}", word(&unit.name));
+fn start(node: &NodeName, unit: &str, facts: &HealthFacts) -> Step {
+    let command = format!("systemctl restart {}", word(unit));
     Step::new(format!("Start it on {node}:")).command(facts.topology.remote(node, &command))
 }
 
@@ -158,17 +158,22 @@ fn service(standing: &Standing, facts: &HealthFacts) -> Vec<Step> {
     if !answers.is_empty() {
         answers.insert(0, "The members report:".to_owned());
     }
-    let mut steps = vec![first.evidence(answers)];
-    // Only beside members that serve is a plain start enough.
-    if let Some(Wait::ByHand(nodes)) = &standing.wait
-        && !standing.is_down()
-    {
+    // A failed step has printed the cause, which the log may lack.
+    let mut steps = members::failures(standing, &facts.now);
+    steps.push(first.evidence(answers));
+    if let Some(Wait::ByHand(nodes)) = &standing.wait {
         for node in nodes {
-            let units = failing_units(node, facts).filter(|it| it.component == standing.component);
-            steps.extend(units.map(|unit| start(node, unit, facts)));
+            let state = facts.observed.state(node);
+            let held = state.and_then(|it| it.component(&standing.component));
+            let units = held.into_iter().flat_map(|it| &it.units);
+            // Without vitals it is not known which of them was stopped.
+            let stopped = units.filter(|unit| {
+                facts.vitals_of(node).is_none()
+                    || failing_units(node, facts).any(|it| it.name == **unit)
+            });
+            steps.extend(stopped.map(|unit| start(node, unit, facts)));
         }
     }
-    steps.extend(members::failures(standing, &facts.now));
     steps
 }
 

@@ -163,9 +163,13 @@ impl<'a> FaultGraph<'a> {
 
     fn cause_of_service(&self, standing: &Standing) -> Cause<'a> {
         let cause = |node: &NodeName| {
-            self.machine(node).or_else(|| self.network(node)).or_else(|| {
-                self.find(|it| matches!(it, Service(other) if self.lacks(&standing.component, node, other)))
-            })
+            let name = &standing.component;
+            let is_lacking =
+                |it: HealthItem<'a>| matches!(it, Service(other) if self.lacks(name, node, other));
+            self.machine(node)
+                .or_else(|| self.network(node))
+                .or_else(|| self.find(is_lacking))
+                .or_else(|| self.facts.blocker(standing, node).map(Service))
         };
         let missing = self.facts.missing(standing);
         if standing.is_down() {

@@ -53,6 +53,20 @@ impl HealthFacts {
         self.topology.order.iter().filter(is_missing).collect()
     }
 
+    /// The component whose failed step holds up this one: a node runs deferred actions in order.
+    pub(super) fn blocker(&self, standing: &Standing, node: &NodeName) -> Option<&Standing> {
+        if !standing.machines.is_empty() || !standing.failed.is_empty() {
+            return None;
+        }
+        let state = self.observed.state(node)?;
+        let names = state.current.as_ref()?.components.iter().map(|it| &it.name);
+        names
+            .take_while(|name| **name != standing.component)
+            .filter(|name| is_deferred(state, name))
+            .filter_map(|name| self.standings.iter().find(|it| it.component == *name))
+            .find(|earlier| earlier.machines.is_empty() && !earlier.failed.is_empty())
+    }
+
     pub(super) fn any_reply(&self, standing: &Standing, is: fn(&StateReply) -> bool) -> bool {
         self.observed
             .states()

@@ -2,6 +2,8 @@
 //! status` and the worker both use it, so they agree. What was not probed is unknown, never healthy.
 
 mod advice;
+#[cfg(test)]
+mod advice_tests;
 mod alert;
 mod availability;
 mod causes;

@@ -73,7 +73,14 @@ impl<'a> SharedFault<'a> {
             Link(link) => format!("{} has no connection between {nodes}.", link.component).into(),
             Watch(reading) => self.failing_watch(reading),
             Service(standing) if standing.machines.is_empty() => {
-                format!("{} is not completely set up yet.", standing.component).into()
+                let blocker = self
+                    .nodes
+                    .iter()
+                    .find_map(|node| self.facts.blocker(standing, node));
+                let why = blocker
+                    .map(|it| format!(": it waits for {}", it.component))
+                    .unwrap_or_default();
+                format!("{} is not completely set up yet{why}.", standing.component).into()
             }
             Service(standing) => members::headline(standing, &self.facts.now).into(),
             Zone(zone) if zone.state() == HealthState::Down => {
@@ -148,15 +155,21 @@ impl<'a> SharedFault<'a> {
     }
 
     fn member_states(&self, standing: &Standing) -> Text {
-        let states = standing.machines.iter().map(|member| {
-            let state = self
-                .facts
-                .observed
-                .state(&member.node)
-                .map_or("unreachable", |_| "down");
-            format!("{} is {state}", member.node)
-        });
-        format!("No member serves: {}.", Vec::from_iter(states).join(", ")).into()
+        let nodes = standing.machines.iter().map(|member| &member.node);
+        let (reachable, unreachable): (Vec<&NodeName>, Vec<&NodeName>) =
+            nodes.partition(|node| self.facts.observed.state(node).is_some());
+        let mut states = Vec::new();
+        if !reachable.is_empty() {
+            states.push(format!(
+                "{} is down on {}",
+                standing.component,
+                node_list(reachable)
+            ));
+        }
+        if !unreachable.is_empty() {
+            states.push(with_verb(unreachable, "is unreachable", "are unreachable"));
+        }
+        format!("No member serves: {}.", states.join("; ")).into()
     }
 
     pub(super) fn recovery(&self) -> Text {

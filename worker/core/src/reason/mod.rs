@@ -10,6 +10,7 @@ mod not_yet;
 mod probe;
 mod review;
 mod rollback;
+mod secret_remedy;
 mod skip;
 mod stuck;
 #[cfg(test)]
@@ -22,5 +23,7 @@ pub use not_yet::NotYet;
 pub use probe::{NO_ANSWER, NO_ROUTE, ProbeFailure, REFUSED, UNREACHABLE};
 pub(crate) use review::ReviewBlock;
 pub use rollback::{BY_A_PERSON, RollbackReason};
+#[doc(hidden)]
+pub use secret_remedy::SecretRemedy;
 pub(crate) use skip::SkipReason;
 pub use stuck::{KEPT_FOR_MEMBERS, StuckReason};

@@ -119,3 +119,19 @@ fn review_blocks_skips_and_advice_read_back() {
     let advice = Advice::new("windlass check", "see why");
     assert_eq!(Advice::parse(&advice.to_string()), Some(advice));
 }
+
+#[test]
+fn remedies_for_secrets_read_back() {
+    let (name, path) = ("mesh.vps1", "secrets/mesh.vps1.age");
+    for remedy in [
+        SecretRemedy::Make,
+        SecretRemedy::Derive,
+        SecretRemedy::Set { name, path },
+    ] {
+        assert_eq!(SecretRemedy::parse(&remedy.to_string()), Some(remedy));
+    }
+    assert_eq!(
+        SecretRemedy::parse("delete it and run `windlass secret make`"),
+        None
+    );
+}

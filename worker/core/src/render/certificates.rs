@@ -13,10 +13,9 @@ use crate::encrypted_secrets;
 use crate::finding::Finding;
 use crate::model::names::HostName;
 use crate::model::{Defined, Site};
+use crate::reason::SecretRemedy;
 use crate::release::Bundle;
 use crate::secrets::RenderSecrets;
-
-const MAKE: &str = "run `windlass secret make`, and commit what it writes";
 
 /// Certificates that are being ordered. The bundle is rolled without them, because that roll sets
 /// up the route for the authority's HTTP-01 requests.
@@ -139,7 +138,7 @@ fn missing_secrets(inputs: &Inputs<'_>, folders: &[&Folder], offered: &Offered) 
             }
             let (message, mut hint) = unknown(secret, materials);
             if made.contains_key(secret) && !materials.sealed.contains(secret) {
-                MAKE.clone_into(&mut hint);
+                hint = SecretRemedy::Make.to_string();
             }
             let finding = Finding::warning(codes::MATERIAL_MISSING, message);
             missing.push(finding.at(place).in_component(folder.name()).hint(hint));
@@ -160,7 +159,7 @@ fn declared(inputs: &Inputs<'_>, stored: &str, entry: &SecretEntry) -> Option<Fi
     }
     let (message, mut hint) = unknown(stored, materials);
     if entry.make.is_some() && !materials.sealed.contains(stored) {
-        MAKE.clone_into(&mut hint);
+        hint = SecretRemedy::Make.to_string();
     }
     Some(Finding::warning(codes::MATERIAL_MISSING, message).hint(hint))
 }
@@ -180,9 +179,11 @@ fn unknown(secret: &str, materials: &RenderSecrets) -> (String, String) {
     } else {
         (
             format!("the secret `{secret}` is missing here"),
-            format!(
-                "run `windlass secret set {secret}`, which encrypts it into {path}; or put it as a file named {secret} into the directory that `--secrets` or `secrets` in worker.yaml names"
-            ),
+            SecretRemedy::Set {
+                name: secret,
+                path: &path,
+            }
+            .to_string(),
         )
     }
 }

@@ -12,6 +12,7 @@ use crate::component::secret_entry::KeyKind;
 use crate::encrypted_secrets::public_path_of;
 use crate::finding::{Finding, Location};
 use crate::ids::Digest;
+use crate::reason::SecretRemedy;
 
 /// Those of the secrets that a component declares; with `each: node` a map by the nodes' names.
 pub(super) fn keys(inputs: &Inputs<'_>, folder: &Folder) -> Arc<Named> {
@@ -101,7 +102,7 @@ fn has_form(kind: KeyKind, half: &str) -> bool {
 pub(super) fn missing_half(inputs: &Inputs<'_>, stored: &str) -> Option<Finding> {
     let path = public_path_of(stored);
     inputs.snapshot.file(&path).is_none().then(|| {
-        let hint = "run `windlass secret make`, which derives it from the secret, and commit it";
+        let hint = SecretRemedy::Derive.to_string();
         Finding::warning(components::MATERIAL_MISSING, format!("{path} is missing")).hint(hint)
     })
 }

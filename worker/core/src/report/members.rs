@@ -133,9 +133,16 @@ pub(crate) fn outlook(standing: &Standing) -> Vec<Text> {
         )),
         Wait::Lost(_) => Some("Check first that the disk is mounted and has room.".to_owned()),
         Wait::Emptied(_) => Some("Restore first, if the newest data was there.".to_owned()),
-        Wait::ByHand(_) => {
-            Some("It stays stopped until you start it, or the node reboots.".to_owned())
-        }
+        Wait::ByHand(nodes) => Some(format!(
+            "{} stays stopped on {} until you start it or reboot.{}",
+            standing.component,
+            list(nodes),
+            if standing.is_down() {
+                " If that start fails because no member is up, the worker or `windlass roll` then bootstraps it."
+            } else {
+                ""
+            },
+        )),
         _ => None,
     });
     let next = (!standing.next.is_empty() && standing.failed.is_empty()).then(|| {

@@ -90,6 +90,16 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
     message
 }
 
+/// For a command that also ran deferred actions or membership steps, and so had something to do.
+#[doc(hidden)]
+pub fn message_after_steps(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
+    let mut message = message(outcome, of);
+    if let Outcome::Unchanged { skipped } = outcome {
+        message.headline = Text::from("Ran the pending steps: ").join(of.standing(skipped, "."));
+    }
+    message
+}
+
 impl RollSubject<'_> {
     /// Named by its commit, if that is known.
     fn release(&self) -> Text {

@@ -398,3 +398,15 @@ fn steps_that_are_over_stay_and_what_is_waited_for_is_named() {
         "checking: http://blog.example.org/ on vps1: 503 Service Unavailable"
     );
 }
+
+#[test]
+fn a_roll_that_ran_pending_steps_had_something_to_do() {
+    let outcome = Outcome::Unchanged {
+        skipped: Vec::new(),
+    };
+    let message = roll::message_after_steps(&outcome, &RollSubject::default());
+    assert_eq!(
+        message.headline.plain(),
+        "Ran the pending steps: every node runs the new release."
+    );
+}

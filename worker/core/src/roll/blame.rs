@@ -59,7 +59,13 @@ pub(super) fn of_gate(
         files.any(|(file, _)| *file == cause.at.file)
     };
     if lines.iter().any(is_changed) {
-        return lines;
+        // A component's gate shares its file with much else, so its line is the less likely cause.
+        let is_plain = sources.iter().all(|source| source.kind == SourceKind::Gate);
+        return if is_plain {
+            [changed, lines].concat()
+        } else {
+            lines
+        };
     }
     // An application or a node in between may have broken it, not the gate's component.
     let is_site = sources.iter().any(|source| source.kind == SourceKind::Port);

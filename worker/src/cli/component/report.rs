@@ -90,7 +90,17 @@ pub(super) fn done(
         let command = format!("git add --force {}", paths.join(" "));
         message = message.step(Step::new("Add the files that Git ignores:").command(command));
     }
-    let commit = "git add components && git commit";
+    let needs_secrets = changes
+        .iter()
+        .filter(|change| change.before.is_empty())
+        .filter_map(|change| catalog.definition(&change.name))
+        .any(|added| added.has_generated_secrets());
+    let commit = if needs_secrets {
+        message = message.step(Step::new("Generate the secrets:").command("windlass secret make"));
+        "git add . && git commit"
+    } else {
+        "git add components && git commit"
+    };
     message
         .step(Step::new("See what changes on the nodes:").command("windlass diff"))
         .step(Step::new("Commit, with the new files:").command(commit))

@@ -15,6 +15,10 @@ const INTERRUPTED: u8 = 130;
 /// As `ssh` reports it.
 const CONNECTION_LOST: u8 = 255;
 
+#[derive(Debug, thiserror::Error)]
+#[error("the input is incomplete, so the task was stopped: {0}")]
+pub(super) struct IncompleteInput(std::io::Error);
+
 /// From here on a signal stops the task on its node before this program ends.
 pub(super) fn cancel_on_signals(session: &Checkout<'_>) -> std::io::Result<()> {
     let kinds = [
@@ -95,7 +99,7 @@ async fn run_on_node(
     let ended = nodes.end_task(node, started).await;
     if let Some(error) = unreadable {
         ended.context("the input is incomplete, and Windlass cannot stop the task")?;
-        bail!("the input is incomplete, so the task was stopped: {error}");
+        bail!(IncompleteInput(error));
     }
     let status = match ended {
         Ok(_) if cancel.is_cancelled() => INTERRUPTED,

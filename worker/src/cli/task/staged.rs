@@ -15,10 +15,18 @@ use super::args::RunArgs;
 use super::calls::{call, is_confirmed};
 use super::catalog::{NodeTask, TaskCatalog};
 use super::input::{CHUNK, Chunk, ReplayedInput};
-use super::runner;
+use super::runner::{self, IncompleteInput};
 use crate::cli::Exit;
 use crate::cli::session::Checkout;
 use crate::node::{Nodes, TaskCall};
+
+/// The command of `input` has failed, and has printed why.
+#[derive(Debug, thiserror::Error)]
+#[error("the input from {node} ended with status {status}")]
+struct SourceFailed {
+    node: String,
+    status: u8,
+}
 
 pub(super) fn has_stages(catalog: &TaskCatalog, found: &NodeTask) -> bool {
     found.task.has_input || !catalog.stage(&found.task, TaskStage::Prepare).is_empty()
@@ -99,6 +107,16 @@ async fn run_fed(
     });
     let running = Box::pin(runner::run(session, nodes, calls, false, input));
     let (sent, ended) = tokio::join!(sending, running);
+    if let (Err(cause), Err(effect)) = (&sent, &ended)
+        && effect.is::<IncompleteInput>()
+        && let Some(failed) = cause.downcast_ref::<SourceFailed>()
+    {
+        let SourceFailed { node, status } = failed;
+        session
+            .output
+            .error(&format!("Stopped at {node}: exit status {status}."));
+        return Ok((*status, 0));
+    }
     let (status, index) = ended?;
     if status == 0 {
         sent?;
@@ -121,7 +139,11 @@ async fn send(nodes: &Nodes, source: &TaskCall<'_>, sender: &Sender<Chunk>) -> a
     match nodes.end_task(node, started).await? {
         Some(0) if is_whole => Ok(()),
         None | Some(0) => bail!("the input from {node} was not read to its end"),
-        Some(status) => bail!("the input from {node} ended with status {status}"),
+        Some(status) => Err(SourceFailed {
+            node: node.to_string(),
+            status,
+        }
+        .into()),
     }
 }
 

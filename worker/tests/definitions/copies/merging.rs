@@ -237,6 +237,7 @@ fn add_brings_what_a_component_needs() {
         said.starts_with("Added bind-secondary, consul and consul-dns.\n"),
         "{said}"
     );
+    assert!(said.contains("windlass secret make"), "{said}");
     for name in ["bind-secondary", "consul", "consul-dns"] {
         let expected = today.path(&format!("components/{name}"));
         checkout.sh(&format!("diff -r components/{name} {}", expected.display()));

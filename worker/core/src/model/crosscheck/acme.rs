@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::unknown::unknown;
 use super::view::View;
 use crate::codes::definitions as codes;
-use crate::finding::{Finding, Findings};
+use crate::finding::{Finding, Findings, Location};
 use crate::model::acme::{Acme, Authority, Ordered};
 use crate::model::holders::derive_holders;
 use crate::model::http_routing::{RoutedAddress, Routing, reach};
@@ -15,6 +15,7 @@ use crate::model::site_certificates::derive_certificates;
 use crate::model::zone::soa_contact;
 use crate::model::{Certificate, Challenge, Defined, Model, challenge, derive};
 use crate::yaml::At;
+use crate::yaml::locate_key;
 
 /// The most names that public authorities put into one certificate.
 const MAX_NAMES: usize = 100;
@@ -101,13 +102,18 @@ fn is_https(url: &str) -> bool {
 pub(super) fn ordered(view: &View<'_>, findings: &mut Findings) {
     let model = view.model;
     let hint = "add `acme: { authorities: … }` to cluster.yaml, or a certificate file";
+    let place = |file: &str, key: &str| {
+        let bytes = view.snapshot.file(file);
+        let found = bytes.and_then(|bytes| locate_key(file, bytes, &[key]));
+        found.unwrap_or_else(|| Location::file(file))
+    };
     for site in model.sites.values() {
         let needs_one = site.tls.is_some() && site.held().next().is_some();
         if needs_one && site.certificate().is_none() && model.cluster.acme.is_none() {
             let message =
                 "the site has `tls`, but names no certificate, and cluster.yaml has no `acme`";
-            let finding = Finding::error(codes::NO_ACME, message).at(site.whole());
-            findings.push(finding.hint(hint));
+            let finding = Finding::error(codes::NO_ACME, message).at(place(&site.file, "tls"));
+            findings.push(finding.hint(format!("{hint}; or remove `tls` to serve plain HTTP")));
         }
     }
     for (name, certificate) in &model.certificates {
@@ -118,7 +124,8 @@ pub(super) fn ordered(view: &View<'_>, findings: &mut Findings) {
             let message = format!(
                 "the certificate `{name}` is to be ordered, but cluster.yaml has no `acme`"
             );
-            let finding = Finding::error(codes::NO_ACME, message).at(certificate.whole());
+            let finding =
+                Finding::error(codes::NO_ACME, message).at(place(&certificate.file, "acme"));
             findings.push(finding.hint(hint));
             continue;
         };

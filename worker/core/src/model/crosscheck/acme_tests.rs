@@ -30,7 +30,7 @@ const AUTHORITY: &str =
 #[test]
 fn certificates_are_ordered_from_somebody() {
     finds(&ordering(AUTHORITY, ""), &[]);
-    finds(&ordering("", ""), &[("WL153", BLOG, 0)]);
+    finds(&ordering("", ""), &[("WL153", BLOG, 5)]);
     finds(
         &ordering("acme: { authorities: [] }\n", ""),
         &[("WL156", CLUSTER, 0)],
