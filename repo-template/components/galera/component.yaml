@@ -93,6 +93,16 @@ files:
       {% for name, value in vars.live -%}
       {{ name }} = {{ "ON" if value | str | lower == "yes" else "OFF" if value | str | lower == "no" else value }}
       {% endfor -%}
+  - when: &only members | length == 1
+    path: /etc/systemd/system/mariadb.service.d/windlass-only-member.conf
+    content: |
+      [Service]
+      ExecStartPre=-+/bin/sh /usr/local/lib/windlass/galera/only-member.sh
+      EnvironmentFile=-/run/windlass-galera.env
+      ExecStartPost=+/bin/rm -f /run/windlass-galera.env
+      ExecStopPost=+/bin/rm -f /run/windlass-galera.env
+  - { when: *only, path: /usr/local/lib/windlass/galera/only-member.sh, source: only-member.sh }
+  - { when: *only, path: /usr/local/lib/windlass/galera/datadir.sh, source: datadir.sh }
 
 checks:
   # It ends with 0 after many a mistake.
@@ -118,7 +128,11 @@ members:
   settle: 60s
 
 apply:
-  - when: [/etc/mysql/mariadb.conf.d/92-windlass-peers.cnf, /etc/mysql/mariadb.conf.d/93-windlass-live.cnf]
+  - when:
+      - /etc/mysql/mariadb.conf.d/92-windlass-peers.cnf
+      - /etc/mysql/mariadb.conf.d/93-windlass-live.cnf
+      - /etc/systemd/system/mariadb.service.d/windlass-only-member.conf
+      - /usr/local/lib/windlass/galera/*
     alone: true
     label: set the live settings
     run: sh live.sh

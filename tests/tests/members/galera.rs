@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result};
 use windlass_tests::cluster::{Cluster, Worker};
-use windlass_tests::lab::{Lab, Node, wait_until};
+use windlass_tests::lab::{Base, Disk, Lab, LabSpec, Node, wait_until};
 
 use super::fixture::{
     PATIENCE, THREE, bare, connect, give, lab, logs, roll, runs, status_says, take,
@@ -23,12 +23,16 @@ const WRITE: &str = r#"while :; do
 done"#;
 
 fn defined(lab: &Lab) -> Result<Cluster> {
+    defined_on(lab, &THREE)
+}
+
+fn defined_on(lab: &Lab, members: &[&str]) -> Result<Cluster> {
     let mut cluster = bare(
         lab,
         &["base", "firewall", "netfilter", "wireguard", "galera"],
     )?;
     connect(&mut cluster, lab)?;
-    give(&cluster, "galera", &THREE)?;
+    give(&cluster, "galera", members)?;
     cluster.replace(GALERA, "settle: 60s", "settle: 10s")?;
     cluster.replace(GALERA, "memory: 256M", "memory: 32M")?;
     cluster.replace(
@@ -311,4 +315,45 @@ fn lifecycle() -> Result<()> {
     let mut lab = lab()?;
     let cluster = defined(&lab)?;
     lifecycle::run(&mut lab, &cluster, &system)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn the_only_member_starts_unaided_until_another_joins() -> Result<()> {
+    let lab = Lab::boot(&LabSpec {
+        base: Base::Members,
+        disk: Disk::Memory { mib: 2048 },
+        ..LabSpec::only(&["vps1", "vps2"])
+    })?;
+    let (cluster, only) = (defined_on(&lab, &["vps1"])?, lab.node("vps1"));
+    roll(&cluster, "Add a database")?.ended(0);
+    let id = || sql(only, r#"SHOW STATUS LIKE "wsrep_cluster_state_uuid""#);
+    let before = id()?;
+    only.sh("systemctl stop mariadb")?;
+    cluster
+        .says(&["status"])?
+        .names(&["galera stays stopped on vps1", "systemctl restart mariadb"]);
+    // Not without its data, and not if another member may have gone on.
+    for fault in ["rm", "sed -i /^safe/s/1/0/"] {
+        only.sh(&format!(
+            "set -e; cd /var/lib/mysql; cp -p grastate.dat /root; {fault} grastate.dat
+             sh /usr/local/lib/windlass/galera/only-member.sh
+             test ! -e /run/windlass-galera.env; cp -p /root/grastate.dat ."
+        ))?;
+    }
+    only.sh("systemctl start mariadb || { journalctl -n 60 -u mariadb >&2; false; }")?;
+    assert_eq!(id()?, before);
+    only.restart()?;
+    status_says(&cluster, "galera is up on vps1.")?;
+    assert_eq!(id()?, before);
+
+    let run = || only.sh("systemctl show --property=InvocationID mariadb");
+    let first = run()?;
+    give(&cluster, "galera", &["vps2"])?;
+    roll(&cluster, "Add a member")?
+        .ended(0)
+        .names(&["vps2 joined"]);
+    assert_eq!(run()?, first);
+    assert!(!only.sh("systemctl show mariadb")?.contains("only-member"));
+    Ok(())
 }

@@ -1,0 +1,9 @@
+#!/bin/sh
+# Lets a cluster's only member start without Windlass. It would otherwise wait for others, and fail.
+set -eu
+saved=$(sh /usr/local/lib/windlass/galera/datadir.sh)/grastate.dat
+
+# Only with valid data, after a clean stop as the last member. An empty disk must not become a new cluster.
+if grep -qs '^safe_to_bootstrap: 1' "$saved" && grep -q '^seqno: *[0-9]' "$saved"; then
+    echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >/run/windlass-galera.env
+fi
