@@ -3,6 +3,8 @@ description: Dumps databases, lets the store read them and the volumes, and rest
 on: { roles: [galera, swarm, backup, backup-store] }
 after: [base, sshd]
 wants: [galera]
+# A stack that waits for its image must not hold up the first backup.
+precedes: [stacks]
 
 vars:
   dump_at: "02:00"

@@ -95,7 +95,8 @@ def resolve(service: Service) -> str:
         if service.may_run_here and not docker.inspect(f"/images/{without_tag(reference)}/json"):
             _pull_patiently(reference)
     except (DockerError, OSError) as error:
-        raise RetryLater(f"{service.stack}: the image {image} cannot be pulled: {error}") from error
+        advice = " (push it, or correct its name)" if isinstance(error, DockerError) and error.code == 404 else ""
+        raise RetryLater(f"{service.stack}: the image {image} cannot be pulled{advice}: {error}") from error
     if not recorded:
         records.put("image", image, digest, service.stack)
     if state["pins"].get(image) != digest:
