@@ -88,12 +88,7 @@ fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
     }
     assert_eq!(it.sql("vps1", "SELECT COUNT(*) FROM shop.visits")?, visits);
     a_live_table_is_kept(&it, &until)?;
-
-    // The checksums of vps1 follow the restores. Those of the others were taken under load.
-    it.ok("backups checksums --node vps1")?;
-    it.ok("backup-store pull")?;
-    it.ok("backup-store drill")?
-        .names(&["galera/vps1: 7 tables", "galera/vps3: 6 tables"]);
+    the_drill_reports_what_it_compared(&it)?;
 
     // A state transfer.
     let refilled = it.lab.node("vps3");
@@ -101,6 +96,48 @@ fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
     refilled
         .sh("systemctl stop mariadb; rm /var/lib/mysql/grastate.dat; systemctl start mariadb")?;
     eventually(refilled, &format!("[ $({CHAINS}) -gt {chains} ]"))
+}
+
+/// vps1 records checksums after the restores. Those of the others were taken under load.
+fn the_drill_reports_what_it_compared(it: &BackedUp) -> Result<()> {
+    let before: u64 = it.sql("vps1", "SELECT UNIX_TIMESTAMP()")?.parse()?;
+    it.sql(
+        "vps1",
+        "CREATE TABLE shop.coupons (id INT PRIMARY KEY); INSERT INTO shop.coupons VALUES (1)",
+    )?;
+    it.ok("backups logs --node vps1")?;
+    // As during a dump: the logs have the new table, and the checksums do not.
+    it.lab
+        .node("vps2")
+        .sh("flock /run/windlass-backups.dump windlass-backups logs")?;
+    it.ok("backup-store pull")?;
+    let drill = it.ok("backup-store drill")?;
+    for (node, compared, is_recent, has_gap) in [
+        ("vps1", "match for 8 tables", true, false),
+        ("vps2", "match for 6 tables", false, true),
+        ("vps3", "match for 6 tables", false, false),
+    ] {
+        let start = format!("galera/{node}: ");
+        let line = drill.out.lines().find(|line| line.starts_with(&start));
+        let line = line.unwrap_or_default();
+        assert!(line.contains(compared), "{drill}");
+        assert_eq!(
+            line.contains("2 newer tables, such as shop.coupons"),
+            has_gap,
+            "{drill}"
+        );
+        let record = it
+            .lab
+            .node("homelab")
+            .sh(&format!("cat /srv/backups/galera/{node}/drill.json"))?;
+        let record: serde_json::Value = serde_json::from_str(&record)?;
+        assert_eq!(
+            record["data"].as_u64() >= Some(before),
+            is_recent,
+            "{node}: {record}"
+        );
+    }
+    Ok(())
 }
 
 fn a_live_table_is_kept(it: &BackedUp, until: &str) -> Result<()> {
@@ -159,7 +196,7 @@ fn three_lost_machines_are_rebuilt_from_git_and_the_store() -> Result<()> {
     }
     it.run("backup-store list")?
         .ended(0)
-        .names(&["galera/vps3: 1 snapshots"]);
+        .names(&["galera/vps3: 1 snapshot,"]);
     for name in THREE {
         it.replace(name)?;
     }

@@ -17,6 +17,10 @@ def log_number(name: str) -> int:
     return int(name.rpartition(".")[2])
 
 
+def _time_of(file: Path) -> int:
+    return parse_time(file.stem.rpartition("-")[2])
+
+
 @dataclass(frozen=True)
 class Chain:
     path: Path
@@ -41,7 +45,7 @@ class Chain:
         return len(self.logs()) != len(self._numbered("log"))
 
     def end(self) -> int:
-        return max([self.start, *(parse_time(log.stem.rpartition("-")[2]) for log in self.logs()[-1:])])
+        return max([self.start, *(_time_of(log) for log in self.logs()[-1:])])
 
     def data_size(self) -> int:
         """As the node reports it, within bounds."""
@@ -51,6 +55,10 @@ class Chain:
         """The newest that the logs reach."""
         found, limit = self._numbered("checksums"), self.next_number()
         return found.get(max((number for number in found if number < limit), default=-1))
+
+    def checksums_time(self) -> int:
+        path = self.checksums()
+        return _time_of(path) if path else self.start
 
 
 def chains(folder: Path) -> list[Chain]:

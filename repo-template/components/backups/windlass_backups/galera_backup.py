@@ -1,5 +1,6 @@
 """Dumps, binary logs and checksums on a member of Galera."""
 
+import fcntl
 import gzip
 import itertools
 import re
@@ -16,6 +17,8 @@ from .system import SPOOL, chunks, expire, lock, output, publish, read_json, run
 from .units import moment, stamp
 
 FOLDER = SPOOL / "galera"
+# Checksums read every row. If that takes longer, it would delay the logs.
+QUICK_SECONDS = 30
 POSITION = re.compile(rb"^-- CHANGE MASTER TO MASTER_LOG_FILE='(.+)', MASTER_LOG_POS=(\d+);", re.MULTILINE)
 
 
@@ -109,8 +112,20 @@ def data_size(dump: Path) -> int:
 
 
 def _record_checksums(folder: Path) -> None:
-    found = GALERA.checksums()
-    save_json(folder / f"checksums-{log_number(found['log']):06}-{stamp(time.time())}.json", found)
+    began = time.time()
+    found = GALERA.checksums() | {"seconds": time.time() - began}
+    save_json(folder / f"checksums-{log_number(found['log']):06}-{stamp(began)}.json", found)
+
+
+def _record_new_tables() -> bool:
+    """Returns whether it recorded checksums. If it cannot, the drill names the tables that it did not compare."""
+    with suppress(BlockingIOError, Failure), lock("dump", fcntl.LOCK_EX | fcntl.LOCK_NB):
+        chain = chains(FOLDER)[-1]
+        last = read_json(path) if (path := chain.checksums()) else {}
+        if last.get("seconds", QUICK_SECONDS) < QUICK_SECONDS and GALERA.tables_beyond(last["tables"]):
+            _record_checksums(chain.path)
+            return True
+    return False
 
 
 def _dump() -> None:
@@ -147,7 +162,7 @@ def dump() -> None:
         patiently(_dump)
 
 
-def logs() -> None:
+def _copy_logs() -> None:
     try:
         if _extend():
             return
@@ -159,11 +174,17 @@ def logs() -> None:
         patiently(lambda: None if _extend() else _dump())
 
 
+def logs() -> None:
+    _copy_logs()
+    if _record_new_tables():
+        _copy_logs()
+
+
 def checksums() -> None:
-    logs()
+    _copy_logs()
     with lock("dump"):
         patiently(lambda: _record_checksums(chains(FOLDER)[-1].path))
-    logs()
+    _copy_logs()
 
 
 def origin() -> str:

@@ -7,7 +7,7 @@ from .errors import Failure, NotHere
 from .mariadb import GALERA, compare, compressed, identifier, text
 from .retry import patiently
 from .system import STATE, Json, read_json, require_room, save, settings, uninterrupted
-from .units import stamp
+from .units import counted, stamp
 
 
 def require_member(what: str) -> None:
@@ -30,8 +30,9 @@ def describe(what: str, files: Path) -> list[str]:
     database, facts, live = what.partition(".")[0], read_json(files / "facts.json"), _replaced(what)
     lines = []
     for table in sorted({*live, *facts["tables"]}):
-        now = GALERA.sql(f"SELECT COUNT(*) FROM {identifier(database, table)}") + " rows" if table in live else "missing"
-        then = f"{facts['rows'][table]} rows" if table in facts["tables"] else "missing"
+        query = f"SELECT COUNT(*) FROM {identifier(database, table)}"
+        now = counted(int(GALERA.sql(query)), "row") if table in live else "missing"
+        then = counted(facts["rows"][table], "row") if table in facts["tables"] else "missing"
         lines.append(f"{database}.{table}: {now} now, {then} in the backup")
     lines += [f"{database}.{view}: a view" for view in facts["views"]]
     return lines + [f"The backup is from after {drop}" for drop in facts["drops"]]

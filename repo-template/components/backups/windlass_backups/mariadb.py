@@ -78,6 +78,10 @@ class Server:
                 found[schema, table].append(column)
         return found
 
+    def tables_beyond(self, checksums: Json) -> list[str]:
+        """Those that could have a checksum and have none, as DATABASE.TABLE."""
+        return sorted({".".join(table) for table in self.columns()} - {*checksums})
+
     def checksums(self, database: str = "") -> Json:
         """Rows and a digest for each table, all at one position of the binary log. CHECKSUM TABLE differs between versions."""
         tables = self.columns(database)

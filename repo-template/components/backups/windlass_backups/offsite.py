@@ -8,7 +8,7 @@ from . import store
 from .datasets import KINDS
 from .errors import Failure
 from .system import ETC, lock, reading, run, settings, workspace
-from .units import STAMP
+from .units import STAMP, counted
 
 TAG = "--tag=windlass"
 
@@ -56,7 +56,7 @@ def copy() -> None:
     if settings("offsite")["prune"] and not held:
         keep = (f"--keep-{period}={count}" for period, count in settings("offsite")["keep"].items())
         _restic("forget", TAG, "--group-by=host", "--prune", "--keep-last=1", *keep)
-    print(f"copied {len(held) + len(newest)} snapshots")
+    print(f"copied {counted(len(held) + len(newest), 'snapshot')}")
 
 
 def fetch(snapshot: str) -> None:

@@ -29,7 +29,7 @@ from .system import (
     uninterrupted,
     workspace,
 )
-from .units import STAMP, moment, parse_time, stamp
+from .units import STAMP, counted, moment, parse_time, stamp
 
 SCRATCH = "windlass-backups-scratch"
 # A file in a dump that a scratch server has restored.
@@ -196,7 +196,7 @@ def describe(dataset: Dataset, files: Path) -> list[str]:
     live, lines = server(dataset), []
 
     def summary(tables: Json) -> str:
-        return f"{sum(rows for rows, _ in tables.values())} rows in {len(tables)} tables"
+        return f"{counted(sum(rows for rows, _ in tables.values()), 'row')} in {counted(len(tables), 'table')}"
 
     for _, database in _archives(files):
         name = database["name"]

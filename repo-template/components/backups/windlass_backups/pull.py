@@ -12,7 +12,7 @@ from .datasets import Dataset
 from .errors import EXPECTED, Failure
 from .store import Series
 from .system import ETC, PROGRAM, SPOOL, expire, lock, process, publish, reading, require_room, save_json, settings, workspace
-from .units import moment, size, stamp
+from .units import counted, moment, size, stamp
 
 PARALLEL = 4
 SSH_OPTIONS = (
@@ -95,7 +95,7 @@ def _fetch(dataset: Dataset, node: str) -> str:
         publish(folder, stamp(time.time()))
     if not previous:
         damaged.unlink(missing_ok=True)
-    return f"{count} files, {size(total)}"
+    return f"{counted(count, 'file')}, {size(total)}"
 
 
 def _check_logs(series: Series) -> None:

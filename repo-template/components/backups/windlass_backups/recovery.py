@@ -99,11 +99,14 @@ def _drill(dataset: Dataset) -> str:
     # A pull may come between a dump and its first log.
     if not (found := [point for point in found if not point.chain or point.chain.checksums()]):
         raise Failure("there is no dump that can be verified")
+    verified = found[-1].end
     if chain := found[-1].chain:
+        # Later logs are replayed too, but there is nothing to compare their result with.
+        verified = min(verified, chain.checksums_time())
         with sandbox.restored(chain, {}) as (_, line):
             result = line
-    save_json(series.path / "drill.json", {"snapshot": snapshot.time, "data": found[-1].end})
-    return f"{result}, as of {moment(found[-1].end)}"
+    save_json(series.path / "drill.json", {"snapshot": snapshot.time, "data": verified})
+    return f"as of {moment(verified)}, {result}"
 
 
 def drill() -> None:

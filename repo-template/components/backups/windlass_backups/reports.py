@@ -8,7 +8,7 @@ from .errors import Failure
 from .recovery import points
 from .store import Series
 from .system import STATE, reading, save_json, settings
-from .units import moment, size
+from .units import counted, moment, size
 
 
 def _spans(series: Series) -> list[list[int]]:
@@ -33,7 +33,7 @@ def show(pattern: str) -> None:
     with reading("store"):
         for series in _matching(pattern):
             snapshots, spans, drill = series.snapshots(), _spans(series), series.record("drill")
-            facts = [f"{len(snapshots)} snapshots", *(size(it.facts["size"]) for it in snapshots[-1:])]
+            facts = [counted(len(snapshots), "snapshot"), *(size(it.facts["size"]) for it in snapshots[-1:])]
             facts.append(f"verified as of {moment(drill['data'])}" if drill else "never verified")
             print(f"{series.name}: {', '.join(facts)}" + ("" if series.name in defined else "; no longer backed up"))
             for start, end in spans if pattern else spans[-1:]:

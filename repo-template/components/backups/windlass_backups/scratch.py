@@ -14,7 +14,7 @@ from .chains import Chain, chains, log_number
 from .errors import Failure, last_line
 from .mariadb import DATA, SESSION, Server, compare, compressed, identifier, text
 from .system import Json, process, read_json, run, save, save_json
-from .units import moment
+from .units import counted, moment
 
 BACKUP, WORK = Path("/mnt/backup"), Path("/mnt/work")
 ACCOUNT = "`windlass-scratch`@localhost"
@@ -88,7 +88,11 @@ def _drill(chain: Chain, position: int) -> str:
     found = SERVER.checksums()["tables"]
     compare(recorded["tables"], found)
     _replay(logs[index:], recorded["position"])
-    return f"{len(found)} tables with {sum(int(rows) for rows, _ in found.values())} rows match their checksums"
+    rows = counted(sum(int(count) for count, _ in found.values()), "row")
+    result = f"the checksums match for {counted(len(found), 'table')} with {rows}" if found else "no table was compared"
+    if newer := SERVER.tables_beyond(found):
+        result += f"; NOT compared, for lack of checksums: {counted(len(newer), 'newer table')}, such as {newer[0]}"
+    return result
 
 
 def _export(what: str, drops: list[str]) -> None:

@@ -1,4 +1,4 @@
-"""Times and sizes, in file names and for people."""
+"""Times, counts and sizes, in file names and for people."""
 
 from datetime import UTC, datetime
 
@@ -21,6 +21,10 @@ def parse_time(text: str) -> int:
     except ValueError:
         raise Failure(f"{text!r} is not a time. Write `2026-03-01 14:30:00` for UTC, or add an offset such as +01:00") from None
     return int(parsed.replace(tzinfo=parsed.tzinfo or UTC).timestamp())
+
+
+def counted(count: int, noun: str) -> str:
+    return f"{count} {noun}{'' if count == 1 else 's'}"
 
 
 def size(count: int) -> str:

@@ -10,7 +10,7 @@ from . import stream, swarm
 from .datasets import Dataset
 from .errors import Failure, NotHere
 from .system import run, settings, uninterrupted
-from .units import stamp
+from .units import counted, stamp
 
 GLUSTER_VOLUME = Path("/var/lib/glusterd/vols/shared/info")
 
@@ -53,7 +53,7 @@ def describe(dataset: Dataset, staged: Path) -> list[str]:
         raise Failure(f"{dataset.name} did not exist at that time")
     now = {entry["path"]: entry["mtime"] for entry, _ in stream.walk(path) if entry["type"] != "folder"}
     then = {entry["path"]: entry["mtime"] for entry in stream.manifest(staged) if entry["type"] != "folder"}
-    lines = [f"{path}: {len(now)} files now, {len(then)} in the backup"]
+    lines = [f"{path}: {counted(len(now), 'file')} now, {len(then)} in the backup"]
     changed = {name for name in now.keys() & then.keys() if now[name] != then[name]}
     for what, names in (
         ("brought back", then.keys() - now.keys()),
