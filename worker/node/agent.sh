@@ -79,10 +79,13 @@
 #   staged: nothing has changed · activating, activated: goes back unless confirmed · confirmed
 #   rolling-back: goes on going back · rolled-back · stuck: going back failed; see `log`, mend, `rollback`
 #
+# Starting programs is most of what a call costs, so the shell's own tests come first wherever there may be nothing to do.
+#
 # Needs: sh, coreutils, findutils, grep, sed, awk, tar, gzip, util-linux, systemd; apt and dpkg for packages;
 # curl and unzip for files with a URL.
 
 # shellcheck disable=SC2015,SC2016,SC2094 # every `a && b || c` here means just that
+# shellcheck disable=SC3013 # dash has `-ef`
 set -u
 umask 077
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive
@@ -108,7 +111,8 @@ unset WINDLASS_ROLLBACK
 end() { # end WORD SENTENCE: the answer's last line
 	ending=$1
 	shift
-	printf 'end\t%s\t%s\n' "$ending" "$([ -z "$*" ] || printf '%s' "$*" | scrub | tr '\n\t' '  ')"
+	[ -z "$*" ] || set -- "$(printf '%s' "$*" | scrub | tr '\n\t' '  ')"
+	printf 'end\t%s\t%s\n' "$ending" "$*"
 	[ "$ending" = ok ]
 	exit
 }
@@ -146,6 +150,20 @@ get() { # get FILE: its first line, empty where there is none
 	[ ! -f "$1" ] || read -r got <"$1" || true
 }
 
+exists() { # exists PATH…: any of them
+	while [ $# -gt 0 ]; do
+		[ ! -e "$1" ] && [ ! -L "$1" ] || return 0
+		shift
+	done
+	return 1
+}
+
+discard() { ! exists "$@" || rm -rf "$@"; }
+
+each() { # each LIST COMMAND…: with the list's lines as further arguments
+	[ ! -s "$1" ] || xargs -r -a "$@" </dev/null
+}
+
 point() { # point LINK DIGEST: a link into releases/, or none for "-"
 	if [ "$2" = - ]; then
 		rm -f "$root/$1"
@@ -156,7 +174,10 @@ point() { # point LINK DIGEST: a link into releases/, or none for "-"
 
 pointed() { # pointed LINK: sets $got to the digest it leads to, "-" where there is none
 	got=-
-	[ ! -L "$root/$1" ] || { got=$(readlink "$root/$1") && got=${got##*/}; }
+	[ -L "$root/$1" ] || return 0
+	for got in "$root"/releases/* ''; do [ ! "$got" -ef "$root/$1" ] || break; done
+	[ -n "$got" ] || got=$(readlink "$root/$1")
+	got=${got##*/}
 }
 
 set_phase() {
@@ -210,6 +231,7 @@ key_like_words() { # key_like_words RELEASE-DIR: of its secret files
 }
 
 list_secrets() { # of what has arrived; the same release may have been here before, with a list
+	[ ! -f "$in/secrets" ] || grep -q "${tab}secret" "$in/manifest" || return 0
 	{
 		cat "$in/secrets" "$root/releases/$target/secrets" 2>/dev/null
 		key_like_words "$in"
@@ -219,7 +241,7 @@ list_secrets() { # of what has arrived; the same release may have been here befo
 known_secrets() { # of every release here: going back prints those of the old one
 	for release in "$root"/releases/* "$root/incoming"; do
 		if [ -f "$release/secrets" ]; then
-			cat "$release/secrets"
+			[ ! -s "$release/secrets" ] || cat "$release/secrets"
 		elif [ -f "$release/manifest" ]; then
 			key_like_words "$release"
 		fi
@@ -280,7 +302,7 @@ scrub_end() { # scrub_end BYTES: the end of stdin. A line that was cut is left o
 # ---- Who may act --------------------------------------------------------------------------------------
 
 lock() { # lock [SECONDS]: one call at a time; children are not given the lock
-	mkdir -p "$root" 2>"$scratch/err" && true 2>>"$scratch/err" >>"$root/lock" ||
+	{ [ -d "$root" ] || mkdir -p "$root"; } 2>"$scratch/err" && true 2>>"$scratch/err" >>"$root/lock" ||
 		end failed "cannot write to $root: $(last_words)"
 	exec 9>>"$root/lock"
 	flock ${1:+-w "$1"} 9 || end busy "another call has been running on this node for ${1-} seconds"
@@ -339,7 +361,7 @@ read_turn() {
 }
 
 connection() { # the SSH connection that this call came over, also through sudo; empty where it came over none
-	pid=$$ got=''
+	pid=$$ got=${SSH_CONNECTION-}
 	while [ -z "$got" ] && [ "$pid" -gt 1 ]; do
 		got=$(tr '\0' '\n' <"/proc/$pid/environ" | sed -n 's/^SSH_CONNECTION=//p')
 		pid=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$pid/status")
@@ -371,17 +393,10 @@ look() { # look LIST: what is there, unsorted, as files in $scratch
 	sed -n "s/^\([^$tab]*\)${tab}regular .*/\1/p" "$scratch/stat" | xargs -r sha256sum >"$scratch/sums" 2>/dev/null
 }
 
-observe() { # observe LIST: sorted lines "path kind mode owner sha256" of what is there
-	look "$1"
-	sort -o "$scratch/stat" "$scratch/stat"
-	sed "s/^\([0-9a-f]*\)  \(.*\)/\2$tab\1/" "$scratch/sums" | sort |
-		join -t "$tab" -a 1 -e - -o 0,1.2,1.3,1.4,2.2 "$scratch/stat" -
-}
-
 wanted() { # wanted MANIFEST: lines "path sha256 mode owner flags", serials as they were bound
 	[ -f "$1" ] || return 0
 	# Only records are opened: some awks end at a directory.
-	{ [ ! -d "$root/serials" ] || find "$root/serials" -xtype f -printf '/%P\n'; } |
+	{ ! exists "$root"/serials/* "$root"/serials/.[!.]* || find "$root/serials" -xtype f -printf '/%P\n'; } |
 		root=$root awk -F "$tab" -v OFS="$tab" '
 			!listed { noted[$0]; next }
 			$4 ~ /serial/ && $6 in noted {
@@ -414,25 +429,30 @@ drift() { # drift DIGEST: lines "drift path kind" for files that are not as this
 	' "$scratch/stat" "$scratch/sums" "$scratch/want" || end failed "cannot compare release $1 with this node"
 }
 
-of_turn() { # of_turn KEY: the values of this key, sorted
-	sed -n "s/^$1$tab//p" "$at/turn" | sort -u
-}
-
 lists() { # the paths that this turn changes, as files in $scratch
-	of_turn install >"$scratch/install"
-	of_turn remove >"$scratch/remove"
-	sort -u "$scratch/install" "$scratch/remove" >"$scratch/change"
-	sed 's,/[^/]*$,,' "$scratch/install" | sort -u >"$scratch/dirs"
-	expected "$root/releases/$target/manifest" >"$scratch/want.target" || return 1
-	join -t "$tab" "$scratch/install" "$scratch/want.target" |
-		sed -n "s/^\([^$tab]*\)$tab.*serial.*/\1/p" >"$scratch/zones"
-	comm -23 "$scratch/install" "$scratch/zones" | sed 's,^,.,' >"$scratch/plain"
+	for list in change remove dirs zones zone-files plain adopt; do true >"$scratch/$list"; done
+	wanted "$root/releases/$target/manifest" >"$scratch/want.target"
+	set -- $?
+	sort -t "$tab" -k 2 "$at/turn" | awk -F "$tab" -v to="$scratch/" '
+		function add(list, text) { if (!added[list, text]++) print text >(to list) }
+		FILENAME == ARGV[1] { if ($5 ~ /serial/) zone[$1]; next }
+		$1 == "adopt" { printf "%s ", $2 >(to "adopt") }
+		$1 == "remove" { add("change", $2); add("remove", $2) }
+		$1 == "install" {
+			add("change", $2)
+			add(($2 in zone) ? "zone-files" : "plain", "." $2)
+			if ($2 in zone) add("zones", $2)
+			sub("/[^/]*$", "", $2)
+			add("dirs", $2)
+		}
+	' "$scratch/want.target" - && [ "$1" = 0 ]
 }
 
 refuse_foreign() { # nothing that was changed by hand or is not ours is overwritten, unless adopted
-	expected "$root/releases/$base/manifest" >"$scratch/want.base" ||
+	wanted "$root/releases/$base/manifest" >"$scratch/want.base" ||
 		end failed "cannot read the manifest of release $base"
-	adopt=" $(of_turn adopt | tr '\n' ' ')"
+	get "$scratch/adopt"
+	adopt=" $got "
 	find_foreign
 	[ -s "$scratch/refused" ] || return 0
 	cat "$scratch/refused"
@@ -440,13 +460,19 @@ refuse_foreign() { # nothing that was changed by hand or is not ours is overwrit
 }
 
 find_foreign() { # compares $scratch/change with what want.base and want.target say of it: refused and adopted, in $scratch
-	observe "$scratch/change" >"$scratch/seen"
+	look "$scratch/change"
 	true >"$scratch/foreign"
 	true >"$scratch/adopted"
 	true >"$scratch/refused"
-	join -t "$tab" -a 1 -e - -o 0,2.2,2.3,2.4 "$scratch/change" "$scratch/want.base" |
-		join -t "$tab" -a 1 -e - -o 0,1.2,1.3,1.4,2.2 - "$scratch/want.target" |
-		join -t "$tab" -a 1 -e - -o 0,1.2,1.3,1.4,1.5,2.2,2.3,2.4,2.5 - "$scratch/seen" >"$scratch/facts"
+	awk -F "$tab" -v OFS="$tab" '
+		function of(list, none) { return ((list, $1) in fact) ? fact[list, $1] : none }
+		FILENAME == ARGV[1] { fact["base", $1] = $2 OFS $3 OFS $4; next }
+		FILENAME == ARGV[2] { fact["target", $1] = $2; next }
+		FILENAME == ARGV[3] { fact["stat", $1] = $2 OFS $3 OFS $4; next }
+		FILENAME == ARGV[4] { fact["sum", substr($0, 67)] = substr($0, 1, 64); next }
+		{ print $1, of("base", "-\t-\t-"), of("target", "-"), of("stat", "-\t-\t-"), of("sum", "-") }
+	' "$scratch/want.base" "$scratch/want.target" "$scratch/stat" "$scratch/sums" "$scratch/change" >"$scratch/facts" ||
+		end failed "cannot compare the files with this node"
 	while IFS=$tab read -r path sha mode owner sha_new kind mode_now owner_now sha_now; do
 		case $kind in
 		-) [ "$sha" = - ] || [ "$sha_new" = - ] || suspect missing ;;
@@ -562,10 +588,10 @@ record() { # record DIR PATH TEXT-DIGEST: notes $serial and the digest of the fi
 }
 
 bind_new() { # zone files of the target with their serials, in $at/bound; noted in $at/serials
-	rm -rf "$at/bound" "$at/serials"
-	mkdir -p "$at/bound" "$at/serials"
+	discard "$at/bound" "$at/serials"
 	[ -s "$scratch/zones" ] || return 0
-	(cd "$root/releases/$target/files" && sed 's,^,.,' "$scratch/zones" | xargs cp -p --parents -t "$at/bound") || return 1
+	mkdir -p "$at/bound" "$at/serials"
+	(cd "$root/releases/$target/files" && each "$scratch/zone-files" cp -p --parents -t "$at/bound") || return 1
 	while read -r path; do
 		sha=$(grep "$tab$path\$" "$root/releases/$target/manifest" | cut -f 1)
 		recorded "$path"
@@ -611,7 +637,7 @@ bind_old() { # the zones' old texts with a higher serial: with the old one, seco
 # Everywhere with the time of now: BIND loads a zone again only when its file is younger than what it has.
 bring() { # bring DIR LIST: lays files of DIR beside their final places, with owner and mode
 	[ -s "$2" ] || return 0
-	rm -f "$scratch/broken"
+	discard "$scratch/broken"
 	{ tar -C "$1" -cf - --no-recursion -T "$2" || true >"$scratch/broken"; } |
 		(umask 022 && tar -C / -xmpf - --numeric-owner --transform "$beside") && [ ! -e "$scratch/broken" ]
 }
@@ -624,13 +650,14 @@ swap() { # renames what was brought over what is there: each file is the old or 
 }
 
 drop_brought() { # what an activation left that never began to change anything
-	sed 's,$,/.windlass-new,' "$scratch/dirs" | xargs -r rm -rf
-	[ ! -f "$at/new-dirs" ] || sort -ru "$at/new-dirs" | xargs -r rmdir 2>/dev/null
+	while read -r dir; do discard "$dir/.windlass-new"; done <"$scratch/dirs"
+	[ ! -s "$at/new-dirs" ] || sort -ru "$at/new-dirs" | xargs -r rmdir 2>/dev/null
 	return 0
 }
 
 to_disk() { # one sync of each file system, not one of each file
-	xargs -r sh -c 'for d; do [ ! -d "$d/" ] || printf "%s/\n" "$d"; done' dirs <"$scratch/dirs" | xargs -r sync -f "$root"
+	while read -r dir; do [ ! -d "$dir/" ] || printf '%s/\n' "$dir"; done <"$scratch/dirs" >"$scratch/synced" &&
+		each "$scratch/synced" sync -f "$root"
 }
 
 drop_empty_dirs() { # those that this agent made
@@ -684,7 +711,7 @@ states() { # states LIST: for each of these units "load active enabled invocatio
 
 note_units() { # before a step runs. Taking the node out of service may stop units, so that note stands
 	[ ! -e "$at/drained" ] || [ ! -e "$at/units" ] || return 0
-	rm -f "$at/units" "$at/relinked" "$at/links.back"
+	discard "$at/units" "$at/relinked" "$at/links.back"
 	links >"$at/links" && sed -n "s/^unit$tab//p" "$at/turn" >"$scratch/named" || return 1
 	cut -f 1 "$scratch/named" >"$scratch/units"
 	states "$scratch/units" | paste "$scratch/named" - >"$at/units.new" && mv -f "$at/units.new" "$at/units"
@@ -781,7 +808,7 @@ units_to() { # units_to VERB SYSTEMCTL-ARGUMENTS…: for the units with this ver
 # ---- Steps, and going back -------------------------------------------------------------------------------
 
 mark_log() { # what is logged from here on belongs to what is done next
-	log_mark=$(stat -c %s "$at/log" 2>/dev/null) || log_mark=0
+	[ -s "$at/log" ] && log_mark=$(stat -c %s "$at/log" 2>/dev/null) || log_mark=0
 	script=''
 }
 
@@ -1020,6 +1047,7 @@ choose_package() { # choose_package PACKAGE…: sets $got. That a later one is i
 }
 
 install_packages() { # install_packages TURN
+	[ -e "$root/installing" ] || grep -qE "^(package|either)$tab" "$1" || return 0
 	sed -n "s/^package$tab//p" "$1" >"$scratch/packages"
 	sed -n "s/^either$tab//p" "$1" >"$scratch/either"
 	while read -r names; do
@@ -1494,7 +1522,7 @@ verb_stage() { # verb_stage TOKEN
 	refuse_beside_another "$1"
 	get "$at/phase"
 	case $got in '' | staged) ;; *) end ok "already $got" ;; esac
-	rm -rf "$in"
+	discard "$in"
 	mkdir -p "$in" "$root/releases" "$root/attempts"
 	try "cannot unpack the release" tar -C "$in" -xzf - --no-same-owner --no-same-permissions
 	verify
@@ -1517,7 +1545,7 @@ verb_stage() { # verb_stage TOKEN
 verify() { # nothing counts before every file is what the manifest says, and nothing else is there
 	[ -f "$in/manifest" ] && [ -f "$in/turn" ] && [ -f "$in/release.json" ] && [ -d "$in/files" ] ||
 		end failed "the upload was interrupted: parts of the release are missing"
-	[ -z "$(find "$in" ! -type f ! -type d | head -n 1)" ] && [ "$(find "$in/files" -type f | wc -l)" = "$(wc -l <"$in/manifest")" ] ||
+	[ -z "$(find "$in" ! -type f ! -type d -print -quit)" ] && [ "$(find "$in/files" -type f | wc -l)" = "$(wc -l <"$in/manifest")" ] ||
 		end failed "the upload does not match its manifest"
 	[ -s "$in/manifest" ] || return 0
 	sed "s,^\([0-9a-f]\{64\}\)$tab.*$tab/\(.*\)\$,\1  ./\2," "$in/manifest" >"$scratch/sums"
@@ -1537,24 +1565,24 @@ dress() { # owners and modes, one call for each combination
 shelve() { # moves what has arrived to where it counts
 	pointed current
 	if [ "$got" != "$target" ]; then
-		rm -rf "$root/releases/$target.old"
+		discard "$root/releases/$target.old"
 		mkdir "$in/release"
 		mv "$in/manifest" "$in/release.json" "$in/files" "$in/secrets" "$in/release/"
 		[ ! -f "$root/releases/$target/fence" ] || save "$in/release/fence" <"$root/releases/$target/fence"
 		[ ! -d "$root/releases/$target" ] || mv "$root/releases/$target" "$root/releases/$target.old"
 		try "cannot store the release" mv "$in/release" "$root/releases/$target"
-		rm -rf "$root/releases/$target.old"
+		discard "$root/releases/$target.old"
 	else
 		# What it says of itself may be new (the node's name), and counts from the confirmation on.
 		rm -rf "$in/manifest" "$in/files"
 		try "cannot store the release" mv -f "$in/secrets" "$root/releases/$target/"
 	fi
-	rm -rf "$at"
+	discard "$at"
 	try "cannot store the attempt" mv "$in" "$at"
 }
 
 install_recover() { # at boot: go back if the machine went down before the release was confirmed
-	ln -sfn "$self" "$root/agent.new" && mv -fT "$root/agent.new" "$root/agent"
+	[ "$root/agent" -ef "$self" ] || { ln -sfn "$self" "$root/agent.new" && mv -fT "$root/agent.new" "$root/agent"; }
 	# Every start of a service starts what sysinit.target wants and lacks, also in a turn: hence the condition.
 	install_unit windlass-recover-files.service sysinit.target "# Written by Windlass. No service may start with files that were not confirmed.
 [Unit]
@@ -1608,8 +1636,7 @@ tidy() { # releases and attempts that nothing refers to
 	done
 	[ ! -d "$root/fetched" ] || find "$root/fetched" -type f -links 1 -delete
 	# Another version may have staged, and is then the one that a boot calls.
-	linked=$(readlink "$root/agent")
-	for path in "$root"/agent-*; do [ "$path" = "$self" ] || [ "$path" = "$linked" ] || rm -f "$path"; done
+	for path in "$root"/agent-*; do [ "$path" = "$self" ] || [ "$path" -ef "$root/agent" ] || rm -f "$path"; done
 	[ "$(wc -l <"$root/journal")" -lt 20000 ] || { tail -n 10000 "$root/journal" >"$root/journal.new" && mv -f "$root/journal.new" "$root/journal"; }
 }
 
@@ -1633,7 +1660,7 @@ verb_inside() {
 		while [ ! -d "$dir/" ]; do dir=${dir%/*}; done
 		printf '%s/\n' "$dir"
 	done <"$scratch/dirs" >"$scratch/over"
-	sed 's,[^/]*$,,' "$scratch/remove" >>"$scratch/over"
+	[ ! -s "$scratch/remove" ] || sed 's,[^/]*$,,' "$scratch/remove" >>"$scratch/over"
 	printf '/run/\n/var/\n' >>"$scratch/over"
 	above=/tmp/ count=0
 	sort -u "$scratch/over" >"$scratch/sorted"
@@ -1643,10 +1670,10 @@ verb_inside() {
 		above=$dir count=$((count + 1))
 		cover "$dir" "/tmp/.windlass/$count" || exit 1
 	done <"$scratch/sorted"
-	bring "$root/releases/$target/files" "$scratch/plain" && sed 's,^,.,' "$scratch/zones" >"$scratch/list" &&
-		bring "$root/releases/$target/files" "$scratch/list" && swap || exit 1
-	xargs -r rm -f <"$scratch/remove"
-	xargs -r sed -i 's/@WINDLASS_SERIAL@/1/g' <"$scratch/zones"
+	bring "$root/releases/$target/files" "$scratch/plain" && bring "$root/releases/$target/files" "$scratch/zone-files" &&
+		swap || exit 1
+	each "$scratch/remove" rm -f
+	each "$scratch/zones" sed -i 's/@WINDLASS_SERIAL@/1/g'
 	ip link set lo up 2>/dev/null
 	run_checks
 	exit 0
@@ -1740,8 +1767,7 @@ prepare() { # all that may fail for want of space or rights, before anything has
 
 prepare_files() {
 	cp "$scratch/change" "$at/changed" && note_units && keep && bind_new && bring "$root/releases/$target/files" "$scratch/plain" || return 1
-	sed 's,^,.,' "$scratch/zones" >"$scratch/list"
-	bring "$at/bound" "$scratch/list" && reserve && to_disk
+	bring "$at/bound" "$scratch/zone-files" && reserve && to_disk
 }
 
 reserve() { # the old files once more, in whole blocks, and something for notes
@@ -1750,8 +1776,9 @@ reserve() { # the old files once more, in whole blocks, and something for notes
 }
 
 change_files() {
-	cat "$at/new-dirs" >>"$root/dirs" && cp -R "$at/serials/." "$root/serials/" && sync -f "$root" && swap || return 1
-	xargs -r rm -f <"$scratch/remove" || return 1
+	[ ! -s "$at/new-dirs" ] || cat "$at/new-dirs" >>"$root/dirs" || return 1
+	[ ! -d "$at/serials" ] || cp -R "$at/serials/." "$root/serials/" || return 1
+	sync -f "$root" && swap && each "$scratch/remove" rm -f || return 1
 	[ ! -s "$scratch/remove" ] || drop_empty_dirs
 	release_links && to_disk
 }
@@ -1807,7 +1834,7 @@ verb_confirm() {
 			set_phase confirmed || unwritable
 		clear_name
 		disarm
-		rm -rf "$at/bound" "$at/serials"
+		discard "$at/bound" "$at/serials"
 		tidy
 		;;
 	*) refuse_phase ;;

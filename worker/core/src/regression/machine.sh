@@ -6,7 +6,7 @@ export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 exec 2>/dev/null
 
 # The environment of an ancestor, because sudo clears ours.
-pid=$$ worker=''
+pid=$$ worker=${SSH_CONNECTION-}
 while [ -z "$worker" ] && [ "${pid:-0}" -gt 1 ]; do
     worker=$(grep -azm 1 '^SSH_CONNECTION=' "/proc/$pid/environ")
     pid=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$pid/status")
