@@ -115,6 +115,11 @@ pub trait NodeWriter: NodeReader {
     fn jumped(&self, _: IpAddr) -> Option<&JumpedAddress> {
         None
     }
+    /// Connects ahead of the first call, which reports any error.
+    #[doc(hidden)]
+    fn log_in(&self, _: &NodeName) -> impl Future<Output = ()> + Send {
+        std::future::ready(())
+    }
     /// Drops the connection to the node, so that the next call logs in again.
     #[doc(hidden)]
     fn disconnect(&self, _: &NodeName) -> impl Future<Output = ()> + Send {

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::process::Output;
 use std::time::Duration;
 
 use tokio::io::DuplexStream;
@@ -16,6 +15,7 @@ use windlass_core::observed::{Found, NodeState, StateReply};
 use windlass_core::plan::Turn;
 use windlass_core::release::{Questions, Release, ReleaseComponent};
 
+use super::command_loop::Printed;
 use super::pool::Pool;
 use super::response::{AgentResponse, End, bytes_of, exit_of, misread, no_answer, text_of};
 use super::script::{CALL, INSTALL, PATH, SUDO, TEXT};
@@ -166,7 +166,7 @@ impl Nodes {
         let argv = self.as_root(node, script, arguments)?;
         let output = self.run_through(node, &argv, stdin, limit).await?;
         AgentResponse::parse(&output.stdout)
-            .ok_or_else(|| no_answer(node, &String::from_utf8_lossy(&output.stderr)))
+            .ok_or_else(|| no_answer(node, String::from_utf8_lossy(&output.stderr).trim_end()))
     }
 
     /// Replaces once a connection that broke since its last use, and reports nothing, because every
@@ -177,7 +177,7 @@ impl Nodes {
         argv: &[&str],
         stdin: &[u8],
         limit: Duration,
-    ) -> Result<Output, NodeError> {
+    ) -> Result<Printed, NodeError> {
         loop {
             let (connection, new) = self.pool.connection(node).await?;
             match connection.run(argv, stdin, limit).await {
@@ -270,6 +270,10 @@ impl NodeReader for Nodes {
 impl NodeWriter for Nodes {
     fn jumped(&self, address: IpAddr) -> Option<&JumpedAddress> {
         self.jumped.get(&address)
+    }
+
+    async fn log_in(&self, node: &NodeName) {
+        let _ = self.pool.connection(node).await;
     }
 
     async fn disconnect(&self, node: &NodeName) {

@@ -8,10 +8,12 @@
 
 mod agent;
 mod archive;
+mod command_loop;
 mod failover;
 mod finding;
 mod jump;
 mod manifest;
+mod master;
 mod pool;
 mod refusal;
 mod response;

@@ -5,20 +5,20 @@ use std::io;
 use std::net::SocketAddr;
 use std::num::NonZeroUsize;
 use std::path::Path;
-use std::process::Output;
+use std::process::Stdio;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use openssh::{ControlPersist, KnownHosts, Session, SessionBuilder, Stdio};
+use openssh::{ControlPersist, KnownHosts, Session, SessionBuilder};
 use parking_lot::Mutex;
-use tokio::io::{
-    AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, DuplexStream,
-};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, DuplexStream};
 use tokio::process::Command;
 use tokio::sync::Semaphore;
 use windlass_core::ids::NodeName;
 
+use super::command_loop::{CommandLoop, LOOP_COMMAND, Printed, quoted};
 use super::jump::JumpDial;
+use super::master::Master;
 use super::refusal::{refused, with_sources};
 use super::ssh_config::{SshLogin, SshTarget};
 use crate::ports::NodeError;
@@ -30,6 +30,8 @@ const ALIVE_EVERY: Duration = Duration::from_secs(5);
 /// A connection that was idle for longer is checked before use.
 const FRESH_FOR: Duration = Duration::from_secs(5);
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+/// A shell that waits for a command keeps the master from being idle.
+const SPARE_FOR: Duration = Duration::from_secs(45);
 /// An idle master ends by itself, so that a killed worker leaves none behind.
 const IDLE: NonZeroUsize = NonZeroUsize::MIN.saturating_add(89);
 
@@ -42,7 +44,9 @@ const RELAY_SECONDS: &str = "30";
 const RELAY_BUFFER: usize = 16 * 1024;
 
 pub(super) struct Connection {
-    session: Arc<Session>,
+    /// Waits for the next command, with the time at which its last one ended.
+    spare: Arc<Mutex<Option<(CommandLoop, Instant)>>>,
+    session: Arc<Master>,
     permits: Arc<Semaphore>,
     used: Mutex<Instant>,
 }
@@ -86,7 +90,8 @@ impl Connection {
             }
         };
         Ok(Self {
-            session: Arc::new(session),
+            spare: Arc::default(),
+            session: Arc::new(Master::new(session)),
             permits: Arc::new(Semaphore::new(COMMANDS_AT_ONCE)),
             used: Mutex::new(Instant::now()),
         })
@@ -95,7 +100,14 @@ impl Connection {
     /// Whether the node still answers. It is only asked if the connection was idle for a while.
     pub(super) async fn is_alive(&self) -> bool {
         let idle = self.used.lock().elapsed();
-        if idle < FRESH_FOR {
+        // A spare shell ends with the master.
+        if idle < FRESH_FOR
+            || self
+                .spare
+                .lock()
+                .as_mut()
+                .is_some_and(|(shell, _)| shell.is_running())
+        {
             return true;
         }
         matches!(
@@ -110,7 +122,7 @@ impl Connection {
         argv: &[&str],
         stdin: &[u8],
         limit: Duration,
-    ) -> Result<Output, CommandError> {
+    ) -> Result<Printed, CommandError> {
         let run = self.run_unbounded(argv, stdin);
         let output = tokio::time::timeout(limit, run)
             .await
@@ -123,16 +135,15 @@ impl Connection {
     /// An `ssh` that runs a command over this connection with the caller's input and output.
     /// `openssh` cannot ask for a terminal.
     pub(super) fn client(&self, argv: &[&str], terminal: bool) -> Command {
-        let quoted = argv
-            .iter()
-            .map(|word| format!("'{}'", word.replace('\'', r"'\''")));
+        // sshd may allow very few sessions.
+        *self.spare.lock() = None;
         let mut ssh = Command::new("ssh");
         ssh.arg("-S").arg(self.session.control_socket());
         // If the master is gone, `ssh` must fail and not dial without the pinned keys.
         ssh.args(["-F", "/dev/null", "-o", "ProxyCommand=false"]);
         ssh.args(["-o", "BatchMode=yes", "-o", "LogLevel=QUIET", "-e", "none"]);
         ssh.args([if terminal { "-t" } else { "-T" }, "--", "node"]);
-        ssh.args(quoted);
+        ssh.args(argv.iter().map(|word| quoted(word)));
         ssh
     }
 
@@ -152,17 +163,27 @@ impl Connection {
     ) -> Result<Result<DuplexStream, String>, CommandError> {
         let broken = |error: &dyn std::error::Error| CommandError::Broken(with_sources(error));
         let permit = Arc::clone(&self.permits).acquire_owned().await;
-        let mut child = Arc::clone(&self.session)
-            .arc_command("timeout")
-            .args([RELAY_SECONDS, "bash", "-c", RELAY, "windlass"])
-            .args([&to.ip().to_string(), &to.port().to_string(), OPEN])
+        let (ip, port) = (to.ip().to_string(), to.port().to_string());
+        let argv = [
+            "timeout",
+            RELAY_SECONDS,
+            "bash",
+            "-c",
+            RELAY,
+            "windlass",
+            &ip,
+            &port,
+            OPEN,
+        ];
+        let mut child = self
+            .client(&argv, false)
+            .kill_on_drop(true)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()
-            .await
             .map_err(|error| broken(&error))?;
-        let (Some(mut input), Some(output)) = (child.stdin().take(), child.stdout().take()) else {
+        let (Some(mut input), Some(output)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(CommandError::Broken("ssh has no pipes".to_owned()));
         };
         let mut output = BufReader::new(output);
@@ -185,8 +206,9 @@ impl Connection {
         }
         *self.used.lock() = Instant::now();
         let (ours, theirs) = tokio::io::duplex(RELAY_BUFFER);
+        let master = Arc::clone(&self.session);
         tokio::spawn(async move {
-            let _held = (permit, child);
+            let _held = (permit, child, master);
             let (mut from_worker, mut to_worker) = tokio::io::split(ours);
             tokio::select! {
                 _ = tokio::io::copy(&mut from_worker, &mut input) => {}
@@ -196,30 +218,28 @@ impl Connection {
         Ok(Ok(theirs))
     }
 
-    async fn run_unbounded(&self, argv: &[&str], stdin: &[u8]) -> Result<Output, openssh::Error> {
+    async fn run_unbounded(&self, argv: &[&str], stdin: &[u8]) -> io::Result<Printed> {
         let _permit = self.permits.acquire().await;
-        let Some((program, arguments)) = argv.split_first() else {
-            return Err(openssh::Error::Remote(io::ErrorKind::InvalidInput.into()));
+        let spare = self.spare.lock().take();
+        let shell = match spare {
+            Some((shell, _)) => shell,
+            None => CommandLoop::start(self.client(&LOOP_COMMAND, false))?,
         };
-        let mut child = self
-            .session
-            .command(*program)
-            .args(arguments)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .await?;
-        let pipe = child.stdin().take();
-        let feed = async {
-            if let Some(mut pipe) = pipe {
-                // A command that ends without reading all of its input reports the reason itself.
-                let _ = pipe.write_all(stdin).await;
-                let _ = pipe.shutdown().await;
+        let (printed, shell) = Box::pin(shell.run(argv, stdin)).await?;
+        self.keep(shell);
+        Ok(printed)
+    }
+
+    fn keep(&self, shell: CommandLoop) {
+        let now = Instant::now();
+        *self.spare.lock() = Some((shell, now));
+        let spare = Arc::downgrade(&self.spare);
+        tokio::spawn(async move {
+            tokio::time::sleep(SPARE_FOR).await;
+            if let Some(spare) = spare.upgrade() {
+                spare.lock().take_if(|(_, since)| *since == now);
             }
-        };
-        let ((), output) = tokio::join!(feed, child.wait_with_output());
-        output
+        });
     }
 }
 
