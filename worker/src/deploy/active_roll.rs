@@ -10,6 +10,7 @@ use windlass_core::fence::{Claim, generation};
 use windlass_core::ids::NodeName;
 use windlass_core::observed::{AttemptPhase, NodeObservation, Observed};
 
+use super::roll_connections::RollConnections;
 use crate::pipeline::error::EventError;
 
 /// For a roll's first message, which is mostly its plan. RabbitMQ takes 16 MiB. What each turn adds
@@ -84,6 +85,7 @@ pub(super) struct AbandonedRoll {
 pub struct ActiveRollDetector {
     seen: Mutex<Option<(u64, String, Instant)>>,
     patience: Duration,
+    pub(super) connections: RollConnections,
 }
 
 impl Default for ActiveRollDetector {
@@ -97,6 +99,7 @@ impl ActiveRollDetector {
         Self {
             seen: Mutex::default(),
             patience,
+            connections: RollConnections::default(),
         }
     }
 

@@ -12,12 +12,14 @@ use windlass_core::codes::plan as plan_codes;
 use windlass_core::fence::{TurnStatus, generation};
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::outcome::Outcome;
+use windlass_core::regression::RollBaseline;
 use windlass_core::roll::TurnMessage;
 
 use super::branch_monitor;
 use super::fleet::Fleet;
 use super::report::Reports;
 use super::results::{EventResult, PlannedRoll, ReportDraft, RollResult};
+use super::roll_connections::RollConnections;
 use super::roller::Roller;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::EventError;
@@ -36,6 +38,7 @@ pub(super) struct Turns<'a, F> {
     pub(super) roller: &'a Roller<F>,
     pub(super) pipeline: &'a Pipeline,
     pub(super) reports: Reports<'a>,
+    pub(super) connections: &'a RollConnections,
     /// In bytes, of a roll's first message.
     pub(super) largest_message: usize,
 }
@@ -79,21 +82,56 @@ impl<F: Fleet> Turns<'_, F> {
             &roll,
         );
         let source = &self.pipeline.source;
-        let opened = self
+        let opening = async { tokio::join!(Box::pin(opening), driver.probe_baseline(plan)) };
+        let (opened, baseline) = self
             .roller
             .run_watching_branch(source, plan, &signals, opening)
-            .await?;
-        match opened {
+            .await;
+        match opened? {
             TurnResult::Over(outcome, _) => Ok(Self::ended(&message, outcome)),
             TurnResult::Next(entries) => {
                 message.entries = entries;
-                Ok(RollResult::Next(self.event(&message)?))
+                self.add_baseline(&mut message, baseline)?;
+                self.next_turn(&message, &driver.nodes)
             }
             TurnResult::Contested(why) => Err(EventError::Retry(why)),
             TurnResult::Stale(status) => Err(EventError::Retry(format!(
                 "cannot begin the roll: its nodes answered {status:?}"
             ))),
         }
+    }
+
+    /// If it does not fit, each worker probes for itself before its turn.
+    fn add_baseline(
+        &self,
+        message: &mut TurnMessage,
+        baseline: Option<RollBaseline>,
+    ) -> Result<(), EventError> {
+        if let Some(baseline) = baseline {
+            let mut plan = message.plan.clone();
+            baseline.store_in(&mut plan);
+            if serde_json::to_vec(&plan)?.len() <= self.largest_message {
+                message.plan = plan;
+            }
+        }
+        Ok(())
+    }
+
+    fn next_turn(
+        &self,
+        next: &TurnMessage,
+        nodes: &Arc<F::Nodes>,
+    ) -> Result<RollResult, EventError> {
+        self.connections.keep(next, Arc::clone(nodes));
+        Ok(RollResult::Next(self.event(next)?))
+    }
+
+    async fn nodes(&self, message: &TurnMessage) -> Result<Arc<F::Nodes>, EventError> {
+        if let Some(nodes) = self.connections.take(message) {
+            return Ok(nodes);
+        }
+        let model = self.pipeline.model_of(&message.plan.commit).await?;
+        self.roller.nodes(&model)
     }
 
     /// Carries out one turn.
@@ -111,8 +149,7 @@ impl<F: Fleet> Turns<'_, F> {
         for entry in &message.entries {
             self.roller.live.note(&message.plan, entry);
         }
-        let model = self.pipeline.model_of(&message.plan.commit).await?;
-        let nodes = self.roller.nodes(&model)?;
+        let nodes = self.nodes(&message).await?;
         let signals = self.signals();
         let planned = serde_json::to_vec(&message.plan)?.len();
         let room = (self.largest_message / 2 * 3).saturating_sub(planned);
@@ -138,7 +175,7 @@ impl<F: Fleet> Turns<'_, F> {
             }
             TurnResult::Next(entries) => {
                 let next = message.followed_by(entries);
-                RollResult::Next(self.event(&next.map_err(anyhow::Error::from)?)?)
+                self.next_turn(&next.map_err(anyhow::Error::from)?, &driver.nodes)?
             }
             TurnResult::Stale(TurnStatus::Overtaken) => {
                 // The worker that ended this roll, or claimed its nodes for another, has reported
@@ -176,8 +213,7 @@ impl<F: Fleet> Turns<'_, F> {
     }
 
     async fn release(&self, message: &TurnMessage) -> Result<(), EventError> {
-        let model = self.pipeline.model_of(&message.plan.commit).await?;
-        let nodes = Arc::new(self.roller.fleet.nodes(&model)?);
+        let nodes = self.nodes(message).await?;
         let journal = MessageJournal::new(0);
         let driver = self.roller.driver(nodes, journal, &RollSignals::default());
         Ok(driver.release(message, &self.roller.holder).await?)

@@ -18,6 +18,7 @@ pub mod results;
 pub mod resume;
 pub mod review_gate;
 pub mod rewound;
+mod roll_connections;
 pub mod roll_log;
 mod rollback;
 pub mod roller;

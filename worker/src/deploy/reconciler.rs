@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use windlass_core::codes::plan as plan_codes;
 use windlass_core::finding::{Finding, Findings};
 use windlass_core::ids::ClusterName;
+use windlass_core::model::Model;
 use windlass_core::observed::Observed;
 use windlass_core::outcome::Outcome;
 use windlass_core::plan::{self, Outline, Plan};
@@ -136,11 +137,13 @@ impl<F: Fleet> Reconciler<F> {
             Ok(commit) => commit,
             Err(result) => return Ok(result),
         };
-        let prepared = self.prepare(&commit).await?;
-        let Some(rendered) = prepared.sound() else {
+        let mut nodes = None;
+        let log_in = |model: &Model| nodes = Some(self.roller.log_in(model));
+        let prepared = self.prepare(&commit, log_in).await?;
+        let Some((rendered, nodes)) = prepared.sound().zip(nodes) else {
             return Ok(refused(&prepared));
         };
-        let nodes = self.roller.nodes(&rendered.model)?;
+        let nodes = nodes?;
         let mut observed = observe::all(&nodes, rendered.model.nodes.keys().cloned()).await;
         if let Some(task) = observed.rolling_task() {
             let why = format!("the rolling task {task} is in progress");
@@ -216,7 +219,7 @@ impl<F: Fleet> Reconciler<F> {
         let journal = self.sharing.is_shared().then_some(&self.order_journal);
         let materials = &self.pipeline.materials;
         match take_certificates(nodes, observed, of, materials, journal).await? {
-            true => self.prepare(&prepared.snapshot.commit).await,
+            true => self.prepare(&prepared.snapshot.commit, |_| {}).await,
             false => Ok(prepared),
         }
     }
@@ -301,9 +304,15 @@ impl<F: Fleet> Reconciler<F> {
         Ok(())
     }
 
-    async fn prepare(&self, commit: &str) -> Result<PreparedCommit, EventError> {
+    async fn prepare(
+        &self,
+        commit: &str,
+        before_checks: impl FnOnce(&Model),
+    ) -> Result<PreparedCommit, EventError> {
         let (cluster, stop) = (&self.cluster, &self.roller.stop);
-        self.pipeline.prepare(commit, cluster, stop).await
+        self.pipeline
+            .prepare(commit, cluster, stop, before_checks)
+            .await
     }
 
     async fn resume(&self, permit: &RollPermit) -> Result<(), EventError> {
@@ -315,6 +324,7 @@ impl<F: Fleet> Reconciler<F> {
             roller: &self.roller,
             pipeline: &self.pipeline,
             reports: self.reports(),
+            connections: &self.sharing.active_roll.connections,
             largest_message: self.sharing.largest_message,
         }
     }

@@ -18,6 +18,7 @@ use super::results::PlannedRoll;
 use super::roll_log::DeployObserver;
 use crate::git::source::GitSource;
 use crate::pipeline::error::EventError;
+use crate::ports::NodeWriter as _;
 use crate::roll::live_status::LiveStatus;
 use crate::roll::{Driver, RollPermit, RollSignals, StoreJournal};
 use crate::store::Store;
@@ -44,6 +45,16 @@ impl<F: Fleet> Roller<F> {
     pub(super) fn nodes(&self, model: &Model) -> Result<Arc<F::Nodes>, EventError> {
         let nodes = self.fleet.nodes(model).context("cannot set up ssh")?;
         Ok(Arc::new(nodes))
+    }
+
+    /// The same, with the logins begun in the background.
+    pub(super) fn log_in(&self, model: &Model) -> Result<Arc<F::Nodes>, EventError> {
+        let nodes = self.nodes(model)?;
+        for name in model.nodes.keys() {
+            let (nodes, name) = (Arc::clone(&nodes), name.clone());
+            tokio::spawn(async move { nodes.log_in(&name).await });
+        }
+        Ok(nodes)
     }
 
     /// Carries out a whole roll, with its journal in this worker's database.

@@ -29,12 +29,14 @@ pub struct Pipeline {
 }
 
 impl Pipeline {
-    /// Loads, renders and checks a commit that is to be rolled to this cluster.
+    /// Loads, renders and checks a commit that is to be rolled to this cluster. `before_checks` may
+    /// start what can run beside the checks.
     pub(crate) async fn prepare(
         &self,
         commit: &str,
         cluster: &ClusterName,
         stop: &CancellationToken,
+        before_checks: impl FnOnce(&Model),
     ) -> Result<PreparedCommit, EventError> {
         let snapshot = self.source.snapshot(commit).await?;
         let mut prepared = self.render(snapshot, Arc::clone(&self.cache)).await?;
@@ -44,7 +46,8 @@ impl Pipeline {
             let finding = wrong_cluster(&rendered.model.cluster.name, cluster);
             prepared.findings.extend([finding]);
         }
-        if prepared.sound().is_some() {
+        if let Some(rendered) = prepared.sound() {
+            before_checks(&rendered.model);
             let (checker, cache) = (&self.checker, &self.cache);
             prepare::check(&mut prepared, checker, cache, &|_| {}, stop).await?;
         }

@@ -22,23 +22,46 @@ const SCRIPT_SECONDS: u32 = 12;
 type Answers = Vec<(ProbeQuery, ProbeAnswer)>;
 
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
-    /// Adds what each turn of the plan is compared with.
+    /// Adds the first part of what each turn is compared with: the machines' facts, which staging
+    /// may change by installing packages.
     pub(crate) async fn add_baseline(
         &self,
         plan: &mut Plan,
         comparison: impl FnOnce(&Plan) -> Comparison,
     ) {
         let is_rolled = !plan.turns.is_empty() && !plan.findings.has_errors();
-        if let Some(vantage) = self.prober.vantage().filter(|_| is_rolled) {
+        if is_rolled && self.prober.vantage().is_some() {
             let comparison = comparison(plan);
-            let before = Box::pin(self.baseline(plan, &comparison)).await;
-            RollBaseline::new(comparison, before, vantage, Timestamp::now()).store_in(plan);
+            let facts = Box::pin(self.facts(&comparison)).await;
+            RollBaseline::new(comparison, facts, String::new(), Timestamp::now()).store_in(plan);
         }
     }
 
+    /// The plan's baseline with its second part, the probes. They mostly wait for ports that a
+    /// firewall drops, so they run while the nodes are staged.
+    pub(super) async fn probed_baseline(&self, plan: &Plan) -> Option<RollBaseline> {
+        let (stored, now) = (RollBaseline::of(plan)?, Timestamp::now());
+        let (facts, vantage) = (stored.behaviour(now)?, self.prober.vantage()?);
+        let before = self.with_answers(plan, &stored.comparison, facts).await;
+        Some(RollBaseline::new(stored.comparison, before, vantage, now))
+    }
+
     pub(super) async fn baseline(&self, plan: &Plan, comparison: &Comparison) -> Behaviour {
+        let facts = self.facts(comparison).await;
+        self.with_answers(plan, comparison, facts).await
+    }
+
+    async fn facts(&self, comparison: &Comparison) -> Behaviour {
         let nodes = comparison.nodes().cloned().collect();
-        let mut before = self.behaviour(comparison, &nodes, &[]).await;
+        self.behaviour(comparison, &nodes, &[]).await
+    }
+
+    async fn with_answers(
+        &self,
+        plan: &Plan,
+        comparison: &Comparison,
+        mut before: Behaviour,
+    ) -> Behaviour {
         let queries = comparison.baseline_queries(plan, &before);
         before.answers.extend(self.answers(&queries).await);
         let again: Vec<TimedQuery> = before

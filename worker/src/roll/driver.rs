@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use windlass_core::ids::{ClusterName, NodeName};
 use windlass_core::outcome::Outcome;
 use windlass_core::plan::{Plan, settled_by};
+use windlass_core::regression::RollBaseline;
 use windlass_core::release::Bundle;
 use windlass_core::roll::{RollEvent, RollState};
 
@@ -14,6 +15,7 @@ use super::clock::Clock;
 use super::error::RollError;
 use super::executor::StepExecutor;
 use super::journal::Journal;
+use super::jumped_gates::Probes;
 use super::observer::Observer;
 use super::permit::RollPermit;
 use super::run::Run;
@@ -51,7 +53,7 @@ where
     pub async fn drive(
         &self,
         permit: &RollPermit,
-        plan: Plan,
+        mut plan: Plan,
         bundle: Arc<Bundle>,
         holder: &str,
     ) -> Result<Outcome, RollError> {
@@ -79,11 +81,26 @@ where
             holder: holder.to_owned(),
             tokens: tokens.clone(),
         };
-        let fence = fence(&plan, holder);
-        let executor = self.executor(plan, bundle, fence, tokens, clock);
-        let mut run = Run::new((&self.journal, &self.signals), roll, state, executor);
-        run.note(opened).await?;
-        run.finish().await
+        let run_of = |plan: Plan, state: RollState| {
+            let (fence, bundle) = (fence(&plan, holder), Arc::clone(&bundle));
+            let executor = self.executor(plan, bundle, fence, tokens.clone(), clock);
+            Run::new((&self.journal, &self.signals), roll, state, executor)
+        };
+        let mut staging = run_of(plan.clone(), state);
+        staging.note(opened).await?;
+        let (staged, baseline) =
+            tokio::join!(Box::pin(staging.stage()), self.probe_baseline(&plan));
+        let state = staged?;
+        if let Some(baseline) = baseline {
+            baseline.store_in(&mut plan);
+            self.journal.update_plan(roll, &plan).await?;
+        }
+        run_of(plan, state).finish().await
+    }
+
+    pub(crate) async fn probe_baseline(&self, plan: &Plan) -> Option<RollBaseline> {
+        let (nodes, prober) = (&*self.nodes, &*self.prober);
+        Box::pin(Probes { nodes, prober }.probed_baseline(plan)).await
     }
 
     /// A node takes the cluster's name from a claim. One that does not answer gets it in the next

@@ -41,6 +41,15 @@ pub struct UnreportedRoll {
 
 pub trait Journal: Send + Sync {
     fn begin(&self, plan: &Plan) -> impl Future<Output = Result<RollId, JournalError>> + Send;
+    /// Stores the plan again with its complete baseline, before the first node is touched.
+    #[doc(hidden)]
+    fn update_plan(
+        &self,
+        _: RollId,
+        _: &Plan,
+    ) -> impl Future<Output = Result<(), JournalError>> + Send {
+        std::future::ready(Ok(()))
+    }
     /// No more entries fit, so the roll must end on this worker.
     fn is_full(&self) -> bool {
         false
@@ -154,6 +163,15 @@ impl Journal for StoreJournal {
             Ok::<_, rusqlite::Error>(db.last_insert_rowid())
         });
         Ok(RollId(id.await?))
+    }
+
+    async fn update_plan(&self, roll: RollId, plan: &Plan) -> Result<(), JournalError> {
+        let plan = serde_json::to_string(plan)?;
+        let update = "UPDATE roll SET plan = ?2 WHERE id = ?1";
+        let done = self
+            .store
+            .call(move |db| db.execute(update, (roll.0, plan)).map(drop));
+        Ok(done.await?)
     }
 
     async fn append(&self, roll: RollId, entry: &JournalEntry) -> Result<(), JournalError> {

@@ -88,7 +88,35 @@ where
         }
     }
 
+    /// Runs the steps that touch no node: staging, checks and the first survey.
+    pub(super) async fn stage(mut self) -> Result<RollState, RollError> {
+        let is_staging = |step: &RollStep| {
+            matches!(
+                step,
+                RollStep::Stage { .. } | RollStep::Check { .. } | RollStep::Survey(_)
+            )
+        };
+        loop {
+            self.record_newer_commit().await?;
+            let steps = next(&self.executor.plan, &self.state, self.executor.clock.now());
+            if steps.is_empty() || !steps.iter().all(is_staging) {
+                self.tasks.shutdown().await;
+                return Ok(self.state);
+            }
+            self.abort_unneeded(&steps);
+            self.start(steps).await?;
+            self.wait().await?;
+        }
+    }
+
     pub(super) async fn finish(&mut self) -> Result<Outcome, RollError> {
+        // Called off while the baseline was awaited.
+        if self.signals.call_off.is_cancelled()
+            && !self.state.cancelled
+            && self.state.is_untouched()
+        {
+            self.note(RollEvent::Cancelled).await?;
+        }
         loop {
             self.record_newer_commit().await?;
             let steps = next(&self.executor.plan, &self.state, self.executor.clock.now());

@@ -212,7 +212,8 @@ where
         turn: &TurnId,
         worker: &str,
     ) -> Result<ClaimedNodes, TurnResult> {
-        let seen = observe::all(&self.nodes, plan.turns.keys().cloned()).await;
+        let names = Vec::from_iter(plan.turns.keys().cloned());
+        let seen = observe::releases(&*self.nodes, &names).await;
         let held = |state: &NodeState| (state.fence, state.holder.clone());
         judge(turn, seen.states().map(held))?;
         let number = seen.highest_fence().max(turn.after).saturating_add(1);

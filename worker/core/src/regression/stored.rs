@@ -20,7 +20,8 @@ const MAX_AGE: SignedDuration = SignedDuration::from_mins(30);
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RollBaseline {
     pub comparison: Comparison,
-    /// Names the machine that took it. Another one has other routes, and other rights.
+    /// Names the machine that took it. Another one has other routes, and other rights. Empty
+    /// while it has only the machines' facts.
     pub vantage: String,
     taken: Timestamp,
     machines: BTreeMap<NodeName, MachineFacts>,
@@ -46,6 +47,7 @@ impl RollBaseline {
     pub fn store_in(&self, plan: &mut Plan) {
         if let (Some(node), Ok(json)) = (plan.turns.keys().next(), serde_json::to_string(self)) {
             let labels = plan.known.gates.entry(node.clone()).or_default();
+            labels.retain(|label| !label.starts_with(MARK));
             labels.insert(format!("{MARK}{json}"));
         }
     }
