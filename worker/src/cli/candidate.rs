@@ -37,11 +37,15 @@ pub(super) struct Candidate {
     /// Machines that still serve, although no file defines them.
     left: BTreeSet<NodeName>,
     release_fences: BTreeMap<NodeName, u64>,
+    /// The commit that most nodes run.
+    base: Option<Arc<Model>>,
     /// The newest commit on the nodes.
     rolled: Option<Arc<Model>>,
     silent_ports: Findings,
     /// Whether it is the newest commit, and not an older one that was named.
     is_head: bool,
+    /// A plan that is made so must not be rolled if it has a turn.
+    pub(super) skips_checks: bool,
 }
 
 /// A revision after rendering.
@@ -64,7 +68,9 @@ pub(super) fn candidate(session: &Checkout<'_>, rev: &str) -> anyhow::Result<Loo
         nodes,
         left: BTreeSet::new(),
         release_fences: BTreeMap::new(),
+        base: None,
         rolled: None,
+        skips_checks: false,
         silent_ports: Findings::default(),
         is_head: rev == HEAD,
     }))
@@ -82,23 +88,31 @@ impl Candidate {
         };
         let has = |commit: &str| checkout::has(session.repo(), commit);
         renamed_cluster::examine_with(&self.rendered.model, &mut observed, has);
-        let before = base_commit(&observed).and_then(|commit| session.defined(commit));
-        if let Some(before) = before {
+        self.base = base_commit(&observed).and_then(|commit| self.defined(session, commit));
+        if let Some(before) = &self.base {
             let nodes = |old: &Model| session.nodes(old).ok();
             self.left =
-                moved_nodes::query_old_addresses(&before, &self.rendered, &mut observed, nodes)
+                moved_nodes::query_old_addresses(before, &self.rendered, &mut observed, nodes)
                     .await;
         }
         observe::inspect(&self.nodes, &self.rendered.bundle, &mut observed).await;
         self.release_fences = observe::release_fences(&*self.nodes, &observed).await;
-        self.rolled = session
-            .rolled_before(&observed)
-            .and_then(|commit| session.defined(commit));
+        self.rolled = match session.rolled_before(&observed) {
+            commit if commit == base_commit(&observed) => self.base.clone(),
+            commit => commit.and_then(|commit| self.defined(session, commit)),
+        };
         if let Some(rolled) = &self.rolled {
             self.silent_ports =
                 silent_ports::find(&self.nodes, rolled, &self.rendered, &observed).await;
         }
         Ok(Some(observed))
+    }
+
+    fn defined(&self, session: &Checkout<'_>, commit: &str) -> Option<Arc<Model>> {
+        if commit == self.prepared.snapshot.commit {
+            return Some(Arc::clone(&self.rendered.model));
+        }
+        session.defined(commit)
     }
 
     async fn check_and_observe(
@@ -109,13 +123,16 @@ impl Candidate {
             prepared,
             rendered,
             nodes,
+            skips_checks,
             ..
         } = self;
         let mut observing = std::pin::pin!(session.observe(nodes, &rendered.model));
         let checking = async {
-            session.examine(prepared, None).await?;
+            if !*skips_checks {
+                session.examine(prepared, None).await?;
+            }
             let sound = !prepared.findings.has_errors();
-            if sound {
+            if sound && !*skips_checks {
                 session.show(prepared);
             }
             anyhow::Ok(sound)
@@ -137,23 +154,18 @@ impl Candidate {
         Ok(Some(observed))
     }
 
-    pub(super) fn plan(
-        &self,
-        session: &Checkout<'_>,
-        observed: &Observed,
-        options: &PlanOptions,
-    ) -> Plan {
-        let base = |commit: &str| {
-            let mut inventory = session.before(commit, &self.left)?;
+    pub(super) fn plan(&self, observed: &Observed, options: &PlanOptions) -> Plan {
+        let base = |_: &str| {
+            let mut inventory =
+                moved_nodes::inventory_with_removed(self.base.as_deref()?, self.left.clone());
             if let Some(rolled) = &self.rolled {
                 inventory.dns_records = Inventory::from_model(rolled).dns_records;
             }
             Some(inventory)
         };
-        let before = base_commit(observed).and_then(|commit| session.defined(commit));
         let components = Some(&*self.rendered.components);
         let context = PlanningContext::new(&self.rendered.model, components)
-            .with_base(before.as_deref(), components)
+            .with_base(self.base.as_deref(), components)
             .with_release_fences(self.release_fences.clone());
         let mut plan = plan::make_with(
             observed,
@@ -226,7 +238,8 @@ impl Candidate {
         }
         let _shown = session.output.progress("checking the sites");
         let asking = Box::pin(async {
-            let observed = session.observe(&self.nodes, &self.rendered.model).await;
+            let names = Vec::from_iter(self.rendered.model.nodes.keys().cloned());
+            let observed = observe::releases(&*self.nodes, &names).await;
             let machines = Machines::from_model(&self.rendered.model);
             let nodes = &*self.nodes;
             probe::own_site_health(

@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use windlass_core::ids::{ClusterName, Digest};
 use windlass_core::outcome::Outcome;
 use windlass_core::plan::Plan;
+use windlass_core::release::Bundle;
 
 use super::session::Checkout;
 use crate::daemon::operator_requests::DATABASE;
@@ -81,6 +82,18 @@ pub(super) async fn store_report(
         let message = format!("`windlass status` will not show this: {error}");
         session.output.error(&message);
     }
+}
+
+/// Whether the last roll brought these very releases to all nodes. They have passed their checks
+/// then, and most likely no node will have a turn.
+pub(super) async fn was_rolled_last(store: &Store, cluster: &ClusterName, bundle: &Bundle) -> bool {
+    let reports = store.reports(Some(cluster), 1).await.unwrap_or_default();
+    reports.first().is_some_and(|last| match &last.outcome {
+        Outcome::RolledOut { skipped, .. } | Outcome::Unchanged { skipped } => {
+            skipped.is_empty() && last.commit == bundle.commit && last.bundle == Some(bundle.digest)
+        }
+        _ => false,
+    })
 }
 
 /// An unreadable history is only printed as an error, so that `status` still shows the nodes.

@@ -29,7 +29,7 @@ pub(super) async fn plan(
     let Some(observed) = candidate.examine(session).await? else {
         return session.broken(&candidate.prepared);
     };
-    let plan = candidate.plan(session, &observed, &options);
+    let plan = candidate.plan(&observed, &options);
     let differences = match diff && !session.output.is_json() {
         true => Some(differences(session, &candidate, &plan, &observed).await),
         false => None,

@@ -118,6 +118,8 @@ pub(super) async fn carry_out(
     let store = history::open(&state)?;
     let driver = driver(session, &candidate.nodes, &store)?;
     finish_unfinished(session, &driver, &store, &permit).await?;
+    candidate.skips_checks =
+        history::was_rolled_last(&store, &cluster, &candidate.rendered.bundle).await;
     let (mut options, mut given) = (Some(options), PlanOptions::default());
     let (mut kept, mut waited) = (Kept::default(), BTreeSet::new());
     loop {
@@ -137,7 +139,13 @@ pub(super) async fn carry_out(
         if let Some(options) = options.take() {
             given = options(&observed);
         }
-        let mut plan = candidate.plan(session, &observed, &given);
+        let mut plan = candidate.plan(&observed, &given);
+        if std::mem::take(&mut candidate.skips_checks) {
+            if !plan.turns.is_empty() || plan.findings.has_errors() {
+                continue;
+            }
+            session.show(&candidate.prepared);
+        }
         let bundle = Arc::clone(&candidate.rendered.bundle);
         zone_serials::add_known_serials(&mut plan, &bundle, &*driver.prober).await;
         if !begun.yes && !agreed(session, &candidate, (&plan, &observed), &begun).await {

@@ -1,7 +1,6 @@
 //! What the commands on a checkout share: the snapshot, the keys, the checks with their progress,
 //! and the connections to the nodes.
 
-use std::collections::BTreeSet;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,7 +14,7 @@ use windlass_core::ids::NodeName;
 use windlass_core::model::{self, Model};
 use windlass_core::observed::{NodeObservation, Observed};
 use windlass_core::outcome::Outcome;
-use windlass_core::plan::{Inventory, base_commit};
+use windlass_core::plan::base_commit;
 use windlass_core::release::Bundle;
 use windlass_core::report::check;
 use windlass_core::report::findings::{self, Style};
@@ -28,7 +27,6 @@ use super::owner_line::led_to_owner;
 use super::worker_checkout::WorkerCheckout;
 use super::{Exit, examples};
 use crate::check::{Checker, Sandbox, SandboxLimits};
-use crate::deploy::moved_nodes;
 use crate::git::checkout;
 use crate::git::merge::Merged;
 use crate::node::{Nodes, SshLogin, SshTarget};
@@ -357,14 +355,6 @@ impl<'a> Checkout<'a> {
             .filter_map(|state| Some(state.current.as_ref()?.commit.as_str()))
             .collect();
         checkout::newest(self.repo(), &held).or_else(|| base_commit(observed))
-    }
-
-    /// The inventory of another commit, with removed machines that still serve.
-    pub(super) fn before(&self, commit: &str, left: &BTreeSet<NodeName>) -> Option<Inventory> {
-        Some(moved_nodes::inventory_with_removed(
-            &*self.defined(commit)?,
-            left.clone(),
-        ))
     }
 
     /// Where this cluster's rolls are journalled.
