@@ -1,6 +1,7 @@
 //! Process-wide settings of libgit2. Without them, a remote that accepts a connection and then
 //! stays silent would block a fetch for ever.
 
+use std::env;
 use std::ffi::{CStr, CString};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
@@ -12,7 +13,46 @@ const CONNECT_TIMEOUT_MS: i32 = 10_000;
 /// Limits silence on an open connection, not the length of a transfer.
 const SILENCE_TIMEOUT_MS: i32 = 30_000;
 
+const CA_BUNDLE_VARIABLE: &str = "SSL_CERT_FILE";
+
 static SET: Once = Once::new();
+
+/// At its start libgit2 has OpenSSL parse every trusted CA, which takes longer than most commands.
+/// Only the environment can prevent that, so call this before the program starts a thread.
+#[expect(
+    unsafe_code,
+    reason = "changes the environment while there is one thread"
+)]
+pub(crate) fn start_without_ca_bundle() {
+    let bundle = env::var_os(CA_BUNDLE_VARIABLE);
+    // SAFETY: no other thread reads the environment yet.
+    unsafe {
+        env::set_var(CA_BUNDLE_VARIABLE, "/dev/null");
+        libgit2_sys::init();
+        match bundle {
+            Some(bundle) => env::set_var(CA_BUNDLE_VARIABLE, bundle),
+            None => env::remove_var(CA_BUNDLE_VARIABLE),
+        }
+    }
+}
+
+/// Must be called before each HTTPS connection, and after `apply`, in which git2 finds the bundle
+/// and sets the variable.
+#[expect(
+    unsafe_code,
+    reason = "a process-global setting; the Once runs it before any HTTPS connection"
+)]
+pub(super) fn load_ca_bundle() {
+    static LOADED: Once = Once::new();
+    LOADED.call_once(|| {
+        // SAFETY: only HTTPS connections read the CAs, and they wait here.
+        if let Some(bundle) = env::var_os(CA_BUNDLE_VARIABLE)
+            && let Err(error) = unsafe { git2::opts::set_ssl_cert_file(bundle) }
+        {
+            tracing::warn!(%error, "cannot read this machine's CA bundle");
+        }
+    });
+}
 
 /// Sets the timeouts, once. Must be called before libgit2 is used.
 pub(super) fn apply() {

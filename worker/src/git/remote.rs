@@ -11,7 +11,7 @@ use git2::{
     CertificateCheckStatus, Cred, CredentialType, FetchOptions, RemoteCallbacks, RemoteRedirect,
 };
 
-use super::{known_hosts, private_ca};
+use super::{known_hosts, libgit2, private_ca};
 
 /// How often credentials are offered, because libgit2 asks again after every rejection.
 const MAX_TRIES: u32 = 3;
@@ -67,6 +67,9 @@ impl Remote {
 
     /// A transfer of more than `most` bytes is aborted.
     pub(super) fn options<'a>(&'a self, most: usize, notes: &'a TransferNotes) -> FetchOptions<'a> {
+        if self.url.to_ascii_lowercase().starts_with("http") {
+            libgit2::load_ca_bundle();
+        }
         let mut callbacks = self.callbacks(notes);
         callbacks.transfer_progress(move |progress| {
             notes.cut.set(progress.received_bytes() > most);
