@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use super::names::{DomainName, HostPattern};
 pub use super::rdata::wire::spellings;
 use super::record_set::{
-    RecordSet, Sets, add, add_address, is_addressed, is_elsewhere, relative, upwards,
+    RecordSet, Sets, add, add_address, address_type, is_addressed, is_elsewhere, relative, upwards,
 };
 use super::scalars::Seconds;
 use super::zone::{RecordType, Zone};
@@ -18,7 +18,7 @@ use crate::yaml::At;
 /// Every zone with its record sets, by owner and type; the apex comes first.
 pub fn zones(model: &Model) -> BTreeMap<&DomainName, Vec<RecordSet>> {
     let mut zones = written(model);
-    let edge = edge_addresses(model);
+    let edge = edge_records(model);
     let mut wildcards = Vec::new();
     let aliases = aliases(model, &zones);
     for (site, host) in held_names(model).filter(|(site, _)| site.dns.manage) {
@@ -184,14 +184,34 @@ pub(super) fn edge_addresses(model: &Model) -> Vec<IpAddr> {
     edge.flat_map(|node| published(model, node)).collect()
 }
 
+/// The values of the A and AAAA records that every site gets.
+type EdgeRecords = BTreeMap<RecordType, Vec<String>>;
+
+fn edge_records(model: &Model) -> EdgeRecords {
+    let (mut records, mut seen) = (EdgeRecords::new(), BTreeSet::new());
+    for address in edge_addresses(model) {
+        if seen.insert(address) {
+            records.entry(address_type(address)).or_default().push(address.to_string());
+        }
+    }
+    records
+}
+
 /// Gives a name the edge's addresses, unless the zone says already where it leads.
-fn publish(sets: &mut Sets, owner: &str, ttl: Seconds, edge: &[IpAddr], from: &Location) -> bool {
+fn publish(sets: &mut Sets, owner: &str, ttl: Seconds, edge: &EdgeRecords, from: &Location) -> bool {
     let has = |name: &str, kind| sets.contains_key(&(name.to_owned(), kind));
     if is_addressed(sets, owner) || is_elsewhere(owner, has) {
         return false;
     }
-    for address in edge {
-        add_address(sets, owner, ttl, *address, from);
+    for (&kind, values) in edge {
+        let set = RecordSet {
+            name: owner.to_owned(),
+            kind,
+            ttl,
+            values: values.clone(),
+            from: from.clone(),
+        };
+        sets.insert((owner.to_owned(), kind), set);
     }
     true
 }
@@ -201,7 +221,7 @@ fn publish(sets: &mut Sets, owner: &str, ttl: Seconds, edge: &[IpAddr], from: &L
 fn complete_wildcards<'a>(
     model: &Model,
     zones: &mut BTreeMap<&'a DomainName, Sets>,
-    edge: &[IpAddr],
+    edge: &EdgeRecords,
     wildcards: Vec<(&'a DomainName, String, Seconds, Location)>,
 ) {
     if wildcards.is_empty() {

@@ -9,15 +9,17 @@ use crate::yaml::At;
 impl Model {
     /// The nodes of a placement in the cluster's order, each once.
     pub fn nodes_of(&self, placement: &Placement) -> Vec<&NodeName> {
-        self.in_order()
-            .filter(|(name, node)| match placement {
-                Placement::Role(role) => node.has_role(role.as_str()),
-                Placement::Nodes(names) => {
-                    !node.is_retired() && names.iter().any(|at| at.value == **name)
-                }
-            })
-            .map(|(name, _)| name)
-            .collect()
+        let mut nodes: Vec<_> = match placement {
+            Placement::Role(role) => self.nodes.iter().filter(|(_, node)| node.has_role(role.as_str())).collect(),
+            Placement::Nodes(names) => names
+                .iter()
+                .filter_map(|name| self.nodes.get_key_value(&name.value))
+                .filter(|(_, node)| !node.is_retired())
+                .collect(),
+        };
+        self.sort(&mut nodes);
+        nodes.dedup_by_key(|(name, _)| *name);
+        nodes.into_iter().map(|(name, _)| name).collect()
     }
 
     /// The nodes on which a site's application runs.
@@ -56,23 +58,16 @@ impl Model {
     /// All nodes in the cluster's order. Those that it omits follow by name, and the retired ones
     /// come last.
     pub fn in_order(&self) -> impl Iterator<Item = (&NodeName, &Defined<Node>)> {
-        let all = || self.as_written();
-        let staying = all().filter(|(_, node)| !node.is_retired());
-        staying.chain(all().filter(|(_, node)| node.is_retired()))
+        let mut nodes = Vec::from_iter(&self.nodes);
+        self.sort(&mut nodes);
+        nodes.into_iter()
     }
 
-    fn as_written(&self) -> impl Iterator<Item = (&NodeName, &Defined<Node>)> {
-        let order = &self.cluster.order;
-        let listed = order
-            .iter()
-            .enumerate()
-            .filter(|(index, name)| !order[..*index].contains(name))
-            .filter_map(|(_, name)| self.nodes.get_key_value(&name.value));
-        let omitted = self
-            .nodes
-            .iter()
-            .filter(|(name, _)| !order.iter().any(|at| at.value == **name));
-        listed.chain(omitted)
+    fn sort(&self, nodes: &mut [(&NodeName, &Defined<Node>)]) {
+        nodes.sort_by_cached_key(|&(name, node)| {
+            let place = self.cluster.order.iter().position(|at| at.value == *name);
+            (node.is_retired(), place.unwrap_or(usize::MAX), name)
+        });
     }
 }
 

@@ -95,9 +95,13 @@ pub(super) fn add_address(
     address: IpAddr,
     from: &Location,
 ) {
-    let kind = match address {
+    let kind = address_type(address);
+    add(sets, owner, kind, ttl, address.to_string(), from);
+}
+
+pub(super) fn address_type(address: IpAddr) -> RecordType {
+    match address {
         IpAddr::V4(_) => RecordType::A,
         IpAddr::V6(_) => RecordType::Aaaa,
-    };
-    add(sets, owner, kind, ttl, address.to_string(), from);
+    }
 }

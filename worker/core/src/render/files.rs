@@ -74,12 +74,23 @@ impl<'a> Maker<'a> {
             snapshot: self.inputs.snapshot,
         };
         match each_loop.items(&format!("files[{index}]"), each) {
-            Ok(items) => items
+            Ok(items) => self.wanted(index, items)
                 .into_par_iter()
                 .map(|item| entry.output(Some(&item)))
                 .collect(),
             Err(finding) => vec![Err(finding)],
         }
+    }
+
+    /// Drops the items whose `when` is false. Of all sites that is usually most, and evaluating it
+    /// costs less than caching it.
+    fn wanted<'e>(&self, index: usize, mut items: Vec<Item<'e>>) -> Vec<Item<'e>> {
+        let (when, mut context) = (format!("files[{index}].when"), self.context.clone());
+        items.retain(|item| {
+            item.add_to(&mut context);
+            self.engine.holds(&when, &context).unwrap_or(true)
+        });
+        items
     }
 }
 

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use rayon::prelude::*;
 use tera::{Map, Value};
@@ -27,10 +27,29 @@ pub(super) struct RouteValues<'a> {
     entries: Vec<Entry<'a>>,
     /// Of the entries' values and sites' `on.address`: with the peers, all that `instances` reads.
     digests: Vec<Digest>,
+    /// For each node, the index of its viewpoint.
+    viewpoint_of: BTreeMap<&'a NodeName, usize>,
+    viewpoints: Vec<Viewpoint<'a>>,
 }
 
 /// Every node's name, and the address at which one node asks it.
 type Peers<'a> = BTreeMap<&'a NodeName, (Value, Option<Value>)>;
+
+/// Nodes that reach their peers at the same addresses share the values of sites. Otherwise there
+/// would be a map for each node, site and instance.
+struct Viewpoint<'a> {
+    peers: Peers<'a>,
+    digest: Digest,
+    /// One for each entry.
+    sites: Vec<SharedSite>,
+}
+
+/// A site as a node without an instance of it sees it.
+#[derive(Clone, Default)]
+struct SharedSite {
+    servers: OnceLock<Vec<Value>>,
+    route: OnceLock<(Value, Digest)>,
+}
 
 struct Entry<'a> {
     /// Without what depends on the node.
@@ -61,6 +80,13 @@ impl<'a> Carriage<'a> {
 }
 
 impl Entry<'_> {
+    fn with(&self, here: bool, key: &'static str, servers: Option<Value>) -> Value {
+        let mut value = self.value.clone();
+        value.insert("here".into(), Value::from(here));
+        value.extend(servers.map(|servers| (key.into(), servers)));
+        Value::from(value)
+    }
+
     /// Whether the component could carry it on this node, and another does.
     fn is_ceded(&self, node: &NodeName, folder: &Folder) -> bool {
         self.carriage.as_ref().is_some_and(|carriage| {
@@ -169,10 +195,26 @@ impl<'a> RouteValues<'a> {
                 digest(&(Vec::from_iter(&entry.value), machines))
             })
             .collect();
+        let mut viewpoints: Vec<Viewpoint<'a>> = Vec::new();
+        let mut viewpoint_of = BTreeMap::new();
+        for node in model.nodes.keys() {
+            let peers: Peers<'a> = model.nodes.keys()
+                .map(|name| (name, (text(name), peer_address(model, node, name).map(text))))
+                .collect();
+            let digest = digest(&peers);
+            let known = viewpoints.iter().position(|other| other.digest == digest);
+            viewpoint_of.insert(node, known.unwrap_or(viewpoints.len()));
+            if known.is_none() {
+                let sites = vec![SharedSite::default(); entries.len()];
+                viewpoints.push(Viewpoint { peers, digest, sites });
+            }
+        }
         Self {
             model,
             entries,
             digests,
+            viewpoint_of,
+            viewpoints,
         }
     }
 
@@ -184,50 +226,50 @@ impl<'a> RouteValues<'a> {
 
     /// With a `carrier`, `here` is false for the forwards that it leaves to another.
     pub(super) fn on(&self, node: &NodeName, carrier: Option<&Folder>) -> Arc<Named> {
-        let model = self.model;
-        let peer = |name| {
-            (
-                name,
-                (text(name), peer_address(model, node, name).map(text)),
-            )
-        };
-        let peers: Peers<'_> = model.nodes.keys().map(peer).collect();
-        let view = digest(&(node, &peers));
-        let items = self
-            .entries
-            .par_iter()
-            .zip(&self.digests)
-            .map(|(entry, shared)| {
-                let (key, own) = match entry.servers {
-                    Servers::None => ("servers", Some(Value::from(Vec::<Value>::new()))),
-                    Servers::OfSite(site) => {
-                        ("servers", Some(instances(site, &entry.on, node, &peers)))
-                    }
-                    Servers::OfForward(forward) => {
-                        let target = self.target(forward, node).map(Value::from);
-                        ("servers", Some(Value::from(Vec::from_iter(target))))
-                    }
-                    Servers::Target(forward) => (
-                        "target_address",
-                        self.target_address(forward, node).map(text),
-                    ),
-                };
-                let here = entry.on.contains(&node)
-                    && !carrier.is_some_and(|folder| entry.is_ceded(node, folder));
-                // A site's servers follow from what `shared` and `view` stand for.
-                let whole = match entry.servers {
-                    Servers::OfSite(_) => view,
-                    _ => digest(&(here, &own)),
-                };
-                let whole = Digest::of_parts([shared, &whole].map(|own| own.as_bytes().as_slice()));
-                let mut value = entry.value.clone();
-                value.insert("here".into(), Value::from(here));
-                value.extend(own.map(|own| (key.into(), own)));
-                (Value::from(value), whole)
-            });
+        let viewpoint = &self.viewpoints[self.viewpoint_of[node]];
+        let items = self.entries.par_iter().enumerate().map(|(index, entry)| {
+            let (key, servers) = match entry.servers {
+                Servers::OfSite(site) => return self.site_on(index, site, node, viewpoint),
+                Servers::None => ("servers", Some(Value::from(Vec::<Value>::new()))),
+                Servers::OfForward(forward) => {
+                    let target = self.target(forward, node).map(Value::from);
+                    ("servers", Some(Value::from(Vec::from_iter(target))))
+                }
+                Servers::Target(forward) => (
+                    "target_address",
+                    self.target_address(forward, node).map(text),
+                ),
+            };
+            let here = entry.on.contains(&node)
+                && !carrier.is_some_and(|folder| entry.is_ceded(node, folder));
+            let whole = digest(&(self.digests[index], here, &servers));
+            (entry.with(here, key, servers), whole)
+        });
         let (values, digests) = items.unzip();
         let files = self.entries.iter().map(|entry| Arc::clone(&entry.files));
         Named::digested(values, files.collect(), digests)
+    }
+
+    /// The node's own instance is the first of the servers.
+    fn site_on(&self, index: usize, site: &Site, node: &NodeName, viewpoint: &Viewpoint<'_>) -> (Value, Digest) {
+        let (entry, shared) = (&self.entries[index], &viewpoint.sites[index]);
+        let remote = shared.servers.get_or_init(|| instances(site, &entry.on, &viewpoint.peers));
+        let route = |local: Option<&NodeName>, servers: Vec<Value>| {
+            let parts: [&[u8]; 3] = [
+                self.digests[index].as_bytes(),
+                viewpoint.digest.as_bytes(),
+                local.map_or("", |name| name.as_str()).as_bytes(),
+            ];
+            let value = entry.with(local.is_some(), "servers", Some(Value::from(servers)));
+            (value, Digest::of_parts(parts))
+        };
+        let Some(place) = entry.on.iter().position(|name| *name == node) else {
+            return shared.route.get_or_init(|| route(None, remote.clone())).clone();
+        };
+        let mut servers = remote.clone();
+        servers[place] = instance(site, node, &viewpoint.peers, true);
+        servers[..=place].rotate_right(1);
+        route(Some(node), servers)
     }
 
     fn target(&self, forward: &Forward, node: &NodeName) -> Option<Map> {
@@ -257,34 +299,30 @@ impl<'a> RouteValues<'a> {
     }
 }
 
-/// This node's first, then in the cluster's order; machines that are no nodes as they are written.
-fn instances(site: &Site, on: &[&NodeName], node: &NodeName, peers: &Peers<'_>) -> Value {
-    let port = site
-        .port
-        .map_or_else(Value::none, |port| Value::from(port.get()));
-    let local = on.iter().filter(|name| **name == node);
-    let others = on.iter().filter(|name| **name != node);
-    let nodes = local.chain(others).filter_map(|name| {
-        let (own, address) = peers.get(name)?;
-        let mut server = object([
-            ("node", own.clone()),
-            ("port", port.clone()),
-            ("local", Value::from(*name == node)),
-        ]);
-        server.extend(address.clone().map(|own| ("address".into(), own)));
-        Some(server)
-    });
+/// In the cluster's order; then machines that are no nodes, as they are written.
+fn instances(site: &Site, on: &[&NodeName], peers: &Peers<'_>) -> Vec<Value> {
+    let nodes = on.iter().map(|name| instance(site, name, peers, false));
     let machines = site.addresses().iter().map(|address| {
         let mut server = machine(address);
-        server.insert("port".into(), port.clone());
-        server
+        server.insert("port".into(), port_of(site));
+        Value::from(server)
     });
-    Value::from(
-        nodes
-            .chain(machines)
-            .map(Value::from)
-            .collect::<Vec<Value>>(),
-    )
+    nodes.chain(machines).collect()
+}
+
+fn instance(site: &Site, node: &NodeName, peers: &Peers<'_>, is_local: bool) -> Value {
+    let (name, address) = peers[node].clone();
+    let mut server = object([
+        ("node", name),
+        ("port", port_of(site)),
+        ("local", Value::from(is_local)),
+    ]);
+    server.extend(address.map(|address| ("address".into(), address)));
+    Value::from(server)
+}
+
+fn port_of(site: &Site) -> Value {
+    site.port.map_or_else(Value::none, |port| Value::from(port.get()))
 }
 
 /// A server that is no node.

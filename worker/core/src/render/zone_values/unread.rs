@@ -7,7 +7,7 @@ use super::lax_names;
 use crate::codes::components as codes;
 use crate::component::Folder;
 use crate::finding::{Finding, Location};
-use crate::model::{Model, Placement, RecordType, derive};
+use crate::model::{Placement, RecordType, derive};
 use crate::render::inputs::Inputs;
 
 /// Something that a zone says, and the template value that has it.
@@ -59,7 +59,7 @@ pub(in crate::render) fn unread(
             });
         }
     }
-    all.extend(lax(inputs.model));
+    all.extend(lax(inputs));
     let old = all.iter().filter_map(|said| {
         let component = too_old(inputs, said)?.name().as_str();
         let message = format!("the component `{component}` ignores {}", said.what);
@@ -69,16 +69,20 @@ pub(in crate::render) fn unread(
     old.collect()
 }
 
-fn lax(model: &Model) -> Vec<Said<'_>> {
-    let zones = derive::zones(model);
-    let said = model.zones.iter().filter_map(|(name, zone)| {
+fn lax<'a>(inputs: &Inputs<'a>) -> Vec<Said<'a>> {
+    // Other name servers do not check names.
+    let (value, part) = ("lax_names", "named-checkzone");
+    if !inputs.components.iter().any(|folder| names(folder, part) && !names(folder, value)) {
+        return Vec::new();
+    }
+    let zones = derive::zones(inputs.model);
+    let said = inputs.model.zones.iter().filter_map(|(name, zone)| {
         Some(Said {
             what: "that this host name is beyond RFC 1123, so that BIND refuses the zone",
-            value: "lax_names",
+            value,
             place: lax_names::first(name, zones.get(name)?)?.from.clone(),
             on: &zone.primary,
-            // Other name servers do not check names.
-            part: "named-checkzone",
+            part,
         })
     });
     said.collect()
