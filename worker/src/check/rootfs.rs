@@ -2,7 +2,7 @@
 //! that the component's packages ship, and little else. They enter the sandbox as an archive on
 //! standard input, so that neither a candidate nor a private key ever touches the worker's disk.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -69,9 +69,10 @@ impl CheckInput {
         component: &ReleaseComponent,
         release: &Release,
     ) -> Result<Self, NodePath> {
+        let directories = directories_of(component, release);
         let mut files = BTreeMap::new();
         for (path, meta) in &release.meta.files {
-            if meta.component != component.name && !is_beside(path, component, release) {
+            if meta.component != component.name && !is_below(path, &directories) {
                 continue;
             }
             if !is_placeable(path.as_str()) {
@@ -168,19 +169,23 @@ impl CheckInput {
     }
 }
 
-/// Whether another component's file is below a directory in which this component has a file too,
-/// such as a certificate in `/etc/haproxy/certs`. `/etc` and the like do not count, because
-/// everything is below them.
-fn is_beside(path: &NodePath, component: &ReleaseComponent, release: &Release) -> bool {
-    release.meta.files.iter().any(|(own, meta)| {
-        let directory = own.as_str().rsplit_once('/').map_or("", |(above, _)| above);
-        meta.component == component.name
-            && directory.matches('/').count() >= 2
-            && path
-                .as_str()
-                .strip_prefix(directory)
-                .is_some_and(|rest| rest.starts_with('/'))
-    })
+/// A check also sees other components' files below these, such as a certificate in
+/// `/etc/haproxy/certs`. `/etc` and the like do not count, because everything is below them.
+fn directories_of<'a>(component: &ReleaseComponent, release: &'a Release) -> BTreeSet<&'a str> {
+    release
+        .meta
+        .files
+        .iter()
+        .filter(|(_, meta)| meta.component == component.name)
+        .filter_map(|(path, _)| Some(path.as_str().rsplit_once('/')?.0))
+        .filter(|directory| directory.matches('/').count() >= 2)
+        .collect()
+}
+
+fn is_below(path: &NodePath, directories: &BTreeSet<&str>) -> bool {
+    let path = path.as_str();
+    path.match_indices('/')
+        .any(|(end, _)| directories.contains(&path[..end]))
 }
 
 fn is_placeable(path: &str) -> bool {

@@ -35,7 +35,8 @@ pub struct Progress {
 #[derive(Debug)]
 pub struct Checker {
     sandbox: Sandbox,
-    parallel: usize,
+    /// How many sandboxes run at once.
+    pub(crate) parallel: usize,
 }
 
 /// One distinct check, and the releases for which it is evaluated.

@@ -68,7 +68,8 @@ pub use program::command_line;
 use std::process::ExitCode;
 use windlass_core::report::escape::clean_lines;
 
-use crate::pipeline::render_guard;
+use crate::git::libgit2;
+use crate::pipeline::render_protocol;
 use crate::preview::sandbox_child;
 use adopt::Allowed;
 use args::CliCommand;
@@ -103,7 +104,13 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
             };
         }
     };
-    setup::owner_keys::add_defaults(&mut cli.global);
+    if !matches!(
+        cli.command,
+        AnyCommand::Public(CliCommand::RenderTrial | CliCommand::RenderRequest)
+    ) {
+        libgit2::start_without_ca_bundle();
+        setup::owner_keys::add_defaults(&mut cli.global);
+    }
     let output = Output::new(&cli.global);
     match run(&cli, &output, files) {
         Ok(code) => code,
@@ -166,8 +173,7 @@ fn run_public(
         CliCommand::Worker { config } => worker::worker(&config.config),
         CliCommand::Health { config } => worker::health(output, &config.config),
         CliCommand::RenderTrial => {
-            let access = &cli.global.access;
-            render_guard::render(std::io::stdin().lock(), &access.directories())?;
+            render_protocol::serve(std::io::stdin().lock(), std::io::stdout().lock())?;
             Ok(Exit::Done)
         }
         CliCommand::Forge(command) => forge::run(output, command),

@@ -1,42 +1,76 @@
-//! Encodes data for a process that renders, and its answer: one value, then members in the order
-//! that the value gives. The format is a tar archive, which marks where each member ends. All
-//! members have the same name, because tar refuses some of the repository's paths.
+//! Encodes messages to and from a process that renders: one value, then members in the order that
+//! the value gives. Each part follows its length, so one stream can carry several messages.
 
-use std::io::{Error, ErrorKind, Read, Result, Write};
+use std::io::{BufWriter, ErrorKind, Read, Result, Write};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+
+/// What a pipe holds.
+const BUFFER_BYTES: usize = 64 * 1024;
+/// Empty members take more memory than input, so a limit on the input does not bound them.
+const MAX_MEMBERS: u64 = 1 << 20;
 
 pub(crate) fn write<'a>(
     pipe: impl Write,
     value: &impl Serialize,
     members: impl IntoIterator<Item = &'a [u8]>,
 ) -> Result<()> {
-    let mut archive = tar::Builder::new(pipe);
-    let mut append = |bytes: &[u8]| {
-        let mut header = tar::Header::new_gnu();
-        header.set_size(bytes.len() as u64);
-        header.set_mode(0o600);
-        archive.append_data(&mut header, "member", bytes)
-    };
-    append(&serde_json::to_vec(value)?)?;
-    members.into_iter().try_for_each(append)?;
-    archive.into_inner()?.flush()
+    let mut pipe = BufWriter::with_capacity(BUFFER_BYTES, pipe);
+    let members = Vec::from_iter(members);
+    write_part(&mut pipe, &serde_json::to_vec(value)?)?;
+    pipe.write_all(&(members.len() as u64).to_be_bytes())?;
+    for member in members {
+        write_part(&mut pipe, member)?;
+    }
+    pipe.flush()
 }
 
-/// Reads without a limit; the caller must set one on `input`.
-pub(crate) fn read<T: DeserializeOwned>(input: impl Read) -> Result<(T, Vec<Vec<u8>>)> {
-    let mut value = None;
-    let mut members = Vec::new();
-    for entry in tar::Archive::new(input).entries()? {
-        let mut bytes = Vec::new();
-        entry?.read_to_end(&mut bytes)?;
-        if value.is_none() {
-            value = Some(serde_json::from_slice(&bytes)?);
-        } else {
-            members.push(bytes);
-        }
+fn write_part(pipe: &mut impl Write, bytes: &[u8]) -> Result<()> {
+    pipe.write_all(&(bytes.len() as u64).to_be_bytes())?;
+    pipe.write_all(bytes)
+}
+
+/// Reads one message. If `input` is untrusted, the caller must limit its size.
+pub(crate) fn read<T: DeserializeOwned>(mut input: impl Read) -> Result<(T, Vec<Vec<u8>>)> {
+    let value = read_part(&mut input)?;
+    let count = read_number(&mut input)?;
+    if count > MAX_MEMBERS {
+        return Err(ErrorKind::InvalidData.into());
     }
-    let value = value.ok_or_else(|| Error::from(ErrorKind::UnexpectedEof))?;
-    Ok((value, members))
+    let members = (0..count)
+        .map(|_| read_part(&mut input))
+        .collect::<Result<Vec<_>>>()?;
+    // Parsed last, so that the sender can encode its next message meanwhile.
+    Ok((serde_json::from_slice(&value)?, members))
+}
+
+fn read_number(input: &mut impl Read) -> Result<u64> {
+    let mut bytes = [0; 8];
+    input.read_exact(&mut bytes)?;
+    Ok(u64::from_be_bytes(bytes))
+}
+
+fn read_part(input: &mut impl Read) -> Result<Vec<u8>> {
+    let length = read_number(input)?;
+    let mut bytes = Vec::with_capacity(length.min(BUFFER_BYTES as u64) as usize);
+    if input.take(length).read_to_end(&mut bytes)? as u64 != length {
+        return Err(ErrorKind::UnexpectedEof.into());
+    }
+    Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_is_read_whole_or_not_at_all() {
+        let mut bytes = Vec::new();
+        write(&mut bytes, &7_u8, ["", "ab"].map(str::as_bytes)).unwrap();
+        let expected = (7, vec![Vec::new(), b"ab".to_vec()]);
+        assert_eq!(read::<u8>(bytes.as_slice()).unwrap(), expected);
+        assert!((0..bytes.len()).all(|end| read::<u8>(&bytes[..end]).is_err()));
+        assert!(read::<u8>([0xff_u8; 32].as_slice()).is_err());
+    }
 }

@@ -8,3 +8,4 @@ pub mod offline_plan;
 pub mod plan;
 pub mod prepare;
 pub mod render_guard;
+pub(crate) mod render_protocol;

@@ -3,12 +3,14 @@
 
 use std::sync::Arc;
 
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use windlass_core::check::located;
 use windlass_core::component::{self, Components};
 use windlass_core::finding::Findings;
+use windlass_core::ids::Digest;
 use windlass_core::members;
 use windlass_core::model::{self, Model};
 use windlass_core::plan::Plan;
@@ -21,17 +23,15 @@ use crate::check::{Cancelled, CheckCache, Checker, Progress};
 use crate::secrets::repository::{self, DecryptedCache};
 use crate::secrets::{self, Directories};
 
-/// Kept from one commit to the next, so that a small change renders quickly.
+/// Kept from one commit to the next, so that a small change repeats little work.
 #[derive(Debug, Default)]
 pub struct PipelineCache {
     model: model::ModelCache,
     render: Mutex<render::RenderCache>,
     checks: CheckCache,
     decrypted: DecryptedCache,
-    /// The last snapshot whose component tests all passed.
-    tested: Mutex<Option<Arc<Snapshot>>>,
-    /// The last commit whose rendering was completed.
-    pub(super) ended: Mutex<Option<String>>,
+    /// The inputs with which all component tests last passed.
+    tested: Mutex<Option<Digest>>,
 }
 
 /// A snapshot with its findings, and what it renders to unless there are errors.
@@ -76,10 +76,25 @@ pub fn render(
     directories: &Directories,
     cache: &PipelineCache,
 ) -> anyhow::Result<PreparedCommit> {
+    // After a panic the cache is stale at worst, because its entries are found by digest.
+    render_with(snapshot, directories, cache, |inputs| {
+        Ok(render::render(inputs, &mut cache.render.lock()))
+    })
+}
+
+/// Loads and cross-checks, and calls `renderer` unless that finds errors.
+pub(super) fn render_with(
+    snapshot: Arc<Snapshot>,
+    directories: &Directories,
+    cache: &PipelineCache,
+    renderer: impl FnOnce(render::Inputs<'_>) -> anyhow::Result<render::RenderResult>,
+) -> anyhow::Result<PreparedCommit> {
     let (mut materials, mut findings) = secrets::load(directories)?;
-    let loaded = model::load_cached(&snapshot, &cache.model);
+    let (loaded, (components, wrong)) = rayon::join(
+        || model::load_cached(&snapshot, &cache.model),
+        || component::load(&snapshot),
+    );
     findings.extend(loaded.findings);
-    let (components, wrong) = component::load(&snapshot);
     findings.extend(wrong);
     let mut rendered = None;
     if let Some(model) = loaded.model.filter(|_| !findings.has_errors()) {
@@ -99,9 +114,7 @@ pub fn render(
             components: &components,
             materials: &materials,
         };
-        // After a panic the cache is stale at worst, because its entries are found by digest.
-        let mut render_cache = cache.render.lock();
-        let result = render::render(inputs, &mut render_cache);
+        let result = renderer(inputs)?;
         findings.extend(result.findings);
         rendered = result.bundle.map(|bundle| RenderedCommit {
             model,
@@ -129,29 +142,43 @@ pub async fn check(
     };
     let snapshot = Arc::clone(&prepared.snapshot);
     let components = Arc::clone(&rendered.components);
-    let passed = cache.tested.lock().clone();
+    let model = Arc::clone(&rendered.model);
+    let test_inputs = component_test_runner::fixed_inputs(&snapshot);
+    let have_passed = *cache.tested.lock() == Some(test_inputs);
     let tested = tokio::task::spawn_blocking(move || {
-        component_test_runner::run_changed(&snapshot, &components, passed.as_deref())
+        rayon::join(
+            || component_test_runner::run_changed(&snapshot, &components, have_passed),
+            || members::test_runner::run(&snapshot, &model, &components),
+        )
     });
     let found = checker
         .run(&rendered.bundle, &cache.checks, progress, cancel)
         .await?;
     prepared.findings.extend(located(found, &prepared.snapshot));
-    let (of_steps, trials) =
-        members::test_runner::run(&prepared.snapshot, &rendered.model, &rendered.components);
-    prepared.findings.extend(of_steps);
-    for trial in trials {
-        let found = checker.run(&trial.bundle, &cache.checks, &|_| {}, cancel);
-        let found = found.await?;
-        prepared.findings.extend(trial.judge(&found));
-    }
-    match tested.await {
-        Ok(found) if found.is_empty() => {
-            *cache.tested.lock() = Some(Arc::clone(&prepared.snapshot))
-        }
-        Ok(found) => prepared.findings.extend(found),
+    let (of_files, (of_steps, trials)) = match tested.await {
+        Ok(tested) => tested,
         Err(gone) if gone.is_panic() => std::panic::resume_unwind(gone.into_panic()),
         Err(_) => return Err(Cancelled),
+    };
+    if of_files.is_empty() {
+        *cache.tested.lock() = Some(test_inputs);
+    }
+    prepared.findings.extend(of_files);
+    prepared.findings.extend(of_steps);
+    let (mut trials, mut running) = (trials.into_iter(), FuturesUnordered::new());
+    loop {
+        for trial in trials.by_ref().take(checker.parallel - running.len()) {
+            running.push(async move {
+                let found = checker
+                    .run(&trial.bundle, &cache.checks, &|_| {}, cancel)
+                    .await?;
+                Ok::<_, Cancelled>(trial.judge(&found))
+            });
+        }
+        let Some(failure) = running.next().await else {
+            break;
+        };
+        prepared.findings.extend(failure?);
     }
     prepared.findings = std::mem::take(&mut prepared.findings).sorted();
     Ok(())

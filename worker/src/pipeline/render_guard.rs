@@ -1,22 +1,24 @@
-//! Renders a commit first in a process of its own, with limits on processor time and memory.
+//! Renders a commit in a process of its own, with limits on processor time and memory.
 //! Templates cannot be interrupted, so an endless loop, or a text that doubles itself, would
 //! otherwise block the worker for ever or use up its memory.
 
 use std::collections::BTreeSet;
-use std::io::{Read, Write};
+use std::io::{self, BufReader, Read};
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::PathBuf;
-use std::process::{Command, ExitStatus, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use windlass_core::codes::components::ENDLESS;
-use windlass_core::component::{self, Folder};
+use windlass_core::component::Folder;
 use windlass_core::finding::{Finding, Location};
+use windlass_core::render::{Inputs, RenderResult};
+use windlass_core::secrets::RenderSecrets;
 use windlass_core::snapshot::{Snapshot, SnapshotEntry};
 
-use super::ipc;
 use super::prepare::{self, PipelineCache, PreparedCommit};
+use super::render_protocol;
 use crate::secrets::Directories;
 
 /// Rendering a thousand sites on three nodes takes a fifth of a second.
@@ -32,7 +34,7 @@ const MAX_MEMORY_STEPS: usize = 4;
 
 const SIGXCPU: i32 = 24;
 
-/// The hidden command that renders its input, and reports only by its exit status.
+/// The hidden command that renders its input.
 pub const COMMAND: &str = "render-trial";
 
 /// Runs this program again, within limits.
@@ -55,122 +57,178 @@ impl RenderGuard {
         snapshot: &Snapshot,
         directories: &Directories,
     ) -> anyhow::Result<Option<Finding>> {
-        let Some(signal) = self.end(snapshot, directories)?.signal() else {
-            return Ok(None);
-        };
+        let (snapshot, cache) = (Arc::new(snapshot.clone()), PipelineCache::default());
+        let prepared = render_tried(snapshot, directories, &cache, Some(self))?;
+        Ok(prepared
+            .findings
+            .into_iter()
+            .find(|finding| finding.code == ENDLESS))
+    }
+
+    /// Finds what exceeded the limits, by rendering parts alone.
+    fn blame(&self, inputs: Inputs<'_>, signal: i32) -> anyhow::Result<Finding> {
+        let snapshot = inputs.snapshot;
         // Without any template, a text inside a `component.yaml` is the cause, and it cannot be
         // located.
-        let none = with_only(snapshot, |_| false);
-        if let Some(signal) = self.end(&none, directories)?.signal() {
-            return Ok(Some(endless(snapshot, signal)));
+        if let Some(signal) = self.signal_with_only(inputs, |_| false)? {
+            return Ok(endless(snapshot, signal));
         }
-        let (components, _) = component::load(snapshot);
-        for folder in components.iter() {
-            let own = format!("components/{}/", folder.name());
-            let alone = with_only(snapshot, |path| path.starts_with(&own));
-            if let Some(signal) = self.end(&alone, directories)?.signal() {
-                let template = self.endless_template(snapshot, directories, folder, &own)?;
+        for folder in inputs.components.iter() {
+            let prefix = format!("components/{}/", folder.name());
+            if let Some(signal) = self.signal_with_only(inputs, |path| path.starts_with(&prefix))? {
+                let template = self.endless_template(inputs, folder, &prefix)?;
                 let place = Location::file(template.unwrap_or_else(|| folder.file.clone()));
-                return Ok(Some(
-                    endless(snapshot, signal)
-                        .at(place)
-                        .in_component(folder.name()),
-                ));
+                return Ok(endless(snapshot, signal)
+                    .at(place)
+                    .in_component(folder.name()));
             }
         }
-        Ok(Some(endless(snapshot, signal)))
+        Ok(endless(snapshot, signal))
     }
 
     /// Finds the component's template that exceeds the limits. Each is rendered alone with the
     /// templates that no file names, because it may include those.
     fn endless_template(
         &self,
-        snapshot: &Snapshot,
-        directories: &Directories,
+        inputs: Inputs<'_>,
         folder: &Folder,
-        own: &str,
+        prefix: &str,
     ) -> anyhow::Result<Option<String>> {
         let files = folder.definition.files.iter();
         let named: BTreeSet<String> = files
-            .filter_map(|file| Some(format!("{own}{}", file.template.as_ref()?.as_str())))
+            .filter_map(|file| Some(format!("{prefix}{}", file.template.as_ref()?.as_str())))
             .collect();
         for template in &named {
-            let alone = with_only(snapshot, |path| {
-                path == template || (path.starts_with(own) && !named.contains(path))
-            });
-            if self.end(&alone, directories)?.signal().is_some() {
+            let is_kept = |path: &str| {
+                path == template || (path.starts_with(prefix) && !named.contains(path))
+            };
+            if self.signal_with_only(inputs, is_kept)?.is_some() {
                 return Ok(Some(template.clone()));
             }
         }
         Ok(None)
     }
 
-    fn end(&self, snapshot: &Snapshot, directories: &Directories) -> anyhow::Result<ExitStatus> {
+    fn signal_with_only(
+        &self,
+        inputs: Inputs<'_>,
+        is_kept: impl Fn(&str) -> bool,
+    ) -> anyhow::Result<Option<i32>> {
+        let snapshot = with_only(inputs.snapshot, is_kept);
+        let mut process = self.start(&snapshot)?;
+        match process
+            .load(&snapshot)
+            .and_then(|()| process.render(inputs.materials))
+        {
+            Ok(_) => Ok(None),
+            Err(error) => process.signal(error).map(Some),
+        }
+    }
+
+    fn start(&self, snapshot: &Snapshot) -> anyhow::Result<LimitedProcess> {
         let (seconds, mib) = limits(snapshot);
-        let mut command = Command::new("prlimit");
-        // The first limit sends SIGXCPU, which nothing else does.
-        command.arg(format!("--cpu={seconds}:{}", seconds + 1));
-        command.arg(format!("--data={0}:{0}", mib * 1024 * 1024));
-        command.arg("--core=0:0").arg(&self.program).arg(COMMAND);
-        let given = [
-            ("--certificates", &directories.certificates),
-            ("--secrets", &directories.secrets),
-        ];
-        for (flag, dir) in given {
-            if let Some(dir) = dir {
-                command.arg(flag).arg(dir);
-            }
-        }
-        for file in &directories.age_identities {
-            command.arg("--age-identity").arg(file);
-        }
-        command.stdin(Stdio::piped());
-        command.stdout(Stdio::null()).stderr(Stdio::piped());
-        let mut child = command
+        let mut child = Command::new("prlimit")
+            // The first limit sends SIGXCPU, which nothing else does.
+            .arg(format!("--cpu={seconds}:{}", seconds + 1))
+            .arg(format!("--data={0}:{0}", mib * 1024 * 1024))
+            .arg("--core=0:0")
+            .arg(&self.program)
+            .arg(COMMAND)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
             .spawn()
             .context("cannot run prlimit (Debian package util-linux)")?;
-        if let Some(pipe) = child.stdin.take() {
-            // If the process ends before it has read everything, its exit status says why.
-            let _ = write(snapshot, pipe);
-        }
-        let ended = child.wait_with_output();
-        let ended = ended.context("cannot wait for the rendering process")?;
-        // A rendering that failed must not count as completed within the limits.
-        if ended.status.signal().is_none() && !ended.status.success() {
-            let output = String::from_utf8_lossy(&ended.stderr);
-            bail!("the rendering process failed: {}", output.trim());
-        }
-        Ok(ended.status)
+        let pipes = child.stdin.take().zip(child.stdout.take());
+        let (input, output) = pipes.context("the rendering process has no pipes")?;
+        Ok(LimitedProcess {
+            child,
+            input,
+            output: BufReader::new(output),
+        })
     }
 }
 
-/// Like `prepare::render`, but only after a process of its own has completed the same rendering.
-/// The last rendered commit needs no second try.
+/// Dropping it kills the process, which also saves it freeing its memory.
+struct LimitedProcess {
+    child: Child,
+    input: ChildStdin,
+    output: BufReader<ChildStdout>,
+}
+
+impl LimitedProcess {
+    fn load(&mut self, snapshot: &Snapshot) -> io::Result<()> {
+        render_protocol::write_snapshot(&mut self.input, snapshot)?;
+        render_protocol::await_loaded(&mut self.output)
+    }
+
+    fn render(&mut self, materials: &RenderSecrets) -> io::Result<RenderResult> {
+        render_protocol::write_secrets(&mut self.input, materials)?;
+        render_protocol::read_result(&mut self.output)
+    }
+
+    /// The signal that caused this error. Fails if the cause was no signal.
+    fn signal(&mut self, error: io::Error) -> anyhow::Result<i32> {
+        if !matches!(
+            error.kind(),
+            io::ErrorKind::UnexpectedEof | io::ErrorKind::BrokenPipe
+        ) {
+            return Err(error).context("cannot read from the rendering process");
+        }
+        let mut printed = Vec::new();
+        if let Some(stderr) = &mut self.child.stderr {
+            stderr.read_to_end(&mut printed)?;
+        }
+        let Some(signal) = self.child.wait()?.signal() else {
+            let printed = String::from_utf8_lossy(&printed);
+            bail!("the rendering process failed: {}", printed.trim());
+        };
+        Ok(signal)
+    }
+}
+
+impl Drop for LimitedProcess {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+/// Like `prepare::render`, but the templates run in the guard's process.
 pub fn render_tried(
     snapshot: Arc<Snapshot>,
     directories: &Directories,
     cache: &PipelineCache,
     guard: Option<&RenderGuard>,
 ) -> anyhow::Result<PreparedCommit> {
-    let completed = || cache.ended.lock();
-    if completed().as_deref() != Some(&snapshot.commit)
-        && let Some(guard) = guard
-        && let Some(finding) = guard.check_limits(&snapshot, directories)?
-    {
+    let Some(guard) = guard else {
+        return prepare::render(snapshot, directories, cache);
+    };
+    let mut process = guard.start(&snapshot)?;
+    // It loads first, because a kind's schema can be as endless as a template.
+    if let Err(error) = process.load(&snapshot) {
+        let finding = endless(&snapshot, process.signal(error)?);
         return Ok(PreparedCommit {
             snapshot,
             findings: [finding].into_iter().collect(),
             rendered: None,
         });
     }
-    let prepared = prepare::render(snapshot, directories, cache)?;
-    *completed() = Some(prepared.snapshot.commit.clone());
-    Ok(prepared)
+    prepare::render_with(snapshot, directories, cache, |inputs| {
+        process.render(inputs.materials).or_else(|error| {
+            let finding = guard.blame(inputs, process.signal(error)?)?;
+            Ok(RenderResult {
+                bundle: None,
+                findings: [finding].into_iter().collect(),
+            })
+        })
+    })
 }
 
-/// Runs in the limited process: renders the snapshot from `input`, and drops the result.
+/// Renders the snapshot from `input`, and drops the result.
+#[deprecated(note = "use `render_tried`")]
 pub fn render(input: impl Read, directories: &Directories) -> anyhow::Result<()> {
-    let snapshot = read(input).context("cannot read the snapshot")?;
+    let snapshot = render_protocol::read_snapshot(input).context("cannot read the snapshot")?;
     prepare::render(Arc::new(snapshot), directories, &PipelineCache::default()).map(drop)
 }
 
@@ -217,49 +275,12 @@ fn with_only(snapshot: &Snapshot, is_kept: impl Fn(&str) -> bool) -> Snapshot {
     alone
 }
 
-/// Writes only files: a tree with anything else is refused before it is rendered.
-fn write(snapshot: &Snapshot, pipe: impl Write) -> std::io::Result<()> {
-    let entries = snapshot.entries.iter();
-    let files = entries.filter_map(|(path, entry)| match entry {
-        SnapshotEntry::File(bytes) => Some((path, &**bytes)),
-        _ => None,
-    });
-    let (paths, contents): (Vec<&String>, Vec<&[u8]>) = files.unzip();
-    ipc::write(pipe, &paths, contents)
-}
-
-fn read(input: impl Read) -> std::io::Result<Snapshot> {
-    let mut snapshot = Snapshot {
-        commit: "trial".to_owned(),
-        ..Snapshot::default()
-    };
-    let (paths, contents): (Vec<String>, _) = ipc::read(input)?;
-    if paths.len() != contents.len() {
-        return Err(std::io::ErrorKind::UnexpectedEof.into());
-    }
-    let files = contents.into_iter();
-    let files = files.map(|bytes| SnapshotEntry::File(Arc::from(bytes)));
-    snapshot.entries = paths.into_iter().zip(files).collect();
-    Ok(snapshot)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_arrives_as_it_was() {
-        let long = format!("zones/{}.yaml", "a".repeat(150));
-        let given = [
-            ("cluster.yaml", "name: a"),
-            (long.as_str(), ""),
-            ("../a/../b", "c"),
-        ];
-        let snapshot = Snapshot::of_texts("trial", given);
-        let mut packed = Vec::new();
-        write(&snapshot, &mut packed).unwrap();
-        assert_eq!(read(packed.as_slice()).unwrap(), snapshot);
-        assert!(read(&packed[..packed.len() / 4]).is_err());
+    fn other_templates_are_emptied() {
         let (a, ab) = ("components/a/x.tera", "components/ab/x.tera");
         let given = [(a, "1"), (ab, "2"), ("components/ab/component.yaml", "3")];
         let alone = with_only(&Snapshot::of_texts("trial", given), |path| path == a);

@@ -8,14 +8,17 @@ use anyhow::Context as _;
 use windlass_core::render::{self, component_test_runner};
 use windlass_core::{component, model};
 
-use super::sandbox_protocol::{self, RenderResponse};
+use super::sandbox_protocol::{self, RenderRequest, RenderResponse};
 
 /// The hidden command that renders a request.
 pub const COMMAND: &str = "render-request";
 
 pub fn run(input: impl Read, output: impl Write) -> anyhow::Result<()> {
-    let (snapshot, stand_ins) =
-        sandbox_protocol::decode_request(input).context("cannot read the request's snapshot")?;
+    let RenderRequest {
+        snapshot,
+        stand_ins,
+        have_tests_passed,
+    } = sandbox_protocol::decode_request(input).context("cannot read the request's snapshot")?;
     let mut response = RenderResponse::default();
     let (loaded, (components, wrong)) =
         rayon::join(|| model::load(&snapshot), || component::load(&snapshot));
@@ -34,9 +37,11 @@ pub fn run(input: impl Read, output: impl Write) -> anyhow::Result<()> {
         response.bundle = rendered.bundle;
         if response.bundle.is_some() {
             response.remarks = render::remarks(&model, &components);
-            response
-                .findings
-                .extend(component_test_runner::run_loaded(&snapshot, &components));
+            response.findings.extend(component_test_runner::run_changed(
+                &snapshot,
+                &components,
+                have_tests_passed,
+            ));
         }
     }
     response.findings = response.findings.sorted();

@@ -1,10 +1,14 @@
 //! The worker's side of the sandbox: sends a snapshot in, and reads the response as untrusted data.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use windlass_core::codes::components::ENDLESS;
 use windlass_core::finding::Finding;
+use windlass_core::ids::Digest;
+use windlass_core::render::component_test_runner;
 use windlass_core::snapshot::Snapshot;
 
 use super::sandbox_child::COMMAND;
@@ -26,6 +30,8 @@ const OUTPUT_BYTES: u64 = 64 << 20;
 pub struct SandboxedRenderer {
     program: PathBuf,
     sandbox: Sandbox,
+    /// The inputs with which all component tests last passed.
+    tested: Arc<Mutex<Option<Digest>>>,
 }
 
 impl SandboxedRenderer {
@@ -36,7 +42,11 @@ impl SandboxedRenderer {
     }
 
     pub fn with(program: PathBuf, sandbox: Sandbox) -> Self {
-        Self { program, sandbox }
+        Self {
+            program,
+            sandbox,
+            tested: Arc::default(),
+        }
     }
 
     /// Checks that the sandbox works on this machine; else says why not.
@@ -66,9 +76,18 @@ impl SandboxedRenderer {
         stand_ins: &StandIns,
     ) -> Result<RenderResponse, ProgramError> {
         let broken = |error: std::io::Error| ProgramError::Broken(error.to_string());
-        let question = sandbox_protocol::encode_request(snapshot, stand_ins).map_err(broken)?;
+        let test_inputs = Some(component_test_runner::fixed_inputs(snapshot));
+        let have_passed = *self.tested.lock() == test_inputs;
+        let question =
+            sandbox_protocol::encode_request(snapshot, stand_ins, have_passed).map_err(broken)?;
         match self.sandbox.run_with_input(begun, &question).await {
-            Ok(bytes) => sandbox_protocol::decode_response(&bytes).map_err(broken),
+            Ok(bytes) => {
+                let response = sandbox_protocol::decode_response(&bytes).map_err(broken)?;
+                if response.bundle.is_some() && !response.findings.has_errors() {
+                    *self.tested.lock() = test_inputs;
+                }
+                Ok(response)
+            }
             Err(ProgramError::Limit(limit)) => Ok(endless(&limit)),
             Err(error) => Err(error),
         }

@@ -10,26 +10,16 @@ use windlass_core::finding::Findings;
 use windlass_core::ids::{Digest, NodeName};
 use windlass_core::model::names::Label;
 use windlass_core::release::{Audience, Bundle, OfferedPort, Release, ReleaseMeta, Remarks};
-use windlass_core::snapshot::{Snapshot, SnapshotEntry};
+use windlass_core::snapshot::Snapshot;
 
 use super::stand_ins::StandIns;
-use crate::pipeline::ipc;
+use crate::pipeline::{ipc, render_protocol};
 
-#[derive(Serialize, Deserialize)]
-struct Question {
-    stubs: StandIns,
-    commit: String,
-    subject: String,
-    over_limit: Option<String>,
-    entries: Vec<(String, Kind)>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-enum Kind {
-    File,
-    Symlink,
-    Submodule,
-    TooLarge(u64),
+pub(super) struct RenderRequest {
+    pub(super) snapshot: Snapshot,
+    pub(super) stand_ins: StandIns,
+    /// The component tests have passed with the same components.
+    pub(super) have_tests_passed: bool,
 }
 
 /// The result of rendering; without a bundle if there are errors.
@@ -57,55 +47,25 @@ struct Meta {
     ports: Vec<OfferedPort>,
 }
 
-pub(super) fn encode_request(snapshot: &Snapshot, stand_ins: &StandIns) -> Result<Vec<u8>> {
-    let entries = snapshot.entries.iter();
-    let kinds = entries.clone().map(|(path, entry)| {
-        let kind = match entry {
-            SnapshotEntry::File(_) => Kind::File,
-            SnapshotEntry::Symlink => Kind::Symlink,
-            SnapshotEntry::Submodule => Kind::Submodule,
-            SnapshotEntry::TooLarge(size) => Kind::TooLarge(*size),
-        };
-        (path.clone(), kind)
-    });
-    let question = Question {
-        stubs: stand_ins.clone(),
-        commit: snapshot.commit.clone(),
-        subject: snapshot.subject.clone(),
-        over_limit: snapshot.over_limit.clone(),
-        entries: kinds.collect(),
-    };
-    let contents = entries.filter_map(|(_, entry)| match entry {
-        SnapshotEntry::File(bytes) => Some(&**bytes),
-        _ => None,
-    });
+pub(super) fn encode_request(
+    snapshot: &Snapshot,
+    stand_ins: &StandIns,
+    have_tests_passed: bool,
+) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    ipc::write(&mut bytes, &question, contents)?;
+    render_protocol::write_snapshot(&mut bytes, snapshot)?;
+    ipc::write(&mut bytes, &(stand_ins, have_tests_passed), [])?;
     Ok(bytes)
 }
 
-pub(super) fn decode_request(input: impl Read) -> Result<(Snapshot, StandIns)> {
-    let (question, contents): (Question, _) = ipc::read(input)?;
-    let mut contents = contents.into_iter();
-    let mut snapshot = Snapshot {
-        commit: question.commit,
-        subject: question.subject,
-        over_limit: question.over_limit,
-        ..Snapshot::default()
-    };
-    for (path, kind) in question.entries {
-        let entry = match kind {
-            Kind::File => {
-                let bytes = contents.next().ok_or(ErrorKind::UnexpectedEof)?;
-                SnapshotEntry::File(Arc::from(bytes))
-            }
-            Kind::Symlink => SnapshotEntry::Symlink,
-            Kind::Submodule => SnapshotEntry::Submodule,
-            Kind::TooLarge(size) => SnapshotEntry::TooLarge(size),
-        };
-        snapshot.entries.insert(path, entry);
-    }
-    Ok((snapshot, question.stubs))
+pub(super) fn decode_request(mut input: impl Read) -> Result<RenderRequest> {
+    let snapshot = render_protocol::read_snapshot(&mut input)?;
+    let ((stand_ins, have_tests_passed), _) = ipc::read::<(StandIns, bool)>(input)?;
+    Ok(RenderRequest {
+        snapshot,
+        stand_ins,
+        have_tests_passed,
+    })
 }
 
 pub(super) fn encode_response(answer: &RenderResponse, output: impl Write) -> Result<()> {

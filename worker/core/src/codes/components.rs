@@ -36,7 +36,7 @@ super::codes! {
     CERTIFICATE_PENDING = "WL217", "a certificate that is being ordered",
         "The first roll of a new site or host sets up the route for ACME challenges. Meanwhile the host is served over plain HTTP, or with another ordered certificate that covers it. Hosts that the current certificate covers keep it. The worker then orders the certificate and rolls again, adding TLS, the redirect and their gate. If that does not happen within minutes, check the worker's log.";
     ENDLESS = "WL218", "rendering exceeds its time or memory limit",
-        "Rendering is tried first in a process of its own, with 10 s of processor time and 512 MiB of memory (more for large clusters), because a template cannot be interrupted. A thousand sites take a fifth of a second, so look for deeply nested loops, or a `set` that keeps doubling its text.";
+        "Rendering runs in a process of its own, with 10 s of processor time and 512 MiB of memory (more for large clusters), because a template cannot be interrupted. A thousand sites take a fifth of a second, so look for deeply nested loops, or a `set` that keeps doubling its text.";
     UNANSWERED = "WL219", "HTTP-01 challenges cannot reach the worker",
         "For HTTP-01 validation, every edge node must forward the CA's request to the worker. The component `haproxy` sends `/.well-known/acme-challenge/` to its variable `acme_server`, and answers 404 where that is empty. Set it in cluster.yaml, `components: { haproxy: { vars: { acme_server: \"ADDRESS:PORT\" } } }`, to the address of `acme.listen` in worker.yaml as the edge nodes reach it. Names that are validated through DNS do not need it.";
     UNREAD = "WL225", "a key that no component reads",

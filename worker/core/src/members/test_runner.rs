@@ -14,8 +14,8 @@ use crate::finding::{Finding, Findings, Severity};
 use crate::ids::{Digest, NodeName};
 use crate::model::Model;
 use crate::release::{Bundle, Check, CheckOn, Command, FileMeta, Release, STATE_SECONDS};
-use crate::render::component_test_runner::{Test, cases};
-use crate::render::{RenderCache, shell_quote};
+use crate::render::component_test_runner::{Test, TestCache, cases};
+use crate::render::shell_quote;
 use crate::snapshot::Snapshot;
 use crate::yaml::At;
 
@@ -48,7 +48,7 @@ pub fn run(snapshot: &Snapshot, model: &Model, all: &Components) -> (Findings, V
     let systems = all.iter().filter(|own| own.definition.members.is_some());
     for folder in systems.filter(is_used) {
         let alone = all.only(folder.name().as_str());
-        let mut cache = RenderCache::default();
+        let mut cache = TestCache::with_model(model);
         for (file, mut case) in cases(snapshot, folder.name().as_str()) {
             // Which of the repository's nodes have it is no business of the test.
             if !case.given.node.is_written() && case.given.definitions.is_none() {

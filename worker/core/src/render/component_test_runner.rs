@@ -11,8 +11,9 @@ use crate::codes::components as codes;
 use crate::component::test_case::{Expectation, TestCase};
 use crate::component::{self, Components};
 use crate::finding::{Finding, Findings, Location, Severity};
-use crate::model;
-use crate::release::Release;
+use crate::ids::Digest;
+use crate::model::{self, Model, ModelCache};
+use crate::release::{Bundle, Release};
 use crate::secrets::{RenderSecrets, SecretText};
 use crate::snapshot::{Snapshot, SnapshotEntry};
 use crate::yaml::{self, At, FilePlaces, nearest};
@@ -69,27 +70,25 @@ pub fn run_component_tests(snapshot: &Snapshot) -> Findings {
 
 /// Like `run_component_tests`, for components that loaded without an error.
 pub fn run_loaded(snapshot: &Snapshot, components: &Components) -> Findings {
-    run_changed(snapshot, components, None)
+    run_changed(snapshot, components, false)
 }
 
-/// Leaves out the tests whose inputs are as in `passed`, a snapshot in which all tests passed.
+/// If all tests `have_passed` with the same `fixed_inputs`, only those run that read more.
 #[doc(hidden)]
 pub fn run_changed(
     snapshot: &Snapshot,
     components: &Components,
-    passed: Option<&Snapshot>,
+    have_passed: bool,
 ) -> Findings {
-    let is_unchanged = passed.is_some_and(|passed| fixed_inputs(passed).eq(fixed_inputs(snapshot)));
     let files: Vec<(&String, &Arc<[u8]>)> = snapshot.entries.iter().filter_map(test_file).collect();
     let results: Vec<Findings> = files
         .par_chunk_by(|a, b| a.0.split('/').nth(1) == b.0.split('/').nth(1))
         .map(|of_component| {
-            // Shared, so that the component's templates are compiled once.
-            let mut cache = RenderCache::default();
+            let mut cache = TestCache::default();
             let mut findings = Findings::default();
             for (file, bytes) in of_component {
                 match yaml::parse::<TestCase>(file, bytes) {
-                    Ok(case) if is_unchanged && case.given.definitions.is_some() => {}
+                    Ok(case) if have_passed && case.given.definitions.is_some() => {}
                     Ok(case) => findings.extend(one(snapshot, components, file, &case, &mut cache)),
                     Err(found) => findings.extend(found),
                 }
@@ -101,11 +100,33 @@ pub fn run_changed(
 }
 
 /// All that a test with definitions of its own reads of the repository.
-fn fixed_inputs(snapshot: &Snapshot) -> impl Iterator<Item = (&String, &SnapshotEntry)> {
-    snapshot
+#[doc(hidden)]
+pub fn fixed_inputs(snapshot: &Snapshot) -> Digest {
+    let parts = snapshot
         .entries
-        .iter()
-        .filter(|(path, _)| path.starts_with("components/") || path.ends_with("/schema.json"))
+        .keys()
+        .filter(|path| path.starts_with("components/") || path.ends_with("/schema.json"))
+        .flat_map(|path| [path.as_bytes(), snapshot.file(path).unwrap_or_default()]);
+    Digest::of_parts(parts)
+}
+
+/// What the tests of one component share.
+#[derive(Default)]
+pub(crate) struct TestCache {
+    parsed: ModelCache,
+    rendered: RenderCache,
+    /// Of the repository's own definitions, once they are loaded and rendered.
+    model: Option<Arc<Model>>,
+    bundle: Option<Bundle>,
+}
+
+impl TestCache {
+    pub(crate) fn with_model(model: &Model) -> Self {
+        Self {
+            model: Some(Arc::new(model.clone())),
+            ..Self::default()
+        }
+    }
 }
 
 fn test_file<'a>(
@@ -123,7 +144,7 @@ fn one(
     components: &Components,
     file: &str,
     case: &TestCase,
-    cache: &mut RenderCache,
+    cache: &mut TestCache,
 ) -> Findings {
     let name = file.split('/').nth(1).unwrap_or_default();
     let components = components.only(name);
@@ -168,12 +189,23 @@ impl Test<'_> {
         &self,
         own: &Snapshot,
         components: &Components,
-        cache: &mut RenderCache,
+        cache: &mut TestCache,
     ) -> Result<Release, Findings> {
+        let is_of_repository = self.case.given.definitions.is_none();
+        let node = &self.case.given.node;
+        if is_of_repository
+            && let Some(bundle) = &cache.bundle
+            && let Some(release) = bundle.releases.get(&node.value)
+        {
+            return Ok(release.clone());
+        }
         let snapshot = self.snapshot(own);
-        let loaded = model::load(&snapshot);
-        let Some(model) = loaded.model else {
-            return Err(self.cannot(&loaded.findings, |_| None));
+        let model = match &cache.model {
+            Some(model) if is_of_repository => Arc::clone(model),
+            _ => {
+                let model::Loaded { model, findings } = model::load_cached(&snapshot, &cache.parsed);
+                model.ok_or_else(|| self.cannot(&findings, |_| None))?
+            }
         };
         let materials = RenderSecrets::none(SecretText::new(STAND_IN_CERTIFICATE));
         let inputs = Inputs {
@@ -182,12 +214,14 @@ impl Test<'_> {
             components,
             materials: &materials,
         };
-        let rendered = render(inputs, cache);
+        let rendered = render(inputs, &mut cache.rendered);
         let Some(mut bundle) = rendered.bundle else {
             let line = |error: &Finding| self.line_of_variable(own, &snapshot, error);
             return Err(self.cannot(&rendered.findings, line));
         };
-        let node = &self.case.given.node;
+        if is_of_repository {
+            cache.bundle = Some(bundle.clone());
+        }
         bundle.releases.remove(&node.value).ok_or_else(|| {
             let message = format!("there is no node `{node}` in this test");
             let known = model.nodes.keys().map(|name| name.as_str());
@@ -216,6 +250,13 @@ impl Test<'_> {
             snapshot
                 .entries
                 .extend(entry.map(|(path, entry)| (path.clone(), entry.clone())));
+        }
+        // A kind without definitions only has to exist, and compiling its schema takes long.
+        for (kind, schema) in model::brought_kinds(own) {
+            if !given.keys().any(|path| path.split('/').next() == Some(kind)) {
+                let anything = SnapshotEntry::File(Arc::from(b"{}".as_slice()));
+                snapshot.entries.insert(schema.to_owned(), anything);
+            }
         }
         for (path, definition) in given {
             let text = match definition {
@@ -496,7 +537,8 @@ expect:
             put(&mut before, "components/a/tests/t.yaml", &case);
             let mut after = before.clone();
             put(&mut after, changed, "text");
-            run_changed(&after, &component::load(&after).0, Some(&before)).has_errors()
+            let have_passed = fixed_inputs(&before) == fixed_inputs(&after);
+            run_changed(&after, &component::load(&after).0, have_passed).has_errors()
         };
         let isolated = "{ node: vps1, definitions: {} }";
         assert!(!fails(isolated, "README.md"));

@@ -5,7 +5,7 @@
 //! see nothing of the worker (no files, environment, clock or randomness), a file has a largest
 //! size (`engine::MAX_OUTPUT`), Tera's parser limits nesting, includes cannot form a circle, and
 //! macros cannot call themselves. Tera cannot limit the time and memory of loops that write
-//! nothing, so the worker first renders in a process that it can kill (`pipeline/render_guard`).
+//! nothing, so the worker renders in a process that it can kill (`pipeline/render_guard`).
 
 mod acme_reachability;
 mod audience;
