@@ -66,7 +66,7 @@ group secrets "to decrypt the secrets of a repository" age
 group lab "to boot the lab's machines" mmdebstrap systemd-container iproute2 nftables util-linux openssh-client
 group broker "to test against a message broker" rabbitmq-server
 group authority "to test against a certificate authority" pebble
-group outside "to look at the lab from outside" curl bind9-dnsutils socat openssl
+group outside "to look at the lab from outside" curl bind9-dnsutils socat openssl jq
 group clock "to let clocks jump" faketime
 group mail "to test against a mail server" python3-aiosmtpd
 group page "to look at the page of a preview" chromium-headless-shell

@@ -1056,6 +1056,14 @@ suites:
       - tests/tests/home/fixture.rs
       - tests/tests/home/vpn.rs
 
+  - name: whole-stack
+    image: stack
+    on_demand: true
+    needs: [authority]
+    tests:
+      - windlass-tests::whole_stack
+    inputs: [tests/lab/stack/, tests/src/whole_stack.rs, tests/tests/whole_stack.rs, worker/catalog/examples/]
+
   - name: home-lab
     image: stack
     tests:

@@ -31,3 +31,4 @@ pub mod port;
 pub mod series;
 pub mod terminal;
 pub mod vm;
+pub mod whole_stack;

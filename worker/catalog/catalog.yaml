@@ -16,6 +16,14 @@ init:
   - tinc
   - wireguard
 
+# `windlass init --example NAME` copies these instead, and the files of examples/NAME.
+examples:
+  stack: [
+    backup-store, backups, base, bind-primary, bind-secondary, consul, consul-dns, databases, db-proxy, fail2ban,
+    firewall, galera, gluster, gre, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
+    registry-trust, sshd, stacks, swarm, tinc, windlass-worker, xinetd,
+    ]
+
 # `add` also brings these, beside those in the component's `after`.
 needs:
   backups: [backup-store]

@@ -29,6 +29,8 @@ pub(crate) struct ComponentCatalog {
 #[serde(deny_unknown_fields)]
 pub(crate) struct CatalogIndex {
     pub(crate) init: BTreeSet<String>,
+    #[serde(default)]
+    pub(crate) examples: BTreeMap<String, BTreeSet<String>>,
     pub(super) needs: BTreeMap<String, Vec<String>>,
     pub(super) together: Vec<Vec<String>>,
     pub(super) fixes: Vec<ComponentFix>,
@@ -114,6 +116,7 @@ impl ComponentCatalog {
     fn validate(&self) -> anyhow::Result<()> {
         let index = &self.index;
         let named = (index.init.iter())
+            .chain(index.examples.values().flatten())
             .chain(index.needs.keys())
             .chain(index.needs.values().flatten())
             .chain(index.together.iter().flatten())

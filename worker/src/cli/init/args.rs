@@ -1,4 +1,4 @@
-//! The options of `windlass init` for real machines.
+//! The options of `windlass init`.
 
 use std::net::IpAddr;
 
@@ -10,6 +10,9 @@ use crate::cli::setup::login::{Destination, TrustArgs};
 
 #[derive(Debug, Default, Args)]
 pub(in crate::cli) struct InitArgs {
+    /// Write this example instead of the starter; see `windlass help whole-stack`.
+    #[arg(long, value_name = "NAME", value_parser = ["stack"], conflicts_with_all = ["domain", "nodes"])]
+    pub(super) example: Option<String>,
     /// Your domain. The first site answers at this name and at www below it.
     #[arg(long, value_name = "NAME", requires = "nodes")]
     pub(super) domain: Option<HostName>,

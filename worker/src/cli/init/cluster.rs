@@ -22,7 +22,6 @@ use crate::cli::setup::owner_keys;
 use crate::cli::typed::quoted;
 
 const CLUSTER: &str = "cluster.yaml";
-const EXAMPLES: [&str; 4] = ["nodes/", "sites/", "zones/", "docs/examples/"];
 const ACME_PORT: u16 = 8402;
 
 pub(super) fn run(
@@ -40,7 +39,7 @@ pub(super) fn run(
     let mesh = (!args.no_mesh).then(|| free_range(&machines)).transpose()?;
     let age_key = owner_keys::age_key(session.age_identities())?;
     let recipient = owner_keys::recipient(&age_key)?;
-    put_starter(&mut change, files)?;
+    starter::put(&mut change, files, None)?;
     change.put(
         CLUSTER,
         definitions::cluster(&name, domain, mesh, &recipient),
@@ -159,21 +158,6 @@ fn free_range(machines: &[NewMachine]) -> Result<IpNet> {
                 .any(|route| route.contains(range) || range.contains(*route))
         })
         .context("the machines' routes leave no range for a mesh: give --no-mesh")
-}
-
-fn put_starter(change: &mut RepoChange, files: &BuiltInFiles) -> Result<()> {
-    for (path, content) in starter::files(files)? {
-        if !EXAMPLES.iter().any(|folder| path.starts_with(folder)) {
-            change.put(&path, content);
-        }
-    }
-    // Its last section is about the examples.
-    change.edit("README.md", |text| {
-        Ok(text
-            .rsplit_once("\n## ")
-            .map_or(text, |(rest, _)| rest)
-            .to_owned())
-    })
 }
 
 fn next_steps(dir: &Path, args: &InitArgs) -> Vec<Step> {

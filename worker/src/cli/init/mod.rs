@@ -3,6 +3,7 @@
 mod args;
 mod cluster;
 mod definitions;
+mod example;
 mod starter;
 
 use std::fs::{self, Permissions};
@@ -41,6 +42,10 @@ pub(super) fn run(
     }
     if let Some(domain) = &args.domain {
         cluster::run(session, files, dir, domain, args)?;
+        return Ok(Exit::Done);
+    }
+    if let Some(name) = &args.example {
+        example::run(session, files, dir, name)?;
         return Ok(Exit::Done);
     }
     write(files, dir)?;
@@ -87,7 +92,7 @@ fn next_steps(starter: &Dir<'_>, dir: &Path) -> Message {
 /// Creates `dir` if it is missing.
 fn write(files: &BuiltInFiles, dir: &Path) -> anyhow::Result<()> {
     fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
-    for (path, content) in starter::files(files)? {
+    for (path, content) in starter::files(files, None)? {
         let path = dir.join(path);
         fs::create_dir_all(path.parent().unwrap_or(dir))
             .and_then(|()| fs::write(&path, content))

@@ -29,7 +29,7 @@ pub(crate) struct Checkout {
 
 impl Checkout {
     /// The cluster is in a subfolder, where paths from Git's root differ from its own.
-    fn empty() -> Self {
+    pub(crate) fn empty() -> Self {
         let home = tempfile::tempdir().unwrap();
         let checkout = Self { home };
         fs::create_dir_all(checkout.path("")).unwrap();
@@ -72,6 +72,7 @@ impl Checkout {
         command
             .current_dir(self.path(""))
             .env("HOME", self.home.path())
+            .env_remove("XDG_CONFIG_HOME")
             .env("XDG_STATE_HOME", self.home.path().join("state"))
             .output()
             .unwrap()

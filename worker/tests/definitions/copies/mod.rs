@@ -2,5 +2,6 @@
 
 mod advice;
 pub(crate) mod checkout;
+mod example;
 mod merging;
 mod releases;

@@ -1,0 +1,92 @@
+# shellcheck shell=bash
+# What must be true of the deployed stack, beyond `works`.
+
+MEMORY_LIMIT_MB=1000
+IDLE_SECONDS=120
+
+the_second_roll_is_empty() { contains unchanged push 'Change nothing'; }
+
+# A quorum queue's log has an entry for each message.
+the_turns_went_through_rabbitmq() {
+    contains windlass.v1.cluster.example on control 'rabbitmqctl -q list_consumers --vhost windlass queue_name'
+    on control 'grep -rqaF windlass.roll.turn.v1 /var/lib/rabbitmq/mnesia'
+}
+
+rows_and_files_reach_every_vps() {
+    local name=visit-$EPOCHSECONDS vps
+    fetch vps2 shop "/$name" --data '' >/dev/null
+    for vps in "${VPSS[@]}"; do
+        contains "$name" on "$vps" "mariadb -e 'SET wsrep_sync_wait = 1; SELECT name FROM shop.visits'"
+        contains "$name" on "$vps" "cat /srv/brick/shared/shop/uploads/$name"
+    done
+}
+
+git_takes_a_push_and_sees_the_client() {
+    local clone
+    clone=$(mktemp -d -p "$OWNER")
+    git_outside push --quiet --force "$(git_url vps1)" HEAD:main
+    git_outside clone --quiet "$(git_url vps3)" "$clone"
+    cmp cluster.yaml "$clone/cluster.yaml"
+    contains "for git from $STRANGER" on homelab 'journalctl -u ssh -o cat'
+    contains 'Currently banned' on homelab 'fail2ban-client status sshd'
+}
+
+http_is_redirected() {
+    contains '302 https://blog.example.org/' outside curl -sS -H 'Host: blog.example.org' \
+        -w '%{http_code} %{redirect_url}' "http://$(public vps1)/"
+}
+
+# Of all TCP ports on which something listens.
+only_the_public_ports_are_open() {
+    local port open
+    open=$(for port in $(on vps1 'ss -Hltn' | awk '{ sub(/.*:/, "", $4); print $4 }' | sort -u); do
+        { outside socat -u /dev/null "TCP:$(public vps1):$port,connect-timeout=3" 2>/dev/null && echo "$port"; } &
+    done | sort -n | xargs)
+    [ "$open" = '22 25 53 80 443 40655' ] || fail "open: $open"
+}
+
+backups_can_be_restored() {
+    local name list
+    windlass run backups checksums
+    windlass run backups logs
+    windlass run backup-store pull
+    windlass run backup-store drill
+    list=$(windlass run backup-store list)
+    for name in galera/vps{1,2,3} volume/{shop,blog}_uploads folder/homelab_git; do contains "$name" echo "$list"; done
+}
+
+icinga_has_no_problem() { eventually 300 windlass run icinga2 problems; }
+
+traffic_of() { on "$1" 'cat /sys/class/net/host0/statistics/[rt]x_bytes' | paste -sd +; }
+
+# What the node has written since it was empty. The packages are in the lab's image.
+disk_of() { { du -sx -B 1MB "/var/lib/windlass-lab/$LAB/$1" 2>/dev/null || true; } | cut -f 1; }
+
+a_vps_is_small() {
+    local vps
+    local -A bytes
+    for vps in "${VPSS[@]}"; do bytes[$vps]=$(($(traffic_of "$vps"))); done
+    sleep "$IDLE_SECONDS"
+    for vps in "${VPSS[@]}"; do bytes[$vps]=$(($(traffic_of "$vps") - ${bytes[$vps]})); done
+    for vps in "${VPSS[@]}"; do
+        echo "$vps: memory $(cat "$OWNER/memory-before-$vps") MB before applications, $(memory_of "$vps") MB with them;" \
+            "disk $(disk_of "$vps") MB; idle traffic $((${bytes[$vps]} / IDLE_SECONDS)) B/s, in and out"
+    done
+    (($(sort -n "$OWNER"/memory-before-* | tail -n 1) <= MEMORY_LIMIT_MB))
+}
+
+# Each check has its own shell, because a condition would switch `set -e` off in it.
+accept() {
+    local check status=0
+    for check in the_second_roll_is_empty the_turns_went_through_rabbitmq rows_and_files_reach_every_vps \
+        git_takes_a_push_and_sees_the_client http_is_redirected only_the_public_ports_are_open backups_can_be_restored \
+        a_vps_is_small icinga_has_no_problem healthy; do
+        if "$STACK/desk.sh" "$LAB" ". \"\$STACK/acceptance.sh\"; $check"; then
+            progress "ok: $check"
+        else
+            progress "FAILED: $check"
+            status=1
+        fi
+    done
+    return "$status"
+}

@@ -1,0 +1,45 @@
+//! The example `stack`, from empty machines to a pull request. The checks are in `lab/stack`.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use windlass_tests::forge::{Fake, ForgeKind};
+use windlass_tests::lab::wait_until;
+use windlass_tests::whole_stack::WholeStack;
+
+const PREVIEW: Duration = Duration::from_secs(300);
+
+#[test]
+#[ignore = "lab: needs root"]
+fn one_push_takes_empty_machines_to_the_whole_stack() -> Result<()> {
+    let stack = WholeStack::up()?;
+    // The stack takes long to build, so a failure does not hide the next one.
+    let verified = stack.show(r#". "$STACK/acceptance.sh"; accept"#);
+    let previewed = a_pull_request_is_previewed(&stack);
+    let restored = stack.show(r#". "$STACK/forge.sh"; leave_forge"#);
+    previewed.and(verified).and(restored)
+}
+
+fn a_pull_request_is_previewed(stack: &WholeStack) -> Result<()> {
+    let forge = Fake::start(ForgeKind::Gitea);
+    let (dir, port) = (forge.dir.path().display(), forge.port);
+    let run = |script: &str| stack.show(&format!(r#". "$STACK/forge.sh"; {script}"#));
+    run(&format!("move_to_forge {dir} {port}; propose {dir}/work"))?;
+    let head = forge.open(1, "alice", &[]);
+
+    let status = || forge.state().status(&head).map(|it| it.state.clone());
+    let comments = || -> Vec<String> {
+        let state = forge.state();
+        let previews = state.previews(1, "example");
+        previews.iter().map(|it| it.body.clone()).collect()
+    };
+    wait_until(PREVIEW, || {
+        status().is_some_and(|state| state != "pending") && !comments().is_empty()
+    })
+    .context("the pull request has no preview")?;
+    let comment = comments().concat();
+    println!("{comment}");
+    ensure!(status().as_deref() == Some("success"), "{:?}", status());
+    std::fs::write(forge.dir.path().join("comment"), comment)?;
+    run(&format!("preview_is_correct {dir}/comment"))
+}
