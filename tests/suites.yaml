@@ -400,6 +400,18 @@ suites:
       - worker/src/daemon/rolling_tasks.rs
       - worker/src/roll/rolling_task/
 
+  - name: failover-drill
+    image: core
+    on_demand: true
+    tests:
+      - windlass-tests::failover_drill
+    inputs:
+      - tests/tests/failover_drill.rs
+      - worker/core/src/health/drill/
+      - worker/node/drill.sh
+      - worker/node/rolling-task.sh
+      - worker/src/cli/drill/
+
   - name: upgrades
     image: stack
     tests:

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde_json::Value;
+use windlass_core::health::drill::{DrillReport, SinglePoint};
 
 use crate::certificates::{CertificateStatus, CertificateView};
 use crate::config::Config;
@@ -35,6 +36,8 @@ pub fn own() -> Vec<(&'static str, Value)> {
         ("certificates.json", schema_of::<Vec<CertificateView>>()),
         ("certificates-seen.json", schema_of::<CertificateStatus>()),
         ("components.json", schema_of::<Vec<ListedComponent>>()),
+        ("drill.json", schema_of::<DrillReport>()),
+        ("drill-plan.json", schema_of::<Vec<SinglePoint>>()),
         ("import.json", schema_of::<ImportSummary>()),
         ("status.json", schema_of::<ClusterStatus>()),
         ("summary.json", schema_of::<SummaryResponse<'_>>()),

@@ -25,7 +25,7 @@ pub(super) fn accept(cli: CommandLine) -> Result<CommandLine, clap::Error> {
     let format = cli.global.format;
     let prints = match &cli.command {
         AnyCommand::Public(command) => prints(command),
-        AnyCommand::Import(_) => Prints::Value,
+        AnyCommand::Drill(_) | AnyCommand::Import(_) => Prints::Value,
         AnyCommand::Component(ComponentCommand::List) | AnyCommand::Resync(_) => Prints::Value,
         AnyCommand::Component(_) | AnyCommand::Node(_) | AnyCommand::Run(_) => Prints::Words,
     };

@@ -13,6 +13,7 @@ mod diff;
 mod doctor;
 mod doctor_dns;
 mod drift;
+mod drill;
 #[cfg(not(feature = "checkout-files"))]
 mod embedded_files;
 mod event;
@@ -139,6 +140,7 @@ fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Resu
     let exit = match &cli.command {
         AnyCommand::Public(command) => run_public(cli, command, session, files),
         AnyCommand::Node(command) => node::run(session, command),
+        AnyCommand::Drill(args) => drill::run(session, args),
         AnyCommand::Import(args) => import::run(session, args),
         AnyCommand::Resync(args) => recovery::resync(session, args),
         AnyCommand::Component(command) => component::run(output, files, &cli.global.repo, command),

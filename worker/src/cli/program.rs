@@ -9,6 +9,7 @@ use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcomma
 use super::args::{AFTER_HELP, CliCommand};
 use super::component::ComponentCommand;
 use super::doctor_dns::DnsCheckArgs;
+use super::drill::DrillArgs;
 use super::import::ImportArgs;
 use super::init::InitArgs;
 use super::node::NodeCommand;
@@ -74,6 +75,11 @@ pub(super) enum AnyCommand {
     /// The task's text is that of the release which the node has confirmed. The exit code is the task's.
     #[command(display_order = 9)]
     Run(RunArgs),
+    /// Isolates a node for a limited time, and reports what failed; see `windlass help failover`.
+    ///
+    /// It asks first, and is refused unless the cluster is healthy and keeps its quorum. A timer on the node ends the isolation.
+    #[command(display_order = 9)]
+    Drill(DrillArgs),
 }
 
 impl AnyCommand {
@@ -82,6 +88,7 @@ impl AnyCommand {
         use CliCommand::{Adopt, Bootstrap, Drift, Plan, Rollback, Status};
         match self {
             Self::Public(Status | Drift | Bootstrap { .. } | Rollback { .. })
+            | Self::Drill(_)
             | Self::Resync(_)
             | Self::Run(_) => Some(Purpose::Operate),
             Self::Public(Adopt { .. } | Plan { .. }) => Some(Purpose::Adopt),

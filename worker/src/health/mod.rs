@@ -8,3 +8,4 @@ mod nodes;
 mod visitors;
 
 pub(crate) use check::HealthCheck;
+pub(crate) use visitors::probe as probe_visitors;

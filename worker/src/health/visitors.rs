@@ -28,7 +28,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(10);
 const AT_ONCE: usize = 64;
 const MOST_ALIASES: usize = 4;
 
-pub(super) async fn probe<P: SiteProber>(
+pub(crate) async fn probe<P: SiteProber>(
     prober: &P,
     topology: &HealthTopology,
     observed: &Observed,

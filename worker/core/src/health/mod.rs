@@ -7,6 +7,7 @@ mod advice_tests;
 mod alert;
 mod availability;
 mod causes;
+pub mod drill;
 mod facts;
 mod grid;
 mod item;

@@ -24,6 +24,7 @@ pub(super) use args::RunArgs;
 use calls::{call, is_confirmed};
 use catalog::{NodeTask, TaskCatalog};
 use input::ReplayedInput;
+pub(super) use runner::cancel_on_signals;
 
 #[tokio::main]
 pub(super) async fn run(session: &Checkout<'_>, args: &RunArgs) -> anyhow::Result<ExitCode> {
@@ -65,7 +66,7 @@ pub(super) async fn run(session: &Checkout<'_>, args: &RunArgs) -> anyhow::Resul
     if let Some(busy) = found.iter().find(|it| on_each && it.is_in_turn) {
         bail!("{} is in a roll: try again when it has ended", busy.node);
     }
-    runner::cancel_on_signals(session)?;
+    cancel_on_signals(session)?;
     if found.iter().any(|it| staged::has_stages(&catalog, it)) {
         return Box::pin(staged::run(session, &nodes, &model, &catalog, &found, args)).await;
     }

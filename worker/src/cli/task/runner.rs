@@ -20,7 +20,7 @@ const CONNECTION_LOST: u8 = 255;
 pub(super) struct IncompleteInput(std::io::Error);
 
 /// From here on a signal stops the task on its node before this program ends.
-pub(super) fn cancel_on_signals(session: &Checkout<'_>) -> std::io::Result<()> {
+pub(in crate::cli) fn cancel_on_signals(session: &Checkout<'_>) -> std::io::Result<()> {
     let kinds = [
         SignalKind::interrupt(),
         SignalKind::terminate(),

@@ -20,7 +20,7 @@ use crate::roll::observe;
 /// The lease in rolling-task.sh lasts 45 seconds.
 const HEARTBEAT: Duration = Duration::from_secs(10);
 /// A Docker container has its host's.
-const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+pub(crate) const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
 pub(crate) struct RollingDriver<'a, N, P, S> {
     pub(crate) client: RollingClient<'a, N>,
@@ -137,6 +137,11 @@ impl<N: NodeWriter, P: Prober, S: RollingSupervisor> RollingDriver<'_, N, P, S> 
                 RollingStep::Finish => return self.check_after_last_turn(records).await,
             }
         }
+    }
+
+    /// All nodes, members and gates, before `node` is taken out of service.
+    pub(crate) async fn await_health(&self, node: &NodeName) -> Result<(), Obstacle> {
+        self.waiter(node).cluster_is_healthy().await
     }
 
     async fn await_readiness(&self, record: &RollingRecord) -> Result<(), RollingError> {
@@ -256,7 +261,7 @@ impl<N: NodeWriter, P: Prober, S: RollingSupervisor> RollingDriver<'_, N, P, S> 
     }
 
     /// A lost lease shows in the next call that would change something.
-    async fn heartbeat(&self, node: &NodeName, run: &str) {
+    pub(crate) async fn heartbeat(&self, node: &NodeName, run: &str) {
         loop {
             sleep(HEARTBEAT).await;
             drop(self.client.call(node, "renew", run, &[]).await);
@@ -274,7 +279,7 @@ impl<N: NodeWriter, P: Prober, S: RollingSupervisor> RollingDriver<'_, N, P, S> 
     }
 
     /// A node that misses this is cleaned up by the next driver.
-    async fn close(&self, run: &str, ending: &str) {
+    pub(crate) async fn close(&self, run: &str, ending: &str) {
         let (nodes, arguments) = (&self.conditions.nodes, [ending]);
         join_all(
             nodes

@@ -9,7 +9,7 @@ mod waiting;
 use std::time::Duration;
 
 pub(crate) use client::RollingClient;
-pub(crate) use driver::RollingDriver;
+pub(crate) use driver::{BOOT_ID, RollingDriver};
 pub(crate) use outcome::{RollingError, RollingProgress, RollingSupervisor};
 
 /// How often a roll that waits for a rolling task is tried again.

@@ -1,0 +1,16 @@
+//! Decides a failover drill: what depends on one node, whether that node may be isolated, and what
+//! the probes have shown.
+
+mod outcome;
+mod plan;
+mod refusal;
+mod subject;
+#[cfg(test)]
+mod tests;
+mod timeline;
+
+pub use outcome::{DrillOutcome, DrillReport};
+pub use plan::SinglePoint;
+pub use refusal::DrillRefusal;
+pub use subject::DrillSample;
+pub use timeline::DrillTimeline;
