@@ -1,18 +1,21 @@
 //! What the demo shows: chapters, the commands as one would type them, and a live table of the
 //! nodes.
 
-use std::collections::BTreeMap;
-use std::io::{IsTerminal, Write};
+use std::io::IsTerminal;
 use std::time::Instant;
 
 use anyhow::bail;
+use serde_json::Value;
+use windlass_core::ids::NodeName;
+use windlass_core::outcome::Outcome;
+
+use crate::lab::{Lab, Node};
 
 pub(super) struct Screen {
     began: Instant,
     terminal: bool,
     chapter: u32,
-    /// What the table showed last, and how many of its lines are on the terminal.
-    table: BTreeMap<String, String>,
+    /// How many lines of progress are on the terminal.
     drawn: usize,
 }
 
@@ -22,13 +25,12 @@ impl Screen {
             began: Instant::now(),
             terminal: std::io::stdout().is_terminal(),
             chapter: 0,
-            table: BTreeMap::new(),
             drawn: 0,
         }
     }
 
     pub(super) fn chapter(&mut self, title: &str) {
-        self.end_table();
+        self.erase_progress();
         let number = self.chapter;
         self.chapter += 1;
         println!(
@@ -41,7 +43,7 @@ impl Screen {
     }
 
     pub(super) fn say(&mut self, text: &str) {
-        self.end_table();
+        self.erase_progress();
         for line in text.lines() {
             println!("   {line}");
         }
@@ -49,13 +51,13 @@ impl Screen {
 
     /// A command as one would type it.
     pub(super) fn command(&mut self, line: &str) {
-        self.end_table();
+        self.erase_progress();
         println!("   {} {}", self.dim("$"), self.bold(line));
     }
 
     /// A claim of the story and whether it holds; a false one ends the demo.
     pub(super) fn claim(&mut self, holds: bool, what: &str) -> anyhow::Result<()> {
-        self.end_table();
+        self.erase_progress();
         if !holds {
             println!("   {} {what}", self.colour("31", "✗"));
             bail!("this did not hold: {what}");
@@ -64,31 +66,37 @@ impl Screen {
         Ok(())
     }
 
-    /// Shows the status of each node: on a terminal in place, elsewhere one line for each change.
-    pub(super) fn nodes(&mut self, states: &[(String, String)]) {
-        if self.terminal {
-            if self.drawn > 0 {
-                print!("\x1b[{}A", self.drawn);
-            }
-            for (node, state) in states {
-                println!("\x1b[2K     {node:<9} {state}");
-            }
-            self.drawn = states.len();
-            drop(std::io::stdout().flush());
+    /// Shows a roll's progress in place, and so only on a terminal.
+    pub(super) fn progress(&mut self, states: &[(String, String)]) {
+        if !self.terminal || states.is_empty() {
+            return;
         }
+        self.erase_progress();
         for (node, state) in states {
-            if self.table.get(node) != Some(state) {
-                if !self.terminal {
-                    println!("     {node:<9} {state}");
-                }
-                self.table.insert(node.clone(), state.clone());
-            }
+            let state = state.lines().next().unwrap_or_default();
+            // Without wrapping: the next update could not erase a second row.
+            println!("\x1b[?7l     {node:<12} {state}\x1b[?7h");
         }
+        self.drawn = states.len();
     }
 
-    fn end_table(&mut self) {
+    /// Replaces the progress with one line for each node.
+    pub(super) fn outcome(&mut self, lab: &Lab, report: &Value) -> anyhow::Result<()> {
+        self.erase_progress();
+        let outcome: Outcome = serde_json::from_value(report.clone())?;
+        for node in lab.nodes().iter().map(Node::name) {
+            if let Some(result) = result_on(node, &outcome) {
+                println!("     {node:<12} {result}");
+            }
+        }
+        Ok(())
+    }
+
+    fn erase_progress(&mut self) {
+        if self.drawn > 0 {
+            print!("\x1b[{}A\x1b[J", self.drawn);
+        }
         self.drawn = 0;
-        self.table.clear();
     }
 
     fn bold(&self, text: &str) -> String {
@@ -105,5 +113,20 @@ impl Screen {
         } else {
             text.to_owned()
         }
+    }
+}
+
+/// `None` if the commit was neither rolled out nor rolled back.
+fn result_on(node: &str, outcome: &Outcome) -> Option<&'static str> {
+    let is_in = |names: &[NodeName]| names.iter().any(|name| name.as_str() == node);
+    match outcome {
+        Outcome::RolledOut { nodes, .. } | Outcome::RolledBack { kept: nodes, .. }
+            if is_in(nodes) =>
+        {
+            Some("runs the new release")
+        }
+        Outcome::RolledBack { nodes, .. } if is_in(nodes) => Some("rolled back"),
+        Outcome::RolledOut { .. } | Outcome::RolledBack { .. } => Some("unchanged"),
+        _ => None,
     }
 }

@@ -189,15 +189,13 @@ impl<'a> Stage<'a> {
         let deadline = Instant::now() + PATIENCE;
         loop {
             if let Some(report) = self.worker.report(&commit)? {
+                screen.outcome(self.lab, &report.value)?;
                 return Ok(report);
             }
             if Instant::now() > deadline {
                 bail!("commit {commit} had no outcome within {PATIENCE:?}");
             }
-            let live = self.worker.live()?;
-            if !live.is_empty() {
-                screen.nodes(&live);
-            }
+            screen.progress(&self.worker.live()?);
             std::thread::sleep(Duration::from_millis(200));
         }
     }

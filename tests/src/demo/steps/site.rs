@@ -121,13 +121,18 @@ impl Stage<'_> {
         screen.say("The worker tests the HTTP-01 route through every VPS, orders the certificate and rolls it out.");
         let root = root.display().to_string();
         let secure = |vps: &str| self.curl_with(vps, "blog", "https", &["--cacert", &root]);
+        let (commit, mut rolls) = (self.cluster.head()?, Vec::new());
         let served = wait_until(PATIENCE, || {
             let live = self.worker.live().unwrap_or_default();
-            if !live.is_empty() {
-                screen.nodes(&live);
-            }
-            live.is_empty() && VPSS.iter().all(|vps| secure(vps).is_ok())
+            screen.progress(&live);
+            // The commit's first roll added the site.
+            rolls = self.worker.reports(&commit).unwrap_or_default();
+            rolls.retain(|roll| roll.outcome == "rolled-out");
+            live.is_empty() && rolls.len() > 1 && VPSS.iter().all(|vps| secure(vps).is_ok())
         });
+        if let [newest, _, ..] = rolls.as_slice() {
+            screen.outcome(self.lab, &newest.value)?;
+        }
         screen.claim(
             served.is_ok(),
             "rolled out, proven on every VPS from outside",
