@@ -13,7 +13,7 @@ help: ## List the commands
 setup: ## Install the Debian packages that building and all tests need
 	@scripts/setup.sh
 
-demo: ## Watch a push reach four machines of a lab, and go wrong safely (QUEUE=amqp: through RabbitMQ)
+demo: ## Watch a push reach four machines of a lab, and go wrong safely (QUEUE=amqp: through RabbitMQ; STACK=1: the whole stack)
 	@tests/lab/preflight.sh "make demo"
 	@scripts/setup.sh demo
 	@tests/demo/run.sh

@@ -42,6 +42,7 @@ lint) cargo_tool deny; exit ;;
 *) echo "usage: setup.sh [test [GROUP...]|demo|lab|bench|image|package|packers|lint]" >&2; exit 2 ;;
 esac
 if [ "$wanted" = demo ] && [ "${QUEUE:-}" = amqp ]; then groups+=" broker"; fi
+if [ "$wanted" = demo ] && [ "${STACK:-}" = 1 ]; then groups+=" secrets"; fi
 
 # Adds the packages $3... to the missing ones, if the group $1 is wanted and they are not installed;
 # $2 is the reason.

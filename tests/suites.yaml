@@ -1076,6 +1076,38 @@ suites:
       - windlass-tests::whole_stack
     inputs: [tests/lab/stack/, tests/src/whole_stack.rs, tests/tests/whole_stack.rs, worker/catalog/examples/]
 
+  - name: healing-services
+    image: stack
+    on_demand: true
+    needs: [authority]
+    tests:
+      - windlass-tests::healing each_service_
+    inputs: [tests/lab/stack/, tests/tests/healing.rs]
+
+  - name: healing-machines
+    image: stack
+    on_demand: true
+    needs: [authority]
+    tests:
+      - windlass-tests::healing machines_and_
+    inputs: [tests/lab/stack/, tests/tests/healing.rs]
+
+  - name: healing-series
+    image: stack
+    on_demand: true
+    needs: [authority]
+    tests:
+      - windlass-tests::healing faults_strike_
+    inputs: [tests/lab/stack/, tests/tests/healing.rs]
+
+  - name: whole-stack-demo
+    image: stack
+    on_demand: true
+    needs: [authority]
+    tests:
+      - windlass-tests::healing the_demo_
+    inputs: [tests/lab/stack/, tests/src/demo/]
+
   - name: home-lab
     image: stack
     tests:

@@ -106,3 +106,5 @@ sync_components() {
 . "$STACK/works.sh"
 # shellcheck source=tests/lab/stack/deploy.sh
 . "$STACK/deploy.sh"
+# shellcheck source=tests/lab/stack/healing.sh
+. "$STACK/healing.sh"

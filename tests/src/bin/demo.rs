@@ -2,10 +2,11 @@
 
 use std::process::ExitCode;
 
-use windlass_tests::demo::{Queue, play};
+use windlass_tests::demo::{Queue, play, play_stack};
 
 fn main() -> ExitCode {
-    let keep = std::env::var_os("KEEP").is_some_and(|value| value == "1");
+    let is_on = |name: &str| std::env::var_os(name).is_some_and(|value| value == "1");
+    let keep = is_on("KEEP");
     let queue = match std::env::var("QUEUE").unwrap_or_default().as_str() {
         "" | "embedded" => Queue::Embedded,
         "amqp" => Queue::Amqp,
@@ -14,7 +15,12 @@ fn main() -> ExitCode {
             return ExitCode::from(2);
         }
     };
-    match play(queue, keep) {
+    let played = if is_on("STACK") {
+        play_stack(keep)
+    } else {
+        play(queue, keep)
+    };
+    match played {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("\nthe demo failed: {error:#}");

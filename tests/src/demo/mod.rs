@@ -2,7 +2,9 @@
 //! says.
 
 mod screen;
+mod stack;
 mod steps;
 mod story;
 
+pub use stack::play_stack;
 pub use story::{Queue, play};

@@ -191,14 +191,23 @@ fn edge_records(model: &Model) -> EdgeRecords {
     let (mut records, mut seen) = (EdgeRecords::new(), BTreeSet::new());
     for address in edge_addresses(model) {
         if seen.insert(address) {
-            records.entry(address_type(address)).or_default().push(address.to_string());
+            records
+                .entry(address_type(address))
+                .or_default()
+                .push(address.to_string());
         }
     }
     records
 }
 
 /// Gives a name the edge's addresses, unless the zone says already where it leads.
-fn publish(sets: &mut Sets, owner: &str, ttl: Seconds, edge: &EdgeRecords, from: &Location) -> bool {
+fn publish(
+    sets: &mut Sets,
+    owner: &str,
+    ttl: Seconds,
+    edge: &EdgeRecords,
+    from: &Location,
+) -> bool {
     let has = |name: &str, kind| sets.contains_key(&(name.to_owned(), kind));
     if is_addressed(sets, owner) || is_elsewhere(owner, has) {
         return false;

@@ -10,7 +10,11 @@ impl Model {
     /// The nodes of a placement in the cluster's order, each once.
     pub fn nodes_of(&self, placement: &Placement) -> Vec<&NodeName> {
         let mut nodes: Vec<_> = match placement {
-            Placement::Role(role) => self.nodes.iter().filter(|(_, node)| node.has_role(role.as_str())).collect(),
+            Placement::Role(role) => self
+                .nodes
+                .iter()
+                .filter(|(_, node)| node.has_role(role.as_str()))
+                .collect(),
             Placement::Nodes(names) => names
                 .iter()
                 .filter_map(|name| self.nodes.get_key_value(&name.value))

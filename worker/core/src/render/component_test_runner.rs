@@ -75,11 +75,7 @@ pub fn run_loaded(snapshot: &Snapshot, components: &Components) -> Findings {
 
 /// If all tests `have_passed` with the same `fixed_inputs`, only those run that read more.
 #[doc(hidden)]
-pub fn run_changed(
-    snapshot: &Snapshot,
-    components: &Components,
-    have_passed: bool,
-) -> Findings {
+pub fn run_changed(snapshot: &Snapshot, components: &Components, have_passed: bool) -> Findings {
     let files: Vec<(&String, &Arc<[u8]>)> = snapshot.entries.iter().filter_map(test_file).collect();
     let results: Vec<Findings> = files
         .par_chunk_by(|a, b| a.0.split('/').nth(1) == b.0.split('/').nth(1))
@@ -203,7 +199,8 @@ impl Test<'_> {
         let model = match &cache.model {
             Some(model) if is_of_repository => Arc::clone(model),
             _ => {
-                let model::Loaded { model, findings } = model::load_cached(&snapshot, &cache.parsed);
+                let model::Loaded { model, findings } =
+                    model::load_cached(&snapshot, &cache.parsed);
                 model.ok_or_else(|| self.cannot(&findings, |_| None))?
             }
         };
@@ -253,7 +250,10 @@ impl Test<'_> {
         }
         // A kind without definitions only has to exist, and compiling its schema takes long.
         for (kind, schema) in model::brought_kinds(own) {
-            if !given.keys().any(|path| path.split('/').next() == Some(kind)) {
+            if !given
+                .keys()
+                .any(|path| path.split('/').next() == Some(kind))
+            {
                 let anything = SnapshotEntry::File(Arc::from(b"{}".as_slice()));
                 snapshot.entries.insert(schema.to_owned(), anything);
             }

@@ -74,7 +74,8 @@ impl<'a> Maker<'a> {
             snapshot: self.inputs.snapshot,
         };
         match each_loop.items(&format!("files[{index}]"), each) {
-            Ok(items) => self.wanted(index, items)
+            Ok(items) => self
+                .wanted(index, items)
                 .into_par_iter()
                 .map(|item| entry.output(Some(&item)))
                 .collect(),

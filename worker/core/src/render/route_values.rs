@@ -198,15 +198,26 @@ impl<'a> RouteValues<'a> {
         let mut viewpoints: Vec<Viewpoint<'a>> = Vec::new();
         let mut viewpoint_of = BTreeMap::new();
         for node in model.nodes.keys() {
-            let peers: Peers<'a> = model.nodes.keys()
-                .map(|name| (name, (text(name), peer_address(model, node, name).map(text))))
+            let peers: Peers<'a> = model
+                .nodes
+                .keys()
+                .map(|name| {
+                    (
+                        name,
+                        (text(name), peer_address(model, node, name).map(text)),
+                    )
+                })
                 .collect();
             let digest = digest(&peers);
             let known = viewpoints.iter().position(|other| other.digest == digest);
             viewpoint_of.insert(node, known.unwrap_or(viewpoints.len()));
             if known.is_none() {
                 let sites = vec![SharedSite::default(); entries.len()];
-                viewpoints.push(Viewpoint { peers, digest, sites });
+                viewpoints.push(Viewpoint {
+                    peers,
+                    digest,
+                    sites,
+                });
             }
         }
         Self {
@@ -251,9 +262,17 @@ impl<'a> RouteValues<'a> {
     }
 
     /// The node's own instance is the first of the servers.
-    fn site_on(&self, index: usize, site: &Site, node: &NodeName, viewpoint: &Viewpoint<'_>) -> (Value, Digest) {
+    fn site_on(
+        &self,
+        index: usize,
+        site: &Site,
+        node: &NodeName,
+        viewpoint: &Viewpoint<'_>,
+    ) -> (Value, Digest) {
         let (entry, shared) = (&self.entries[index], &viewpoint.sites[index]);
-        let remote = shared.servers.get_or_init(|| instances(site, &entry.on, &viewpoint.peers));
+        let remote = shared
+            .servers
+            .get_or_init(|| instances(site, &entry.on, &viewpoint.peers));
         let route = |local: Option<&NodeName>, servers: Vec<Value>| {
             let parts: [&[u8]; 3] = [
                 self.digests[index].as_bytes(),
@@ -264,7 +283,10 @@ impl<'a> RouteValues<'a> {
             (value, Digest::of_parts(parts))
         };
         let Some(place) = entry.on.iter().position(|name| *name == node) else {
-            return shared.route.get_or_init(|| route(None, remote.clone())).clone();
+            return shared
+                .route
+                .get_or_init(|| route(None, remote.clone()))
+                .clone();
         };
         let mut servers = remote.clone();
         servers[place] = instance(site, node, &viewpoint.peers, true);
@@ -322,7 +344,8 @@ fn instance(site: &Site, node: &NodeName, peers: &Peers<'_>, is_local: bool) -> 
 }
 
 fn port_of(site: &Site) -> Value {
-    site.port.map_or_else(Value::none, |port| Value::from(port.get()))
+    site.port
+        .map_or_else(Value::none, |port| Value::from(port.get()))
 }
 
 /// A server that is no node.

@@ -72,7 +72,11 @@ pub(in crate::render) fn unread(
 fn lax<'a>(inputs: &Inputs<'a>) -> Vec<Said<'a>> {
     // Other name servers do not check names.
     let (value, part) = ("lax_names", "named-checkzone");
-    if !inputs.components.iter().any(|folder| names(folder, part) && !names(folder, value)) {
+    if !inputs
+        .components
+        .iter()
+        .any(|folder| names(folder, part) && !names(folder, value))
+    {
         return Vec::new();
     }
     let zones = derive::zones(inputs.model);
