@@ -108,7 +108,7 @@ is_reported() {
     local alert
     for alert in $(expected_alerts "$@"); do eventually 240 contains "$alert" opened_alerts; done
     # The worker cannot report its own loss.
-    if [ "$*" = 'node control' ]; then eventually 360 contains 'control ' new_icinga_alerts; fi
+    if [ "$*" = 'node control' ]; then eventually 600 contains 'control ' new_icinga_alerts; fi
 }
 
 runs_its_services() {

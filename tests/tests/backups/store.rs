@@ -190,7 +190,11 @@ fn maintenance_fails_no_task(it: &BackedUp) -> Result<()> {
     vps.sh("mv /srv/away /srv/mail")?;
     home.sh(&format!("rm -r {run}; flock {record}/lock true"))?;
     assert_eq!(home.sh(&format!("cut -d ' ' -f 2 {record}/last"))?, "0");
-    Ok(())
+
+    let block = "OUTPUT -p tcp --dport 22 -j REJECT";
+    home.sh(&format!("iptables -I {block} && systemctl start {PULL}"))?;
+    it.run("backup-store pull")?.ended(1).names(&["refused"]);
+    home.sh(&format!("iptables -D {block}")).map(drop)
 }
 
 fn an_emptied_folder_returns_from_off_site(it: &BackedUp) -> Result<()> {

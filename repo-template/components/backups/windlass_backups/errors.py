@@ -12,6 +12,12 @@ class NotHere(Failure):
     """`windlass run` tries the next node."""
 
 
+class ProcessFailure(Failure):
+    def __init__(self, message: str, status: int) -> None:
+        super().__init__(message)
+        self.status = status
+
+
 # Also what damaged or malformed data raises, so that one bad backup does not stop the others.
 EXPECTED = (
     Failure,

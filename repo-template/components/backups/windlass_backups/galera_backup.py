@@ -41,8 +41,10 @@ def unless_stopped(step: Callable[[], None]) -> None:
     _require_running()
     try:
         step()
-    except Failure:
+    except Failure as error:
         _require_running()
+        if run("mariadb", "-NBe", "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_status'").endswith("non-Primary"):
+            raise NotHere("this member of Galera has no quorum") from error
         raise
 
 
@@ -189,5 +191,5 @@ def checksums() -> None:
 
 def origin() -> str:
     if not (found := chains(FOLDER)):
-        raise Failure("there is no dump yet; run `windlass run backups dump`")
+        raise NotHere("there is no dump yet; run `windlass run backups dump`")
     return str(read_json(found[-1].path / "dump.json")["cluster"])

@@ -1,6 +1,7 @@
 """Both ends of a pull. The store connects to the nodes; no node has a login on the store."""
 
 import json
+import os
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -9,7 +10,7 @@ from pathlib import Path
 from . import datasets, galera_backup, postgres, store, stream, volumes
 from .chains import chains
 from .datasets import Dataset
-from .errors import EXPECTED, Failure
+from .errors import EXPECTED, Failure, ProcessFailure
 from .store import Series
 from .system import ETC, PROGRAM, SPOOL, expire, lock, process, publish, reading, require_room, save_json, settings, workspace
 from .units import counted, moment, size, stamp
@@ -30,8 +31,10 @@ SSH_OPTIONS = (
 LIMITED = """
 set -o pipefail
 { timeout --foreground "$@" 2>&1 >&3 | tail -c 4096 >&2 3>&-; } 3>&1 ||
-    { [ $? != 124 ] || echo "timed out" >&2; exit 1; }
+    { status=$?; [ $status != 124 ] || echo "timed out" >&2; exit $status; }
 """
+# The exit statuses of a node that is not ready, and of SSH itself.
+UNAVAILABLE = (75, 255)
 
 
 def serve() -> None:
@@ -126,6 +129,11 @@ def pull() -> None:
         def finish(dataset: Dataset) -> str:
             try:
                 return pulls[dataset.name].result()
+            except ProcessFailure as error:
+                # Under the timer, this would be a second alert for an outage, and outlast it. `max_age` still applies.
+                if error.status in UNAVAILABLE and "INVOCATION_ID" in os.environ:
+                    return f"skipped, because {error}"
+                raise
             finally:
                 expire("store", Series(dataset.name).expired())
 

@@ -13,7 +13,7 @@ from functools import cache
 from pathlib import Path
 from typing import IO, Any, Protocol
 
-from .errors import EXPECTED, Failure, last_line, printable
+from .errors import EXPECTED, Failure, ProcessFailure, last_line, printable
 from .units import size
 
 Json = dict[str, Any]
@@ -72,7 +72,7 @@ def process(*command: str | Path, name: str = "") -> Iterator[tuple[IO[bytes], I
                 child.stdin.close()
         if child.returncode:
             errors.seek(max(errors.tell() - CHUNK, 0))
-            raise Failure(f"{name or command[0]} failed: {last_line(errors.read())}")
+            raise ProcessFailure(f"{name or command[0]} failed: {last_line(errors.read())}", child.returncode)
 
 
 def output(*command: str | Path) -> Iterator[bytes]:
