@@ -13,7 +13,7 @@ from .chains import Chain, chains, log_number
 from .errors import Failure, NotHere
 from .mariadb import DATA, GALERA, compressed
 from .retry import patiently
-from .system import SPOOL, chunks, expire, lock, output, publish, read_json, run, save, save_json, settings, workspace
+from .system import SPOOL, Json, chunks, expire, lock, output, publish, read_json, run, save, save_json, settings, workspace
 from .units import moment, stamp
 
 FOLDER = SPOOL / "galera"
@@ -115,7 +115,7 @@ def data_size(dump: Path) -> int:
 
 def _record_checksums(folder: Path) -> None:
     began = time.time()
-    found = GALERA.checksums() | {"seconds": time.time() - began}
+    found: Json = GALERA.checksums() | {"seconds": time.time() - began}
     save_json(folder / f"checksums-{log_number(found['log']):06}-{stamp(began)}.json", found)
 
 
