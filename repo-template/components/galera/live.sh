@@ -1,6 +1,7 @@
 #!/bin/sh
 # Gives the running server the settings of the live file, and the defaults of those that were taken out.
 set -eu
+[ "$(systemctl show --property=NeedDaemonReload --value mariadb)" != yes ] || systemctl daemon-reload
 file=/etc/mysql/mariadb.conf.d/93-windlass-live.cnf
 before=/var/lib/windlass-galera.live
 

@@ -8,6 +8,7 @@ saved=$data/grastate.dat
 
 # While it waits for the others it has changed nothing, and heeds only SIGKILL.
 if [ "$(systemctl is-active mariadb)" = activating ]; then systemctl kill --signal=KILL mariadb || true; fi
+[ "$(systemctl show --property=NeedDaemonReload --value mariadb)" != yes ] || systemctl daemon-reload
 systemctl stop mariadb
 systemctl reset-failed mariadb 2>/dev/null || true
 systemctl enable --quiet mariadb
