@@ -10,6 +10,8 @@ use serde::de::DeserializeOwned;
 mod advice;
 mod at;
 mod empty_switches;
+mod erased;
+mod erased_error;
 mod explain;
 mod kindly;
 mod nearest;
@@ -58,6 +60,8 @@ pub fn parse<T: DeserializeOwned + JsonSchema>(file: &str, bytes: &[u8]) -> Resu
     result
 }
 
+#[cfg(test)]
+mod erased_tests;
 #[cfg(test)]
 mod phrasebook_tests;
 #[cfg(test)]

@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_yaml::{DuplicateKeyPolicy, Error, Options};
 
 use super::advice::Adviser;
+use super::erased;
 use super::read::options;
 use super::reread::{Changes, Pass, ReadFailure, as_written};
 use super::shape::Shape;
@@ -86,7 +87,7 @@ fn attempt<T: DeserializeOwned>(
 ) -> Result<T, Box<(Error, ReadFailure)>> {
     let pass = Pass::new(tree, changes);
     let read = serde_yaml::with_deserializer_from_str_with_options(text, lenient(), |parser| {
-        T::deserialize(pass.reader(parser))
+        erased::deserialize(pass.reader(parser))
     });
     read.map_err(|error| Box::new((error, pass.failure().unwrap_or_default())))
 }

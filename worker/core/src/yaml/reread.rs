@@ -12,6 +12,7 @@ use serde::de::{
     SeqAccess, VariantAccess, Visitor,
 };
 
+use super::erased;
 use super::read::options;
 use super::tree::{Placed, Steps, Tree};
 
@@ -70,10 +71,10 @@ impl<'s> Pass<'s> {
 }
 
 /// The first reading, through a wrapper that changes and records nothing: the parser's code is
-/// compiled anew for each pair of a type and a deserializer.
+/// compiled anew for each kind of wrapper.
 pub(super) fn as_written<T: DeserializeOwned>(text: &str) -> Result<T, serde_yaml::Error> {
     serde_yaml::with_deserializer_from_str_with_options(text, options(), |parser| {
-        T::deserialize(Place::default().around(parser))
+        erased::deserialize(Place::default().around(parser))
     })
 }
 
