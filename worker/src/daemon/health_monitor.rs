@@ -23,6 +23,7 @@ use windlass_core::report::status::{ClusterFacts, RolledBy};
 
 use super::deploy_handler::DeployHandler;
 use super::health_history::HealthHistory;
+use super::heap;
 use super::history_digest::HistoryDigest;
 use super::rolled_commit::{LoadedCommit, RolledCommit};
 use crate::deploy::fleet::{Fleet as _, SshFleet};
@@ -94,6 +95,7 @@ impl PeriodicTask for HealthMonitor {
             // Rendering is not to slow down a push that follows a roll.
             if !is_news {
                 self.render().await;
+                heap::trim();
             }
         }
         Ok(TICK)

@@ -8,6 +8,7 @@ pub mod forge_setup;
 pub mod health;
 mod health_history;
 mod health_monitor;
+mod heap;
 mod history_digest;
 mod keys;
 mod last_pass;

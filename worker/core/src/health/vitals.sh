@@ -7,8 +7,15 @@ disks -t ext2 -t ext3 -t ext4 -t xfs -t btrfs -t zfs -t f2fs -t vfat | while rea
 	[ ! -w "/${line#*/}" ] || printf '%s\n' "$line"
 done
 awk '$1 == "MemTotal:" { all = $2 } $1 == "MemAvailable:" { printf "memory %d\n", 100 - 100 * $2 / all }' /proc/meminfo
-for unit; do
-	printf 'unit %s ' "$unit"
-	systemctl show --property=LoadState,ActiveState,SubState,UnitFileState,Type,RemainAfterExit,TriggeredBy,ConditionResult,ConditionTimestampMonotonic -- "$unit" 2>/dev/null | tr '\n' ' '
-	echo
-done
+show() {
+	systemctl show --property=LoadState,ActiveState,SubState,UnitFileState,Type,RemainAfterExit,TriggeredBy,ConditionResult,ConditionTimestampMonotonic -- "$@" 2>/dev/null |
+		names=$* awk -v RS= '
+			{ gsub(/\n/, " "); shown[NR] = $0 }
+			END {
+				count = split(ENVIRON["names"], name, " ")
+				if (count > 1 && (NR != count || ENVIRON["names"] ~ /[*?[]/)) exit 1
+				for (i = 1; i <= count; i++) print "unit", name[i], shown[i]
+			}'
+}
+# One call for all, unless a pattern or a refused name keeps the answers from lining up with the names.
+[ $# = 0 ] || show "$@" || for unit; do show "$unit" || true; done
