@@ -9,11 +9,11 @@ use jiff::Timestamp;
 use windlass_core::ids::{ClusterName, Digest};
 use windlass_core::outcome::Outcome;
 use windlass_core::plan::Plan;
-use windlass_core::release::Bundle;
 
 use super::session::Checkout;
 use crate::daemon::operator_requests::DATABASE;
 use crate::json_output::Unfinished;
+use crate::pipeline::prepare::RenderedCommit;
 use crate::roll::{Journal as _, StoreJournal};
 use crate::store::Store;
 use crate::store::reports::Report;
@@ -86,7 +86,8 @@ pub(super) async fn store_report(
 
 /// Whether the last roll brought these very releases to all nodes. They have passed their checks
 /// then, and most likely no node will have a turn.
-pub(super) async fn was_rolled_last(store: &Store, cluster: &ClusterName, bundle: &Bundle) -> bool {
+pub(super) async fn was_rolled_last(store: &Store, rendered: &RenderedCommit) -> bool {
+    let (cluster, bundle) = (&rendered.model.cluster.name, &rendered.bundle);
     let reports = store.reports(Some(cluster), 1).await.unwrap_or_default();
     reports.first().is_some_and(|last| match &last.outcome {
         Outcome::RolledOut { skipped, .. } | Outcome::Unchanged { skipped } => {

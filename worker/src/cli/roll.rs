@@ -118,8 +118,7 @@ pub(super) async fn carry_out(
     let store = history::open(&state)?;
     let driver = driver(session, &candidate.nodes, &store)?;
     finish_unfinished(session, &driver, &store, &permit).await?;
-    candidate.skips_checks =
-        history::was_rolled_last(&store, &cluster, &candidate.rendered.bundle).await;
+    candidate.skips_checks = history::was_rolled_last(&store, &candidate.rendered).await;
     let (mut options, mut given) = (Some(options), PlanOptions::default());
     let (mut kept, mut waited) = (Kept::default(), BTreeSet::new());
     loop {
