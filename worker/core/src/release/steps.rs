@@ -58,6 +58,12 @@ impl ReleaseStep {
             .collect()
     }
 
+    /// Whether `all` gives the same for both, without describing a gate for each site.
+    pub(crate) fn are_equal(old: &ReleaseMeta, new: &ReleaseMeta) -> bool {
+        let before = old.components.iter().flat_map(Self::of_component);
+        old.gates == new.gates && before.eq(new.components.iter().flat_map(Self::of_component))
+    }
+
     fn of_component(component: &ReleaseComponent) -> Vec<Self> {
         if component.stores_tasks() {
             return ReleaseTask::stored_in(component)

@@ -153,7 +153,11 @@ impl EachLoop<'_> {
             let digest = digest.unwrap_or_else(|| values::digest(&value));
             let parts = [&around.digest, &digest].map(|part| part.as_bytes().as_slice());
             let mut item = around.clone();
-            item.digest = Digest::of_parts(parts);
+            item.digest = if around.values.is_empty() {
+                digest
+            } else {
+                Digest::of_parts(parts)
+            };
             item.values.push((clause.item, value));
             item.files.extend_from_slice(files);
             item

@@ -1,6 +1,7 @@
 //! Compares the commands and gates of two commits: text that runs as root, and that no file's
 //! difference shows. Each difference is listed once, with all its nodes.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
@@ -83,16 +84,21 @@ pub fn of_nodes(observed: &Observed) -> Releases<'_> {
 
 /// What differs on the nodes of `new`.
 pub fn changes(old: &Releases<'_>, new: &Releases<'_>) -> Vec<CommandDiff> {
-    let known: BTreeSet<Digest> = old
-        .values()
-        .flat_map(|release| ReleaseStep::all(release))
-        .map(|step| step.digest())
-        .collect();
+    let known = LazyCell::new(|| {
+        old.values()
+            .flat_map(|release| ReleaseStep::all(release))
+            .map(|step| step.digest())
+            .collect::<BTreeSet<Digest>>()
+    });
     let mut groups: Vec<CommandDiff> = Vec::new();
     let mut of_label: BTreeMap<(Part, ComponentName, String), Vec<usize>> = BTreeMap::new();
     let mut room = MOST_BYTES;
     for (node, release) in new {
-        for change in of_node(old.get(node).copied(), release, &known) {
+        let before = old.get(node).copied();
+        if before.is_some_and(|before| ReleaseStep::are_equal(before, release)) {
+            continue;
+        }
+        for change in of_node(before, release, &known) {
             let key = (change.part, change.component.clone(), change.label.clone());
             let alike = of_label.entry(key).or_default();
             let same = |index: &&usize| groups.get(**index).is_some_and(|it| is_same(it, &change));
