@@ -70,7 +70,7 @@ use std::process::ExitCode;
 use windlass_core::report::escape::clean_lines;
 
 use crate::git::libgit2;
-use crate::pipeline::render_protocol;
+use crate::pipeline::render_guard;
 use crate::preview::sandbox_child;
 use adopt::Allowed;
 use args::CliCommand;
@@ -175,7 +175,7 @@ fn run_public(
         CliCommand::Worker { config } => worker::worker(&config.config),
         CliCommand::Health { config } => worker::health(output, &config.config),
         CliCommand::RenderTrial => {
-            render_protocol::serve(std::io::stdin().lock(), std::io::stdout().lock())?;
+            render_guard::render(std::io::stdin().lock(), &cli.global.access.directories())?;
             Ok(Exit::Done)
         }
         CliCommand::Forge(command) => forge::run(output, command),

@@ -225,11 +225,9 @@ pub fn render_tried(
     })
 }
 
-/// Renders the snapshot from `input`, and drops the result.
-#[deprecated(note = "use `render_tried`")]
-pub fn render(input: impl Read, directories: &Directories) -> anyhow::Result<()> {
-    let snapshot = render_protocol::read_snapshot(input).context("cannot read the snapshot")?;
-    prepare::render(Arc::new(snapshot), directories, &PipelineCache::default()).map(drop)
+/// Runs in the limited process, and responds on standard output. The secrets arrive in `input`.
+pub fn render(input: impl Read, _: &Directories) -> anyhow::Result<()> {
+    Ok(render_protocol::serve(input, io::stdout().lock())?)
 }
 
 /// Seconds of processor time, and MiB of memory.

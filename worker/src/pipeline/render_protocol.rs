@@ -57,7 +57,7 @@ struct BundleHead {
 }
 
 /// The limited process' side. Its parent reports the findings of loading.
-pub(crate) fn serve(mut input: impl Read, mut output: impl Write) -> Result<()> {
+pub(super) fn serve(mut input: impl Read, mut output: impl Write) -> Result<()> {
     let snapshot = read_snapshot(&mut input)?;
     let (loaded, (components, _)) =
         rayon::join(|| model::load(&snapshot), || component::load(&snapshot));

@@ -1,10 +1,9 @@
 //! The worker's side of the sandbox: sends a snapshot in, and reads the response as untrusted data.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use windlass_core::codes::components::ENDLESS;
 use windlass_core::finding::Finding;
 use windlass_core::ids::Digest;
@@ -30,7 +29,8 @@ const OUTPUT_BYTES: u64 = 64 << 20;
 pub struct SandboxedRenderer {
     program: PathBuf,
     sandbox: Sandbox,
-    /// The inputs with which all component tests last passed.
+    /// The inputs with which all component tests last passed. Unlike parking_lot's, this mutex
+    /// keeps the type `UnwindSafe`.
     tested: Arc<Mutex<Option<Digest>>>,
 }
 
@@ -77,14 +77,17 @@ impl SandboxedRenderer {
     ) -> Result<RenderResponse, ProgramError> {
         let broken = |error: std::io::Error| ProgramError::Broken(error.to_string());
         let test_inputs = Some(component_test_runner::fixed_inputs(snapshot));
-        let have_passed = *self.tested.lock() == test_inputs;
+        let have_passed = self.tested.lock().is_ok_and(|last| *last == test_inputs);
         let question =
             sandbox_protocol::encode_request(snapshot, stand_ins, have_passed).map_err(broken)?;
         match self.sandbox.run_with_input(begun, &question).await {
             Ok(bytes) => {
                 let response = sandbox_protocol::decode_response(&bytes).map_err(broken)?;
-                if response.bundle.is_some() && !response.findings.has_errors() {
-                    *self.tested.lock() = test_inputs;
+                if response.bundle.is_some()
+                    && !response.findings.has_errors()
+                    && let Ok(mut last) = self.tested.lock()
+                {
+                    *last = test_inputs;
                 }
                 Ok(response)
             }
