@@ -1,6 +1,6 @@
 //! What the core alone costs: 3 nodes with many sites, cross-checked and rendered with the starter
-//! repository's components, then again after one changed line with the caches warm. Each size has
-//! its own process, so that its peak memory is not another's.
+//! repository's components, then again after one changed line. As in a push, each rendering has a
+//! new process, and so no cache.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,16 +20,12 @@ use windlass_core::{component, model};
 use super::numbers::{Spread, millis};
 
 pub const SIZES: [usize; 4] = [10, 100, 1000, 5000];
-/// One-line changes in each process.
-const CHANGES: usize = 5;
 const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
 
 /// One process' figures, in milliseconds.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Once {
-    pub first: Parts,
-    /// The median of several one-line changes, by their sum.
-    pub change: Parts,
+    pub parts: Parts,
     pub files: usize,
     pub peak_mib: f64,
 }
@@ -61,24 +57,17 @@ pub struct Scale {
     pub peak_mib: Spread,
 }
 
-/// Measures every size in processes of `program core SITES`.
+/// Measures every size in processes of `program core SITES PORT`.
 pub fn scales(program: &Path, rounds: usize) -> Result<Vec<Scale>> {
-    let mut all: BTreeMap<usize, Vec<Once>> = BTreeMap::new();
+    let mut all: BTreeMap<usize, Vec<[Once; 2]>> = BTreeMap::new();
     for round in 0..rounds {
         for sites in SIZES {
             eprintln!("bench: core with {sites} sites, {} of {rounds}", round + 1);
-            let output = Command::new(program)
-                .args(["core", &sites.to_string()])
-                .output()?;
-            if !output.status.success() {
-                bail!(
-                    "core with {sites} sites: {}",
-                    String::from_utf8_lossy(&output.stderr)
-                );
-            }
-            all.entry(sites)
-                .or_default()
-                .push(serde_json::from_slice(&output.stdout)?);
+            let pair = [
+                in_process(program, sites, 30_000)?,
+                in_process(program, sites, 30_001)?,
+            ];
+            all.entry(sites).or_default().push(pair);
         }
     }
     all.into_iter()
@@ -86,55 +75,53 @@ pub fn scales(program: &Path, rounds: usize) -> Result<Vec<Scale>> {
         .collect()
 }
 
-fn over(sites: usize, runs: &[Once]) -> Option<Scale> {
+fn in_process(program: &Path, sites: usize, port: usize) -> Result<Once> {
+    let output = Command::new(program)
+        .args(["core", &sites.to_string(), &port.to_string()])
+        .output()?;
+    if !output.status.success() {
+        bail!(
+            "core with {sites} sites: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
+    }
+    Ok(serde_json::from_slice(&output.stdout)?)
+}
+
+fn over(sites: usize, runs: &[[Once; 2]]) -> Option<Scale> {
     let spread =
-        |value: fn(&Once) -> f64| Spread::of(&runs.iter().map(value).collect::<Vec<f64>>());
-    let last = runs.last()?;
+        |value: fn(&[Once; 2]) -> f64| Spread::of(&runs.iter().map(value).collect::<Vec<f64>>());
+    let [first, change] = runs.last()?;
     Some(Scale {
         sites,
-        files: last.files,
-        first: spread(|run| run.first.sum())?,
-        change: spread(|run| run.change.sum())?,
-        first_parts: last.first.clone(),
-        change_parts: last.change.clone(),
-        peak_mib: spread(|run| run.peak_mib)?,
+        files: first.files,
+        first: spread(|[first, _]| first.parts.sum())?,
+        change: spread(|[_, change]| change.parts.sum())?,
+        first_parts: first.parts.clone(),
+        change_parts: change.parts.clone(),
+        peak_mib: spread(|[first, _]| first.peak_mib)?,
     })
 }
 
-/// Measures this size in this process.
-pub fn measure_here(sites: usize) -> Result<Once> {
+/// Measures this size in this process, with one site at `port`.
+pub fn measure_here(sites: usize, port: usize) -> Result<Once> {
     let mut snapshot = repository(sites)?;
+    snapshot
+        .entries
+        .insert(site_file(sites / 2), entry(&site(sites / 2, port)));
     let materials = RenderSecrets::none(SecretText::new("no certificate"));
-    let models = model::ModelCache::default();
-    let mut renders = render::RenderCache::default();
-    let (first, files) = prepare(&snapshot, &materials, &models, &mut renders)?;
-    let mut changes = Vec::new();
-    for change in 0..CHANGES {
-        let port = 30_000 + change;
-        snapshot
-            .entries
-            .insert(site_file(sites / 2), entry(&site(sites / 2, port)));
-        changes.push(prepare(&snapshot, &materials, &models, &mut renders)?.0);
-    }
-    changes.sort_by(|a, b| a.sum().total_cmp(&b.sum()));
-    let change = changes.swap_remove(CHANGES / 2);
+    let (parts, files) = prepare(&snapshot, &materials)?;
     let peak_mib = status_mib("self", "VmHWM").context("no VmHWM in /proc/self/status")?;
     Ok(Once {
-        first,
-        change,
+        parts,
         files,
         peak_mib,
     })
 }
 
-fn prepare(
-    snapshot: &Snapshot,
-    materials: &RenderSecrets,
-    models: &model::ModelCache,
-    renders: &mut render::RenderCache,
-) -> Result<(Parts, usize)> {
+fn prepare(snapshot: &Snapshot, materials: &RenderSecrets) -> Result<(Parts, usize)> {
     let start = Instant::now();
-    let loaded = model::load_cached(snapshot, models);
+    let loaded = model::load(snapshot);
     let model = loaded
         .model
         .with_context(|| first_findings(&loaded.findings))?;
@@ -150,7 +137,7 @@ fn prepare(
         components: &components,
         materials,
     };
-    let rendered = render::render(inputs, renders);
+    let rendered = render::render(inputs, &mut render::RenderCache::default());
     let bundle = rendered
         .bundle
         .with_context(|| first_findings(&rendered.findings))?;

@@ -30,8 +30,8 @@ struct Arguments {
 enum Verb {
     /// Everything, or what the options leave.
     Run(Box<Run>),
-    /// The core with this many sites, in this process; prints JSON.
-    Core { sites: usize },
+    /// The core with this many sites, one of them at this port, in this process; prints JSON.
+    Core { sites: usize, port: usize },
 }
 
 #[derive(Args)]
@@ -94,7 +94,7 @@ struct Run {
 fn main() -> ExitCode {
     let result = match Arguments::parse().command {
         Verb::Run(run) => measure(&run),
-        Verb::Core { sites } => core(sites),
+        Verb::Core { sites, port } => core(sites, port),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,
@@ -105,8 +105,8 @@ fn main() -> ExitCode {
     }
 }
 
-fn core(sites: usize) -> Result<()> {
-    println!("{}", serde_json::to_string(&measure_here(sites)?)?);
+fn core(sites: usize, port: usize) -> Result<()> {
+    println!("{}", serde_json::to_string(&measure_here(sites, port)?)?);
     Ok(())
 }
 
