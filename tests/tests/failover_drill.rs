@@ -1,6 +1,7 @@
 //! `windlass drill` on two edges and a third member of a clustered service.
 
 use std::fs;
+use std::os::unix::process::CommandExt as _;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -98,10 +99,8 @@ fn until_healthy(cluster: &Cluster) -> Result<()> {
 
 fn isolate(lab: &Lab, cluster: &Cluster, duration: &str) -> Result<UnderWay> {
     until_healthy(cluster)?;
-    let drill = cluster.until(
-        &["drill", "vps1", "--yes", "--duration", duration],
-        "is isolated",
-    )?;
+    let mut command = cluster.windlass(&["drill", "vps1", "--yes", "--duration", duration]);
+    let drill = UnderWay::start(command.process_group(0), "is isolated")?;
     until("vps1 is isolated", || pings(lab) == [false; 2])?;
     Ok(drill)
 }
@@ -171,7 +170,7 @@ fn reports_an_outage(_: &Lab, cluster: &Cluster) -> Result<()> {
 
 fn ends_at_ctrl_c(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let drill = isolate(lab, cluster, "60s")?;
-    drill.interrupt()?;
+    drill.interrupt_group()?;
     ended(drill.finish()?, 1, "vps1 is connected;")?;
     ensure!(pings(lab) == [true; 2]);
     Ok(())

@@ -150,6 +150,13 @@ impl UnderWay {
         Ok(())
     }
 
+    /// As a terminal does, which signals the children too. The command must lead its process group.
+    pub fn interrupt_group(&self) -> anyhow::Result<()> {
+        let group = format!("-{}", self.child.id());
+        Said::of(Command::new("kill").args(["-INT", "--", &group]))?.ended(0);
+        Ok(())
+    }
+
     pub fn finish(mut self) -> anyhow::Result<Said> {
         self.stderr.read_to_string(&mut self.err)?;
         let output = self.child.wait_with_output()?;

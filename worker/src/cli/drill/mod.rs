@@ -83,12 +83,10 @@ async fn drill(
             "warning: the nodes run no commit of this checkout, so more may depend on the node",
         );
     }
-    let points = SinglePoint::all(rolled.as_deref().unwrap_or(model), components, node);
-    output.error(&SinglePoint::text(
-        &points,
-        Some(node),
-        &output.layout_of_errors(),
-    ));
+    let rolled = rolled.as_deref().unwrap_or(model);
+    let points = SinglePoint::all(rolled, components, node);
+    let listed = SinglePoint::text(&points, Some(node), &output.layout_of_errors());
+    output.error(&listed);
     let conditions = &TurnConditions::new(model, components);
     let wanted = Wanted::new(model, components, Timestamp::UNIX_EPOCH);
     let logins = SshTarget::logins(&SshTarget::all(model));
@@ -117,6 +115,7 @@ async fn drill(
             records: None,
             querying: &Mutex::new(()),
         },
+        rolled,
         node,
         duration: args.duration,
     };

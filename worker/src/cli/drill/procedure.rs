@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep, timeout};
 use windlass_core::health::HealthFacts;
 use windlass_core::health::drill::{DrillOutcome, DrillRefusal, DrillReport};
 use windlass_core::ids::NodeName;
+use windlass_core::model::Model;
 use windlass_core::plan::rolling_task::{
     Obstacle, RollingRequest, TurnConditions, policy_obstacle,
 };
@@ -37,6 +38,7 @@ pub(super) struct DrillProcedure<'a> {
     pub(super) session: &'a Checkout<'a>,
     pub(super) driver: RollingDriver<'a, Nodes, NetProber, DrillConsole<'a>>,
     pub(super) check: HealthCheck<'a>,
+    pub(super) rolled: &'a Model,
     pub(super) node: &'a NodeName,
     pub(super) duration: Duration,
 }
@@ -102,7 +104,7 @@ impl DrillProcedure<'_> {
         let observed = observe::releases(self.check.probes.nodes, &self.check.topology.order).await;
         let facts = Box::pin(self.check.run(observed)).await;
         let refusals = Vec::from_iter(
-            DrillRefusal::all(&facts, self.node)
+            DrillRefusal::all(&facts, self.rolled, self.node)
                 .iter()
                 .map(ToString::to_string),
         );

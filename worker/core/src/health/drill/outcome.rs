@@ -75,7 +75,7 @@ impl DrillReport {
         self.outcome = match failure {
             Some(outcome) => outcome,
             None if !self.left(HealthState::Down).is_empty() => DrillOutcome::Outage,
-            None if !self.left(HealthState::Unknown).is_empty() => DrillOutcome::Inconclusive,
+            None if !self.unprobed().is_empty() => DrillOutcome::Inconclusive,
             None => DrillOutcome::Survived,
         };
     }
@@ -89,22 +89,36 @@ impl DrillReport {
             .collect()
     }
 
+    /// Includes single points that have no probe, such as forwards.
+    fn unprobed(&self) -> Vec<String> {
+        let mut names = self.left(HealthState::Unknown);
+        for point in &self.single_points {
+            if !self
+                .measurements
+                .iter()
+                .any(|it| it.subject == point.subject)
+            {
+                names.push(point.subject.to_string());
+            }
+        }
+        names
+    }
+
     fn headline(&self) -> String {
         let (node, time) = (&self.node, self.isolated_seconds);
-        let named = |state: HealthState| self.left(state).join(", ");
         match self.outcome {
             DrillOutcome::Refused => format!("{node} was not isolated."),
             DrillOutcome::Survived => format!("The cluster survived {time} s without {node}."),
             DrillOutcome::Outage => {
                 format!(
                     "Still down after {time} s without {node}: {}.",
-                    named(HealthState::Down)
+                    self.left(HealthState::Down).join(", ")
                 )
             }
             DrillOutcome::Inconclusive => {
                 format!(
-                    "Could not be probed without {node}: {}.",
-                    named(HealthState::Unknown)
+                    "No outage was measured without {node}, but these were not probed and may have failed: {}.",
+                    self.unprobed().join(", ")
                 )
             }
             DrillOutcome::Interrupted => format!("The drill of {node} was interrupted."),

@@ -158,14 +158,16 @@ impl<'a> NodeLoss<'a> {
         members.len() > 1 && 2 * cut_off.max(others - cut_off) <= members.len()
     }
 
+    pub(super) fn spares(&self, node: &NodeName) -> bool {
+        node != self.node && !self.cut_off.contains(node)
+    }
+
     /// Why none of these nodes remains.
     fn takes(&self, nodes: &[&NodeName]) -> Option<SoleDependency> {
         if nodes == [self.node] {
             return Some(SoleDependency::Instance);
         }
-        let are_lost = nodes
-            .iter()
-            .all(|it| *it == self.node || self.cut_off.contains(*it));
+        let are_lost = !nodes.iter().any(|it| self.spares(it));
         (are_lost && !nodes.is_empty()).then_some(SoleDependency::Tunnel)
     }
 

@@ -5,7 +5,7 @@ use crate::health::alert::HealthReport;
 use crate::health::facts::HealthFacts;
 use crate::ids::NodeName;
 use crate::members::Standing;
-use crate::model::Model;
+use crate::model::{Model, Policy};
 use crate::plan::rolling_task::{Obstacle, policy_obstacle};
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -25,9 +25,10 @@ pub enum DrillRefusal {
 }
 
 impl DrillRefusal {
-    pub fn all(facts: &HealthFacts, node: &NodeName) -> Vec<Self> {
+    /// `rolled`: what the nodes run. The policy is the checkout's, as its changes leave no trace there.
+    pub fn all(facts: &HealthFacts, rolled: &Model, node: &NodeName) -> Vec<Self> {
         let model = &*facts.topology.model;
-        let mut all = Self::of_quorum(model, &facts.standings, node);
+        let mut all = Self::of_quorum(rolled, &model.cluster.policy, &facts.standings, node);
         if model.nodes.get(node).is_some_and(|it| it.is_retired())
             || facts
                 .observed
@@ -49,7 +50,12 @@ impl DrillRefusal {
     }
 
     /// By the members that the nodes report, which a checkout may not have.
-    pub(super) fn of_quorum(model: &Model, services: &[Standing], node: &NodeName) -> Vec<Self> {
+    pub(super) fn of_quorum(
+        model: &Model,
+        policy: &Policy,
+        services: &[Standing],
+        node: &NodeName,
+    ) -> Vec<Self> {
         if model
             .in_order()
             .all(|(name, other)| name == node || other.is_retired())
@@ -65,9 +71,9 @@ impl DrillRefusal {
                 )));
             }
         }
-        for (role, least) in &model.cluster.policy.quorum {
+        for (role, least) in &policy.quorum {
             let nodes = with_role(model, role.as_str());
-            if nodes.contains(&node) && nodes.len() <= least.value as usize {
+            if nodes.iter().filter(|it| loss.spares(it)).count() < least.value as usize {
                 all.push(Self::TooFew(role.to_string()));
             }
         }

@@ -96,7 +96,9 @@ fn a_majority_must_remain_on_one_side() {
 
 #[test]
 fn the_only_node_and_one_that_the_policy_needs_are_refused() {
-    let refusals = |model: &Model, name: &str| DrillRefusal::of_quorum(model, &[], &node(name));
+    let refusals = |model: &Model, name: &str| {
+        DrillRefusal::of_quorum(model, &model.cluster.policy, &[], &node(name))
+    };
     assert!(refusals(&load(&example::snapshot()), "vps1").is_empty());
     let mut model = load(&example::edited("cluster.yaml", "edge: 1", "edge: 2"));
     assert_eq!(
@@ -129,7 +131,8 @@ fn a_member_of_a_pair_is_refused() {
         failed: Vec::new(),
         watched: Vec::new(),
     };
-    let refusals = DrillRefusal::of_quorum(&load(&example::snapshot()), &[pair], &node("vps1"));
+    let model = load(&example::snapshot());
+    let refusals = DrillRefusal::of_quorum(&model, &model.cluster.policy, &[pair], &node("vps1"));
     assert_eq!(
         refusals[0].to_string(),
         "galera would lose its quorum without vps1"
@@ -180,4 +183,17 @@ fn without_a_recovery_nothing_is_survived() {
     let report = report([Up; 5], Some(DrillOutcome::NotRecovered));
     assert_eq!(report["outcome"], "not-recovered");
     assert!(report["recovery_seconds"].is_null());
+}
+
+#[test]
+fn a_single_point_without_a_probe_is_not_survived() {
+    let (snapshot, time) = (example::snapshot(), Duration::from_secs(60));
+    let points = SinglePoint::all(
+        &load(&snapshot),
+        &component::load(&snapshot).0,
+        &node("homelab"),
+    );
+    let mut report = DrillReport::new(node("homelab"), points);
+    report.conclude(&DrillTimeline::new([]), time, time, None);
+    assert_eq!(report.outcome, DrillOutcome::Inconclusive);
 }
