@@ -38,6 +38,8 @@ pub(super) struct Printed {
 impl CommandLoop {
     /// `ssh` must run `LOOP_COMMAND`.
     pub(super) fn start(mut ssh: Command) -> io::Result<Self> {
+        // After Ctrl-C at a terminal, the rollback still needs this connection.
+        ssh.process_group(0);
         ssh.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut ssh = ssh.stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
         let pipes = (ssh.stdin.take(), ssh.stdout.take(), ssh.stderr.take());
@@ -135,6 +137,14 @@ mod tests {
             assert_eq!(printed.stderr, b"\n");
             shell = next;
         }
+    }
+
+    #[tokio::test]
+    async fn a_signal_to_our_process_group_does_not_reach_the_shell() {
+        let argv = ["cut", "-d", " ", "-f", "5", "/proc/self/stat"];
+        let (printed, shell) = local(SCRIPT).run(&argv, b"").await.unwrap();
+        let group = format!("{}\n", shell.ssh.id().unwrap());
+        assert_eq!(printed.stdout, group.as_bytes());
     }
 
     #[tokio::test]

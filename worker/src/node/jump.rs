@@ -91,6 +91,8 @@ impl JumpDial<'_> {
             "--",
             &target.host,
         ]);
+        // The first hop starts before `-f` leaves the terminal, so Ctrl-C would end it.
+        ssh.process_group(0);
         ssh.stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null());

@@ -164,7 +164,8 @@ pub(super) fn no_answer(node: &NodeName, stderr: &str) -> NodeError {
     let node = node.clone();
     let last: Vec<&str> = stderr.lines().rev().take(3).collect();
     let last = last.into_iter().rev().collect::<Vec<_>>().join("; ");
-    if last.starts_with("sudo:") {
+    // The login shell may have printed something before it.
+    if last.split("; ").any(|line| line.starts_with("sudo:")) {
         let why = format!(
             "{last} (its file says `sudo: true`; allow it with NOPASSWD in /etc/sudoers.d)"
         );

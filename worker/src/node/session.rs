@@ -177,6 +177,7 @@ impl Connection {
         ];
         let mut child = self
             .client(&argv, false)
+            .process_group(0)
             .kill_on_drop(true)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -220,7 +221,7 @@ impl Connection {
 
     async fn run_unbounded(&self, argv: &[&str], stdin: &[u8]) -> io::Result<Printed> {
         let _permit = self.permits.acquire().await;
-        let spare = self.spare.lock().take();
+        let spare = self.spare.lock().take_if(|(shell, _)| shell.is_running());
         let shell = match spare {
             Some((shell, _)) => shell,
             None => CommandLoop::start(self.client(&LOOP_COMMAND, false))?,

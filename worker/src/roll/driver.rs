@@ -100,7 +100,9 @@ where
 
     pub(crate) async fn probe_baseline(&self, plan: &Plan) -> Option<RollBaseline> {
         let (nodes, prober) = (&*self.nodes, &*self.prober);
-        Box::pin(Probes { nodes, prober }.probed_baseline(plan)).await
+        let probes = Probes { nodes, prober };
+        let probing = Box::pin(probes.probed_baseline(plan));
+        self.signals.call_off.run_until_cancelled(probing).await?
     }
 
     /// A node takes the cluster's name from a claim. One that does not answer gets it in the next
