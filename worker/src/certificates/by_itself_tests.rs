@@ -17,6 +17,7 @@ use crate::certificates::scheduler::{RenewalHandler, RenewalScheduler};
 use crate::periodic::{PeriodicDriver, TaskSuccesses};
 use crate::queue::EventKind;
 use crate::queue::job_pool::{HandlerRegistry, run_jobs};
+use crate::roll::live_status::LiveStatus;
 
 const NODES: [(&str, &str); 2] = [("vps1", "127.0.0.1"), ("vps2", "127.0.0.2")];
 /// Long enough for a machine that compiles at the same time.
@@ -41,6 +42,7 @@ impl Running {
             cluster: name.clone(),
             queue: cluster.queue(),
             store: renewer.store.clone(),
+            live: LiveStatus::default(),
             rolled: Arc::new(Notify::new()),
             next,
             shared: false,

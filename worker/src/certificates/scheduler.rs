@@ -19,6 +19,7 @@ use crate::acme::{PublishIssued, RenewalRequest};
 use crate::periodic::PeriodicTask;
 use crate::queue::consumer::{Disposition, Handler};
 use crate::queue::{CertificateDue, Event, EventKind, EventQueue as _, QueueBackend, RollEnded};
+use crate::roll::live_status::LiveStatus;
 use crate::store::Store;
 
 /// The longest wait: clocks jump, and operators change files.
@@ -35,6 +36,7 @@ pub(crate) struct RenewalScheduler {
     pub(crate) cluster: ClusterName,
     pub(crate) queue: QueueBackend,
     pub(crate) store: Store,
+    pub(crate) live: LiveStatus,
     /// Notified when a roll has ended: it may have added a missing route.
     pub(crate) rolled: Arc<Notify>,
     /// When a certificate is due next, from this worker's last check.
@@ -54,6 +56,9 @@ impl PeriodicTask for RenewalTask {
     const FINISHES_PASS: bool = true;
 
     async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        if !self.has_rolled && self.scheduler.is_in_first_roll().await {
+            return Ok(FIRST);
+        }
         if self.has_rolled || Instant::now() >= self.due {
             self.scheduler.next.mark_unchanged();
             let published = self.scheduler.publish_due(self.has_rolled).await;
@@ -86,6 +91,15 @@ impl RenewalScheduler {
             has_rolled: false,
             has_published: false,
         }
+    }
+
+    /// That roll sets up the proxies and name servers. An earlier order fails, and raises an alert.
+    async fn is_in_first_roll(&self) -> bool {
+        if self.live.trace(&self.cluster).is_none() {
+            return false;
+        }
+        let record = self.store.cluster(&self.cluster).await;
+        record.is_ok_and(|record| record.rolled.is_none())
     }
 
     async fn publish_due(&self, rolled: bool) -> anyhow::Result<()> {

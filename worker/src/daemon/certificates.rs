@@ -161,6 +161,7 @@ pub(super) fn start_renewals(
         cluster: cluster.name.clone(),
         queue: queue.clone(),
         store: deploy.store.clone(),
+        live: deploy.roller.live.clone(),
         rolled: Arc::clone(&deployer.rolled),
         next,
         shared: queue.is_shared(),
