@@ -43,5 +43,5 @@ EOF
 done
 
 git add --all
-git -c user.name=bench -c user.email=bench@example.org -c commit.gpgsign=false commit --quiet --message 'Start the cluster'
+git -c user.name=bench -c user.email=bench@example.org -c commit.gpgsign=false commit --quiet --allow-empty --message 'Start the cluster'
 sed -i 's/^port: .*/port: 30000/' "sites/$changed.yaml"

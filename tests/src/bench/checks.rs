@@ -55,12 +55,15 @@ pub fn check_time(windlass: &Path, size: RepositorySize, rounds: usize) -> Resul
     let (repository, out) = (dir.path().join("cluster"), dir.path().join("out"));
     succeed(
         Command::new(recipes().join("repository.sh"))
+            // `init` keeps the key of the example's secrets there.
+            .env("XDG_CONFIG_HOME", dir.path())
             .arg(windlass.canonicalize()?)
             .arg(&repository)
             .args([size.nodes, size.sites, size.stacks].map(|count| count.to_string())),
     )?;
     let run = |arguments: &[&str]| -> Result<usize> {
         let output = Command::new(windlass)
+            .env("XDG_CONFIG_HOME", dir.path())
             .arg("-C")
             .arg(&repository)
             .args(arguments)
