@@ -116,11 +116,15 @@ prepare_control() {
     printf '[Service]\nExecStartPre=-+nsenter --target 1 --mount umount /proc/kmsg\n' \
         >"$root/etc/systemd/system/windlass.service.d/lab.conf"
     openssl rand -hex 16 >broker-password
-    mkdir "$root/etc/rabbitmq"
+    # On loopback alone: the first roll would refuse to close ports that are in use.
+    mkdir "$root/etc/rabbitmq" "$root/etc/systemd/system/epmd.socket.d"
+    printf '[Socket]\nListenStream=\nListenStream=127.0.0.1:4369\n' >"$root/etc/systemd/system/epmd.socket.d/lab.conf"
+    printf '%s\n' NODENAME=rabbit@localhost "SERVER_ADDITIONAL_ERL_ARGS='-kernel inet_dist_use_interface {127,0,0,1}'" \
+        >"$root/etc/rabbitmq/rabbitmq-env.conf"
     printf '%s\n' 'listeners.tcp.1 = 127.0.0.1:5672' 'default_vhost = windlass' 'default_user = windlass' \
         "default_pass = $(cat broker-password)" >"$root/etc/rabbitmq/rabbitmq.conf"
     on control 'apt-get -qq update && DEBIAN_FRONTEND=noninteractive apt-get -qq --no-install-recommends \
-        -o Dpkg::Options::=--force-unsafe-io install age bubblewrap git rabbitmq-server && systemctl start rabbitmq-server'
+        -o Dpkg::Options::=--force-unsafe-io,confold install age bubblewrap git rabbitmq-server && systemctl start rabbitmq-server'
 }
 
 # edit FILE FROM TO
