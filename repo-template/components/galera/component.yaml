@@ -101,6 +101,7 @@ files:
       EnvironmentFile=-/run/windlass-galera.env
       ExecStartPost=+/bin/rm -f /run/windlass-galera.env
       ExecStopPost=+/bin/rm -f /run/windlass-galera.env
+      ExecStopPost=+/bin/sh -c '[ "$$SERVICE_RESULT" != success ] || touch /run/windlass-galera.clean-stop'
   - { when: *only, path: /usr/local/lib/windlass/galera/only-member.sh, source: only-member.sh }
   - { when: *only, path: /usr/local/lib/windlass/galera/datadir.sh, source: datadir.sh }
 

@@ -10,6 +10,8 @@ saved=$data/grastate.dat
 if [ "$(systemctl is-active mariadb)" = activating ]; then systemctl kill --signal=KILL mariadb || true; fi
 [ "$(systemctl show --property=NeedDaemonReload --value mariadb)" != yes ] || systemctl daemon-reload
 systemctl stop mariadb
+# Here Windlass decides whether it bootstraps, not only-member.sh.
+rm -f /run/windlass-galera.clean-stop
 systemctl reset-failed mariadb 2>/dev/null || true
 systemctl enable --quiet mariadb
 # Whom it was with last. With that, it could find old company beside those who have begun again.

@@ -333,19 +333,21 @@ fn the_only_member_starts_unaided_until_another_joins() -> Result<()> {
     cluster
         .says(&["status"])?
         .names(&["galera stays stopped on vps1", "systemctl restart mariadb"]);
-    // Not without its data, and not if another member may have gone on.
-    for fault in ["rm", "sed -i /^safe/s/1/0/"] {
+    // Not without its data, not if another member may have gone on, and not after a reboot.
+    for (fault, file) in [
+        ("rm", "grastate.dat"),
+        ("sed -i /^safe/s/1/0/", "grastate.dat"),
+        ("rm", "/run/windlass-galera.clean-stop"),
+    ] {
         only.sh(&format!(
-            "set -e; cd /var/lib/mysql; cp -p grastate.dat /root; {fault} grastate.dat
+            "set -e; cd /var/lib/mysql; cp -p {file} /root/saved; {fault} {file}
              sh /usr/local/lib/windlass/galera/only-member.sh
-             test ! -e /run/windlass-galera.env; cp -p /root/grastate.dat ."
+             test ! -e /run/windlass-galera.env; cp -p /root/saved {file}"
         ))?;
     }
     only.sh("systemctl start mariadb || { journalctl -n 60 -u mariadb >&2; false; }")?;
     assert_eq!(id()?, before);
-    only.restart()?;
     status_says(&cluster, "galera is up on vps1.")?;
-    assert_eq!(id()?, before);
 
     let run = || only.sh("systemctl show --property=InvocationID mariadb");
     let first = run()?;
