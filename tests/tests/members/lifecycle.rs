@@ -97,6 +97,12 @@ impl Lifecycle<'_> {
         println!("{name} begins");
         let began = Instant::now();
         let played = play(self).and_then(|()| self.verify());
+        if played.is_err() {
+            let journal = format!("journalctl -n 80 -u {}", self.system.unit);
+            for node in self.lab.nodes() {
+                println!("{}", node.sh(&journal).unwrap_or_default());
+            }
+        }
         played.with_context(|| format!("{}, {name}", self.system.component))?;
         println!("{name} passed in {:.0?}", began.elapsed());
         Ok(())
