@@ -140,8 +140,8 @@ fn input_from_another_node(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let vps1 = lab.node("vps1");
     for task in ["copy", "staged"] {
         run(cluster, &[task, "3", "--yes"])?
-            .ended(2)
-            .names(&["homelab ended with status 3"]);
+            .ended(3)
+            .names(&["Stopped at homelab: exit status 3."]);
     }
     run(cluster, &["staged"])?
         .ended(1)
