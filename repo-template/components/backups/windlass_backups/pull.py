@@ -121,6 +121,12 @@ def _pull(dataset: Dataset) -> str:
     return result
 
 
+def _is_outage(error: ProcessFailure) -> bool:
+    """ssh has the same status for a refused key, which raises no other alert."""
+    refusals = ("Host key verification failed", "Permission denied")
+    return error.status in UNAVAILABLE and not any(words in str(error) for words in refusals)
+
+
 def pull() -> None:
     store.root()
     with lock("pull"), ThreadPoolExecutor(PARALLEL) as pool:
@@ -131,7 +137,7 @@ def pull() -> None:
                 return pulls[dataset.name].result()
             except ProcessFailure as error:
                 # Under the timer, this would be a second alert for an outage, and outlast it. `max_age` still applies.
-                if error.status in UNAVAILABLE and "INVOCATION_ID" in os.environ:
+                if _is_outage(error) and "INVOCATION_ID" in os.environ:
                     return f"skipped, because {error}"
                 raise
             finally:
