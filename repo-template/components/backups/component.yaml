@@ -94,6 +94,10 @@ checks:
           { echo 'binary logs are off: run `windlass component update galera`'; exit 1; }
 
 apply:
+  # Health checks start the program often. Python ignores bytecode whose source has another hash.
+  - label: compile the program
+    when: /usr/local/lib/windlass/windlass_backups/*
+    run: python3 -m compileall -f -q --invalidation-mode checked-hash /usr/local/lib/windlass/windlass_backups
   - label: let the store log in
     when: /etc/ssh/sshd_config.d/*
     run: |
@@ -154,6 +158,7 @@ tasks:
 
 # Dumps and snapshots stay.
 remove:
+  - { label: remove the bytecode, run: rm -rf /usr/local/lib/windlass/windlass_backups/__pycache__ }
   - label: lock the store out
     run: |
       rm -f /etc/systemd/system/mariadb.service.wants/windlass-backups-dump.service

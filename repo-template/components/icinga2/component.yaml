@@ -50,6 +50,7 @@ files:
       ]{{ "" if loop.last else "," }}{% endfor %} }
   - { path: /usr/local/sbin/windlass-icinga, source: windlass-icinga, mode: "0755" }
   - { path: /usr/local/lib/windlass/check-windlass, source: check-windlass, mode: "0755" }
+  - { path: /usr/local/lib/windlass/check-closed, source: check-closed, mode: "0755" }
   - { path: /usr/local/lib/windlass/check-report, source: check-report, mode: "0755" }
   - { path: /etc/systemd/system/icinga2.service.d/windlass.conf, source: icinga2.service.conf }
   - { path: /etc/systemd/system/windlass-icinga-receiver@.service, template: receiver.service.tera }

@@ -104,6 +104,10 @@ checks:
     on: node
 
 apply:
+  # Health checks start the program often. Python ignores bytecode whose source has another hash.
+  - label: compile the program
+    when: /usr/local/lib/windlass/windlass_stacks/*
+    run: python3 -m compileall -f -q --invalidation-mode checked-hash /usr/local/lib/windlass/windlass_stacks
   - when: /etc/systemd/system/windlass-stacks.service
     start: windlass-stacks
   - label: pull images and run migrations
@@ -183,6 +187,7 @@ tasks:
 
 # Volumes and images stay.
 remove:
+  - { label: remove the bytecode, run: rm -rf /usr/local/lib/windlass/windlass_stacks/__pycache__ }
   - stop: windlass-stacks
   - label: unschedule jobs
     run: sh timers.sh

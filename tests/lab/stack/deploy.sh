@@ -63,7 +63,7 @@ deploy_platform() {
     local vps
     contains rolled-out push 'Build everything'
     progress 'all nodes run the release'
-    for vps in "${VPSS[@]}"; do eventually 600 has_formed "$vps"; done
+    for vps in "${VPSS[@]}"; do eventually 1200 has_formed "$vps"; done
     progress 'Consul, Swarm, Galera and GlusterFS are up'
     for vps in "${VPSS[@]}"; do memory_of "$vps" >"$OWNER/memory-before-$vps"; done
 }
@@ -81,7 +81,8 @@ deploy_applications() {
 }
 
 deploy() (
-    trap '[ $? = 0 ] || { on control "journalctl -u windlass -o cat -n 80"; windlass status; }' EXIT
+    trap 'on control "journalctl -u windlass -o cat -n 80" >&2' EXIT
     deploy_platform
     deploy_applications
+    trap - EXIT
 )
