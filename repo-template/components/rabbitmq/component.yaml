@@ -34,6 +34,8 @@ files:
     secret: true
   - path: /etc/systemd/system/rabbitmq-server.service.d/windlass.conf
     template: unit.conf.tera
+  - path: /usr/local/lib/windlass/rabbitmq-reconnect.sh
+    source: reconnect.sh
 
 takeover:
   - label: existing RabbitMQ

@@ -1,10 +1,10 @@
 //! The starter's RabbitMQ, with a quorum queue as the workers have them.
 
 use anyhow::Result;
-use windlass_tests::cluster::bare;
+use windlass_tests::cluster::{Cluster, bare};
 use windlass_tests::lab::{Disk, Lab, LabSpec, Node};
 
-use super::fixture::{THREE, add, connect, give};
+use super::fixture::{THREE, add, connect, give, roll, status_says};
 use super::lifecycle::{self, Setting, System};
 
 /// Reading acknowledges nothing, so the messages return to the queue.
@@ -45,10 +45,8 @@ fn provision(node: &Node) -> Result<()> {
     Ok(std::fs::write(node.root().join("root/client.py"), CLIENT)?)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn lifecycle() -> Result<()> {
-    let mut lab = Lab::boot(&LabSpec {
+fn defined() -> Result<(Lab, Cluster)> {
+    let lab = Lab::boot(&LabSpec {
         disk: Disk::Memory { mib: 1024 },
         ..LabSpec::only(&THREE)
     })?;
@@ -57,6 +55,35 @@ fn lifecycle() -> Result<()> {
     add(&cluster, &["rabbitmq"])?;
     give(&cluster, "rabbitmq", &THREE)?;
     cluster.says(&["secret", "make"])?.ended(0);
+    Ok((lab, cluster))
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_member_that_starts_before_the_mesh_rejoins() -> Result<()> {
+    let (lab, cluster) = defined()?;
+    lab.nodes().iter().try_for_each(provision)?;
+    roll(&cluster, "Add a broker")?.ended(0);
+    let late = lab.node("vps1");
+    let until = |condition: &str| {
+        late.sh(&format!(
+            "timeout 180 sh -c 'until {condition}; do sleep 2; done' || {{ journalctl -n 80 >&2; false; }}"
+        ))
+    };
+    late.sh("systemctl stop rabbitmq-server")?;
+    late.cut()?;
+    late.sh("systemctl start --no-block rabbitmq-server")?;
+    until("journalctl -u rabbitmq-server | grep -q timeout_waiting_for_tables")?;
+    late.join()?;
+    // Unaided, it would wait for another 270 seconds at least.
+    until("systemctl is-active --quiet rabbitmq-server")?;
+    status_says(&cluster, "rabbitmq is up on vps1, vps2 and vps3.").map(drop)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn lifecycle() -> Result<()> {
+    let (mut lab, cluster) = defined()?;
     lifecycle::run_provisioned(&mut lab, &cluster, &RABBITMQ, provision)?;
     // The replacement has its own replica, so the queue survives the next loss too.
     let replicas = lab
