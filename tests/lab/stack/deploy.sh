@@ -22,7 +22,7 @@ upload_blob() {
     local digest location
     digest=sha256:$(sha256sum <"$2" | cut -c 1-64)
     location=$(as_ci "-X POST -w '%header{location}' https://$REGISTRY/v2/$1/blobs/uploads/")
-    as_ci "-T - '$location&digest=$digest'" <"$2"
+    as_ci "-T - 'https://$REGISTRY$location&digest=$digest'" <"$2"
     echo "{\"mediaType\": \"application/vnd.docker.$3\", \"size\": $(stat -c %s "$2"), \"digest\": \"$digest\"}"
 }
 
