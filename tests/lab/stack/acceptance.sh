@@ -2,7 +2,8 @@
 # What must be true of the deployed stack, beyond `works`.
 
 MEMORY_LIMIT_MB=1000
-IDLE_SECONDS=120
+# One round of the health checks and of Icinga.
+IDLE_SECONDS=60
 
 the_second_roll_is_empty() { contains unchanged push 'Change nothing'; }
 
