@@ -103,7 +103,6 @@ files:
       ExecStopPost=+/bin/rm -f /run/windlass-galera.env
       ExecStopPost=+/bin/sh -c '[ "$$SERVICE_RESULT" != success ] || touch /run/windlass-galera.clean-stop'
   - { when: *only, path: /usr/local/lib/windlass/galera/only-member.sh, source: only-member.sh }
-  - { when: *only, path: /usr/local/lib/windlass/galera/datadir.sh, source: datadir.sh }
 
 checks:
   # It ends with 0 after many a mistake.
