@@ -785,6 +785,15 @@ suites:
       - worker/src/members/
       - tests/tests/members/fixture.rs
 
+  - name: galera-only-member
+    on_demand: true
+    image: members
+    tests:
+      - windlass-tests::members members::galera::the_only_member_
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera.rs
+
   - name: operations
     image: members
     tests:
