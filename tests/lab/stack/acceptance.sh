@@ -82,6 +82,7 @@ accept() {
     for check in the_second_roll_is_empty the_turns_went_through_rabbitmq rows_and_files_reach_every_vps \
         git_takes_a_push_and_sees_the_client http_is_redirected only_the_public_ports_are_open backups_can_be_restored \
         a_vps_is_small icinga_has_no_problem healthy; do
+        [[ ,${WINDLASS_CASES:-$check}, == *,$check,* ]] || continue
         if "$STACK/desk.sh" "$LAB" ". \"\$STACK/acceptance.sh\"; $check"; then
             progress "ok: $check"
         else

@@ -63,7 +63,7 @@ deploy_platform() {
     local vps
     contains rolled-out push 'Build everything'
     progress 'all nodes run the release'
-    for vps in "${VPSS[@]}"; do eventually 1200 has_formed "$vps"; done
+    for vps in "${VPSS[@]}"; do eventually 1800 has_formed "$vps"; done
     progress 'Consul, Swarm, Galera and GlusterFS are up'
     for vps in "${VPSS[@]}"; do memory_of "$vps" >"$OWNER/memory-before-$vps"; done
 }

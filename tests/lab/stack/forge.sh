@@ -16,6 +16,9 @@ move_to_forge() {
     in_background forge socat "UNIX-LISTEN:$root/srv/forge/socket,fork,unlink-early" \
         "EXEC:nsenter --net=$DIR/host socat - TCP\\:127.0.0.1\\:$2"
     on control "systemd-run --quiet --collect --unit forge socat TCP-LISTEN:$2,bind=127.0.0.1,fork UNIX:/srv/forge/socket"
+    # The sandbox of a preview lowers a limit of its own user namespace, and nspawn mounts these files read-only.
+    on control 'test -w /proc/sys/user/max_user_namespaces ||
+        { mount --bind /proc/sys/user /proc/sys/user && mount -o remount,bind,rw /proc/sys/user; }'
     sed -i.bare '/^clusters:/d; /^ /d' "$worker_yaml"
     cat >>"$worker_yaml" <<END
 clusters:
