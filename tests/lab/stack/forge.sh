@@ -44,7 +44,7 @@ propose() {
 
 # preview_is_correct COMMENT: it lists these effects and no others, has no secret, and has changed no node.
 preview_is_correct() {
-    diff - <(sed '/<details>/,$d' "$1" | grep '^[-+~!] ' | tr -s ' ') <<END
+    diff - <(sed -n '/<details>/q; /^...diff$/,$p' "$1" | grep '^[-+~!] ' | tr -s ' ') <<END
 ~ stack shop 1 → 2
 - cert wiki for wiki.example.org
 + site https://docs.example.org/
