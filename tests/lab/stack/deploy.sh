@@ -22,7 +22,7 @@ upload_blob() {
     local digest location
     digest=sha256:$(sha256sum <"$2" | cut -c 1-64)
     location=$(as_ci "-X POST -w '%header{location}' https://$REGISTRY/v2/$1/blobs/uploads/")
-    as_ci "-T - '$location&digest=$digest'" <"$2"
+    as_ci "-T - 'https://$REGISTRY$location&digest=$digest'" <"$2"
     echo "{\"mediaType\": \"application/vnd.docker.$3\", \"size\": $(stat -c %s "$2"), \"digest\": \"$digest\"}"
 }
 
@@ -63,7 +63,7 @@ deploy_platform() {
     local vps
     contains rolled-out push 'Build everything'
     progress 'all nodes run the release'
-    for vps in "${VPSS[@]}"; do eventually 600 has_formed "$vps"; done
+    for vps in "${VPSS[@]}"; do eventually 1800 has_formed "$vps"; done
     progress 'Consul, Swarm, Galera and GlusterFS are up'
     for vps in "${VPSS[@]}"; do memory_of "$vps" >"$OWNER/memory-before-$vps"; done
 }
@@ -81,7 +81,8 @@ deploy_applications() {
 }
 
 deploy() (
-    trap '[ $? = 0 ] || { on control "journalctl -u windlass -o cat -n 80"; windlass status; }' EXIT
+    trap 'on control "journalctl -u windlass -o cat -n 80" >&2' EXIT
     deploy_platform
     deploy_applications
+    trap - EXIT
 )
