@@ -89,7 +89,7 @@ fn topics(files: &BuiltInFiles) -> String {
         };
         let title = page.contents_utf8().and_then(|text| text.lines().next());
         let title = title.unwrap_or_default().trim_start_matches("# ");
-        _ = writeln!(text, "  {name:16}{title}");
+        _ = writeln!(text, "  {name:21} {title}");
     }
     text
 }

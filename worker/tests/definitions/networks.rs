@@ -108,7 +108,7 @@ fn a_node_without_a_public_address_is_asked_in_a_shared_network() {
     let apart = home_lab("").edited("nodes/vps2.yaml", "  home: 10.84.2.1\n", "");
     assert_findings(
         &apart,
-        &["warning WL196 zones/example.org.yaml…`vps2` asks `homelab`…192.168.50.20"],
+        &["warning WL196 zones/example.org.yaml…`vps2` connects to `homelab`…192.168.50.20"],
     );
 }
 
