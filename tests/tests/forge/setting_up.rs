@@ -363,7 +363,7 @@ fn an_account_that_only_writes_is_told_which_role_manages_webhooks() -> Result<(
         let topic = said.split("`windlass help ").nth(1).unwrap();
         let topic = topic.split('`').next().unwrap();
         let page = Command::new(program()?).args(["help", topic]).output()?;
-        assert!(String::from_utf8(page.stdout)?.contains("## The webhook by hand"));
+        assert!(String::from_utf8(page.stdout)?.contains("## Create the webhook manually"));
     }
     Ok(())
 }
