@@ -16,7 +16,7 @@ use super::node::NodeCommand;
 use super::options::{Global, ResyncArgs};
 use super::remote_worker::args::WorkerCommand;
 use super::task::RunArgs;
-use super::worker_checkout::Purpose;
+use super::worker_checkout::MirrorUse;
 
 /// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
 /// validated first, health-checked after, and rolled back on failure.
@@ -84,14 +84,14 @@ pub(super) enum AnyCommand {
 
 impl AnyCommand {
     /// What the command does with a worker's mirror, if it can use one.
-    pub(super) fn mirror_purpose(&self) -> Option<Purpose> {
+    pub(super) fn mirror_purpose(&self) -> Option<MirrorUse> {
         use CliCommand::{Adopt, Bootstrap, Drift, Plan, Rollback, Status};
         match self {
             Self::Public(Status | Drift | Bootstrap { .. } | Rollback { .. })
             | Self::Drill(_)
             | Self::Resync(_)
-            | Self::Run(_) => Some(Purpose::Operate),
-            Self::Public(Adopt { .. } | Plan { .. }) => Some(Purpose::Adopt),
+            | Self::Run(_) => Some(MirrorUse::Operate),
+            Self::Public(Adopt { .. } | Plan { .. }) => Some(MirrorUse::Adopt),
             _ => None,
         }
     }

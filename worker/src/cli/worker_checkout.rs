@@ -32,7 +32,7 @@ pub(super) struct WorkerCheckout {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(super) enum MirrorUse {
     /// The command needs only the nodes and their components.
     Operate,
     /// It plans the commit.
@@ -43,7 +43,7 @@ impl WorkerCheckout {
     /// `None` in a checkout, with `-C`, and on a machine without a worker.
     pub(super) fn find(
         global: &Global,
-        purpose: Option<Purpose>,
+        purpose: Option<MirrorUse>,
         output: &Output,
     ) -> anyhow::Result<Option<Self>> {
         let path =
@@ -61,7 +61,7 @@ impl WorkerCheckout {
     fn open(
         given: &Global,
         path: &Path,
-        purpose: Purpose,
+        purpose: MirrorUse,
         output: &Output,
     ) -> anyhow::Result<Self> {
         let config = worker::read(path)?;
@@ -163,7 +163,7 @@ fn cluster(config: &Config) -> anyhow::Result<&ClusterConfig> {
 async fn commit(
     config: &Config,
     cluster: &ClusterConfig,
-    purpose: Purpose,
+    purpose: MirrorUse,
 ) -> anyhow::Result<String> {
     let store = open_store(config)?;
     let rolled = store.cluster(&cluster.name).await?.rolled;
@@ -172,8 +172,8 @@ async fn commit(
     let newer = latest.filter(|report| {
         report.bundle.is_some()
             && match purpose {
-                Purpose::Adopt => awaits_adoption(&report.outcome),
-                Purpose::Operate => {
+                MirrorUse::Adopt => awaits_adoption(&report.outcome),
+                MirrorUse::Operate => {
                     rolled.is_none() || matches!(report.outcome, Outcome::Stuck { .. })
                 }
             }
