@@ -6,9 +6,9 @@ use std::sync::LazyLock;
 use regex::{Captures, Regex};
 
 /// "Fatal errors found in configuration.", "Error(s) found in configuration file : x", "2 warnings
-/// were found", "Some warnings were found and …".
+/// were found", "Some warnings were found and …", "Failed to initialize server(s) addr."
 static SUMMARY: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    let words = r"(?i)^(?:(?:config|total|some|fatal|there were|\d+)\s*:?\s+)*(?:errors?|warnings?)(?:\(s\))?\s+(?:(?:was|were)\s+)?found(?:[.!]?$|\s+in\s+(?:the\s+)?config|\s+and\s)";
+    let words = r"(?i)^(?:(?:config|total|some|fatal|there were|\d+)\s*:?\s+)*(?:errors?|warnings?)(?:\(s\))?\s+(?:(?:was|were)\s+)?found(?:[.!]?$|\s+in\s+(?:the\s+)?config|\s+and\s)|^failed to initialize server\(s\) addr";
     Regex::new(words).ok()
 });
 
