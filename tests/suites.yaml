@@ -402,7 +402,6 @@ suites:
 
   - name: failover-drill
     image: core
-    on_demand: true
     tests:
       - windlass-tests::failover_drill
     inputs:
@@ -786,7 +785,6 @@ suites:
       - tests/tests/members/fixture.rs
 
   - name: galera-only-member
-    on_demand: true
     image: members
     tests:
       - windlass-tests::members members::galera::the_only_member_
