@@ -1,30 +1,27 @@
 //! Probes gates until all have held or one has failed. Each gate has a loop of its own, so that a
 //! slow one delays no other. `GateEvaluator` in the core evaluates the results.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
-use tokio::time::{Duration, sleep, timeout};
-use windlass_core::backoff;
+use tokio::time::{Duration, timeout};
 use windlass_core::gate::{Gate, Probe, ProbeResult};
 use windlass_core::ids::{ComponentName, NodeName};
 use windlass_core::reason::{CommandEnd, ProbeFailure};
 use windlass_core::release::RemoteProbe;
 use windlass_core::report::log_excerpt::excerpt;
 use windlass_core::roll::gate_evaluator::{GateEvaluator, GateVerdict};
-use windlass_core::roll::{Hold, RollEvent};
+use windlass_core::roll::{Hold, HoldPurpose, RollEvent};
 
 use super::executor::StepExecutor;
+use super::gate_pace::{GatePace, NodeQueue};
 use super::instance_gates::GateGroup;
 use super::jumped_gates::Probes;
 use super::observer::AwaitedGate;
 use crate::ports::{NodeWriter, Prober};
 
-/// Between two probes of a gate: short at first, because most hold at once.
-const FIRST_PAUSE: Duration = Duration::from_millis(200);
-const LAST_PAUSE: Duration = Duration::from_secs(1);
 /// More at a time would overload small nodes.
 const PROBES_AT_ONCE: usize = 32;
 /// Deadlines are checked this often, even while every probe hangs.
@@ -46,24 +43,26 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             .gates
             .iter()
             .map(|watched| (&watched.node, &watched.gate));
+        let mut queues: BTreeMap<NodeName, NodeQueue> = BTreeMap::new();
         for group in GateGroup::all(gates) {
+            let mut pace = pace_of(&group, &hold, queues.entry(group.node.clone()).or_default());
             let (me, probes, sender) = (Arc::clone(self), Arc::clone(&probes), sender.clone());
             loops.spawn(async move {
-                let mut pause = FIRST_PAUSE;
+                let mut place = None;
                 loop {
                     let Ok(turn) = probes.acquire().await else {
                         return;
                     };
                     let began = me.clock.now();
                     let results = me.probes().probe_group(&group).await;
-                    drop(turn);
+                    drop((turn, place));
+                    let passed = results.iter().all(|(_, result)| result.ok);
                     for (index, result) in results {
                         if sender.send((index, result, began)).await.is_err() {
                             return;
                         }
                     }
-                    sleep(pause).await;
-                    pause = backoff::doubled(pause, 1, LAST_PAUSE);
+                    place = pace.wait(passed).await;
                 }
             });
         }
@@ -206,6 +205,20 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
             },
         }
     }
+}
+
+fn pace_of(group: &GateGroup, hold: &Hold, queue: &NodeQueue) -> GatePace {
+    let command = group
+        .single()
+        .and_then(|(index, _)| hold.gates.get(index))
+        .filter(|it| matches!(it.gate.probe, Probe::Command { .. }))
+        .filter(|it| RemoteProbe::of(&it.gate.probe).is_none());
+    let seconds = match command.map(|it| &it.purpose) {
+        Some(HoldPurpose::Must { hold, .. }) => *hold,
+        _ => 0,
+    };
+    let queue = command.map(|_| Arc::clone(queue));
+    GatePace::new(queue, Duration::from_secs(seconds.into()))
 }
 
 fn last_line(output: &str) -> &str {
