@@ -389,9 +389,26 @@ refuse_beside_another() { # one attempt at a time
 # ---- Looking at files: one stat and one sha256sum for all of them ---------------------------------------
 
 look() { # look LIST: what is there, unsorted, as files in $scratch
-	xargs -r stat -c "%n$tab%F$tab%04a$tab%U:%G" <"$1" >"$scratch/stat" 2>/dev/null
-	sed -n "s/^\([^$tab]*\)${tab}regular .*/\1/p" "$scratch/stat" | xargs -r sha256sum >"$scratch/sums" 2>/dev/null
+	xargs -r stat -c "%n$tab%F$tab%04a$tab%U:%G$tab%s$tab%d-%i-%.9Z" <"$1" >"$scratch/stat" 2>/dev/null
+	true >"$scratch/large"
+	awk -F "$tab" -v large="$scratch/large" '
+		$2 ~ /^regular/ { if ($5 > 8388608) print $6, $1 >large; else print $1 }
+	' "$scratch/stat" | xargs -r sha256sum >"$scratch/sums" 2>/dev/null
+	[ ! -s "$scratch/large" ] || large_sums <"$scratch/large" >>"$scratch/sums"
 }
+
+# Every health check would spend a second on a downloaded program. A write changes the ctime, which cannot be set back.
+large_sums() (
+	while read -r version path; do
+		known=/run/windlass-sum-$version
+		if ! read -r sum _ 2>/dev/null <"$known"; then
+			sum=$(sha256sum 2>/dev/null <"$path") || continue
+			rm -f "${known%-*}"-*
+			(umask 077 && echo "$sum" >"$known")
+		fi
+		printf '%s  %s\n' "${sum%% *}" "$path"
+	done
+)
 
 wanted() { # wanted MANIFEST: lines "path sha256 mode owner flags", serials as they were bound
 	[ -f "$1" ] || return 0

@@ -83,6 +83,21 @@ async fn status_tells_drift_by_kind() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "lab: needs root"]
+async fn drift_in_a_large_file_is_seen_despite_an_unchanged_size_and_mtime() {
+    let bench = Bench::boot();
+    let one = release(&[(OLD, &"a".repeat(9 << 20))]);
+    bench.roll("1-a", &turn(None, &one), &one).await;
+    for _ in 0..2 {
+        assert!(bench.status().await.drift.is_empty());
+    }
+    bench.sh(&format!(
+        "touch -r {OLD} /tmp/time; printf b 1<>{OLD}; touch -r /tmp/time {OLD}"
+    ));
+    assert_eq!(bench.status().await.drift[&path(OLD)], DriftKind::Modified);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "lab: needs root"]
 async fn checks_see_the_candidate_and_touch_nothing() {
     let bench = Bench::boot();
     let one = release(&[(OLD, "old\n")]);
