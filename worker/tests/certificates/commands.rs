@@ -241,7 +241,7 @@ fn the_page_says_where_public_dns_leads_each_site() {
     });
     let rows: Vec<_> = page.lines().filter(|own| own.contains("\"DNS\"")).collect();
     assert!(
-        rows[0].contains("\"warn\">mail.example.org leads"),
+        rows[0].contains("\"warn\">mail.example.org resolves to 192.0.2.77<"),
         "{page}"
     );
     assert!(rows[1].contains(">blog.example.org<"), "{page}");
