@@ -13,6 +13,13 @@ earlier=4309652
 say() { echo "package: $*" >&2; }
 # As the user who owns the checkout, also under sudo.
 cargo() { scripts/cargo.sh "$@"; }
+# For programs that are built once. The tests keep their profile, or they would be compiled again.
+lean() { CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0 "$@"; }
+
+quick_start() {
+    say "running the README's quick start with $1"
+    WINDLASS_BIN=$1 scripts/suites.sh test --suite quick-start
+}
 
 # A commit after a release sorts after it, and before the next one.
 version() {
@@ -69,12 +76,17 @@ CARGO_TARGET_DIR=$work/source cargo cyclonedx --quiet --manifest-path "$work/sou
 sed "s|file://$work/source|file:///windlass|g" "$work/source/worker/windlass.cdx.json" >"$work/out/$name.cdx.json"
 (cd "$work/out" && sha256sum "$name".* >SHA256SUMS)
 
-# The trials' programs are built once and run for seconds.
-export CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0
-old=$(earlier_program)
+old=$(lean earlier_program)
 pack "$old" 0.1.0-1 "$work/earlier.deb" --fast
 tests/package/run.sh "$work/out/$name.deb" "$work/earlier.deb"
-tests/package/source.sh "$program"
+
+# Outside of the checkout, so that nothing of it is within reach.
+outside=$(mktemp -d)
+trap 'rm -rf "$outside"' EXIT
+dpkg-deb --extract "$work/out/$name.deb" "$outside/deb"
+quick_start "$outside/deb/usr/bin/windlass"
+lean tests/package/source.sh "$program" "$outside"
+quick_start "$outside/bin/windlass"
 
 rm -rf "$out"
 mv "$work/out" "$out"

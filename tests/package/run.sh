@@ -7,7 +7,8 @@ cd "$(dirname "$0")/../.."
 lab=${CARGO_TARGET_DIR:-target}/debug/lab
 
 if [ -z "${WINDLASS_LAB:-}" ]; then
-    scripts/cargo.sh build --quiet -p windlass-tests --bin lab
+    # The same build as for the suites, one of which `make package` runs next.
+    scripts/cargo.sh build --quiet --workspace --tests
     for release in ${WINDLASS_LAB_DEBIAN:-12 13}; do
         echo "package: trying it on Debian $release"
         export WINDLASS_LAB_DEBIAN=$release

@@ -1,15 +1,12 @@
 #!/bin/bash
 # Builds the newest commit as those do who take no package, by `cargo install --git` and from the
 # archives of `cargo package`, and requires that these programs hold what the given one holds.
-#   source.sh PROGRAM
+#   source.sh PROGRAM FOLDER   works in FOLDER, outside of the checkout, and installs FOLDER/bin/windlass
 set -euo pipefail
-program=$(realpath "$1")
+program=$(realpath "$1") work=$(realpath "$2")
 cd "$(dirname "$0")/../.."
 CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-target}")/package-trials
 export CARGO_TARGET_DIR
-# Outside of the checkout, so that nothing of it is within reach.
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
 chown "${SUDO_USER:-$(id -un)}" "$work"
 
 # contents PROGRAM NAME

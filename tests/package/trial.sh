@@ -133,6 +133,8 @@ ends 1 windlass doctor --nodes --format json
 [ "$(grep -c '"said": "answers"' /srv/said)" = 2 ]
 
 step "the guide's worker rolls"
+# nspawn covers this file, which keeps the worker's sandbox from mounting /proc.
+umount /proc/kmsg
 mkdir -m 0700 ../secrets
 echo aloud >../secrets/word
 echo "a token that no server asks for" >../git-token
