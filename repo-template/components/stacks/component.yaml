@@ -29,6 +29,11 @@ offers:
       when: node.name in service.value.nodes
       port: "{{ port.published }}/{{ port.protocol }}"
       for: all
+  # For consul-dns.
+  database_clients:
+    - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
+      when: node.name in service.value.nodes and stack.value.database | default(value="")
+      port: "{{ port.published }}/{{ port.protocol }}"
   shows:
     - each: stack in definitions.stacks
       what: stack {{ stack.key }}
