@@ -37,6 +37,8 @@ components:
       url: https://downloads.example.org/consul.zip
       sha256: ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff
   consul-dns: { vars: { private: home } }
+  # Otherwise a failing resolver delays database connections.
+  galera: { vars: { settings: { skip-name-resolve: true } } }
   registry: { vars: { network: home } }
   hello: { on: { nodes: [homelab] }, vars: { port: 8090 } }
   icinga2:
