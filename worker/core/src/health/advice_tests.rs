@@ -5,10 +5,16 @@ use std::sync::Arc;
 
 use jiff::tz::TimeZone;
 
+use super::sites::{SiteStatus, VisitorResults};
+use super::state::HealthState;
+use super::watch::WatchReading;
 use super::{HealthFacts, HealthReport, HealthTopology};
+use crate::gate::ProbeResult;
 use crate::members::{FailedStep, MachineStanding, Standing, Wait};
 use crate::observed::{DueMark, NodeObservation, Observed};
 use crate::plan::fixtures::{self, component, node};
+use crate::reason::ProbeFailure;
+use crate::report::site_health::SiteAnswer;
 use crate::report::status::RolledBy;
 use crate::report::terminal::Layout;
 
@@ -26,8 +32,8 @@ fn standing(name: &str) -> Standing {
     }
 }
 
-/// The only alert, on one line. vps1 has the components in this order, and has deferred those without members.
-fn alert(standings: Vec<Standing>) -> String {
+/// vps1 has the components in this order, and has deferred those without members.
+fn facts(standings: Vec<Standing>) -> HealthFacts {
     let held = standings
         .iter()
         .map(|it| component(it.component.as_str(), &[]));
@@ -42,7 +48,7 @@ fn alert(standings: Vec<Standing>) -> String {
     let (components, _) = crate::component::load(&snapshot);
     let mut topology = HealthTopology::new(model, &components, BTreeMap::new());
     topology.order = vec![node("vps1")];
-    let report = HealthReport::of(&HealthFacts {
+    HealthFacts {
         now: fixtures::now().to_zoned(TimeZone::UTC),
         topology: Arc::new(topology),
         roller: RolledBy::Worker,
@@ -56,7 +62,12 @@ fn alert(standings: Vec<Standing>) -> String {
         choices: BTreeMap::new(),
         zones: Vec::new(),
         sites: Vec::new(),
-    });
+    }
+}
+
+/// The only alert, on one line.
+fn alert(standings: Vec<Standing>) -> String {
+    let report = HealthReport::of(&facts(standings));
     assert_eq!(report.alerts.len(), 1, "{:?}", report.alerts);
     let text = Layout::default().message(&report.alerts[0].message);
     Vec::from_iter(text.split_whitespace()).join(" ")
@@ -98,5 +109,71 @@ fn the_only_member_is_started_with_a_command() {
         "ssh root@vps1 systemctl restart db.service",
     ] {
         assert!(text.contains(part), "{text}");
+    }
+}
+
+fn subjects(facts: &HealthFacts) -> Vec<String> {
+    let alerts = HealthReport::of(facts).alerts;
+    alerts.into_iter().map(|alert| alert.key.1).collect()
+}
+
+/// With a `peer` it is a link.
+fn failing_watch(component: &str, on: &str, peer: Option<&str>) -> WatchReading {
+    let gate = fixtures::gate(&format!("{component}: it works on {on}"), component);
+    let mut reading = WatchReading::unknown(&node(on), &gate);
+    reading.options.link = peer.is_some();
+    reading.peer = peer.map(node);
+    reading.state = HealthState::Degraded;
+    reading
+}
+
+#[test]
+fn a_link_between_members_explains_the_checks_of_a_third() {
+    let mut db = standing("db");
+    db.machines
+        .extend(["vps1", "vps2", "vps3"].map(|name| MachineStanding {
+            node: node(name),
+            is_in: true,
+            says: "in".to_owned(),
+        }));
+    let mut facts = facts(vec![db]);
+    facts.watches = vec![
+        failing_watch("mesh", "vps2", Some("vps3")),
+        failing_watch("db", "vps1", None),
+    ];
+    assert_eq!(subjects(&facts), ["mesh"]);
+    facts.watches[0].peer = Some(node("homelab"));
+    assert_eq!(subjects(&facts), ["mesh", "watch/db"]);
+}
+
+#[test]
+fn a_dead_gateway_explains_only_the_sites_behind_it() {
+    let mut facts = facts(Vec::new());
+    Arc::get_mut(&mut facts.topology)
+        .unwrap()
+        .order
+        .push(node("homelab"));
+    let dead = NodeObservation::Unreachable("timed out".to_owned());
+    facts.observed.nodes.insert(node("homelab"), dead);
+    facts.watches = vec![failing_watch("vpn", "vps2", Some("homelab"))];
+    facts.watches[0].state = HealthState::Unknown;
+    // The shop runs on vps1 alone, the blog on vps2 too.
+    for (site, alerts) in [("shop", 1), ("blog", 2)] {
+        let found = VisitorResults {
+            zones: Vec::new(),
+            hosts: BTreeMap::new(),
+            answers: vec![SiteAnswer {
+                node: node("vps2"),
+                url: format!("http://{site}.example.org/"),
+                result: Some(ProbeResult {
+                    ok: false,
+                    seen: ProbeFailure::TimedOut.to_string(),
+                }),
+            }],
+            dark_edges: BTreeMap::new(),
+            ipv6: BTreeMap::new(),
+        };
+        facts.sites = SiteStatus::all(&facts.topology, &found, &BTreeMap::new());
+        assert_eq!(subjects(&facts).len(), alerts, "{site}");
     }
 }

@@ -76,6 +76,8 @@ pub struct HealthReport {
     pub(super) unprobed: BTreeSet<NodeName>,
     /// Whether a rolling task restarts nodes; `None` if no node answers.
     pub(super) in_maintenance: Option<bool>,
+    /// How many members are not up, and how many deferred components are not applied.
+    pub(super) outstanding: usize,
 }
 
 #[derive(Default)]
@@ -118,6 +120,11 @@ impl HealthReport {
         let nodes = facts.topology.order.iter();
         Self {
             in_maintenance: facts.observed.states().next().map(|_| task.is_some()),
+            outstanding: facts
+                .standings
+                .iter()
+                .map(|it| facts.missing(it).len())
+                .sum(),
             alerts,
             states,
             unprobed: nodes

@@ -111,6 +111,7 @@ impl<'a> FaultGraph<'a> {
                         })
                     })
                     .or_else(|| self.network(node))
+                    .or_else(|| self.network_of_members(component))
             }
             Service(standing) => self.cause_of_service(standing),
             Zone(zone) => on_all(&zone.failing(), |node| {
@@ -141,6 +142,41 @@ impl<'a> FaultGraph<'a> {
 
     fn network(&self, node: &NodeName) -> Cause<'a> {
         self.find(|fault| matches!(fault, Link(_)) && fault.nodes(self.facts).contains(&node))
+    }
+
+    /// A member that is cut off may still count as in, while the others' checks miss it.
+    fn network_of_members(&self, component: &ComponentName) -> Cause<'a> {
+        let standings = &self.facts.standings;
+        let members = &standings
+            .iter()
+            .find(|it| it.component == *component)?
+            .machines;
+        let is_member = |node: &NodeName| members.iter().any(|it| it.node == *node);
+        self.find(|fault| {
+            matches!(fault, Link(link) if link.peer.iter().chain([&link.node]).all(is_member))
+        })
+    }
+
+    /// The unreachable gateway between an edge and all of a site's instances. Links to such a node
+    /// are not probed, so they are no faults themselves.
+    fn gateway(&self, status: &SiteStatus, edge: &NodeName) -> Cause<'a> {
+        let model = &self.facts.topology.model;
+        let instances = model.instances(model.sites.get(status.site.as_ref()?)?);
+        let links = || self.facts.watches.iter().filter(|it| it.options.link);
+        let between = |near: &NodeName, far: &NodeName| {
+            links().filter(|link| link.node == *near).find_map(|link| {
+                let peer = link.peer.as_ref()?;
+                // Unlike in a mesh, all tunnels end at one node, and `far` has none.
+                let is_gateway = !status.edges.contains_key(peer)
+                    && links()
+                        .filter(|it| it.component == link.component)
+                        .all(|it| it.peer == link.peer && it.node != *far);
+                self.find(|fault| is_gateway && matches!(fault, Node(node) if node == peer))
+            })
+        };
+        on_all(&instances, |instance| {
+            between(edge, instance).or_else(|| between(instance, edge))
+        })
     }
 
     fn unit(&self, node: &NodeName, is_of: impl Fn(&ComponentName) -> bool) -> Cause<'a> {
@@ -202,7 +238,8 @@ impl<'a> FaultGraph<'a> {
             match ProbeFailure::parse(seen) {
                 ProbeFailure::Status(500..) | ProbeFailure::TimedOut => at_edge
                     .or(backend)
-                    .or_else(|| self.find(|it| matches!(it, Link(link) if link.node == *edge))),
+                    .or_else(|| self.find(|it| matches!(it, Link(link) if link.node == *edge)))
+                    .or_else(|| self.gateway(site, edge)),
                 _ => at_edge,
             }
         });

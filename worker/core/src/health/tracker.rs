@@ -29,6 +29,9 @@ pub struct TrackedAlert {
     pub is_present: bool,
     /// Since when no step has been under way.
     stalled_since: Timestamp,
+    /// The lowest `HealthReport::outstanding` so far, so that a crash loop is no progress.
+    least_outstanding: usize,
+    progressed_at: Timestamp,
     checks: u32,
     same_parts: u32,
     same_urgency: u32,
@@ -61,7 +64,7 @@ impl AlertTracker {
             let tracked = self.alerts.entry(alert.key.clone());
             tracked
                 .or_insert_with(|| TrackedAlert::new(alert, now))
-                .found(alert, now);
+                .found(alert, report.outstanding, now);
         }
         self.hand_back(report);
         let repaired: Vec<TrackedAlert> = self
@@ -157,6 +160,8 @@ impl TrackedAlert {
             is_urgent: false,
             is_present: true,
             stalled_since: now,
+            least_outstanding: usize::MAX,
+            progressed_at: now,
             checks: 0,
             same_parts: 0,
             same_urgency: 0,
@@ -168,7 +173,7 @@ impl TrackedAlert {
         }
     }
 
-    fn found(&mut self, alert: &HealthAlert, now: Timestamp) {
+    fn found(&mut self, alert: &HealthAlert, outstanding: usize, now: Timestamp) {
         let count = |is_same: bool, before: u32| if is_same { before.saturating_add(1) } else { 1 };
         self.checks = self.checks.saturating_add(1);
         self.same_parts = count(alert.parts == self.alert.parts, self.same_parts);
@@ -178,6 +183,10 @@ impl TrackedAlert {
         );
         if self.alert.is_converging() {
             self.stalled_since = now;
+        }
+        // Steps run one at a time, so a service also waits for those of the others.
+        if outstanding < self.least_outstanding {
+            (self.least_outstanding, self.progressed_at) = (outstanding, now);
         }
         (self.alert, self.is_present) = (alert.clone(), true);
         self.roots.extend(alert.roots.iter().cloned());
@@ -198,7 +207,7 @@ impl TrackedAlert {
 
     fn is_due(&self, now: Timestamp, patience: SignedDuration) -> bool {
         // A clock that was set back must not postpone an alert.
-        let has_waited = now.duration_since(self.since).abs() >= CONVERGING
+        let has_waited = now.duration_since(self.since.max(self.progressed_at)).abs() >= CONVERGING
             || match self.alert.delay {
                 AlertDelay::None => true,
                 AlertDelay::Short => now.duration_since(self.stalled_since).abs() >= patience,
@@ -264,6 +273,7 @@ mod tests {
         HealthReport {
             alerts: Vec::from_iter(alert),
             in_maintenance: Some(check == 'r'),
+            outstanding: 0,
             states: faults
                 .into_iter()
                 .map(|id| (id, HealthState::Down))
@@ -287,6 +297,22 @@ mod tests {
                 tracker.alerts.values().filter(|it| it.is_open).count(),
                 open
             );
+        }
+    }
+
+    #[test]
+    fn a_slow_bootstrap_is_no_alert_while_it_progresses() {
+        for (counts, opens) in [([5, 4, 3, 2, 1], false), ([5, 4, 5, 4, 5], true)] {
+            let (mut tracker, mut now) = (AlertTracker::default(), Timestamp::UNIX_EPOCH);
+            for outstanding in counts {
+                now += SignedDuration::from_mins(10);
+                let found = HealthReport {
+                    outstanding,
+                    ..report('j')
+                };
+                tracker.advance(&found, now, SignedDuration::from_mins(1));
+            }
+            assert_eq!(tracker.alerts.values().any(|it| it.is_open), opens);
         }
     }
 
