@@ -10,7 +10,8 @@ use windlass_core::component::Components;
 use windlass_core::ids::{ComponentName, NodeName};
 use windlass_core::members::policy::{self, LONGEST_INTERVAL, MembershipAction, SHORTEST_INTERVAL};
 use windlass_core::members::{
-    ComponentLook, ComponentMemory, ComponentView, DueStep, Machines, Standing, Wait, Watched,
+    ComponentLook, ComponentMemory, ComponentView, DueStep, JobKind, Machines, Standing, Wait,
+    Watched,
 };
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
@@ -198,12 +199,17 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
             let waiting = loop {
                 match action {
                     MembershipAction::Run(step) => {
-                        return self.step(look, &observed, step, memory).await;
+                        if !Box::pin(self.starts_isolated_member(look, &step)).await {
+                            return self.step(look, &observed, step, memory).await;
+                        }
+                        view.postpone(&step);
                     }
                     MembershipAction::Wait(waiting) => break waiting,
-                    MembershipAction::ProbeLinks => cut_off = self.cut_off(look).await,
+                    MembershipAction::ProbeLinks => {
+                        cut_off = self.cut_off(look).await;
+                        view.set_connected(cut_off.is_empty());
+                    }
                 }
-                view.set_connected(cut_off.is_empty());
                 action = policy::next(&view, memory, now);
             };
             let mut standing = look.standing(waiting.settled, view.settled_steps());
@@ -236,6 +242,21 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         let mut nodes: Vec<NodeName> = failing.into_iter().map(|(node, _)| node.clone()).collect();
         nodes.dedup();
         nodes
+    }
+
+    /// Such a start would fail and leave the service stopped, for a backoff that outlasts the
+    /// partition. A member that keeps running rejoins as soon as a link is back.
+    async fn starts_isolated_member(&self, look: &ComponentLook<'_>, step: &DueStep) -> bool {
+        let (node, JobKind::Start) = step else {
+            return false;
+        };
+        let links: Vec<_> = look
+            .links_to_members(node)
+            .into_iter()
+            .map(|gate| (node, gate))
+            .collect();
+        let count = links.len();
+        count > 0 && failing(&self.probes, links).await.len() == count
     }
 
     async fn step(

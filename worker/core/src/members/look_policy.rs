@@ -61,6 +61,13 @@ impl ComponentView {
         self.split_brain
     }
 
+    /// Leaves a step to a later check, without counting it as failed.
+    #[doc(hidden)]
+    pub fn postpone(&mut self, step: &DueStep) {
+        self.early_steps.retain(|due| due != step);
+        self.settled_steps.retain(|due| due != step);
+    }
+
     /// The failures of the steps that are still due.
     pub fn failures(&self, memory: &ComponentMemory) -> Vec<FailedStep> {
         let failed = self.settled_steps.iter().filter_map(|step @ (node, kind)| {

@@ -9,7 +9,7 @@ use super::table::{Decision, MemberStep, Table, Verb, Wait};
 use crate::gate::Gate;
 use crate::ids::{ComponentName, NodeName};
 use crate::observed::{DueMark, NodeState, StateReply};
-use crate::release::{Apply, ReleaseComponent};
+use crate::release::{Apply, ReleaseComponent, WatchOptions};
 
 /// An old copy of the note must not have a person's word carried out a second time.
 const WORD_LASTS: SignedDuration = SignedDuration::from_hours(1);
@@ -198,6 +198,28 @@ impl<'a> ComponentLook<'a> {
         let gates = gates.flatten();
         gates
             .filter(|(node, gate)| self.machines.may_probe(node, gate))
+            .collect()
+    }
+
+    /// The entries of `watch` for the links from this node to the members that are in.
+    #[doc(hidden)]
+    pub fn links_to_members(&self, node: &NodeName) -> Vec<&'a Gate> {
+        let Some(heard) = self.heard.get(node) else {
+            return Vec::new();
+        };
+        let state: &'a NodeState = heard.state;
+        state
+            .current
+            .iter()
+            .flat_map(|release| &release.components)
+            .filter(|mesh| {
+                heard
+                    .members()
+                    .is_some_and(|it| it.after.contains(&mesh.name))
+            })
+            .flat_map(|mesh| &mesh.watch)
+            .filter(|gate| WatchOptions::of(gate).link && self.machines.may_probe(node, gate))
+            .filter(|gate| gate.needs.iter().any(|peer| self.is_in(peer)))
             .collect()
     }
 }
