@@ -69,14 +69,18 @@ new_alerts() { alerts | tail -n "+$(($(<"$TRIAL/alerts") + 1))"; }
 new_icinga_alerts() { icinga_alerts | tail -n "+$(($(<"$TRIAL/icinga") + 1))"; }
 opened_alerts() { new_alerts | jq -r 'select(.change == "opened") | .kind + "/" + .subject' | sort | xargs; }
 
+# hands_out SERVER VPS...: exactly these, for the shop.
+hands_out() {
+    local vps found
+    found=$(outside dig +short +time=3 +tries=1 "@$(public "$1")" shop.site.cluster.example.org | sort | xargs)
+    [ "$found" = "$(for vps in "${@:2}"; do public "$vps"; done | xargs)" ] || fail "$1 hands out $found"
+}
+
 # serve_visitors VPS...: and their name servers hand out no other.
 serve_visitors() {
-    local vps expected found
-    expected=$(for vps; do public "$vps"; done | xargs)
+    local vps
     for vps; do
-        found=$(outside dig +short +time=3 +tries=1 "@$(public "$vps")" shop.site.cluster.example.org | sort | xargs)
-        [ "$found" = "$expected" ] || fail "$vps hands out $found" || return
-        accepts_writes "$vps" && contains 'Hello world!' fetch "$vps" blog / || return
+        hands_out "$vps" "$@" && accepts_writes "$vps" && contains 'Hello world!' fetch "$vps" blog / || return
     done
 }
 
@@ -89,7 +93,10 @@ keeps_serving() {
     echo "${others[*]} serve after $SECONDS s"
     case $1 in
     offline) eventually 30 works_in_the_lan wiki "${LAN[control]}" ;;
-    partition) if accepts_writes "$2" 2>/dev/null; then fail "$2 accepts writes without a quorum"; fi ;;
+    partition)
+        if accepts_writes "$2" 2>/dev/null; then fail "$2 accepts writes without a quorum"; fi
+        eventually 90 hands_out "$2" "${others[@]}"
+        ;;
     esac
 }
 
