@@ -41,6 +41,8 @@ const INTERVAL: Duration = Duration::from_secs(60);
 const INCIDENT_INTERVAL: Duration = Duration::from_secs(15);
 /// Until a result that may be chance is checked again.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// While members start, they need the nodes' processors: checks get a quarter of the time.
+const REST_FACTOR: u32 = 3;
 /// A slower rendering continues in the background, so that it delays no alert.
 const RENDER_WAIT: Duration = Duration::from_secs(3);
 /// How often it is checked whether a roll has ended.
@@ -90,7 +92,11 @@ impl PeriodicTask for HealthMonitor {
         } else if is_news || Instant::now() >= self.due {
             self.define().await?;
             self.checked_after = self.history.stored_last;
-            let delay = Box::pin(self.check(now)).await.unwrap_or(RECHECK_INTERVAL);
+            let began = Instant::now();
+            let mut delay = Box::pin(self.check(now)).await.unwrap_or(RECHECK_INTERVAL);
+            if self.health.tracker.only_awaits_members() {
+                delay = delay.max(began.elapsed() * REST_FACTOR);
+            }
             self.due = Instant::now() + delay.min(self.interval);
             // Rendering is not to slow down a push that follows a roll.
             if !is_news {

@@ -142,6 +142,13 @@ impl AlertTracker {
         }
     }
 
+    /// Whether members are bootstrapping or joining, and no other alert is about to open at once.
+    pub fn only_awaits_members(&self) -> bool {
+        let present = || self.alerts.values().filter(|it| it.is_present);
+        present().any(|it| it.alert.is_converging())
+            && present().all(|it| it.is_open || it.alert.delay != AlertDelay::None)
+    }
+
     /// Whether another check could soon open or end an alert.
     pub fn is_unsettled(&self) -> bool {
         self.alerts.values().any(|it| {
@@ -297,6 +304,19 @@ mod tests {
                 tracker.alerts.values().filter(|it| it.is_open).count(),
                 open
             );
+        }
+    }
+
+    #[test]
+    fn only_joining_members_slow_the_checks() {
+        for (delay, expected) in [(AlertDelay::Short, true), (AlertDelay::None, false)] {
+            let (mut tracker, mut found) = (AlertTracker::default(), report('j'));
+            assert!(!tracker.only_awaits_members());
+            let mut other = found.alerts[0].clone();
+            (other.key.1, other.delay) = ("other".to_owned(), delay);
+            found.alerts.push(other);
+            tracker.advance(&found, Timestamp::UNIX_EPOCH, SignedDuration::from_mins(1));
+            assert_eq!(tracker.only_awaits_members(), expected);
         }
     }
 
