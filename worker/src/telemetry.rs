@@ -7,7 +7,8 @@ use tracing_subscriber::fmt;
 
 use crate::config::{LogConfig, LogFormat};
 
-const DEFAULT: &str = "info";
+/// lapin logs an error for each closed channel, also when a new worker asks whether its queue exists.
+const DEFAULT: &str = "info,lapin::channel=off";
 
 /// Starts logging. May be called once per process.
 pub fn init(config: &LogConfig) -> anyhow::Result<()> {
