@@ -33,7 +33,7 @@ set -o pipefail
 { timeout --foreground "$@" 2>&1 >&3 | tail -c 4096 >&2 3>&-; } 3>&1 ||
     { status=$?; [ $status != 124 ] || echo "timed out" >&2; exit $status; }
 """
-# The exit statuses of a node that is not ready, and of SSH itself.
+# The exit statuses of a node that is not ready, and of SSH itself. A new or replaced node refuses the key at first.
 UNAVAILABLE = (75, 255)
 
 
@@ -121,12 +121,6 @@ def _pull(dataset: Dataset) -> str:
     return result
 
 
-def _is_outage(error: ProcessFailure) -> bool:
-    """ssh has the same status for a refused key, which raises no other alert."""
-    refusals = ("Host key verification failed", "Permission denied")
-    return error.status in UNAVAILABLE and not any(words in str(error) for words in refusals)
-
-
 def pull() -> None:
     store.root()
     with lock("pull"), ThreadPoolExecutor(PARALLEL) as pool:
@@ -137,7 +131,7 @@ def pull() -> None:
                 return pulls[dataset.name].result()
             except ProcessFailure as error:
                 # Under the timer, this would be a second alert for an outage, and outlast it. `max_age` still applies.
-                if _is_outage(error) and "INVOCATION_ID" in os.environ:
+                if error.status in UNAVAILABLE and "INVOCATION_ID" in os.environ:
                     return f"skipped, because {error}"
                 raise
             finally:
