@@ -1456,7 +1456,7 @@ verb_status() { # verb_status [glance]
 	[ ! -f "$root/failed" ] || sed "s/^/failed$tab/" "$root/failed"
 	pointed current
 	if [ "$got" != - ]; then
-		printf 'current\t%s\n' "$(base64 -w 0 "$root/current/release.json")"
+		printf 'current\t%s\n' "$(gzip -1 <"$root/current/release.json" | base64 -w 0)"
 		case ${1:-$phase} in glance | activating | activated | rolling-back) ;; *) drift "$got" ;; esac
 	fi
 	tell_components

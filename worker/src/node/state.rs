@@ -1,8 +1,10 @@
 //! Parses the agent's answers to `status`, `claim` and `inspect`.
 
 use std::collections::BTreeMap;
+use std::io::Read as _;
 use std::net::IpAddr;
 
+use flate2::read::GzDecoder;
 use windlass_core::ids::{ComponentName, Digest};
 use windlass_core::observed::{
     Attempt, ComponentState, DriftKind, DueMark, Found, HeldAddresses, InPlace, NodeState,
@@ -11,6 +13,9 @@ use windlass_core::observed::{
 use windlass_core::release::{Questions, ReleaseMeta};
 
 use super::response::{AgentResponse, bytes_of, exit_of, text_of};
+
+/// Unpacked. A node must not be able to fill the worker's memory.
+const MAX_RELEASE_BYTES: u64 = 64 << 20;
 
 /// The error names the line that this worker cannot parse.
 pub(super) fn parse(answer: &AgentResponse) -> Result<NodeState, String> {
@@ -157,7 +162,12 @@ where
 }
 
 fn release(value: &str) -> Result<ReleaseMeta, String> {
-    let bytes = bytes_of(value).ok_or("release.json is not base64")?;
+    let packed = bytes_of(value).ok_or("release.json is not base64")?;
+    let mut bytes = Vec::new();
+    GzDecoder::new(packed.as_slice())
+        .take(MAX_RELEASE_BYTES)
+        .read_to_end(&mut bytes)
+        .map_err(|error| format!("release.json: {error}"))?;
     serde_json::from_slice(&bytes).map_err(|error| format!("release.json: {error}"))
 }
 
