@@ -114,6 +114,7 @@ expected_alerts() {
 is_reported() {
     local alert
     for alert in $(expected_alerts "$@"); do eventually 240 contains "$alert" opened_alerts; done
+    if [ "$1" = offline ]; then contains 'the local network is offline' new_alerts; fi
     # The worker cannot report its own loss.
     if [ "$*" = 'node control' ]; then eventually 600 contains 'control ' new_icinga_alerts; fi
 }

@@ -178,7 +178,14 @@ impl<'a> Group<'a> {
         let (first, others) = roots.split_first()?;
         let mut message = Message::new(self.level(facts), first.problem());
         let mut recoveries = vec![(first.item.id(), first.recovery())];
-        if let Some(effect) = effects.first().filter(|_| !first.item.is_outage(facts))
+        if let Node(node) = first.item
+            && facts.may_be_cut_off_from(node)
+        {
+            message.headline = Text::fill(
+                "{} and all other public nodes are unreachable: they are DOWN, or the local network is offline.",
+                [node.as_str()],
+            );
+        } else if let Some(effect) = effects.first().filter(|_| !first.item.is_outage(facts))
             && let Some((outage, recovery)) = effect.outage()
         {
             message.headline = outage.words(": ").join(message.headline);

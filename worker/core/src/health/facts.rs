@@ -13,7 +13,7 @@ use super::watch::WatchReading;
 use super::zones::ZoneStatus;
 use crate::ids::{ComponentName, NodeName};
 use crate::members::{Standing, Watched};
-use crate::observed::{Observed, StateReply};
+use crate::observed::{NodeObservation, Observed, StateReply};
 use crate::report::applications::ApplicationTable;
 use crate::report::site_health::{DownSite, SiteHealth};
 use crate::report::status::RolledBy;
@@ -38,6 +38,26 @@ pub struct HealthFacts {
 impl HealthFacts {
     pub fn vitals_of(&self, node: &NodeName) -> Option<&NodeVitals> {
         self.vitals.get(node)?.as_ref().ok()
+    }
+
+    /// Whether this and all other public nodes are unreachable, while a private node answers. From
+    /// a home lab, that is also how a broken internet connection looks.
+    pub(super) fn may_be_cut_off_from(&self, node: &NodeName) -> bool {
+        let model = &self.topology.model;
+        let is_public = |name: &&NodeName| {
+            let defined = model.nodes.get(*name);
+            defined.is_some_and(|it| it.addresses.contains_key(&model.cluster.edge.network.value))
+        };
+        let public: Vec<&NodeName> = self.topology.order.iter().filter(is_public).collect();
+        public.len() > 1
+            && public.contains(&node)
+            && self.observed.states().next().is_some()
+            && public.iter().all(|name| {
+                matches!(
+                    self.observed.nodes.get(*name),
+                    Some(NodeObservation::Unreachable(_))
+                )
+            })
     }
 
     /// Members that are not up, and nodes on which the component is not set up yet.
