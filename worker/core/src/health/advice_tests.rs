@@ -182,10 +182,8 @@ fn a_dead_gateway_explains_only_the_sites_behind_it() {
 fn a_home_lab_that_reaches_no_public_node_may_be_offline_itself() {
     let mut facts = facts(Vec::new());
     let topology = Arc::get_mut(&mut facts.topology).unwrap();
-    topology.order.extend([node("vps2"), node("homelab")]);
-    // vps1 answers, and stands for the node at home.
-    let home = topology.model.nodes.get_mut(&node("vps1")).unwrap();
-    home.addresses.clear();
+    // vps1 still answers, and stands for a private node.
+    topology.order = vec![node("vps2"), node("homelab")];
     for (name, is_suspected) in [("vps2", false), ("homelab", true)] {
         let dead = NodeObservation::Unreachable("timed out".to_owned());
         facts.observed.nodes.insert(node(name), dead);
