@@ -130,8 +130,8 @@ join() {
     retry 120 add_brick "$1"
     set_options
     start_client
-    # Until the brick is filled, reads come from the others.
-    retry 180 is_healed || echo "healing goes on in the background"
+    # Until the brick is filled, reads come from the others. Other services' steps wait for this one.
+    retry 20 is_healed || echo "healing goes on in the background"
 }
 
 # Whether the brick at $1 is offline, or has nothing that the others lack.
