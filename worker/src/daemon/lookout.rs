@@ -113,6 +113,17 @@ impl Lookout {
     /// Once for each change. The health monitor decides what is an alert.
     fn tell(&mut self, standing: &Standing) {
         let (cluster, component) = (&self.deployer.reconciler.cluster, &standing.component);
+        // A node in its turn is not queried, and would be logged as down.
+        if self
+            .deployer
+            .reconciler
+            .roller
+            .live
+            .trace(cluster)
+            .is_some()
+        {
+            return;
+        }
         let state = report::members::message(standing, &Zoned::now())
             .headline
             .plain();
