@@ -219,12 +219,12 @@ push_change() {
     case $1 in
     image)
         if grep -q /shop:2 stacks/shop/compose.yaml; then tag=1; fi
-        sed -i "s|/shop:.|/shop:$tag|" stacks/shop/compose.yaml
+        sed -i "/image:/ s|/shop:.|/shop:$tag|" stacks/shop/compose.yaml
         echo "curl -fsS -m 10 http://127.0.0.1:9001/ | grep '^$tag on'"
         ;;
     firewall)
         sed -i -E "s|(firewall: \{ vars: \{)( open: [^]]*\],)?|\1 open: [$((5000 + number))],|" cluster.yaml
-        echo "iptables -S | grep -w $((5000 + number))"
+        echo "iptables-save | grep -w $((5000 + number))"
         ;;
     record)
         turn=homelab
