@@ -172,7 +172,9 @@ fn a_suite_is_due_until_it_passes_on_its_current_inputs() -> Result<()> {
         .ended(0);
     let calls = project.read("calls.log");
     assert!(
-        calls.contains("build.sh members on 13") && calls.contains("setup.sh test broker\n"),
+        calls.contains("build.sh core on 13")
+            && calls.contains("build.sh members on 13")
+            && calls.contains("setup.sh test broker\n"),
         "{calls}"
     );
     project
@@ -297,6 +299,9 @@ fn a_suite_on_demand_runs_by_name_and_with_all_but_never_in_ci() -> Result<()> {
     project
         .runs("suites test --suite database", &["database"])?
         .ended(0);
-    assert_eq!(project.read("calls.log"), "setup.sh test lab\nvm\n");
+    assert_eq!(
+        project.read("calls.log"),
+        "setup.sh test lab\nbuild.sh core\nvm\n"
+    );
     Ok(())
 }

@@ -225,6 +225,8 @@ fn execute(job: &Job<'_>, tests: &[(&Suite, &Test)]) -> Result<Outcome> {
     let images: BTreeSet<&str> = tests
         .iter()
         .filter_map(|(suite, test)| suite.image_for(test))
+        // A test that needs none of the image's programs boots the default one.
+        .flat_map(|image| [image, "core"])
         .collect();
     let mut needs: BTreeSet<&str> = tests
         .iter()
