@@ -75,7 +75,9 @@ members:
     if consul operator raft list-peers | grep -qF " $WINDLASS_ADDRESS:8300 "; then
         consul operator raft remove-peer -address="$WINDLASS_ADDRESS:8300"
     fi
-    consul force-leave -prune "$WINDLASS_MEMBER" || true
+    # After -prune, the leader overlooks a new machine of that name for up to a minute.
+    if grep -qF "\"$WINDLASS_ADDRESS\"" /etc/consul.d/peers.json; then prune=false; else prune=true; fi
+    consul force-leave -prune=$prune "$WINDLASS_MEMBER" || true
   settle: 60s
 
 drain:
