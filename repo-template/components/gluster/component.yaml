@@ -36,7 +36,7 @@ files:
     content: |
       network.ping-timeout {{ vars.ping_timeout }}
       cluster.quorum-type auto
-      cluster.heal-timeout 60
+      cluster.heal-timeout 10
   - path: /etc/systemd/system/windlass-shared.service
     template: windlass-shared.service.tera
   - path: /etc/systemd/system/windlass-gluster-repair.service

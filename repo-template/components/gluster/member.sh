@@ -131,7 +131,7 @@ join() {
     set_options
     start_client
     # Until the brick is filled, reads come from the others. Other services' steps wait for this one.
-    retry 20 is_healed || echo "healing goes on in the background"
+    retry 10 is_healed || echo "healing goes on in the background"
 }
 
 # Whether the brick at $1 is offline, or has nothing that the others lack.
