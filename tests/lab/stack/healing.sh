@@ -234,7 +234,11 @@ push_change() {
     esac >"$TRIAL/change"
     push_without_waiting "Change the $1"
     eventually 600 has_begun_its_turn "$turn"
-    echo "The fault strikes while $turn gets a new $1."
+    if worker_idle; then
+        echo "The fault strikes just after the roll of a new $1."
+    else
+        echo "The fault strikes while $turn gets a new $1."
+    fi
 }
 
 outcomes() {
