@@ -301,11 +301,11 @@ scrub_end() { # scrub_end BYTES: the end of stdin. A line that was cut is left o
 
 # ---- Who may act --------------------------------------------------------------------------------------
 
-lock() { # lock [SECONDS]: one call at a time; children are not given the lock
+lock() { # lock [SECONDS [--shared]]: one call at a time; children are not given the lock
 	{ [ -d "$root" ] || mkdir -p "$root"; } 2>"$scratch/err" && true 2>>"$scratch/err" >>"$root/lock" ||
 		end failed "cannot write to $root: $(last_words)"
 	exec 9>>"$root/lock"
-	flock ${1:+-w "$1"} 9 || end busy "another call has been running on this node for ${1-} seconds"
+	flock ${1:+-w "$1"} ${2:+"$2"} 9 || end busy "another call has been running on this node for ${1-} seconds"
 	true >"$in_use"
 	restore_policy
 }
@@ -1169,13 +1169,20 @@ tell_components() {
 	done
 }
 
+lock_component() { # keeps out rolls and this component's other writers, but not other components
+	# Two calls must not both clean up after a killed installation.
+	if [ -e "$root/policy-rc.d.ours" ]; then lock 5; else lock 5 --shared; fi
+	exec 7>>"/run/windlass-$name.writer"
+	flock -w 5 7 || end busy "a step of $name is in progress"
+}
+
 alone() { # `state` may open the data, so it runs neither twice at once nor beside a job
 	exec 8>>"/run/windlass-$name.lock"
 	flock -w 10 8 || end busy "a step of $name is in progress"
 }
 
 ask() { # ask SCRIPT: sets said, or fails
-	timeout -k 2 30 sh -eu "$1" </dev/null >"$scratch/said" 2>"$scratch/err" 8>&- 9>&-
+	timeout -k 2 30 sh -eu "$1" </dev/null >"$scratch/said" 2>"$scratch/err" 7>&- 8>&- 9>&-
 	code=$?
 	said=$(tail -c 4096 "$scratch/said" | grep -a . | tail -n 1)
 	# The worker compares ids and names, so an answer stays as it is. Any other line is only shown.
@@ -1232,7 +1239,7 @@ verb_note() { # verb_note NAME DIGEST
 	component "$1"
 	# A note that broke off must not take the place of a whole one.
 	cat >"$scratch/note" && [ "$(tail -n 1 "$scratch/note")" = '}' ] || end failed "the upload was interrupted"
-	lock 5
+	lock_component
 	refuse_other_note "$2"
 	keep_note <"$scratch/note"
 	end ok
@@ -1247,7 +1254,9 @@ verb_job() { # stdin: job, variables, input, script/; state and said, if it must
 	mkdir "$in"
 	try "cannot unpack the job" tar -C "$in" -xzf - --no-same-owner --no-same-permissions
 	component "$(of_job component)"
-	lock 5
+	lock_component
+	# Another worker's steps must not overlap either, except those that restart no member.
+	case $(of_job kind) in join | invite | forget) ;; *) lock 5 ;; esac
 	alone
 	get "$root/attempt"
 	get "$root/attempts/$got/phase"
@@ -1294,7 +1303,7 @@ job_steps() {
 		mark_log
 		script=$in/script/$number
 		WINDLASS_CHANGED=$scratch/changed timeout -k 5 "$limit" \
-			sh -c 'exec 8>&- 9>&-; while IFS= read -r own; do export "$own"; done <"$1/variables"; exec sh -eu "$1/script/$2"' \
+			sh -c 'exec 7>&- 8>&- 9>&-; while IFS= read -r own; do export "$own"; done <"$1/variables"; exec sh -eu "$1/script/$2"' \
 			step "$in" "$number" <"$in/input" >>"$printed" 2>>"$at/log"
 		code=$?
 		case $code in

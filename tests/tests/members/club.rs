@@ -106,6 +106,43 @@ fn a_fourth_comes_and_goes(lab: &Lab, cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
+/// Each join ends only once the other has begun.
+#[test]
+#[ignore = "lab: needs root"]
+fn a_new_node_joins_two_services_at_once() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::only(&THREE))?;
+    let cluster = bare(&lab, &[])?;
+    for (name, other) in [("left", "right"), ("right", "left")] {
+        let definition = format!(
+            "name: {name}
+on: {{ role: pair }}
+units: [{name}]
+files:
+  - path: /etc/systemd/system/{name}.service
+    content: |
+      [Service]
+      ExecStart=/bin/sleep infinity
+members:
+  state: if [ -e /root/{name} ]; then echo in; else echo none; fi
+  bootstrap: [{{ run: touch /root/{name} }}]
+  join: touch /root/{name}; timeout 60 sh -c 'until [ -e /root/{other} ]; do sleep 0.2; done'
+apply: [{{ restart: {name} }}]
+"
+        );
+        cluster.write(&format!("components/{name}/component.yaml"), &definition)?;
+    }
+    give(&cluster, "pair", &["vps1"])?;
+    roll(&cluster, "Add two services")?.ended(0);
+    give(&cluster, "pair", &["vps2", "vps3"])?;
+    roll(&cluster, "Add two nodes")?.ended(0).names(&[
+        "left: vps2 joined",
+        "right: vps2 joined",
+        "left: vps3 joined",
+        "right: vps3 joined",
+    ]);
+    Ok(())
+}
+
 #[test]
 #[ignore = "lab: needs root"]
 fn it_is_founded_once_and_members_come_and_go() -> Result<()> {

@@ -1,17 +1,18 @@
 //! One round over the components that need looks: ask all machines, note what was learned, do the first
-//! step that is due. The worker and `windlass roll` repeat it.
+//! steps that are due. The worker and `windlass roll` repeat it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use jiff::Timestamp;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, MutexGuard};
 use windlass_core::component::Components;
 use windlass_core::ids::{ComponentName, NodeName};
 use windlass_core::members::policy::{self, LONGEST_INTERVAL, MembershipAction, SHORTEST_INTERVAL};
 use windlass_core::members::{
-    ComponentLook, ComponentMemory, ComponentView, DueStep, JobKind, Machines, Standing, Wait,
-    Watched,
+    ComponentLook, ComponentView, DueStep, JobKind, Machines, Standing, StepBatch, Wait, Watched,
 };
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
@@ -193,14 +194,26 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
             pause: LONGEST_PAUSE,
             ..Round::default()
         };
-        for ((look, mut view), mut action) in looks.iter_mut().zip(views).zip(actions) {
+        let (mut batch, mut steps) = (StepBatch::default(), Vec::new());
+        'components: for ((look, mut view), mut action) in looks.iter_mut().zip(views).zip(actions)
+        {
+            if !steps.is_empty() {
+                if let MembershipAction::Run(step) = action
+                    && batch.admit(look, &step.1)
+                {
+                    steps.push((look, step));
+                }
+                continue;
+            }
             jobs::write_notes(self.probes.nodes, look).await;
             let (memory, mut cut_off) = (memory.of(look.component), Vec::new());
             let waiting = loop {
                 match action {
                     MembershipAction::Run(step) => {
                         if !Box::pin(self.starts_isolated_member(look, &step)).await {
-                            return self.step(look, &observed, step, memory).await;
+                            batch.admit(look, &step.1);
+                            steps.push((look, step));
+                            continue 'components;
                         }
                         view.postpone(&step);
                     }
@@ -226,7 +239,10 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
             round.is_busy |= waiting.busy;
             round.pause = round.pause.min(waiting.interval.unsigned_abs());
         }
-        round
+        if steps.is_empty() {
+            return round;
+        }
+        self.run_steps(steps, &observed, memory).await
     }
 
     async fn observe(&self, memory: &Memory) -> Observed {
@@ -259,22 +275,48 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         count > 0 && failing(&self.probes, links).await.len() == count
     }
 
-    async fn step(
+    async fn run_steps(
         &self,
-        look: &mut ComponentLook<'_>,
+        mut steps: Vec<(&mut ComponentLook<'_>, DueStep)>,
         observed: &Observed,
-        step: DueStep,
-        memory: &mut ComponentMemory,
+        memory: &mut Memory,
     ) -> Round {
         let mut round = Round {
             is_busy: true,
             pause: SHORT_PAUSE,
             ..Round::default()
         };
-        let Ok(no_roll) = self.rolling.try_lock() else {
+        let Ok(no_roll) = self.rolling.try_lock().map(Arc::new) else {
             return round;
         };
-        let ((node, kind), component) = (&step, look.component);
+        let mut running = Vec::new();
+        for (look, step) in &mut steps {
+            running.push(self.run_step(look, observed, step, Arc::clone(&no_roll)));
+        }
+        drop(no_roll);
+        let results = join_all(running).await;
+        for ((look, step), result) in steps.into_iter().zip(results) {
+            let memory = memory.of(look.component);
+            match result {
+                Ok(()) => {
+                    (round.changed, round.pause) = (true, Duration::ZERO);
+                    memory.succeeded(step, Timestamp::now());
+                }
+                Err(NotDone::Stale(_)) => {}
+                Err(NotDone::Failed(error)) => memory.failed(step, error, Timestamp::now()),
+            }
+        }
+        round
+    }
+
+    async fn run_step(
+        &self,
+        look: &mut ComponentLook<'_>,
+        observed: &Observed,
+        (node, kind): &DueStep,
+        no_roll: Arc<MutexGuard<'_, ()>>,
+    ) -> Result<(), NotDone> {
+        let component = look.component;
         let (words, founded) = (kind.words(node), look.standing(true, &[]).founded.is_some());
         self.listener.begins(component, &words);
         let mut deferred = look.deferred(node, kind);
@@ -290,12 +332,10 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
             (Ok(ran), Some(deferred)) => probing::judge_deferred(&self.probes, deferred, ran).await,
             (ran, _) => ran.map(drop),
         };
-        match result {
+        match &result {
             Ok(()) => {
                 self.listener
                     .done(component, &report::members::done(node, kind, founded));
-                round.changed = true;
-                memory.succeeded(step, Timestamp::now());
             }
             Err(NotDone::Stale(why)) => {
                 tracing::debug!(%component, why, "replanning a membership step")
@@ -307,9 +347,8 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
                     // Only `windlass status` misses it.
                     drop(self.probes.nodes.run(node, &script, MARK_SECONDS).await);
                 }
-                memory.failed(step, error, Timestamp::now());
             }
         }
-        round
+        result
     }
 }

@@ -7,6 +7,7 @@
 //! broken before it.
 
 mod answer;
+mod batch;
 mod deferred;
 mod job;
 mod look;
@@ -34,6 +35,8 @@ mod tests;
 mod witnesses;
 
 pub use answer::{Answer, AnswerWord};
+#[doc(hidden)]
+pub use batch::StepBatch;
 #[doc(hidden)]
 pub use deferred::DeferredStep;
 pub use job::{Job, JobKind};
