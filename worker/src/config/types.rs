@@ -174,7 +174,7 @@ pub struct LogConfig {
     #[serde(default)]
     pub format: LogFormat,
     /// A level such as `debug`, or a filter of the Rust crate tracing. Module paths may change
-    /// between releases. Default: `info`.
+    /// between releases. Default: `info,lapin::channel=off`.
     pub filter: Option<String>,
 }
 
