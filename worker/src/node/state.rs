@@ -15,7 +15,7 @@ use windlass_core::release::{Questions, ReleaseMeta};
 use super::response::{AgentResponse, bytes_of, exit_of, text_of};
 
 /// Unpacked. A node must not be able to fill the worker's memory.
-const MAX_RELEASE_BYTES: u64 = 64 << 20;
+const MAX_RELEASE_MIB: u64 = 64;
 
 /// The error names the line that this worker cannot parse.
 pub(super) fn parse(answer: &AgentResponse) -> Result<NodeState, String> {
@@ -163,12 +163,21 @@ where
 
 fn release(value: &str) -> Result<ReleaseMeta, String> {
     let packed = bytes_of(value).ok_or("release.json is not base64")?;
+    let bytes = unpack(&packed, MAX_RELEASE_MIB)?;
+    serde_json::from_slice(&bytes).map_err(|error| format!("release.json: {error}"))
+}
+
+fn unpack(packed: &[u8], max_mib: u64) -> Result<Vec<u8>, String> {
+    let limit = max_mib << 20;
     let mut bytes = Vec::new();
-    GzDecoder::new(packed.as_slice())
-        .take(MAX_RELEASE_BYTES)
+    GzDecoder::new(packed)
+        .take(limit + 1)
         .read_to_end(&mut bytes)
         .map_err(|error| format!("release.json: {error}"))?;
-    serde_json::from_slice(&bytes).map_err(|error| format!("release.json: {error}"))
+    if bytes.len() as u64 > limit {
+        return Err(format!("release.json exceeds the limit of {max_mib} MiB"));
+    }
+    Ok(bytes)
 }
 
 fn attempt(values: &[String]) -> Result<Attempt, String> {
@@ -184,4 +193,28 @@ fn attempt(values: &[String]) -> Result<Attempt, String> {
             .map_err(|_| format!("unknown phase {phase:?}"))?,
         reason: text_of(reason).unwrap_or_default().trim_end().to_owned(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write as _;
+
+    use flate2::Compression;
+    use flate2::write::GzEncoder;
+
+    use super::unpack;
+
+    #[test]
+    fn an_oversized_release_is_refused_with_the_limit() {
+        let unpacked_size = |size: usize| {
+            let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+            encoder.write_all(&b" ".repeat(size)).unwrap();
+            unpack(&encoder.finish().unwrap(), 1).map(|bytes| bytes.len())
+        };
+        assert_eq!(unpacked_size(1 << 20), Ok(1 << 20));
+        assert_eq!(
+            unpacked_size((1 << 20) + 1).unwrap_err(),
+            "release.json exceeds the limit of 1 MiB"
+        );
+    }
 }
