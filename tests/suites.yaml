@@ -61,6 +61,7 @@ suites:
       - tests/tests/architecture
       - tests/tests/secrets.rs
       - worker/core/tests/
+      - worker/tests/consul_dns_test.py
       - worker/tests/manual.rs
       - worker/tests/schemas.rs
       - worker/tests/starter_checks.rs

@@ -5,12 +5,13 @@ import os
 import sys
 import tempfile
 import unittest
+from contextlib import nullcontext, redirect_stdout
 from pathlib import Path
 from unittest.mock import patch
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "repo-template/components/backups"))
 
-from windlass_backups import store, stream
+from windlass_backups import datasets, pull, store, stream
 from windlass_backups.errors import Failure
 from windlass_backups.system import save_json
 from windlass_backups.units import parse_time, stamp
@@ -103,6 +104,36 @@ class Retention(unittest.TestCase):
             self.pull(day, size * MIB)
         self.pull(3, origin="new")
         self.assertEqual([loss.reason for loss in self.series.losses()], ["shrank from 8.0 MiB to 3.0 MiB", "was started anew"])
+
+
+class Pulls(unittest.TestCase):
+    def pull(self, status: int, message: str, *, scheduled: bool) -> str:
+        """Returns the output of a pull whose SSH command fails in this way."""
+        settings = {"reserve": 0, "keep": dict.fromkeys(store.PERIODS, 1)}
+        with (
+            tempfile.TemporaryDirectory() as root,
+            patch.multiple(store, root=lambda: Path(root), settings=lambda _: settings),
+            patch.multiple(pull, settings=lambda _: settings, lock=nullcontext, expire=lambda *_: None),
+            patch.object(pull, "_command", lambda _: ["sh", "-c", f"echo '{message}' >&2; exit {status}"]),
+            patch.object(datasets, "defined", lambda: [datasets.Dataset("folder/a", ["vps1"])]),
+            patch.dict(os.environ, INVOCATION_ID="1"),
+            redirect_stdout(io.StringIO()) as output,
+        ):
+            if not scheduled:
+                del os.environ["INVOCATION_ID"]
+            pull.pull()
+        return output.getvalue()
+
+    def test_only_a_scheduled_pull_skips_an_unavailable_node(self) -> None:
+        for status, message in ((255, "Network is unreachable"), (255, "Permission denied"), (75, "not ready")):
+            with self.subTest(message):
+                self.assertRegex(self.pull(status, message, scheduled=True), f"folder/a: skipped, .*{message}")
+                with self.assertRaisesRegex(Failure, message):
+                    self.pull(status, message, scheduled=False)
+
+    def test_other_errors_fail_a_scheduled_pull(self) -> None:
+        with self.assertRaisesRegex(Failure, "Input/output error"):
+            self.pull(1, "Input/output error", scheduled=True)
 
 
 unittest.main()

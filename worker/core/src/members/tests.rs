@@ -7,9 +7,11 @@ use jiff::{SignedDuration, Timestamp};
 mod forged;
 
 use super::{Answer, ComponentLook, JobKind, Machines, Wait};
+use crate::gate::Probe;
 use crate::ids::{ComponentName, NodeName};
 use crate::observed::{DueMark, NodeObservation, Observed};
 use crate::plan::fixtures::{self, member, node, now, says};
+use crate::release::WatchOptions;
 use crate::report;
 
 struct Scene {
@@ -242,4 +244,59 @@ fn one_that_is_forgotten_and_still_says_in_is_stopped_only_if_it_is_to_leave() {
         scene.wanted.pop();
         assert_eq!(scene.due(false), ["c leaves"]);
     }
+}
+
+#[test]
+fn postponing_a_step_leaves_the_others_due() {
+    let mut scene = Scene::new(IN);
+    scene.say(["in id=x", "out id=x position=7", "out id=x position=7"]);
+    let mut view = scene.with(|look| look.view(&[]));
+    let starts = ["b", "c"].map(|name| (node(name), JobKind::Start));
+    assert_eq!(view.early_steps, starts);
+    assert_eq!(view.settled_steps, starts);
+    view.postpone(&starts[0]);
+    assert_eq!(view.early_steps, starts[1..]);
+    assert_eq!(view.settled_steps, starts[1..]);
+}
+
+#[test]
+fn links_count_only_in_the_members_mesh_and_to_those_that_are_in() {
+    let mesh = |name: &str| {
+        let mut mesh = fixtures::component(name, &[]);
+        for (peer, link) in [("b", true), ("c", true), ("b", false)] {
+            let options = WatchOptions {
+                link,
+                ..WatchOptions::default()
+            };
+            let mut gate = fixtures::gate(&format!("{name} to {peer}"), name);
+            gate.needs = vec![node(peer)];
+            gate.probe = Probe::Command {
+                run: options.script("ping"),
+                timeout: 5,
+            };
+            mesh.watch.push(gate);
+        }
+        mesh
+    };
+    let mut db = member("db");
+    db.members.as_mut().unwrap().after = vec!["mesh".parse().unwrap()];
+    let mut scene = Scene::new(IN);
+    let Some(NodeObservation::State(state)) = scene.observed.nodes.get_mut(&node("a")) else {
+        panic!("a does not answer");
+    };
+    state.current.as_mut().unwrap().components = vec![mesh("mesh"), mesh("vpn"), db];
+    let mut links = |said: [&str; 3]| {
+        scene.say(said);
+        scene.with(|look| {
+            let gates = look.links_to_members(&node("a"));
+            Vec::from_iter(gates.iter().map(|gate| gate.label.clone()))
+        })
+    };
+    let out = "out id=x position=7";
+    assert_eq!(
+        links([out, "in id=x", "in id=x"]),
+        ["mesh to b", "mesh to c"]
+    );
+    assert_eq!(links([out, "in id=x", out]), ["mesh to b"]);
+    assert_eq!(links([out; 3]), [""; 0]);
 }

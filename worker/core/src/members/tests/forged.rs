@@ -4,7 +4,6 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::gate::Probe;
 use crate::members::StoredNote;
 use crate::observed::NodeState;
 use crate::release::{Members, ReleaseComponent};
