@@ -105,6 +105,8 @@ for file in rules.yml grafana.yml dashboards/{clusters,workers}.json; do [ -s "/
 ends 1 windlass health
 
 step "init and check"
+# nspawn covers this file, which keeps the sandbox from mounting /proc, also for root.
+umount /proc/kmsg
 apt install git curl
 git config --global user.name Owner
 git config --global user.email owner@example.org
@@ -133,8 +135,6 @@ ends 1 windlass doctor --nodes --format json
 [ "$(grep -c '"said": "answers"' /srv/said)" = 2 ]
 
 step "the guide's worker rolls"
-# nspawn covers this file, which keeps the worker's sandbox from mounting /proc.
-umount /proc/kmsg
 mkdir -m 0700 ../secrets
 echo aloud >../secrets/word
 echo "a token that no server asks for" >../git-token
