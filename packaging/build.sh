@@ -51,7 +51,10 @@ earlier_program() {
     echo "$source/windlass"
 }
 
-if ! git diff --quiet HEAD; then
+# The program would embed these, or `cargo package` refuse them at the very end.
+untracked=$(git ls-files --others --exclude-standard docs packaging repo-template worker)
+if [ -n "$untracked" ] || ! git diff --quiet HEAD; then
+    git status --short >&2
     say "commit your changes first: the package is named after the commit, and compared with it"
     exit 1
 fi
@@ -75,6 +78,8 @@ git ls-files -z | tar --null --files-from=- --create | tar --extract --directory
 CARGO_TARGET_DIR=$work/source cargo cyclonedx --quiet --manifest-path "$work/source/worker/Cargo.toml" --format json --spec-version 1.5
 sed "s|file://$work/source|file:///windlass|g" "$work/source/worker/windlass.cdx.json" >"$work/out/$name.cdx.json"
 (cd "$work/out" && sha256sum "$name".* >SHA256SUMS)
+# With it, cargo would compile the C libraries again for the tests, and all that depends on them.
+unset SOURCE_DATE_EPOCH
 
 old=$(lean earlier_program)
 pack "$old" 0.1.0-1 "$work/earlier.deb" --fast
