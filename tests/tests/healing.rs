@@ -50,6 +50,8 @@ impl Trial {
         // The worker runs no health checks during a roll.
         if change.is_none() {
             self.check("is_reported", fault);
+        } else if fault == "offline" {
+            self.check("eventually 400 roll_has_noticed", fault);
         }
         let began = Instant::now();
         self.end(&words)?;

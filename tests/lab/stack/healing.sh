@@ -241,6 +241,11 @@ push_change() {
     fi
 }
 
+# A shorter fault would be hidden by TCP's retransmissions.
+roll_has_noticed() {
+    api /api/v1/clusters/example | jq -e '.live == null or any(.live.nodes[].state; test("no answer|unreachable"))'
+}
+
 outcomes() {
     api '/api/v1/rolls?cluster=example&limit=20' |
         jq -r --arg commit "$(git rev-parse HEAD)" 'map(select(.commit == $commit).outcome) | reverse | join(" ")'
@@ -250,7 +255,7 @@ is_quarantined() { api /api/v1/clusters/example | jq -e '.quarantine | length > 
 
 has_arrived() {
     local vps
-    worker_idle || return
+    worker_idle && contains "$(git rev-parse HEAD)" jq .rolled <(api /api/v1/clusters/example) || return
     for vps in "${VPSS[@]}"; do contains '' on "$vps" "$(<"$TRIAL/change")" || return; done
 }
 
@@ -258,11 +263,11 @@ roll_is_over() { worker_idle && { is_quarantined || has_arrived; }; }
 
 # A gate cannot tell a fault from a bad change, so the owner may have to lift a quarantine.
 change_arrives() {
-    eventually 420 roll_is_over || evidence
+    eventually 900 roll_is_over || evidence
     if is_quarantined; then
         echo 'The change is quarantined, and the owner retries it.'
         windlass retry example
-        eventually 420 has_arrived || evidence
+        eventually 900 has_arrived || evidence
     fi
     echo "The change is on every VPS ($SECONDS s later): $(outcomes)"
 }
