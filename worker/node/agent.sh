@@ -301,7 +301,7 @@ scrub_end() { # scrub_end BYTES: the end of stdin. A line that was cut is left o
 
 # ---- Who may act --------------------------------------------------------------------------------------
 
-lock() { # lock [SECONDS [--shared]]: one call at a time; children are not given the lock
+lock() { # lock [SECONDS [--shared]]: one call at a time, unless all share; children are not given the lock
 	{ [ -d "$root" ] || mkdir -p "$root"; } 2>"$scratch/err" && true 2>>"$scratch/err" >>"$root/lock" ||
 		end failed "cannot write to $root: $(last_words)"
 	exec 9>>"$root/lock"
@@ -1169,9 +1169,11 @@ tell_components() {
 	done
 }
 
-lock_component() { # keeps out rolls and this component's other writers, but not other components
+lock_component() { # lock_component KIND: only what restarts no member may overlap with other components' calls
+	case $1 in note | join | invite | forget) set -- --shared ;; *) set -- ;; esac
 	# Two calls must not both clean up after a killed installation.
-	if [ -e "$root/policy-rc.d.ours" ]; then lock 5; else lock 5 --shared; fi
+	[ ! -e "$root/policy-rc.d.ours" ] || set --
+	lock 5 "$@"
 	exec 7>>"/run/windlass-$name.writer"
 	flock -w 5 7 || end busy "a step of $name is in progress"
 }
@@ -1239,7 +1241,7 @@ verb_note() { # verb_note NAME DIGEST
 	component "$1"
 	# A note that broke off must not take the place of a whole one.
 	cat >"$scratch/note" && [ "$(tail -n 1 "$scratch/note")" = '}' ] || end failed "the upload was interrupted"
-	lock_component
+	lock_component note
 	refuse_other_note "$2"
 	keep_note <"$scratch/note"
 	end ok
@@ -1254,9 +1256,7 @@ verb_job() { # stdin: job, variables, input, script/; state and said, if it must
 	mkdir "$in"
 	try "cannot unpack the job" tar -C "$in" -xzf - --no-same-owner --no-same-permissions
 	component "$(of_job component)"
-	lock_component
-	# Another worker's steps must not overlap either, except those that restart no member.
-	case $(of_job kind) in join | invite | forget) ;; *) lock 5 ;; esac
+	lock_component "$(of_job kind)"
 	alone
 	get "$root/attempt"
 	get "$root/attempts/$got/phase"

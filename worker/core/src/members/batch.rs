@@ -1,6 +1,8 @@
 //! Which steps of different components run at the same time. A replaced node has to join every
 //! service, and most of that time is spent waiting.
 
+use std::collections::BTreeSet;
+
 use super::job::JobKind;
 use super::look::ComponentLook;
 use crate::ids::ComponentName;
@@ -10,30 +12,40 @@ use crate::ids::ComponentName;
 pub struct StepBatch {
     /// Those with a step, whether it was admitted or not.
     pending: Vec<ComponentName>,
-    exclusive: bool,
+    first: Option<JobKind>,
 }
 
 impl StepBatch {
     /// The first step always runs. Only joining and forgetting overlap: they restart no member
-    /// that serves, and no gate judges them.
+    /// that serves, and no gate judges them. A join may take long, so it is not added to a
+    /// `forget`, whose own join would have to wait for it.
     pub fn admit(&mut self, look: &ComponentLook<'_>, kind: &JobKind) -> bool {
-        let overlaps = matches!(kind, JobKind::Join | JobKind::Forget(_));
-        let admitted = if self.pending.is_empty() {
-            self.exclusive = !overlaps;
-            true
-        } else {
-            overlaps && !self.exclusive && !self.pending.iter().any(|it| look.comes_after(it))
-        };
+        let overlaps = matches!(
+            (&self.first, kind),
+            (None, _)
+                | (Some(JobKind::Join), JobKind::Join | JobKind::Forget(_))
+                | (Some(JobKind::Forget(_)), JobKind::Forget(_))
+        );
+        let admitted = overlaps && !self.pending.iter().any(|it| look.comes_after(it));
+        self.first.get_or_insert_with(|| kind.clone());
         self.pending.push(look.component.clone());
         admitted
     }
 }
 
 impl ComponentLook<'_> {
-    fn comes_after(&self, other: &ComponentName) -> bool {
-        let mut held = self.heard.values().filter_map(|heard| heard.held);
-        held.any(|held| {
-            held.needs.contains(other) || held.members.iter().any(|it| it.after.contains(other))
+    /// Directly or through others, as far as the releases record it.
+    pub(super) fn comes_after(&self, other: &ComponentName) -> bool {
+        let mut releases = self.heard.values().flat_map(|heard| &heard.state.current);
+        releases.any(|release| {
+            let mut earlier = BTreeSet::new();
+            for held in release.components.iter().rev() {
+                if held.name == *self.component || earlier.contains(&held.name) {
+                    earlier.extend(&held.needs);
+                    earlier.extend(held.members.iter().flat_map(|it| &it.after));
+                }
+            }
+            earlier.contains(other)
         })
     }
 }
@@ -48,11 +60,12 @@ mod tests {
     use crate::observed::{NodeObservation, Observed};
     use crate::plan::fixtures::{self, member, node, now};
 
-    /// `index` comes after `db`.
+    /// `index` comes after `proxy`, and that after `db`.
     fn admitted(steps: &[(&str, JobKind)]) -> String {
-        let mut index = member("index");
-        index.needs = vec!["db".parse().unwrap()];
-        let components = vec![member("cache"), member("db"), index];
+        let (mut proxy, mut index) = (member("proxy"), member("index"));
+        proxy.needs = vec!["db".parse().unwrap()];
+        index.needs = vec![proxy.name.clone()];
+        let components = vec![member("cache"), member("db"), proxy, index];
         let release = fixtures::release("a", "c", &[], components, vec![]);
         let state = NodeObservation::State(Box::new(fixtures::state(Some(&release))));
         let observed = Observed {
@@ -74,9 +87,16 @@ mod tests {
 
     #[test]
     fn independent_services_are_joined_together() {
-        let steps = [("cache", Forget(node("b"))), ("db", Join), ("index", Join)];
+        let steps = [("cache", Join), ("db", Join), ("index", Join)];
         assert_eq!(admitted(&steps), "cache db");
         assert_eq!(admitted(&[("cache", Join), ("index", Join)]), "cache index");
+    }
+
+    #[test]
+    fn forgetting_waits_for_no_join() {
+        let forget = |name| (name, Forget(node("b")));
+        assert_eq!(admitted(&[forget("cache"), ("db", Join)]), "cache");
+        assert_eq!(admitted(&[forget("cache"), forget("db")]), "cache db");
     }
 
     #[test]

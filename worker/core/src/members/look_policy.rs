@@ -38,11 +38,17 @@ impl ComponentLook<'_> {
     /// `looks`: those of all components, since one may wait for another.
     #[doc(hidden)]
     pub fn view(&self, looks: &[ComponentLook<'_>]) -> ComponentView {
+        // Another worker's step. The node's lock does not keep two joins apart.
+        let waits = looks
+            .iter()
+            .any(|look| look.is_busy() && self.comes_after(look.component));
         let due = |settled| {
-            self.due(settled, |name, node| {
+            let mut steps = self.due(settled, |name, node| {
                 let mut looks = looks.iter();
                 looks.any(|look| look.component == name && look.is_in(node))
-            })
+            });
+            steps.retain(|(_, kind)| !(waits && *kind == JobKind::Join));
+            steps
         };
         MembershipView {
             answers: self.answers().clone(),
