@@ -12,8 +12,9 @@ use windlass_tests::lab::{Lab, Node, wait_until};
 
 use super::fixture::{PATIENCE, THREE, logs, roll, runs, status_says};
 
-/// How long a member may take to apply a write that another one acknowledged.
-const REPLICATION: Duration = Duration::from_secs(20);
+/// How long a member may take to apply a write that another one acknowledged. GlusterFS
+/// refills a restarted brick in the background.
+const REPLICATION: Duration = Duration::from_secs(90);
 const ACKNOWLEDGED: &str = "var/lib/lifecycle-acknowledged";
 
 /// Each value is the time in nanoseconds, so none is repeated after a reboot.
