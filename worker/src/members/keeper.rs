@@ -10,9 +10,12 @@ use jiff::Timestamp;
 use tokio::sync::{Mutex, MutexGuard};
 use windlass_core::component::Components;
 use windlass_core::ids::{ComponentName, NodeName};
-use windlass_core::members::policy::{self, LONGEST_INTERVAL, MembershipAction, SHORTEST_INTERVAL};
+use windlass_core::members::policy::{
+    self, LONGEST_INTERVAL, MembershipAction, MembershipPause, SHORTEST_INTERVAL,
+};
 use windlass_core::members::{
-    ComponentLook, ComponentView, DueStep, JobKind, Machines, Standing, StepBatch, Wait, Watched,
+    ComponentLook, ComponentMemory, ComponentView, DueStep, JobKind, Machines, Standing, StepBatch,
+    Wait, Watched,
 };
 use windlass_core::model::Model;
 use windlass_core::observed::Observed;
@@ -74,6 +77,14 @@ pub struct Round {
     /// Something is on its way, so a look soon may find more to do.
     pub is_busy: bool,
     pub pause: Duration,
+}
+
+enum Next {
+    Run(DueStep),
+    Wait {
+        pause: MembershipPause,
+        cut_off: Vec<NodeName>,
+    },
 }
 
 pub struct Keeper<'a, N, P> {
@@ -176,13 +187,7 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         let observed = self.observe(memory).await;
         let probes_watch = memory.querying.is_none();
         let mut looks = looks((self.machines, &observed), self.wanted);
-        let mut components = observed.states().flat_map(|it| it.components.values());
-        if components.any(|component| !component.due.is_empty()) {
-            let fences = observe::release_fences(self.probes.nodes, &observed).await;
-            for look in &mut looks {
-                look.set_release_fences(fences.clone());
-            }
-        }
+        self.read_fences(&observed, &mut looks).await;
         let (views, now) = (views(&looks), Timestamp::now());
         // For all at once, so that their answers settle also while an earlier component has steps.
         let actions: Vec<_> = looks
@@ -195,8 +200,7 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
             ..Round::default()
         };
         let (mut batch, mut steps) = (StepBatch::default(), Vec::new());
-        'components: for ((look, mut view), mut action) in looks.iter_mut().zip(views).zip(actions)
-        {
+        for ((look, mut view), action) in looks.iter_mut().zip(views).zip(actions) {
             if !steps.is_empty() {
                 if let MembershipAction::Run(step) = action
                     && batch.admit(look, &step.1)
@@ -206,24 +210,15 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
                 continue;
             }
             jobs::write_notes(self.probes.nodes, look).await;
-            let (memory, mut cut_off) = (memory.of(look.component), Vec::new());
-            let waiting = loop {
-                match action {
-                    MembershipAction::Run(step) => {
-                        if !Box::pin(self.starts_isolated_member(look, &step)).await {
-                            batch.admit(look, &step.1);
-                            steps.push((look, step));
-                            continue 'components;
-                        }
-                        view.postpone(&step);
-                    }
-                    MembershipAction::Wait(waiting) => break waiting,
-                    MembershipAction::ProbeLinks => {
-                        cut_off = self.cut_off(look).await;
-                        view.set_connected(cut_off.is_empty());
-                    }
+            let memory = memory.of(look.component);
+            let next = self.probe_links(look, &mut view, action, memory, now);
+            let (waiting, cut_off) = match Box::pin(next).await {
+                Next::Wait { pause, cut_off } => (pause, cut_off),
+                Next::Run(step) => {
+                    batch.admit(look, &step.1);
+                    steps.push((look, step));
+                    continue;
                 }
-                action = policy::next(&view, memory, now);
             };
             let mut standing = look.standing(waiting.settled, view.settled_steps());
             if waiting.vetoed {
@@ -243,6 +238,44 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
             return round;
         }
         self.run_steps(steps, &observed, memory).await
+    }
+
+    async fn read_fences(&self, observed: &Observed, looks: &mut [ComponentLook<'_>]) {
+        let mut components = observed.states().flat_map(|it| it.components.values());
+        if components.any(|component| !component.due.is_empty()) {
+            let fences = observe::release_fences(self.probes.nodes, observed).await;
+            for look in looks {
+                look.set_release_fences(fences.clone());
+            }
+        }
+    }
+
+    /// Probes the links that the policy's action depends on, and asks it again.
+    async fn probe_links(
+        &self,
+        look: &ComponentLook<'_>,
+        view: &mut ComponentView,
+        mut action: MembershipAction<DueStep>,
+        memory: &mut ComponentMemory,
+        now: Timestamp,
+    ) -> Next {
+        let mut cut_off = Vec::new();
+        loop {
+            match action {
+                MembershipAction::Run(step) => {
+                    if !Box::pin(self.starts_isolated_member(look, &step)).await {
+                        return Next::Run(step);
+                    }
+                    view.postpone(&step);
+                }
+                MembershipAction::Wait(pause) => return Next::Wait { pause, cut_off },
+                MembershipAction::ProbeLinks => {
+                    cut_off = self.cut_off(look).await;
+                    view.set_connected(cut_off.is_empty());
+                }
+            }
+            action = policy::next(view, memory, now);
+        }
     }
 
     async fn observe(&self, memory: &Memory) -> Observed {
