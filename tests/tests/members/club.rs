@@ -106,16 +106,23 @@ fn a_fourth_comes_and_goes(lab: &Lab, cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Each join ends only once the other has begun.
+/// The joins of `left` and `right` each end only once the other has begun. `last` must wait.
 #[test]
 #[ignore = "lab: needs root"]
 fn a_new_node_joins_two_services_at_once() -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&THREE))?;
     let cluster = bare(&lab, &[])?;
-    for (name, other) in [("left", "right"), ("right", "left")] {
+    let meet =
+        |other: &str| format!("timeout 60 sh -c 'until [ -e /root/{other} ]; do sleep 0.2; done'");
+    for (name, after, join) in [
+        ("left", "", meet("right") + "; sleep 2; touch /root/done"),
+        ("right", "", meet("left")),
+        ("last", "left", "test -e /root/done".to_owned()),
+    ] {
         let definition = format!(
             "name: {name}
 on: {{ role: pair }}
+after: [{after}]
 units: [{name}]
 files:
   - path: /etc/systemd/system/{name}.service
@@ -125,20 +132,22 @@ files:
 members:
   state: if [ -e /root/{name} ]; then echo in; else echo none; fi
   bootstrap: [{{ run: touch /root/{name} }}]
-  join: touch /root/{name}; timeout 60 sh -c 'until [ -e /root/{other} ]; do sleep 0.2; done'
+  join: touch /root/{name}; {join}
 apply: [{{ restart: {name} }}]
 "
         );
         cluster.write(&format!("components/{name}/component.yaml"), &definition)?;
     }
     give(&cluster, "pair", &["vps1"])?;
-    roll(&cluster, "Add two services")?.ended(0);
+    roll(&cluster, "Add three services")?.ended(0);
     give(&cluster, "pair", &["vps2", "vps3"])?;
     roll(&cluster, "Add two nodes")?.ended(0).names(&[
         "left: vps2 joined",
         "right: vps2 joined",
         "left: vps3 joined",
         "right: vps3 joined",
+        "last: vps2 joined",
+        "last: vps3 joined",
     ]);
     Ok(())
 }
