@@ -37,6 +37,7 @@ files:
       network.ping-timeout {{ vars.ping_timeout }}
       cluster.quorum-type auto
       cluster.heal-timeout 10
+      cluster.shd-max-threads 4
   - path: /etc/systemd/system/windlass-shared.service
     template: windlass-shared.service.tera
   - path: /etc/systemd/system/windlass-gluster-repair.service

@@ -46,6 +46,13 @@ set_options() {
     done </etc/windlass/gluster/options
 }
 
+# Without this, healing compares every name in a changed folder. GlusterFS enables it by default only for a volume
+# that is created with several bricks, and refuses it while anything waits for healing.
+try_granular_healing() {
+    if [ "$(count)" -le 1 ] || grep -q '^cluster.granular-entry-heal=' "$config/vols/shared/info"; then return; fi
+    retry 6 volume heal shared granular-entry-heal enable || true
+}
+
 # Stops everything, and makes this machine a stranger to the pool.
 leave_pool() {
     for unit in windlass-gluster-repair windlass-shared glusterd; do
@@ -75,6 +82,7 @@ drain() {
     if [ "$(count)" -le 1 ] || ! brick_runs; then return; fi
     retry 420 is_healed
     retry 20 clients_are_back || true
+    try_granular_healing
 }
 
 restart() {
@@ -131,7 +139,7 @@ join() {
     set_options
     start_client
     # Until the brick is filled, reads come from the others. Other services' steps wait for this one.
-    retry 10 is_healed || echo "healing goes on in the background"
+    if retry 10 is_healed; then try_granular_healing; else echo "healing goes on in the background"; fi
 }
 
 # Whether the brick at $1 is offline, or has nothing that the others lack.

@@ -415,6 +415,7 @@ fn the_lifecycle_fails_a_system_that_loses_writes() -> Result<()> {
         prepare: "true",
         write: r#"echo "$1" >>/var/lib/club/book"#,
         read: "cat /var/lib/club/book",
+        catches_up: lifecycle::PROMPTLY,
         setting: Setting {
             file: CLUB,
             line: "motto: {}",

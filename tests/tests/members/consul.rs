@@ -284,6 +284,7 @@ fn lifecycle() -> Result<()> {
         write: r#"curl -fsS --max-time 10 -X PUT "http://127.0.0.1:8500/v1/kv/$1" | grep -q true"#,
         // `stale` makes this server answer from its own copy.
         read: r"curl -fsS 'http://127.0.0.1:8500/v1/kv/?keys&stale' | grep -o '[0-9]\+'",
+        catches_up: lifecycle::PROMPTLY,
         setting: Setting {
             file: "components/consul/server.json.tera",
             line: r#""retry_interval": "{}s""#,

@@ -305,6 +305,7 @@ fn lifecycle() -> Result<()> {
         prepare: "mariadb -e 'CREATE DATABASE shop; CREATE TABLE shop.orders (id BIGINT PRIMARY KEY)'",
         write: r#"mariadb -e "INSERT INTO shop.orders VALUES ($1)""#,
         read: "mariadb -NBe 'SET wsrep_sync_wait = 1; SELECT id FROM shop.orders'",
+        catches_up: lifecycle::PROMPTLY,
         setting: Setting {
             file: GALERA,
             line: "memory: {}M",

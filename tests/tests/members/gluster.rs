@@ -1,5 +1,7 @@
 //! GlusterFS over the mesh: no synced file is lost, and each crashed process returns.
 
+use std::time::Duration;
+
 use anyhow::{Result, ensure};
 use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::Lab;
@@ -36,6 +38,8 @@ fn lifecycle() -> Result<()> {
         write: r#"sleep 0.5 && echo "$1" | dd of="/srv/shared/files/$1" conv=fsync status=none"#,
         // From this node's own copy.
         read: "find /srv/brick/shared/files -type f -exec cat {} +",
+        // An empty brick is filled in the background, with about 15 files a second on two cores.
+        catches_up: Duration::from_secs(240),
         setting: Setting {
             file: COMPONENT,
             line: "log_level: {}\n",
@@ -72,6 +76,7 @@ fn one_node_grows_restarts_without_its_clients_and_shrinks() -> Result<()> {
     assert_eq!(runs(&lab, "windlass-shared")?, clients);
     vps1.sh("systemctl is-active writer && systemctl stop writer")?;
     vps3.sh("gluster volume info shared | grep 'ping-timeout: 7'")?;
+    vps3.sh("gluster volume info shared | grep 'granular-entry-heal: enable'")?;
 
     take(&cluster, "gluster", "vps1")?;
     let shrunk = roll(&cluster, "Shrink")?.ended(0);

@@ -12,9 +12,8 @@ use windlass_tests::lab::{Lab, Node, wait_until};
 
 use super::fixture::{PATIENCE, THREE, logs, roll, runs, status_says};
 
-/// How long a member may take to apply a write that another one acknowledged. GlusterFS
-/// refills a restarted brick in the background.
-const REPLICATION: Duration = Duration::from_secs(90);
+/// For a system whose members are up to date when they report that they are in.
+pub const PROMPTLY: Duration = Duration::from_secs(20);
 const ACKNOWLEDGED: &str = "var/lib/lifecycle-acknowledged";
 
 /// Each value is the time in nanoseconds, so none is repeated after a reboot.
@@ -42,6 +41,8 @@ pub struct System {
     pub write: &'static str,
     /// Prints every number that this member has, one a line.
     pub read: &'static str,
+    /// How long a member may take to get the writes that others acknowledged.
+    pub catches_up: Duration,
     pub setting: Setting,
 }
 
@@ -218,7 +219,7 @@ impl Lifecycle<'_> {
         self.collect_acknowledged();
         for name in THREE {
             let mut missing = Vec::new();
-            let complete = wait_until(REPLICATION, || {
+            let complete = wait_until(self.system.catches_up, || {
                 let stored = self.lab.node(name).sh(self.system.read).unwrap_or_default();
                 let stored: BTreeSet<String> = stored.lines().map(str::to_owned).collect();
                 missing = self.acknowledged.difference(&stored).cloned().collect();

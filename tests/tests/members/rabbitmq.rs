@@ -31,6 +31,7 @@ const RABBITMQ: System = System {
     prepare: "python3 /root/client.py declare",
     write: "sleep 2; python3 /root/client.py $1",
     read: "timeout 60 python3 /root/client.py read",
+    catches_up: lifecycle::PROMPTLY,
     setting: Setting {
         file: "components/rabbitmq/component.yaml",
         line: "memory: {}M",

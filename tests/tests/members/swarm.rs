@@ -90,6 +90,7 @@ fn lifecycle() -> Result<()> {
         // The pause keeps the swarm small.
         write: r#"sleep 1 && echo 1 | docker config create "$1" - >/dev/null"#,
         read: "docker config ls --format '{{.Name}}'",
+        catches_up: lifecycle::PROMPTLY,
         setting: Setting {
             file: COMPONENT,
             line: "bridge_pool: 172.{}.0.0/16",
