@@ -110,20 +110,14 @@ impl Lookout {
         }
     }
 
+    fn is_rolling(&self) -> bool {
+        let reconciler = &self.deployer.reconciler;
+        reconciler.roller.live.trace(&reconciler.cluster).is_some()
+    }
+
     /// Once for each change. The health monitor decides what is an alert.
     fn tell(&mut self, standing: &Standing) {
         let (cluster, component) = (&self.deployer.reconciler.cluster, &standing.component);
-        // A node in its turn is not queried, and would be logged as down.
-        if self
-            .deployer
-            .reconciler
-            .roller
-            .live
-            .trace(cluster)
-            .is_some()
-        {
-            return;
-        }
         let state = report::members::message(standing, &Zoned::now())
             .headline
             .plain();
@@ -140,6 +134,7 @@ impl PeriodicTask for Lookout {
 
     async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
         self.follow_rolled_commit();
+        let was_rolling = self.is_rolling();
         let Some(round) = self.look().await? else {
             return Ok(IDLE_PAUSE);
         };
@@ -148,6 +143,10 @@ impl PeriodicTask for Lookout {
             self.deployer.behind.notify_one();
         }
         self.publish(&round);
+        // A node in its turn is not queried, and would be logged as down. A check may outlast the roll.
+        if was_rolling || self.is_rolling() {
+            return Ok(round.pause);
+        }
         for standing in round.standings.iter().filter(|it| !it.machines.is_empty()) {
             self.tell(standing);
         }
