@@ -1170,7 +1170,11 @@ tell_components() {
 }
 
 lock_component() { # lock_component KIND: only what restarts no member may overlap with other components' calls
-	case $1 in note | join | invite | forget) set -- --shared ;; *) set -- ;; esac
+	case $1 in
+	note) set -- --shared ;;
+	join | invite | forget) if grep -qx WINDLASS_PARALLEL=yes "$in/variables"; then set -- --shared; else set --; fi ;;
+	*) set -- ;;
+	esac
 	# Two calls must not both clean up after a killed installation.
 	[ ! -e "$root/policy-rc.d.ours" ] || set --
 	lock 5 "$@"

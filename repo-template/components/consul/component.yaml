@@ -79,6 +79,7 @@ members:
     if grep -qF "\"$WINDLASS_ADDRESS\"" /etc/consul.d/peers.json; then prune=false; else prune=true; fi
     consul force-leave -prune=$prune "$WINDLASS_MEMBER" || true
   settle: 60s
+  parallel: true
 
 drain:
   # Consul before 1.15 cannot: the others then elect a leader once it is stopped, which takes a second or two.

@@ -126,6 +126,7 @@ members:
       run: data=$(sh datadir.sh) && sh start.sh first "$data"
       timeout: 15m
   settle: 60s
+  parallel: true
 
 apply:
   - when:

@@ -51,6 +51,7 @@ members:
   invite: sh member.sh invite
   join: sh member.sh join
   forget: sh member.sh forget
+  parallel: true
 
 apply:
   - when: /etc/windlass/rabbitmq/password

@@ -100,6 +100,7 @@ members:
   settle: 60s
   # A new swarm is empty, and --force-new-cluster can drop the last change.
   reapply: true
+  parallel: true
 
 apply:
   - when: [/etc/docker/daemon.json, /etc/windlass/swarm/cluster]

@@ -133,6 +133,7 @@ members:
   state: if [ -e /root/{name} ]; then echo in; else echo none; fi
   bootstrap: [{{ run: touch /root/{name} }}]
   join: touch /root/{name}; {join}
+  parallel: true
 apply: [{{ restart: {name} }}]
 "
         );

@@ -1,5 +1,6 @@
-//! The keys `wants`, `once: first`, `always`, `finding`, `fallback`, `members.reapply`, and `each` of
-//! actions and units, for which the public structs of the format have no fields.
+//! The keys `wants`, `once: first`, `always`, `finding`, `fallback`, `members.reapply`,
+//! `members.parallel`, and `each` of actions and units, for which the public structs of the format
+//! have no fields.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,6 +29,7 @@ pub(super) type WrittenComponent = Extended<ComponentFile, ComponentKeys>;
 #[derive(Debug, Default)]
 pub(crate) struct RollKeys {
     pub(crate) reapply: bool,
+    pub(crate) parallel: bool,
     pub(crate) fallback: At<bool>,
     pub(crate) units: Vec<UnitEntry>,
     /// By the list, such as `apply` or `members.bootstrap`, in its order.
@@ -70,6 +72,7 @@ pub(super) struct ComponentKeys {
 #[derive(Default)]
 struct MembersKeys {
     reapply: bool,
+    parallel: bool,
     bootstrap: WrittenActions,
 }
 
@@ -132,6 +135,7 @@ impl WrittenComponent {
         component.remove = list("remove");
         component.members = written.members.map(|Extended { base, extra }| {
             keys.reapply = extra.reapply;
+            keys.parallel = extra.parallel;
             let bootstrap = keys.take("members.bootstrap", extra.bootstrap);
             MembersEntry { bootstrap, ..base }
         });
@@ -163,7 +167,7 @@ impl ExtraKeys for ComponentKeys {
 
 impl ExtraKeys for MembersKeys {
     const NAME: &'static str = "MembersEntry";
-    const KEYS: &'static [&'static str] = &["reapply", "bootstrap"];
+    const KEYS: &'static [&'static str] = &["reapply", "parallel", "bootstrap"];
 
     fn read<'de, A: MapAccess<'de>>(
         &mut self,
@@ -172,6 +176,7 @@ impl ExtraKeys for MembersKeys {
     ) -> Result<(), A::Error> {
         match key {
             "reapply" => self.reapply = map.next_value()?,
+            "parallel" => self.parallel = map.next_value()?,
             _ => self.bootstrap = map.next_value()?,
         }
         Ok(())
@@ -288,6 +293,11 @@ fn describe_nested(definitions: &mut Map<String, Value>) {
     if let Some(members) = definitions.get_mut("MembersEntry") {
         members["properties"]["reapply"] = json!({
             "description": "After a node bootstraps or joins, components that name this one in `after` or `wants` run `apply` there again. Use it if a rebuild loses what they deployed.",
+            "type": "boolean",
+            "default": false,
+        });
+        members["properties"]["parallel"] = json!({
+            "description": "Lets joins and `forget` overlap with those of other components that set it, unless `after` orders them.",
             "type": "boolean",
             "default": false,
         });

@@ -4,8 +4,9 @@
 use std::collections::BTreeSet;
 
 use super::job::JobKind;
-use super::look::ComponentLook;
+use super::look::{ComponentLook, Heard};
 use crate::ids::ComponentName;
+use crate::release::Directives;
 
 /// Is offered the next step of each component, in the components' order.
 #[derive(Debug, Default)]
@@ -13,6 +14,8 @@ pub struct StepBatch {
     /// Those with a step, whether it was admitted or not.
     pending: Vec<ComponentName>,
     first: Option<JobKind>,
+    /// The first step's component does not set `members.parallel`.
+    exclusive: bool,
 }
 
 impl StepBatch {
@@ -20,13 +23,17 @@ impl StepBatch {
     /// that serves, and no gate judges them. A join may take long, so it is not added to a
     /// `forget`, whose own join would have to wait for it.
     pub fn admit(&mut self, look: &ComponentLook<'_>, kind: &JobKind) -> bool {
+        if self.first.is_none() {
+            self.exclusive = !look.is_parallel();
+        }
+        let allowed = self.first.is_none() || (!self.exclusive && look.is_parallel());
         let overlaps = matches!(
             (&self.first, kind),
             (None, _)
                 | (Some(JobKind::Join), JobKind::Join | JobKind::Forget(_))
                 | (Some(JobKind::Forget(_)), JobKind::Forget(_))
         );
-        let admitted = overlaps && !self.pending.iter().any(|it| look.comes_after(it));
+        let admitted = allowed && overlaps && !self.pending.iter().any(|it| look.comes_after(it));
         self.first.get_or_insert_with(|| kind.clone());
         self.pending.push(look.component.clone());
         admitted
@@ -34,6 +41,12 @@ impl StepBatch {
 }
 
 impl ComponentLook<'_> {
+    /// Whether every release that has the component sets `members.parallel`.
+    pub(super) fn is_parallel(&self) -> bool {
+        let mut members = self.heard.values().filter_map(Heard::members).peekable();
+        members.peek().is_some() && members.all(|it| Directives::of(&it.state).parallel)
+    }
+
     /// Directly or through others, as far as the releases record it.
     pub(super) fn comes_after(&self, other: &ComponentName) -> bool {
         let mut releases = self.heard.values().flat_map(|heard| &heard.state.current);
@@ -60,12 +73,20 @@ mod tests {
     use crate::observed::{NodeObservation, Observed};
     use crate::plan::fixtures::{self, member, node, now};
 
-    /// `index` comes after `proxy`, and that after `db`.
+    /// `index` comes after `proxy`, and that after `db`. All but `serial` set `members.parallel`.
     fn admitted(steps: &[(&str, JobKind)]) -> String {
         let (mut proxy, mut index) = (member("proxy"), member("index"));
         proxy.needs = vec!["db".parse().unwrap()];
         index.needs = vec![proxy.name.clone()];
-        let components = vec![member("cache"), member("db"), proxy, index];
+        let mut components = vec![member("cache"), member("db"), proxy, index];
+        let directives = Directives {
+            parallel: true,
+            ..Directives::default()
+        };
+        for members in components.iter_mut().filter_map(|it| it.members.as_mut()) {
+            members.state = directives.before(&members.state);
+        }
+        components.push(member("serial"));
         let release = fixtures::release("a", "c", &[], components, vec![]);
         let state = NodeObservation::State(Box::new(fixtures::state(Some(&release))));
         let observed = Observed {
@@ -90,6 +111,15 @@ mod tests {
         let steps = [("cache", Join), ("db", Join), ("index", Join)];
         assert_eq!(admitted(&steps), "cache db");
         assert_eq!(admitted(&[("cache", Join), ("index", Join)]), "cache index");
+    }
+
+    #[test]
+    fn steps_overlap_only_if_both_components_opt_in() {
+        for kind in [Join, Forget(node("b"))] {
+            let steps = |names: [&'static str; 3]| names.map(|name| (name, kind.clone()));
+            assert_eq!(admitted(&steps(["serial", "cache", "db"])), "serial");
+            assert_eq!(admitted(&steps(["cache", "serial", "db"])), "cache db");
+        }
     }
 
     #[test]

@@ -137,13 +137,18 @@ impl ComponentLook<'_> {
 
     fn bare(&self, node: &NodeName, kind: JobKind) -> Option<Job> {
         let heard = self.heard.get(node)?;
+        let mut variables = vec![("WINDLASS_STEP", kind.word().to_owned())];
+        if self.is_parallel() {
+            // For the agent, whose lock otherwise keeps out another worker's steps.
+            variables.push(("WINDLASS_PARALLEL", "yes".to_owned()));
+        }
         Some(Job {
             node: node.clone(),
             component: self.component.clone(),
             release: heard.state.current.as_ref()?.digest,
             note: heard.stored.as_deref().map(Digest::of),
             expects: None,
-            variables: vec![("WINDLASS_STEP", kind.word().to_owned())],
+            variables,
             commands: Vec::new(),
             units: heard.held?.units.clone(),
             stops: false,

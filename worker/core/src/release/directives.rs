@@ -8,6 +8,7 @@ const PREFIX: &str = "# windlass: ";
 const FIRST: &str = "once first";
 const FINDING: &str = "finding ";
 const REAPPLY: &str = "reapply";
+const PARALLEL: &str = "parallel";
 const ALWAYS: &str = "always";
 
 #[doc(hidden)]
@@ -18,6 +19,8 @@ pub struct Directives {
     pub(crate) finding: Option<String>,
     /// Of `members.state`: `members.reapply`.
     pub(crate) reapply: bool,
+    /// Of `members.state`: `members.parallel`.
+    pub(crate) parallel: bool,
     /// Of `drain` and `undrain`: it runs in every turn of the node.
     pub(crate) always: bool,
 }
@@ -28,6 +31,7 @@ impl Directives {
         for line in script.lines().map_while(|line| line.strip_prefix(PREFIX)) {
             directives.first |= line == FIRST;
             directives.reapply |= line == REAPPLY;
+            directives.parallel |= line == PARALLEL;
             directives.always |= line == ALWAYS;
             if let Some(quoted) = line.strip_prefix(FINDING) {
                 directives.finding = serde_json::from_str(quoted).ok();
@@ -43,6 +47,7 @@ impl Directives {
             self.first.then(|| FIRST.to_owned()),
             quoted.map(|pattern| format!("{FINDING}{pattern}")),
             self.reapply.then(|| REAPPLY.to_owned()),
+            self.parallel.then(|| PARALLEL.to_owned()),
             self.always.then(|| ALWAYS.to_owned()),
         ];
         let header = lines.iter().flatten().map(|line| [PREFIX, line, "\n"]);

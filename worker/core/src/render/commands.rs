@@ -119,6 +119,7 @@ impl<'a> Commands<'a> {
         let after = self.folder.definition.after.iter();
         let directives = Directives {
             reapply: self.folder.roll_keys.reapply,
+            parallel: self.folder.roll_keys.parallel,
             ..Directives::default()
         };
         Ok(Members {
