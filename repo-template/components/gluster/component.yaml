@@ -61,6 +61,7 @@ members:
   join: sh member.sh join {{ node.addresses[vars.network] | default(value="") }}
   forget: sh member.sh forget "$WINDLASS_ADDRESS"
   settle: 60s
+  parallel: true
 
 drain:
   - { label: wait until the volume is healed, run: sh member.sh drain, timeout: 8m }
