@@ -155,7 +155,8 @@ detach() { ! grep -qsxF "hostname1=$1" "$config"/peers/* || gluster --mode=scrip
 
 forget() {
     if has_brick "$1"; then retry 420 is_dispensable "$1"; fi
-    retry 60 remove_brick "$1"
+    # A lock that nobody releases expires after three minutes.
+    retry 200 remove_brick "$1"
     retry 60 detach "$1"
 }
 

@@ -108,6 +108,8 @@ fn crashes_are_repaired_and_a_minority_writes_nothing() -> Result<()> {
     eventually(vps1, "windlass-gluster online && windlass-gluster healed")?;
 
     lab.node("vps2").kill()?;
+    // It is sent before glusterd has noticed the loss, and must not keep the volume locked.
+    vps1.sh("timeout 60 gluster volume status shared; gluster volume status shared")?;
     lab.node("vps3").kill()?;
     let written = vps1.sh("echo 2 | dd of=/srv/shared/files/alone conv=fsync");
     ensure!(written.is_err(), "one brick of three accepted a write");
