@@ -196,10 +196,12 @@ alerts_end() {
 alerts_were_right() {
     local opened
     opened=$(opened_alerts)
-    case $1 in
+    case $* in
     # Whether these are noticed depends on when the next health check comes.
-    service) [[ $opened =~ ^((members|site-down|broker-away)/[^\ ]+)?$ ]] ;;
+    service*) [[ $opened =~ ^((members|site-down|broker-away)/[^\ ]+)?$ ]] ;;
     power) [[ $opened =~ ^((members|site-down|broker-away|node-away)/[^\ ]+\ ?)*$ ]] ;;
+    # The worker starts before the broker on its machine, and reports one that takes half a minute.
+    'node control') [[ $opened =~ ^(broker-away/broker)?$ ]] ;;
     *) [ "$opened" = "$(expected_alerts "$@")" ] ;;
     esac || fail "these alerts opened: $opened"
 }
