@@ -36,6 +36,7 @@ files:
     content: |
       network.ping-timeout {{ vars.ping_timeout }}
       cluster.quorum-type auto
+      cluster.self-heal-daemon on
       cluster.heal-timeout 10
       cluster.shd-max-threads 4
   - path: /etc/systemd/system/windlass-shared.service

@@ -135,7 +135,10 @@ join() {
     mkdir -p "$brick"
     # A peer that missed the new brick would write past it. One that is down catches up when it returns.
     retry 90 peers_are_ready "$1" || echo "going on without the peers that are not connected"
-    retry 120 add_brick "$1"
+    # add-brick marks the volume for healing seconds before the peers learn of the brick. If their self-heal daemons
+    # run in between, they discard the mark, and the brick stays empty. set_options turns them on again.
+    if [ "$(count)" -gt 1 ]; then retry 60 volume set shared cluster.self-heal-daemon off; fi
+    retry 120 add_brick "$1" || { set_options; return 1; }
     set_options
     start_client
     # Until the brick is filled, reads come from the others. Other services' steps wait for this one.
