@@ -3,6 +3,8 @@
 set -eu
 brick=/srv/brick/shared
 config=/var/lib/glusterd
+# While it exists, state.sh reports no member, so an interrupted join is repeated.
+joining=$config/windlass-joining
 
 volume() { gluster --mode=script volume "$@"; }
 bricks() { sed -n 's/^brick-[0-9]*=\([^:]*\):.*/\1/p' "$config/vols/shared/info" 2>/dev/null || true; }
@@ -114,6 +116,7 @@ reload() {
 
 bootstrap() {
     if ! has_brick "$1" || [ ! -d "$brick/.glusterfs" ]; then leave_pool; fi
+    rm -f "$joining"
     restart_glusterd
     mkdir -p "$brick"
     # `force` allows a brick on the root file system.
@@ -132,6 +135,8 @@ add_brick() {
 }
 
 join() {
+    touch "$joining"
+    sync "$config"
     mkdir -p "$brick"
     # A peer that missed the new brick would write past it. One that is down catches up when it returns.
     retry 90 peers_are_ready "$1" || echo "going on without the peers that are not connected"
@@ -141,6 +146,8 @@ join() {
     retry 120 add_brick "$1" || { set_options; return 1; }
     set_options
     start_client
+    rm "$joining"
+    sync "$config"
     # Until the brick is filled, reads come from the others. Other services' steps wait for this one.
     if retry 10 is_healed; then try_granular_healing; else echo "healing goes on in the background"; fi
 }
@@ -161,6 +168,8 @@ forget() {
     # A lock that nobody releases expires after three minutes.
     retry 200 remove_brick "$1"
     retry 60 detach "$1"
+    # Its join may have ended while healing was paused.
+    set_options
 }
 
 remove() {

@@ -8,7 +8,7 @@ info=/var/lib/glusterd/vols/shared/info
 silent() { echo "$*" >&2; exit 1; }
 
 # Also one whose joining was cut off, or whose disk is not mounted.
-if [ ! -d "$brick/.glusterfs" ] || ! grep -qs "^brick-[0-9]*=$address:" "$info"; then
+if [ -e /var/lib/glusterd/windlass-joining ] || [ ! -d "$brick/.glusterfs" ] || ! grep -qs "^brick-[0-9]*=$address:" "$info"; then
     echo none
     exit
 fi

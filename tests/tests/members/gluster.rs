@@ -17,6 +17,12 @@ const ALL_IN: &str = "gluster is up on vps1, vps2 and vps3.";
 const CONTAINER: &str = "docker run --detach --name reader --stop-timeout 1 --restart always \
 --mount type=bind,source=/srv/shared/files,target=/files box /busybox sleep 9999";
 const READ_IN_CONTAINER: &str = "docker exec reader /busybox cat /files/first";
+/// Kills the next join once it has added the brick.
+const INTERRUPT_JOIN: &str = r#"cat >/usr/local/sbin/gluster <<'END' && chmod +x /usr/local/sbin/gluster
+#!/bin/sh
+/usr/sbin/gluster "$@" || exit
+case $* in *add-brick*) mv "$0" /root/interrupted && pkill -KILL -f '^sh member.sh join' ;; esac
+END"#;
 
 fn defined(lab: &Lab, members: &[&str]) -> Result<Cluster> {
     let mut cluster = bare(lab, &["base", "firewall", "netfilter", "wireguard"])?;
@@ -39,7 +45,7 @@ fn lifecycle() -> Result<()> {
         // From this node's own copy.
         read: "find /srv/brick/shared/files -type f -exec cat {} +",
         // An empty brick is filled in the background, with about 15 files a second on two cores.
-        catches_up: Duration::from_secs(240),
+        catches_up: Duration::from_secs(120),
         setting: Setting {
             file: COMPONENT,
             line: "log_level: {}\n",
@@ -83,6 +89,25 @@ fn one_node_grows_restarts_without_its_clients_and_shrinks() -> Result<()> {
     shrunk.names(&["forgot vps1", "gluster is up on vps2 and vps3."]);
     vps1.sh("grep 1 /srv/brick/shared/first && ! pgrep gluster && test ! -e /srv/shared")?;
     vps3.sh("echo 2 >>/srv/shared/first").map(drop)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn an_interrupted_join_is_repeated() -> Result<()> {
+    let lab = stack_lab(&THREE)?;
+    let (vps1, vps3) = (lab.node("vps1"), lab.node("vps3"));
+    let cluster = defined(&lab, &["vps1", "vps2"])?;
+    roll(&cluster, "Add a volume")?.ended(0);
+    vps1.sh("echo 1 >/srv/shared/first")?;
+
+    vps3.sh(INTERRUPT_JOIN)?;
+    give(&cluster, "gluster", &["vps3"])?;
+    roll(&cluster, "Grow")?;
+    vps3.sh("test -e /root/interrupted")?;
+    cluster.says(&["roll", "--yes"])?.ended(0);
+    vps1.sh("gluster volume info shared | grep 'self-heal-daemon: on'")?;
+    eventually(vps3, "grep 1 /srv/brick/shared/first")?;
+    vps3.sh("echo 2 >/srv/shared/second").map(drop)
 }
 
 #[test]
