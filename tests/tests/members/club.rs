@@ -106,7 +106,8 @@ fn a_fourth_comes_and_goes(lab: &Lab, cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// The joins of `left` and `right` each end only once the other has begun. `last` must wait.
+/// The joins of `left` and `right` each end only once the other has begun. `last` must wait,
+/// and `serial` must hold the node's lock alone.
 #[test]
 #[ignore = "lab: needs root"]
 fn a_new_node_joins_two_services_at_once() -> Result<()> {
@@ -118,7 +119,17 @@ fn a_new_node_joins_two_services_at_once() -> Result<()> {
         ("left", "", meet("right") + "; sleep 2; touch /root/done"),
         ("right", "", meet("left")),
         ("last", "left", "test -e /root/done".to_owned()),
+        (
+            "serial",
+            "",
+            "! flock -sn /var/lib/windlass/lock true".to_owned(),
+        ),
     ] {
+        let parallel = if name == "serial" {
+            ""
+        } else {
+            "parallel: true"
+        };
         let definition = format!(
             "name: {name}
 on: {{ role: pair }}
@@ -133,14 +144,14 @@ members:
   state: if [ -e /root/{name} ]; then echo in; else echo none; fi
   bootstrap: [{{ run: touch /root/{name} }}]
   join: touch /root/{name}; {join}
-  parallel: true
+  {parallel}
 apply: [{{ restart: {name} }}]
 "
         );
         cluster.write(&format!("components/{name}/component.yaml"), &definition)?;
     }
     give(&cluster, "pair", &["vps1"])?;
-    roll(&cluster, "Add three services")?.ended(0);
+    roll(&cluster, "Add four services")?.ended(0);
     give(&cluster, "pair", &["vps2", "vps3"])?;
     roll(&cluster, "Add two nodes")?.ended(0).names(&[
         "left: vps2 joined",
@@ -149,6 +160,8 @@ apply: [{{ restart: {name} }}]
         "right: vps3 joined",
         "last: vps2 joined",
         "last: vps3 joined",
+        "serial: vps2 joined",
+        "serial: vps3 joined",
     ]);
     Ok(())
 }
