@@ -185,7 +185,7 @@ fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
         "galera stays down until vps3 responds",
         "vps1: out id=",
         "vps2: out id=",
-        "vps3: silent",
+        "vps3: not responding",
         "windlass bootstrap galera vps",
     ]);
     lab.node("vps3").start()?;
