@@ -164,12 +164,12 @@ remove_brick() { ! has_brick "$1" || volume remove-brick shared replica $(($(cou
 detach() { ! grep -qsxF "hostname1=$1" "$config"/peers/* || gluster --mode=script peer detach "$1" force; }
 
 forget() {
+    # Its join may have ended while healing was paused.
+    set_options
     if has_brick "$1"; then retry 420 is_dispensable "$1"; fi
     # A lock that nobody releases expires after three minutes.
     retry 200 remove_brick "$1"
     retry 60 detach "$1"
-    # Its join may have ended while healing was paused.
-    set_options
 }
 
 remove() {
