@@ -63,7 +63,7 @@ while (<STDIN>) {
     my $records = ds_records($zone, \my %trouble);
     if (!defined $records) {
         my $answers = join(', ', map { "$_ $trouble{$_}" } @servers);
-        print "blocks: cannot look up DS records for $zone: the resolver $answers. Mend it first (/etc/resolv.conf). "
+        print "blocks: cannot look up DS records for $zone: the resolver $answers. Fix it first (/etc/resolv.conf). "
             . "If you know that there are none, list the zone in the variable `unsigned` of bind-primary\n";
     } elsif ($records && !$signed) {
         print "ends signatures of $zone: the zone above has DS records for it, and ours is not signed, so resolvers would refuse every name "

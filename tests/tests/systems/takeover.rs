@@ -239,7 +239,7 @@ fn a_zone_that_must_be_signed_and_a_port_that_is_taken_stop_the_plan() -> Result
     put(world, "/etc/bind/named.conf.default-zones", &refusing)?;
     for (verb, answer) in [("restart", "answers REFUSED"), ("stop", "does not answer")] {
         world.sh(&format!("systemctl {verb} named"))?;
-        let unknown = format!("the resolver {} {answer}. Mend it first", world.ip());
+        let unknown = format!("the resolver {} {answer}. Fix it first", world.ip());
         let said = cluster.says(&["plan"])?.ended(1);
         said.names(&[&unknown]).hides(signatures);
     }
