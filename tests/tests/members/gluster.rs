@@ -44,7 +44,7 @@ fn lifecycle() -> Result<()> {
         write: r#"sleep 0.5 && echo "$1" | dd of="/srv/shared/files/$1" conv=fsync status=none"#,
         // From this node's own copy.
         read: "find /srv/brick/shared/files -type f -exec cat {} +",
-        // An empty brick is filled in the background, with about 15 files a second on two cores.
+        // Healing creates all of a folder's files before it fills the first.
         catches_up: Duration::from_secs(120),
         setting: Setting {
             file: COMPONENT,

@@ -41,7 +41,7 @@ pub struct System {
     pub write: &'static str,
     /// Prints every number that this member has, one a line.
     pub read: &'static str,
-    /// How long a member may take to get the writes that others acknowledged.
+    /// How long a member that lacks acknowledged writes may go without getting one.
     pub catches_up: Duration,
     pub setting: Setting,
 }
@@ -217,16 +217,22 @@ impl Lifecycle<'_> {
             .try_for_each(|name| self.start_load(self.lab.node(name)))?;
         self.expect_new_writes(&THREE)?;
         self.collect_acknowledged();
-        for name in THREE {
-            let mut missing = Vec::new();
-            let complete = wait_until(self.system.catches_up, || {
+        THREE.iter().try_for_each(|name| self.await_writes(name))
+    }
+
+    /// Fails when copying stalls. How long all of it takes depends on the number of writes so far.
+    fn await_writes(&self, name: &str) -> Result<()> {
+        let mut missing: Vec<_> = self.acknowledged.iter().cloned().collect();
+        while !missing.is_empty() {
+            let before = missing.len();
+            let progress = wait_until(self.system.catches_up, || {
                 let stored = self.lab.node(name).sh(self.system.read).unwrap_or_default();
                 let stored: BTreeSet<String> = stored.lines().map(str::to_owned).collect();
                 missing = self.acknowledged.difference(&stored).cloned().collect();
-                missing.is_empty()
+                missing.len() < before
             });
             ensure!(
-                complete.is_ok(),
+                progress.is_ok(),
                 "{name} lacks acknowledged writes: {missing:?}"
             );
         }
