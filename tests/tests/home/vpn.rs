@@ -169,8 +169,14 @@ fn home_gets_keys_that_were_renewed_while_it_was_offline() -> Result<()> {
     renew(&home, &["openvpn.homelab", "openvpn_crypt"])?;
     home.says_outside(&["roll", "--yes"])?
         .names(&["Rolled out", "homelab"]);
-    home.lab.node("vps1").restart()?;
+    let vps1 = home.lab.node("vps1");
+    vps1.restart()?;
     home.set_line(true)?;
+    // Until the handover has seen the tunnel work, it may drop it to try the new keys.
+    home.until("vps1 signals that it has new keys", || {
+        vps1.sh("ip -4 address show ovpn-home | grep 'inet 240'")
+            .is_ok()
+    })?;
     home.wait_for_tunnels()?;
     let said = home.says_outside(&["roll", "--yes"])?;
     said.ended(0).names(&["Rolled out"]);
