@@ -49,6 +49,7 @@ files:
       {%- endfor %}
       ]{{ "" if loop.last else "," }}{% endfor %} }
   - { path: /usr/local/sbin/windlass-icinga, source: windlass-icinga, mode: "0755" }
+  - { path: /usr/local/lib/windlass/allow-ping, source: allow-ping, mode: "0755" }
   - { path: /usr/local/lib/windlass/check-windlass, source: check-windlass, mode: "0755" }
   - { path: /usr/local/lib/windlass/check-closed, source: check-closed, mode: "0755" }
   - { path: /usr/local/lib/windlass/check-report, source: check-report, mode: "0755" }
