@@ -119,7 +119,8 @@ impl Trial {
         let edge = self.node(edge).ip();
         let to = match port.strip_suffix("/udp") {
             Some(port) => format!("UDP4:{edge}:{port},bind={client}:40000"),
-            None => format!("TCP4:{edge}:{port},bind={client},connect-timeout=2"),
+            // xinetd would drop the answer after a half-close.
+            None => format!("TCP4:{edge}:{port},bind={client},connect-timeout=2,shut-none"),
         };
         let said = self.outside(&format!("echo | socat -t 2 - {to}"));
         said.map(|said| said.out.trim().to_owned())
