@@ -221,8 +221,9 @@ fn a_zone_that_must_be_signed_and_a_port_that_is_taken_stop_the_plan() -> Result
     let cluster = Cluster::make(&lab)?;
     let world = lab.node("vps1");
     put(world, "/var/lib/bind/world.db", SIGNED)?;
-    let zone = "zone \".\" { type primary; file \"/var/lib/bind/world.db\"; };\n";
-    put(world, "/etc/bind/named.conf.default-zones", zone)?;
+    let zone = "include \"/etc/bind/named.conf.options\";\n\
+                zone \".\" { type primary; file \"/var/lib/bind/world.db\"; };\n";
+    put(world, "/etc/bind/named.conf", zone)?;
     world.sh("systemctl start named && systemctl is-active named")?;
     let resolver = format!("nameserver {}\n", world.ip());
     put(lab.node("homelab"), "/etc/resolv.conf", &resolver)?;
@@ -236,7 +237,7 @@ fn a_zone_that_must_be_signed_and_a_port_that_is_taken_stop_the_plan() -> Result
 
     // An unknown answer does not count as a no.
     let refusing = zone.replace("type primary;", "type primary; allow-query { none; };");
-    put(world, "/etc/bind/named.conf.default-zones", &refusing)?;
+    put(world, "/etc/bind/named.conf", &refusing)?;
     for (verb, answer) in [("restart", "answers REFUSED"), ("stop", "does not answer")] {
         world.sh(&format!("systemctl {verb} named"))?;
         let unknown = format!("the resolver {} {answer}. Fix it first", world.ip());
