@@ -24,6 +24,8 @@ fail() {
     exit 1
 }
 passed() { say "ok: $*"; }
+# `grep -q` stops reading at the first match, and the writer's SIGPIPE then fails the pipeline.
+matches() { grep "$1" >/dev/null; }
 
 # Waits until "$2…" succeeds, for a minute at most; else fails with the text $1 and the worker's
 # log.
@@ -70,7 +72,7 @@ in_image() {
 }
 
 the_program_runs() {
-    podman run --rm "${hardened[@]}" "$image" --version | grep -q '^windlass ' || fail "it does not say its version"
+    podman run --rm "${hardened[@]}" "$image" --version | matches '^windlass ' || fail "it does not say its version"
     local user
     user=$(in_image "$image" -c id)
     [[ $user == "uid=10001(windlass)"* ]] || fail "it runs as $user"
@@ -105,7 +107,7 @@ get() {
         'exec 3<>/dev/tcp/127.0.0.1/8320; printf "GET %s HTTP/1.0\r\n\r\n" "$1" >&3; cat <&3' get "$1" 2>/dev/null
 }
 
-a_push_was_looked_at() { get '/api/v1/rolls?cluster=example' | grep -q '"outcome"'; }
+a_push_was_looked_at() { get '/api/v1/rolls?cluster=example' | matches '"outcome"'; }
 
 the_worker_lives() {
     mkdir "$work/repo" "$work/config"
@@ -131,7 +133,7 @@ YAML
     within_a_minute "the worker does not look at its repository" a_push_was_looked_at
     if get '/api/v1/rolls?cluster=example' | grep -E '"code":"WL3'; then fail "not all checks ran for the worker"; fi
     # There is no network here: ssh's error shows that the worker tried.
-    get '/api/v1/rolls?cluster=example' | grep -q 'Network is unreachable' || fail "it did not try to reach the nodes"
+    get '/api/v1/rolls?cluster=example' | matches 'Network is unreachable' || fail "it did not try to reach the nodes"
     passed "it fetches, runs the checks of what it fetched, and looks for the nodes"
 }
 
@@ -140,7 +142,7 @@ it_stops_and_starts_again() {
     local status
     status=$(podman inspect --format '{{.State.ExitCode}}' "$container")
     [ "$status" = 0 ] || fail "asked to stop, it ended with $status: $(podman logs "$container" 2>&1)"
-    podman logs "$container" 2>&1 | grep -q 'stopped' || fail "it did not end by itself"
+    podman logs "$container" 2>&1 | matches 'stopped' || fail "it did not end by itself"
     passed "it ends by itself when asked"
     podman start "$container" >/dev/null
     within_a_minute "it does not start again over its volume" healthy
@@ -190,7 +192,7 @@ it_works_with_its_broker() {
     within_a_minute "the worker does not become healthy beside its broker" healthy
     within_a_minute "no event came through the broker" a_push_was_looked_at
     podman exec "$broker" "$programs/rabbitmqctl" --quiet --vhost windlass list_queues name type |
-        grep -q '^windlass\.v1\.cluster\.example.*quorum$' || fail "the worker has no queue at its broker"
+        matches '^windlass\.v1\.cluster\.example.*quorum$' || fail "the worker has no queue at its broker"
     passed "with the broker of compose.yaml it is healthy, and events come through it"
 }
 
