@@ -21,36 +21,37 @@ suites:
     tests:
       - windlass
       - windlass-core
-      - windlass-core::components_doc
-      - windlass-core::schemas
-      - windlass-core::template
+      - "windlass-core::integration components_doc::"
+      - "windlass-core::integration schemas::"
+      - "windlass-core::integration template::"
       - windlass-tests
-      - windlass-tests::architecture
+      - "windlass-tests::e2e architecture::"
       - windlass-tests::bin/suites
-      - windlass-tests::cli
-      - "windlass-tests::forge forge::clients::"
-      - "windlass-tests::forge forge::held::"
-      - "windlass-tests::forge forge::quirks::"
-      - "windlass-tests::forge forge::rights::"
-      - "windlass-tests::forge forge::setting_up::"
-      - "windlass-tests::kept kept::databases::"
-      - "windlass-tests::members members::lifecycle::"
-      - windlass-tests::queue conforms::rabbitmq_3::rabbitmq_keeps_
-      - windlass-tests::queue conforms::the_workers_own_
-      - windlass-tests::queue conforms::two_with_one_table_
-      - windlass-tests::secrets
-      - windlass-tests::setup only_
-      - windlass-tests::setup tests_
-      - windlass-tests::setup without_root_
-      - windlass-tests::setup without_nextest_the_
-      - windlass-tests::setup a_run_
-      - "windlass-tests::systems systems::reload::"
-      - "windlass::daemon routes::"
-      - windlass::definitions
-      - windlass::manual
-      - windlass::schemas
-      - windlass::starter_checks
-      - windlass::surface
+      - "windlass-tests::e2e cli::"
+      - "windlass-tests::e2e components::"
+      - "windlass-tests::e2e forge::clients::"
+      - "windlass-tests::e2e forge::held::"
+      - "windlass-tests::e2e forge::quirks::"
+      - "windlass-tests::e2e forge::rights::"
+      - "windlass-tests::e2e forge::setting_up::"
+      - "windlass-tests::e2e kept::databases::"
+      - "windlass-tests::e2e members::lifecycle::"
+      - "windlass-tests::e2e queue::conforms::rabbitmq_3::rabbitmq_keeps_"
+      - "windlass-tests::e2e queue::conforms::the_workers_own_"
+      - "windlass-tests::e2e queue::conforms::two_with_one_table_"
+      - "windlass-tests::e2e secrets::"
+      - "windlass-tests::e2e setup::only_"
+      - "windlass-tests::e2e setup::tests_"
+      - "windlass-tests::e2e setup::without_root_"
+      - "windlass-tests::e2e setup::without_nextest_the_"
+      - "windlass-tests::e2e setup::a_run_"
+      - "windlass-tests::e2e systems::reload::"
+      - "windlass::integration daemon::routes::"
+      - "windlass::integration definitions::"
+      - "windlass::integration manual::"
+      - "windlass::integration schemas::"
+      - "windlass::integration starter_checks::"
+      - "windlass::integration surface::"
     inputs:
       - CHANGELOG.md
       - SECURITY.md
@@ -60,8 +61,10 @@ suites:
       - repo-template/docs/
       - tests/tests/architecture
       - tests/tests/secrets.rs
+      - tests/tests/components.rs
+      - tests/tests/main.rs
       - worker/core/tests/
-      - worker/tests/consul_dns_test.py
+      - worker/tests/main.rs
       - worker/tests/manual.rs
       - worker/tests/schemas.rs
       - worker/tests/starter_checks.rs
@@ -87,15 +90,15 @@ suites:
     image: core
     needs: [broker]
     tests:
-      - windlass-tests::kept
-      - windlass-tests::bad_input a_service_that_does_not_come_back_
+      - "windlass-tests::e2e kept::"
+      - "windlass-tests::e2e bad_input::a_service_that_does_not_come_back_"
     inputs: []
 
   - name: recorded-forges
     default: true
     variable: WINDLASS_RECORDED_ANSWERS
     tests:
-      - "windlass-tests::forge forge::recorded::"
+      - "windlass-tests::e2e forge::recorded::"
     inputs: []
 
   # Without machines
@@ -110,7 +113,7 @@ suites:
   - name: daemon
     needs: [broker, mail, monitoring]
     tests:
-      - windlass::daemon
+      - "windlass::integration daemon::"
     inputs:
       - docs/access.md
       - docs/monitoring.md
@@ -130,9 +133,9 @@ suites:
   - name: previews
     needs: [page]
     tests:
-      - windlass::endless
-      - windlass::page
-      - windlass::untrusted
+      - "windlass::integration endless::"
+      - "windlass::integration page::"
+      - "windlass::integration untrusted::"
     inputs:
       - worker/core/src/check/
       - worker/core/src/effects
@@ -148,8 +151,8 @@ suites:
   - name: queue-3
     needs: [broker]
     tests:
-      - windlass-tests::queue
-      - windlass-tests::broker
+      - "windlass-tests::e2e queue::"
+      - "windlass-tests::e2e broker::"
     inputs:
       - tests/broker/
       - tests/src/broker/
@@ -161,13 +164,13 @@ suites:
   - name: queue-4
     needs: [broker, rabbitmq4]
     tests:
-      - "windlass-tests::queue composed::"
-      - "windlass-tests::queue conforms::rabbitmq_4::"
-      - "windlass-tests::queue dead_letters::rabbitmq_4::"
-      - "windlass-tests::queue faults::rabbitmq_4::"
-      - "windlass-tests::queue outbox::rabbitmq_4::"
-      - "windlass-tests::queue refusals::rabbitmq_4::"
-      - "windlass-tests::queue shared_store::rabbitmq_4::"
+      - "windlass-tests::e2e queue::composed::"
+      - "windlass-tests::e2e queue::conforms::rabbitmq_4::"
+      - "windlass-tests::e2e queue::dead_letters::rabbitmq_4::"
+      - "windlass-tests::e2e queue::faults::rabbitmq_4::"
+      - "windlass-tests::e2e queue::outbox::rabbitmq_4::"
+      - "windlass-tests::e2e queue::refusals::rabbitmq_4::"
+      - "windlass-tests::e2e queue::shared_store::rabbitmq_4::"
     inputs: [Cargo.lock, docker/compose.yaml, docker/rabbitmq.conf, tests/broker/, tests/tests/queue, worker/src/queue/]
 
   # The engine
@@ -175,9 +178,9 @@ suites:
   - name: tools
     image: core
     tests:
-      - windlass-tests::lab
-      - windlass-tests::setup
-      - windlass-tests::suites
+      - "windlass-tests::e2e lab::"
+      - "windlass-tests::e2e setup::"
+      - "windlass-tests::e2e suites::"
     inputs:
       - Makefile
       - scripts/
@@ -191,7 +194,7 @@ suites:
   - name: agent
     image: core
     tests:
-      - windlass-tests::agent
+      - "windlass-tests::e2e agent::"
     inputs:
       - tests/tests/agent
       - worker/core/src/observed.rs
@@ -204,11 +207,11 @@ suites:
   - name: rolls
     image: core
     tests:
-      - windlass-tests::bad_input
-      - windlass-tests::bootstrap
-      - "windlass-tests::cli outcomes::"
-      - "windlass-tests::cli rollback::"
-      - windlass-tests::cli the_life_of_
+      - "windlass-tests::e2e bad_input::"
+      - "windlass-tests::e2e bootstrap::"
+      - "windlass-tests::e2e cli::outcomes::"
+      - "windlass-tests::e2e cli::rollback::"
+      - "windlass-tests::e2e cli::the_life_of_"
     inputs:
       - tests/tests/bad_input.rs
       - tests/tests/bootstrap.rs
@@ -227,58 +230,58 @@ suites:
     image: core
     needs: [clock]
     tests:
-      - windlass-tests::clock
-      - windlass-tests::crash
+      - "windlass-tests::e2e clock::"
+      - "windlass-tests::e2e crash::"
     inputs: [tests/tests/clock.rs, tests/tests/crash.rs, worker/core/src/roll/, worker/node/, worker/src/roll/]
 
   - name: regressions-mistakes-1
     image: core
-    tests: ["windlass-tests::regressions regressions::cases::mistakes_1"]
+    tests: ["windlass-tests::e2e regressions::cases::mistakes_1"]
     inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
 
   - name: regressions-mistakes-2
     image: core
-    tests: ["windlass-tests::regressions regressions::cases::mistakes_2"]
+    tests: ["windlass-tests::e2e regressions::cases::mistakes_2"]
     inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
 
   - name: regressions-mistakes-3
     image: core
-    tests: ["windlass-tests::regressions regressions::cases::mistakes_3"]
+    tests: ["windlass-tests::e2e regressions::cases::mistakes_3"]
     inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
 
   - name: regressions-valid-1
     image: core
-    tests: ["windlass-tests::regressions regressions::cases::valid_changes_1"]
+    tests: ["windlass-tests::e2e regressions::cases::valid_changes_1"]
     inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
 
   - name: regressions-valid-2
     image: core
-    tests: ["windlass-tests::regressions regressions::cases::valid_changes_2"]
+    tests: ["windlass-tests::e2e regressions::cases::valid_changes_2"]
     inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
 
   - name: regressions-valid-3
     image: core
-    tests: ["windlass-tests::regressions regressions::cases::valid_changes_3"]
+    tests: ["windlass-tests::e2e regressions::cases::valid_changes_3"]
     inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
 
   - name: regressions-policy
     image: core
-    tests: ["windlass-tests::regressions regressions::rolls::"]
+    tests: ["windlass-tests::e2e regressions::rolls::"]
     inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/roll/baseline.rs, worker/src/roll/comparison.rs]
 
   - name: regressions-crash
     image: core
     needs: [broker]
     tests:
-      - "windlass-tests::regressions regressions::rolls::crash_"
-      - "windlass-tests::regressions regressions::rolls::workers_"
+      - "windlass-tests::e2e regressions::rolls::crash_"
+      - "windlass-tests::e2e regressions::rolls::workers_"
     inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/roll/baseline.rs, worker/src/roll/comparison.rs]
 
   - name: crash-worker
     image: core
     tests:
-      - windlass-tests::crash_worker
-      - windlass-tests::installed
+      - "windlass-tests::e2e crash_worker::"
+      - "windlass-tests::e2e installed::"
     inputs:
       - packaging/windlass.
       - tests/tests/crash_worker.rs
@@ -292,7 +295,7 @@ suites:
   - name: worker-install
     image: core
     tests:
-      - windlass-tests::worker_install
+      - "windlass-tests::e2e worker_install::"
     inputs:
       - docs/ci.md
       - packaging/install.sh
@@ -306,7 +309,7 @@ suites:
   - name: worker-failover
     image: core
     tests:
-      - "windlass-tests::worker_install worker_install::three_workers::"
+      - "windlass-tests::e2e worker_install::three_workers::"
     inputs:
       - packaging/install.sh
       - packaging/replicate.sh
@@ -319,7 +322,7 @@ suites:
     on_demand: true
     image: core
     tests:
-      - "windlass-tests::members members::rabbitmq::"
+      - "windlass-tests::e2e members::rabbitmq::"
     inputs:
       - repo-template/components/rabbitmq/
       - tests/tests/members/rabbitmq.rs
@@ -328,7 +331,7 @@ suites:
   - name: machines
     image: core
     tests:
-      - windlass-tests::machines
+      - "windlass-tests::e2e machines::"
     inputs:
       - tests/tests/machines
       - worker/core/src/model/
@@ -340,8 +343,8 @@ suites:
   - name: placement
     image: core
     tests:
-      - "windlass-tests::machines machines::once::"
-      - "windlass-tests::machines machines::placement::"
+      - "windlass-tests::e2e machines::once::"
+      - "windlass-tests::e2e machines::placement::"
     inputs:
       - tests/tests/machines/once.rs
       - tests/tests/machines/placement.rs
@@ -351,7 +354,7 @@ suites:
   - name: remote-gates
     image: core
     tests:
-      - "windlass-tests::machines machines::remote::"
+      - "windlass-tests::e2e machines::remote::"
     inputs:
       - tests/tests/machines/remote.rs
       - worker/core/src/gates/
@@ -362,7 +365,7 @@ suites:
   - name: once-first
     image: core
     tests:
-      - "windlass-tests::machines machines::first::"
+      - "windlass-tests::e2e machines::first::"
     inputs:
       - tests/tests/machines/first.rs
       - worker/core/src/members/
@@ -374,7 +377,7 @@ suites:
   - name: tasks
     image: core
     tests:
-      - "windlass-tests::machines machines::tasks::"
+      - "windlass-tests::e2e machines::tasks::"
     inputs:
       - tests/tests/machines/tasks.rs
       - worker/core/src/release/
@@ -389,8 +392,8 @@ suites:
   - name: rolling-tasks
     image: core
     tests:
-      - "windlass-tests::upgrades upgrades::schedule::"
-      - "windlass-tests::upgrades upgrades::turns::"
+      - "windlass-tests::e2e upgrades::schedule::"
+      - "windlass-tests::e2e upgrades::turns::"
     inputs:
       - docs/clustered-components.md
       - tests/tests/upgrades
@@ -404,7 +407,7 @@ suites:
   - name: failover-drill
     image: core
     tests:
-      - windlass-tests::failover_drill
+      - "windlass-tests::e2e failover_drill::"
     inputs:
       - tests/tests/failover_drill.rs
       - worker/core/src/health/drill/
@@ -415,7 +418,7 @@ suites:
   - name: upgrades
     image: stack
     tests:
-      - "windlass-tests::upgrades upgrades::packages::"
+      - "windlass-tests::e2e upgrades::packages::"
     inputs: [repo-template/components/upgrades/, tests/lab/mirror.sh, tests/tests/upgrades/packages.rs]
 
   - name: upgrades-load
@@ -423,30 +426,30 @@ suites:
     on_demand: true
     needs: [authority]
     tests:
-      - "windlass-tests::upgrades upgrades::load::"
+      - "windlass-tests::e2e upgrades::load::"
     inputs: [repo-template/components/upgrades/, tests/tests/upgrades/load.rs]
 
   - name: upgrades-release
     image: members
     on_demand: true
     tests:
-      - "windlass-tests::upgrades upgrades::release::"
+      - "windlass-tests::e2e upgrades::release::"
     inputs: [repo-template/components/upgrades/, tests/tests/upgrades/release.rs]
 
   - name: real-kernel
     image: vm
     on_demand: true
     tests:
-      - windlass-tests::real_kernel
-      - windlass-tests::real_kernel_gre
+      - "windlass-tests::e2e real_kernel::"
+      - "windlass-tests::e2e real_kernel_gre::"
     inputs: [repo-template/components/gre/, tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel, worker/node/]
 
   - name: forwards
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::forwards forwards::nat::"
-      - "windlass-tests::forwards forwards::xinetd::"
+      - "windlass-tests::e2e forwards::nat::"
+      - "windlass-tests::e2e forwards::xinetd::"
     inputs:
       - repo-template/components/nat/
       - repo-template/components/xinetd/
@@ -457,7 +460,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::forwards forwards::gre::"
+      - "windlass-tests::e2e forwards::gre::"
     inputs:
       - repo-template/components/gre/
       - repo-template/components/firewall/
@@ -469,7 +472,7 @@ suites:
     image: core
     needs: [authority, broker]
     tests:
-      - "windlass-tests::kept kept::recorder::"
+      - "windlass-tests::e2e kept::recorder::"
     inputs: [docs/clustered-components.md, tests/tests/kept]
 
   - name: story
@@ -477,7 +480,7 @@ suites:
     debian_13: true
     needs: [authority]
     tests:
-      - windlass-tests::story
+      - "windlass-tests::e2e story::"
     inputs:
       - Cargo.lock
       - tests/demo/
@@ -497,8 +500,8 @@ suites:
     image: core
     needs: [authority, broker, page]
     tests:
-      - windlass-tests::story story::demo::every_step_does_so_
-      - windlass-tests::owner_page
+      - "windlass-tests::e2e story::demo::every_step_does_so_"
+      - "windlass-tests::e2e owner_page::"
     inputs:
       - tests/src/browser.rs
       - tests/src/demo/
@@ -512,7 +515,7 @@ suites:
     image: core
     needs: [page]
     tests:
-      - windlass-tests::members members::incidents::of_one_node
+      - "windlass-tests::e2e members::incidents::of_one_node"
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
@@ -525,8 +528,8 @@ suites:
     image: core
     needs: [page]
     tests:
-      - windlass-tests::members members::incidents::of_sites
-      - windlass-tests::members members::incidents::of_dns
+      - "windlass-tests::e2e members::incidents::of_sites"
+      - "windlass-tests::e2e members::incidents::of_dns"
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
@@ -538,7 +541,7 @@ suites:
     image: core
     needs: [page]
     tests:
-      - windlass-tests::members members::incidents::of_addresses
+      - "windlass-tests::e2e members::incidents::of_addresses"
     inputs:
       - tests/tests/members/incidents.rs
       - worker/core/src/health/sites.rs
@@ -550,8 +553,8 @@ suites:
     image: members
     needs: [page]
     tests:
-      - windlass-tests::members members::incidents::of_members
-      - windlass-tests::members members::incidents::of_the_mesh
+      - "windlass-tests::e2e members::incidents::of_members"
+      - "windlass-tests::e2e members::incidents::of_the_mesh"
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
@@ -562,7 +565,7 @@ suites:
     image: members
     needs: [page]
     tests:
-      - windlass-tests::members members::incidents::of_data
+      - "windlass-tests::e2e members::incidents::of_data"
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
@@ -573,7 +576,7 @@ suites:
   - name: forge
     image: core
     tests:
-      - windlass-tests::forge
+      - "windlass-tests::e2e forge::"
     inputs:
       - tests/src/forge/
       - tests/tests/forge
@@ -587,7 +590,7 @@ suites:
     image: core
     needs: [authority, broker]
     tests:
-      - windlass-tests::shared
+      - "windlass-tests::e2e shared::"
     inputs:
       - tests/tests/shared
       - worker/core/src/roll/turns.rs
@@ -603,7 +606,7 @@ suites:
     tests:
       - "windlass acme::tests::"
       - "windlass certificates::renewer::"
-      - windlass::certificates
+      - "windlass::integration certificates::"
     inputs:
       - worker/core/src/acme/
       - worker/src/acme/
@@ -617,14 +620,14 @@ suites:
     image: core
     needs: [authority, broker]
     tests:
-      - windlass-tests::https
+      - "windlass-tests::e2e https::"
     inputs: [tests/tests/https, worker/core/src/acme/, worker/src/acme/, worker/src/certificates/]
 
   - name: https-wildcard
     image: core
     needs: [authority]
     tests:
-      - "windlass-tests::https wildcard::"
+      - "windlass-tests::e2e https::wildcard::"
     inputs: [repo-template/components/bind-, tests/tests/https, worker/src/acme/, worker/src/dns_client.rs]
 
   - name: dnssec
@@ -632,15 +635,15 @@ suites:
     debian_13: true
     needs: [authority]
     tests:
-      - windlass-tests::dnssec
+      - "windlass-tests::e2e dnssec::"
     inputs: [repo-template/components/bind-, repo-template/components/dnssec/, tests/tests/dnssec]
 
   - name: split-dns
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::home home::hidden_primary::"
-      - "windlass-tests::home home::split_dns::"
+      - "windlass-tests::e2e home::hidden_primary::"
+      - "windlass-tests::e2e home::split_dns::"
     inputs:
       - repo-template/components/bind-
       - repo-template/components/home-dns/
@@ -652,15 +655,15 @@ suites:
     image: core
     needs: [authority]
     tests:
-      - "windlass-tests::https losses::"
+      - "windlass-tests::e2e https::losses::"
     inputs: [tests/tests/https, worker/src/certificates/, worker/src/deploy/restore_certificates.rs]
 
   - name: https-renewal
     image: core
     needs: [authority]
     tests:
-      - "windlass-tests::https by_itself::"
-      - "windlass-tests::https renewal::"
+      - "windlass-tests::e2e https::by_itself::"
+      - "windlass-tests::e2e https::renewal::"
     inputs:
       - tests/tests/https
       - repo-template/components/haproxy/
@@ -672,7 +675,7 @@ suites:
     image: core
     needs: [authority]
     tests:
-      - "windlass-tests::https in_place::"
+      - "windlass-tests::e2e https::in_place::"
     inputs: [tests/tests/https, repo-template/components/haproxy/, worker/src/certificates/]
 
   # The starter's systems
@@ -680,15 +683,15 @@ suites:
   - name: import
     image: core
     tests:
-      - "windlass::definitions import::"
+      - "windlass::integration definitions::import::"
     inputs: [worker/core/src/import/, worker/src/cli/import.rs, worker/tests/definitions/import/]
 
   - name: definitions
     image: core
     tests:
-      - "windlass::definitions traffic::"
-      - "windlass::definitions visitors::"
-      - windlass::zones
+      - "windlass::integration definitions::traffic::"
+      - "windlass::integration definitions::visitors::"
+      - "windlass::integration zones::"
       - windlass check::runner::tests::hostile::many_processes_
     inputs:
       - repo-template/components/bind-
@@ -702,7 +705,7 @@ suites:
     image: core
     debian_13: true
     tests:
-      - windlass-tests::systems
+      - "windlass-tests::e2e systems::"
     inputs:
       - tests/tests/systems
       - repo-template/components/base/
@@ -716,10 +719,10 @@ suites:
     image: core
     debian_13: true
     tests:
-      - "windlass-tests::systems systems::firewall::"
-      - "windlass-tests::systems systems::firewall_before::"
-      - "windlass-tests::systems systems::mesh::"
-      - "windlass-tests::systems systems::router::"
+      - "windlass-tests::e2e systems::firewall::"
+      - "windlass-tests::e2e systems::firewall_before::"
+      - "windlass-tests::e2e systems::mesh::"
+      - "windlass-tests::e2e systems::router::"
     inputs:
       - tests/tests/systems
       - repo-template/components/firewall/
@@ -730,14 +733,14 @@ suites:
   - name: ubuntu-defaults
     image: core
     tests:
-      - windlass-tests::ubuntu
+      - "windlass-tests::e2e ubuntu::"
     inputs: [tests/tests/ubuntu, repo-template/components/firewall/, repo-template/components/sshd/]
 
   - name: firewall
     image: core
     debian_13: true
     tests:
-      - "windlass-tests::systems systems::firewall_private::"
+      - "windlass-tests::e2e systems::firewall_private::"
     inputs:
       - tests/tests/systems/firewall_private.rs
       - repo-template/components/firewall/
@@ -746,7 +749,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::systems systems::fail2ban::"
+      - "windlass-tests::e2e systems::fail2ban::"
     inputs:
       - tests/tests/systems/fail2ban.rs
       - repo-template/components/fail2ban/
@@ -757,8 +760,8 @@ suites:
     debian_13: true
     needs: [broker]
     tests:
-      - "windlass-tests::members members::club::"
-      - "windlass-tests::members members::fetched::"
+      - "windlass-tests::e2e members::club::"
+      - "windlass-tests::e2e members::fetched::"
     inputs:
       - docs/clustered-components.md
       - tests/tests/members.rs
@@ -776,7 +779,7 @@ suites:
     image: members
     debian_13: true
     tests:
-      - "windlass-tests::members members::galera::"
+      - "windlass-tests::e2e members::galera::"
     inputs:
       - repo-template/components/galera/
       - tests/tests/members/galera.rs
@@ -788,7 +791,7 @@ suites:
   - name: galera-only-member
     image: members
     tests:
-      - windlass-tests::members members::galera::the_only_member_
+      - "windlass-tests::e2e members::galera::the_only_member_"
     inputs:
       - repo-template/components/galera/
       - tests/tests/members/galera.rs
@@ -796,7 +799,7 @@ suites:
   - name: operations
     image: members
     tests:
-      - "windlass-tests::members members::operations::"
+      - "windlass-tests::e2e members::operations::"
     inputs:
       - tests/tests/members/operations.rs
       - worker/core/src/members/resync.rs
@@ -811,13 +814,13 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::members members::restarts::"
+      - "windlass-tests::e2e members::restarts::"
     inputs: [repo-template/components/wireguard/, tests/tests/members/restarts.rs]
 
   - name: galera-faults
     image: members
     tests:
-      - windlass-tests::members members::galera::whole_
+      - "windlass-tests::e2e members::galera::whole_"
     inputs:
       - repo-template/components/galera/
       - tests/tests/members/galera.rs
@@ -828,7 +831,7 @@ suites:
   - name: galera-power-cuts
     image: members
     tests:
-      - windlass-tests::members members::galera::whole_series_
+      - "windlass-tests::e2e members::galera::whole_series_"
     inputs:
       - repo-template/components/galera/
       - tests/tests/members/galera.rs
@@ -840,7 +843,7 @@ suites:
     debian_13: true
     needs: [authority]
     tests:
-      - "windlass-tests::applications applications::releases::"
+      - "windlass-tests::e2e applications::releases::"
     inputs:
       - repo-template/components/databases/
       - repo-template/components/db-proxy/
@@ -853,7 +856,7 @@ suites:
     debian_13: true
     needs: [authority]
     tests:
-      - "windlass-tests::applications applications::recovery::"
+      - "windlass-tests::e2e applications::recovery::"
     inputs:
       - repo-template/components/gluster/
       - repo-template/components/stacks/
@@ -867,7 +870,7 @@ suites:
     debian_13: true
     needs: [authority]
     tests:
-      - "windlass-tests::applications applications::one_node::"
+      - "windlass-tests::e2e applications::one_node::"
     inputs:
       - repo-template/components/stacks/
       - tests/src/applications/
@@ -877,7 +880,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::backups backups::galera::"
+      - "windlass-tests::e2e backups::galera::"
     inputs:
       - repo-template/components/backup
       - repo-template/components/galera/galera.cnf.tera
@@ -886,7 +889,7 @@ suites:
   - name: backups-rebuild
     image: stack
     tests:
-      - "windlass-tests::backups backups::galera::three_lost"
+      - "windlass-tests::e2e backups::galera::three_lost"
     inputs:
       - repo-template/components/backup
       - tests/tests/backups
@@ -894,8 +897,8 @@ suites:
   - name: backups-store
     image: stack
     tests:
-      - "windlass-tests::backups backups::nat::"
-      - "windlass-tests::backups backups::store::"
+      - "windlass-tests::e2e backups::nat::"
+      - "windlass-tests::e2e backups::store::"
     inputs:
       - repo-template/components/backup
       - worker/src/cli/task/
@@ -904,7 +907,7 @@ suites:
   - name: backups-stacks
     image: stack
     tests:
-      - "windlass-tests::backups backups::stacks::"
+      - "windlass-tests::e2e backups::stacks::"
     inputs:
       - repo-template/components/backup
       - repo-template/components/stacks/windlass_stacks/services.py
@@ -915,7 +918,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - windlass-tests::members members::swarm::lifecycle
+      - "windlass-tests::e2e members::swarm::lifecycle"
     inputs:
       - repo-template/components/swarm/
       - tests/tests/members/swarm.rs
@@ -928,7 +931,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::members members::swarm::"
+      - "windlass-tests::e2e members::swarm::"
     inputs:
       - repo-template/components/swarm/
       - tests/tests/members/swarm.rs
@@ -941,7 +944,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - windlass-tests::members members::swarm::recovery_
+      - "windlass-tests::e2e members::swarm::recovery_"
     inputs:
       - repo-template/components/swarm/
       - tests/tests/members/swarm.rs
@@ -953,7 +956,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - windlass-tests::members members::gluster::lifecycle
+      - "windlass-tests::e2e members::gluster::lifecycle"
     inputs:
       - repo-template/components/gluster/
       - tests/tests/members/gluster.rs
@@ -966,7 +969,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::members members::gluster::"
+      - "windlass-tests::e2e members::gluster::"
     inputs:
       - repo-template/components/gluster/
       - tests/tests/members/gluster.rs
@@ -979,7 +982,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::members members::registry::"
+      - "windlass-tests::e2e members::registry::"
     inputs:
       - repo-template/components/registry
       - tests/tests/members/registry.rs
@@ -988,7 +991,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::members members::icinga::"
+      - "windlass-tests::e2e members::icinga::"
     inputs:
       - docs/icinga2.md
       - repo-template/components/icinga2
@@ -999,7 +1002,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::members members::databases::"
+      - "windlass-tests::e2e members::databases::"
     inputs:
       - repo-template/components/databases/
       - repo-template/components/db-proxy/
@@ -1011,7 +1014,7 @@ suites:
     image: members
     debian_13: true
     tests:
-      - "windlass-tests::members members::consul::"
+      - "windlass-tests::e2e members::consul::"
     inputs:
       - repo-template/components/consul
       - tests/tests/members/consul.rs
@@ -1023,7 +1026,7 @@ suites:
   - name: consul-faults
     image: members
     tests:
-      - windlass-tests::members members::consul::whole_
+      - "windlass-tests::e2e members::consul::whole_"
     inputs:
       - repo-template/components/consul
       - tests/tests/members/consul.rs
@@ -1035,7 +1038,7 @@ suites:
     image: bare
     needs: [authority, package]
     tests:
-      - "windlass-tests::onboarding onboarding::quick_start::"
+      - "windlass-tests::e2e onboarding::quick_start::"
     inputs:
       - README.md
       - tests/tests/onboarding
@@ -1047,7 +1050,7 @@ suites:
     needs: [authority]
     image: core
     tests:
-      - windlass-tests::onboarding
+      - "windlass-tests::e2e onboarding::"
     inputs:
       - tests/tests/onboarding
       - worker/src/cli/doctor_dns.rs
@@ -1059,7 +1062,7 @@ suites:
     image: stack
     debian_13: true
     tests:
-      - "windlass-tests::home home::vpn::"
+      - "windlass-tests::e2e home::vpn::"
     inputs:
       - repo-template/components/openvpn/
       - tests/tests/home.rs
@@ -1069,8 +1072,8 @@ suites:
   - name: openvpn-changes
     image: stack
     tests:
-      - windlass-tests::home home::vpn::changes_
-      - windlass-tests::home home::vpn::home_gets_
+      - "windlass-tests::e2e home::vpn::changes_"
+      - "windlass-tests::e2e home::vpn::home_gets_"
     inputs:
       - repo-template/components/openvpn/
       - tests/tests/home/fixture.rs
@@ -1081,7 +1084,7 @@ suites:
     on_demand: true
     needs: [authority]
     tests:
-      - windlass-tests::whole_stack
+      - "windlass-tests::e2e whole_stack::"
     inputs: [tests/lab/stack/, tests/src/whole_stack.rs, tests/tests/whole_stack.rs, worker/catalog/examples/]
 
   - name: healing-services
@@ -1089,7 +1092,7 @@ suites:
     on_demand: true
     needs: [authority]
     tests:
-      - windlass-tests::healing each_service_
+      - "windlass-tests::e2e healing::each_service_"
     inputs: [tests/lab/stack/, tests/tests/healing.rs]
 
   - name: healing-machines
@@ -1097,7 +1100,7 @@ suites:
     on_demand: true
     needs: [authority]
     tests:
-      - windlass-tests::healing machines_and_
+      - "windlass-tests::e2e healing::machines_and_"
     inputs: [tests/lab/stack/, tests/tests/healing.rs]
 
   - name: healing-series
@@ -1105,7 +1108,7 @@ suites:
     on_demand: true
     needs: [authority]
     tests:
-      - windlass-tests::healing faults_strike_
+      - "windlass-tests::e2e healing::faults_strike_"
     inputs: [tests/lab/stack/, tests/tests/healing.rs]
 
   - name: whole-stack-demo
@@ -1113,13 +1116,13 @@ suites:
     on_demand: true
     needs: [authority]
     tests:
-      - windlass-tests::healing the_demo_
+      - "windlass-tests::e2e healing::the_demo_"
     inputs: [tests/lab/stack/, tests/src/demo/]
 
   - name: home-lab
     image: stack
     tests:
-      - "windlass-tests::home home::together::"
+      - "windlass-tests::e2e home::together::"
     inputs:
       - repo-template/components/bind-
       - repo-template/components/dnssec/

@@ -1,8 +1,6 @@
 //! Compose stacks on real machines, deployed by a worker while visitors write.
 
-mod applications {
-    mod fixture;
-    mod one_node;
-    mod recovery;
-    mod releases;
-}
+mod fixture;
+mod one_node;
+mod recovery;
+mod releases;

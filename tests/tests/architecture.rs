@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use sources::Sources;
 
-#[path = "architecture/sources.rs"]
 mod sources;
 
 /// In the core a module uses only modules of earlier rows (or of its own).

@@ -77,14 +77,10 @@ fn three_nodes_are_one_broker() -> Result<()> {
     wait_until(SOON, || running().is_ok_and(|said| count(&said) == Some(3)))
 }
 
-const CHILD: &str = "WINDLASS_TEST_BROKER_CHILD";
+/// Set in the copy of the test below that owns the broker: how that process ends.
+const OWNER: &str = "WINDLASS_TEST_BROKER_OWNER";
 
-/// The process that the test below starts; it does nothing by itself.
-#[test]
-fn child_that_starts_a_broker() {
-    let Ok(how) = std::env::var(CHILD) else {
-        return;
-    };
+fn own_a_broker(how: &str) -> ! {
     let broker = Broker::start().unwrap();
     println!("started {}", broker.dir().display());
     assert_ne!(how, "panic", "on purpose");
@@ -95,10 +91,14 @@ fn child_that_starts_a_broker() {
 
 #[test]
 fn a_broker_goes_with_its_owner_however_that_ends() -> Result<()> {
+    if let Ok(how) = std::env::var(OWNER) {
+        own_a_broker(&how);
+    }
+    let this_test = "broker::a_broker_goes_with_its_owner_however_that_ends";
     for how in ["panic", "kill"] {
         let mut child = Command::new(std::env::current_exe()?)
-            .args(["--exact", "--nocapture", "child_that_starts_a_broker"])
-            .env(CHILD, how)
+            .args(["--exact", "--nocapture", this_test])
+            .env(OWNER, how)
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()?;

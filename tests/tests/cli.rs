@@ -1,19 +1,12 @@
 //! The commands as people use them: what docs/commands.md promises for each, its exit codes, and
 //! that none of them loses anything on a node.
 
-#[path = "cli/examples.rs"]
 mod examples;
-#[path = "cli/formats.rs"]
 mod formats;
-#[path = "cli/keys.rs"]
 mod keys;
-#[path = "cli/outcomes.rs"]
 mod outcomes;
-#[path = "cli/rollback.rs"]
 mod rollback;
-#[path = "cli/sentences.rs"]
 mod sentences;
-#[path = "cli/terminal.rs"]
 mod terminal;
 
 use std::fs::File;

@@ -1,7 +1,5 @@
 //! Signed zones on real machines, judged by a validating Unbound below a signed root.
 
-mod dnssec {
-    mod fixture;
-    mod keys;
-    mod signed;
-}
+mod fixture;
+mod keys;
+mod signed;

@@ -1,8 +1,6 @@
 //! Forwards on real machines, as a client on the internet sees them.
 
-mod forwards {
-    mod fixture;
-    mod gre;
-    mod nat;
-    mod xinetd;
-}
+mod fixture;
+mod gre;
+mod nat;
+mod xinetd;

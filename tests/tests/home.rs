@@ -1,9 +1,7 @@
 //! VPSs and a home lab behind NAT, joined by OpenVPN: the systems that span both.
 
-mod home {
-    mod fixture;
-    mod hidden_primary;
-    mod split_dns;
-    mod together;
-    mod vpn;
-}
+pub mod fixture;
+mod hidden_primary;
+mod split_dns;
+mod together;
+mod vpn;

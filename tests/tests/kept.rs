@@ -1,15 +1,13 @@
 //! What earlier releases stored still works: clusters from those releases, on machines with their
 //! addresses and keys. tests/README.md describes the archives in `tests/compat`.
 
-mod kept {
-    mod archive;
-    mod databases;
-    mod fixture;
-    mod killed;
-    mod lost;
-    mod queues;
-    mod recorded;
-    mod recorder;
-    mod renamed;
-    mod rest;
-}
+mod archive;
+mod databases;
+mod fixture;
+mod killed;
+mod lost;
+mod queues;
+mod recorded;
+mod recorder;
+mod renamed;
+mod rest;

@@ -1,21 +1,19 @@
 //! Components that are one system on several machines, on real machines: what is done in each case, and
 //! what the person reads.
 
-mod members {
-    mod club;
-    mod consul;
-    mod databases;
-    mod fetched;
-    mod fixture;
-    mod galera;
-    mod gluster;
-    mod icinga;
-    mod incidents;
-    mod lifecycle;
-    mod on_call;
-    mod operations;
-    mod rabbitmq;
-    mod registry;
-    mod restarts;
-    mod swarm;
-}
+mod club;
+mod consul;
+mod databases;
+mod fetched;
+pub mod fixture;
+mod galera;
+mod gluster;
+mod icinga;
+mod incidents;
+mod lifecycle;
+mod on_call;
+mod operations;
+mod rabbitmq;
+mod registry;
+mod restarts;
+mod swarm;

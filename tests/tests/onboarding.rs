@@ -1,9 +1,7 @@
 //! From empty machines to a cluster with `init`, `node` and `doctor`, as an owner types them.
 
-mod onboarding {
-    mod growth;
-    mod owner;
-    mod provider;
-    mod quick_start;
-    mod refusals;
-}
+mod growth;
+mod owner;
+mod provider;
+mod quick_start;
+mod refusals;

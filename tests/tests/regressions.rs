@@ -1,7 +1,5 @@
 //! The comparison before and after each turn, on real machines.
 
-mod regressions {
-    mod cases;
-    mod fixture;
-    mod rolls;
-}
+mod cases;
+mod fixture;
+mod rolls;

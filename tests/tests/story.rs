@@ -1,10 +1,8 @@
 //! Stories from beginning to end, on four machines: the demo's with each of its claims, and an
 //! ordinary day at a forge.
 
-mod story {
-    mod day;
-    mod demo;
-    mod fixture;
-    mod mended;
-    mod requests;
-}
+mod day;
+mod demo;
+mod fixture;
+mod mended;
+mod requests;

@@ -1,11 +1,9 @@
 //! Rolling tasks, and the component `upgrades` with real packages and real reboots.
 
-mod upgrades {
-    mod fixture;
-    mod load;
-    mod mirror;
-    mod packages;
-    mod release;
-    mod schedule;
-    mod turns;
-}
+mod fixture;
+mod load;
+mod mirror;
+mod packages;
+mod release;
+mod schedule;
+mod turns;

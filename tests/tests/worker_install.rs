@@ -1,9 +1,7 @@
 //! The ways from a push to a roll: `windlass worker install` on real machines, and a CI job.
 
-mod worker_install {
-    mod ci;
-    mod fixture;
-    mod forge;
-    mod on_a_node;
-    mod three_workers;
-}
+mod ci;
+mod fixture;
+mod forge;
+mod on_a_node;
+mod three_workers;

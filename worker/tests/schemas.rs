@@ -32,7 +32,7 @@ fn the_worker_s_committed_schemas_are_current_and_no_file_is_left_over() {
     }
     assert!(
         stale.is_empty(),
-        "not current: {}; write them anew with `windlass schema --out schemas` or `BLESS=1 cargo test -p windlass --test schemas`",
+        "not current: {}; write them anew with `windlass schema --out schemas` or `BLESS=1 cargo test -p windlass --test integration schemas::`",
         stale.join(", ")
     );
 }

@@ -2,7 +2,6 @@
 //! program finds.
 
 use std::path::Path;
-use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::{Context as _, Result, ensure};
@@ -343,17 +342,5 @@ async fn a_long_firewall_loads_in_the_sandbox() -> Result<()> {
     let snapshot = replaced(starter()?, "components/firewall/rules.tera", last, &long)?;
     let (findings, ..) = checked(&snapshot, &CheckCache::default()).await?;
     ensure!(!findings.has_errors(), "{findings:#?}");
-    Ok(())
-}
-
-#[test]
-fn consul_dns_names_the_nodes_that_can_serve_in_a_partition() -> Result<()> {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/consul_dns_test.py");
-    let output = Command::new("python3").arg("-B").arg(script).output()?;
-    ensure!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
     Ok(())
 }

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use windlass_tests::cluster::{Cluster, Said};
 use windlass_tests::lab::{Base, Disk, Lab, LabSpec, Node, wait_until};
 
-use crate::machines::{PATIENCE, add, bare, connect, give};
+use crate::members::fixture::{PATIENCE, add, bare, connect, give};
 
 const GALERA: &str = "internal: mesh
 components:

@@ -6,7 +6,7 @@ use std::fs;
 use anyhow::Result;
 
 use super::fixture::{BackedUp, eventually, file};
-use crate::machines::THREE;
+use crate::members::fixture::THREE;
 
 const CHAINS: &str = "ls /var/backups/windlass/galera | wc -l";
 const NODES: [&str; 4] = ["vps1", "vps2", "vps3", "homelab"];

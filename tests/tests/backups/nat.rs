@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 
-use crate::home::Home;
+use crate::home::fixture::Home;
 
 #[test]
 #[ignore = "lab: needs root"]

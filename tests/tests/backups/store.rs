@@ -1,24 +1,15 @@
 //! The store, with one node that fails in every way.
 
-use std::process::Command;
-
 use anyhow::{Context, Result};
-use windlass_tests::cluster::Said;
 use windlass_tests::lab::wait_until;
 
-use super::fixture::{BackedUp, eventually, file};
-use crate::machines::{PATIENCE, add};
+use super::fixture::{BackedUp, eventually};
+use crate::members::fixture::{PATIENCE, add};
 
 const MAIL: &str = "/srv/backups/folder/vps1_mail";
 const PULL: &str = "windlass-task-backup-store.pull.service";
 const IN_CHAIN: &str = "set -e; cd $(ls -d /var/backups/windlass/galera/* | tail -n 1)";
 const LISTING: &str = "cd /srv/mail; find . ! -type p -printf '%p %y %m %U %T@ %l\\n' | sort; cat a sub/* | sha256sum";
-
-#[test]
-fn streams_and_retention() -> Result<()> {
-    Said::of(Command::new("python3").arg("-B").arg(file("store_test.py")))?.ended(0);
-    Ok(())
-}
 
 #[test]
 #[ignore = "lab: needs root"]

@@ -1,7 +1,6 @@
 //! What every queue backend must guarantee, as one suite that each backend's tests run. It needs a
 //! backend whose `patience` is short, and waits for conditions instead of for times.
 
-#[path = "contract/answers.rs"]
 mod answers;
 
 use std::future::Future;

@@ -27,7 +27,7 @@ fn committed_schemas_are_current() {
     }
     assert!(
         stale.is_empty(),
-        "not current: {}; write them anew with `windlass schema --out schemas` or `BLESS=1 cargo test -p windlass-core --test schemas`",
+        "not current: {}; write them anew with `windlass schema --out schemas` or `BLESS=1 cargo test -p windlass-core --test integration schemas::`",
         stale.join(", ")
     );
 }

@@ -14,10 +14,8 @@ use windlass_core::snapshot::{Snapshot, SnapshotEntry};
 use windlass_core::{component, model};
 
 #[cfg(test)]
-#[path = "template/differences.rs"]
 mod differences;
 #[cfg(test)]
-#[path = "template/refusals.rs"]
 mod refusals;
 
 fn template() -> PathBuf {

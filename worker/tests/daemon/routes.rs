@@ -7,7 +7,7 @@ use std::net::TcpStream;
 use std::path::Path;
 
 use super::fixture::DaemonFixture;
-use super::record::{self, Lines};
+use crate::surface::record::{self, Lines};
 
 /// Marks the names that monitoring asks for.
 const METRIC: &str = "metric ";

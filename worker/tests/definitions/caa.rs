@@ -10,8 +10,8 @@ use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use windlass::acme::CaaMonitor;
 use windlass_core::model;
 
-use crate::dns_data::{assert_lines, loaded, zone};
-use crate::fixture::{Repository, lines};
+use crate::definitions::dns_data::{assert_lines, loaded, zone};
+use crate::definitions::fixture::{Repository, lines};
 
 pub(crate) const LETS_ENCRYPT: &str =
     "{ name: le, directory: 'https://acme-v02.api.letsencrypt.org/directory' }";

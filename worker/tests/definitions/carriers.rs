@@ -1,7 +1,7 @@
 //! Which of several components carries a forward.
 
-use crate::dns_data::assert_lines;
-use crate::fixture::{Repository, lines};
+use crate::definitions::dns_data::assert_lines;
+use crate::definitions::fixture::{Repository, lines};
 
 const ROUTES: &str = "{% for r in routes %}{% if r.protocol != 'http' %}\
     {{ r.protocol }} {{ r.here }} {{ r.carriers.vps1 }};{% endif %}{% endfor %}";

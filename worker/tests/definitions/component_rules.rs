@@ -1,7 +1,7 @@
 //! Components that pass by themselves, and fail with their members, gates or neighbours.
 
-use crate::dns_data::assert_lines;
-use crate::fixture::{Repository, lines};
+use crate::definitions::dns_data::assert_lines;
+use crate::definitions::fixture::{Repository, lines};
 
 const MINE: &str = "components/mine/component.yaml";
 

@@ -1,6 +1,6 @@
 //! Machines in the mesh that are no nodes.
 
-use crate::fixture::{Repository, lines};
+use crate::definitions::fixture::{Repository, lines};
 
 const KEY: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
 

@@ -2,7 +2,7 @@
 
 use windlass_core::model;
 
-use crate::fixture::{Repository, lines};
+use crate::definitions::fixture::{Repository, lines};
 
 const ZONE: &str = "zones/example.org.yaml";
 const HEAD: &str = "contact: a@example.org\nprimary: { role: dns-primary }\nsecondaries: { role: dns-secondary }\n";

@@ -4,7 +4,7 @@ use windlass_core::effects::{Surface, between};
 use windlass_core::model;
 use windlass_core::report::effects::{Tense, describe};
 
-use crate::fixture::Repository;
+use crate::definitions::fixture::Repository;
 
 /// `None`: there is no such file.
 fn merging(file: &str, before: Option<&str>, after: Option<&str>) -> String {

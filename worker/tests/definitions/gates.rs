@@ -2,7 +2,7 @@
 
 use windlass_core::gate::{HttpProbe, Probe};
 
-use crate::fixture::{Repository, WILDCARD};
+use crate::definitions::fixture::{Repository, WILDCARD};
 
 /// The probes of vps1 for `sites/x.yaml`, without those of the starter's site.
 fn probes(repository: Repository, site: &str) -> Vec<(HttpProbe, u32)> {

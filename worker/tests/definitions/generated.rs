@@ -6,7 +6,7 @@ use proptest::strategy::ValueTree as _;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use windlass::check::CheckCache;
 
-use crate::fixture::{Repository, WILDCARD, lines};
+use crate::definitions::fixture::{Repository, WILDCARD, lines};
 
 /// For each key its forms; an empty text leaves it out.
 type Keys = &'static [&'static [&'static str]];

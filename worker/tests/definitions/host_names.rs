@@ -3,9 +3,9 @@
 use windlass::check::CheckCache;
 use windlass_core::gate::Probe;
 
-use crate::caa::{LETS_ENCRYPT, ordering};
-use crate::dns_data::{assert_lines, loaded, zone};
-use crate::fixture::{Repository, lines};
+use crate::definitions::caa::{LETS_ENCRYPT, ordering};
+use crate::definitions::dns_data::{assert_lines, loaded, zone};
+use crate::definitions::fixture::{Repository, lines};
 
 const ZONE_FILE: &str = "/etc/bind/zones/example.org.db";
 

@@ -5,7 +5,7 @@ use std::process::Command;
 use windlass::check::CheckCache;
 use windlass_core::report::findings::{self, Style};
 
-use crate::fixture::{Repository, WILDCARD, lines, root};
+use crate::definitions::fixture::{Repository, WILDCARD, lines, root};
 
 const APP: &str = "on: { role: web }\nport: 8090\n";
 const X: &str = "hosts: [x.example.org]\n";

@@ -1,7 +1,7 @@
 //! A mesh between the VPSs and a VPN to the home lab: who asks whom where, and which nodes have what.
 
-use crate::dns_data::assert_lines;
-use crate::fixture::{Repository, WILDCARD, lines};
+use crate::definitions::dns_data::assert_lines;
+use crate::definitions::fixture::{Repository, WILDCARD, lines};
 
 const CLUSTER: &str = "cluster.yaml";
 const HOMELAB: &str = "nodes/homelab.yaml";

@@ -10,9 +10,9 @@ use windlass_core::observed::{DueMark, NodeObservation, Observed};
 use windlass_core::plan::{self, Input, Outline, Plan, PlanningContext};
 use windlass_core::release::Command;
 
-use crate::dns_data::assert_lines;
-use crate::fixture::{Repository, lines};
-use crate::topologies::holding;
+use crate::definitions::dns_data::assert_lines;
+use crate::definitions::fixture::{Repository, lines};
+use crate::definitions::topologies::holding;
 
 const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
 const NOW: Timestamp = Timestamp::UNIX_EPOCH;

@@ -4,7 +4,7 @@ use std::fs;
 
 use windlass::check::CheckCache;
 
-use crate::fixture::{Repository, lines, root};
+use crate::definitions::fixture::{Repository, lines, root};
 
 /// The starter with every example of the page. `authority`: a certificate in PEM.
 pub(crate) fn all(authority: &str) -> Repository {
@@ -34,7 +34,7 @@ pub(crate) fn all(authority: &str) -> Repository {
 #[tokio::test]
 async fn every_example_passes_the_real_programs() {
     let dir = tempfile::tempdir().unwrap();
-    let authority = crate::edge::self_signed(dir.path(), "office");
+    let authority = crate::definitions::edge::self_signed(dir.path(), "office");
     let repository = all(&authority);
     let named = repository.file("homelab", "/etc/bind/named.conf");
     assert!(named.contains("    notify-delay 5;\n};"), "{named}");

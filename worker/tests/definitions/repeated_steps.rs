@@ -2,8 +2,8 @@
 
 use windlass_core::release::ReleaseComponent;
 
-use crate::dns_data::assert_lines;
-use crate::fixture::{Repository, lines};
+use crate::definitions::dns_data::assert_lines;
+use crate::definitions::fixture::{Repository, lines};
 
 const LINKS: &str = r#"vars: { name: home }
 units:

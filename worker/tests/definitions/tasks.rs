@@ -8,8 +8,8 @@ use windlass_core::release::{ApplicationProbe, ReleaseMeta, ReleaseTask};
 use windlass_core::report::applications::{ApplicationState, ApplicationTable};
 use windlass_core::report::commands::{changes, of_bundle};
 
-use crate::dns_data::assert_lines;
-use crate::fixture::{Repository, lines};
+use crate::definitions::dns_data::assert_lines;
+use crate::definitions::fixture::{Repository, lines};
 
 fn with_keys(keys: &str) -> Repository {
     let text = format!("name: mine\non: all\n{keys}\n");

@@ -13,7 +13,7 @@ use windlass_core::component::format::Selector;
 use windlass_core::finding::{Findings, Severity};
 use windlass_core::{component, model};
 
-use crate::fixture::{Repository, lines, root};
+use crate::definitions::fixture::{Repository, lines, root};
 
 const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
 /// What the components' pages tell their owners to set. Only one can carry the network `mesh`.
@@ -114,7 +114,10 @@ fn errors(findings: Findings) -> String {
 #[tokio::test]
 async fn all_components_and_all_recipes_pass_the_check_together() {
     let dir = tempfile::tempdir().unwrap();
-    let recipes = crate::recipes::all(&crate::edge::self_signed(dir.path(), "office"));
+    let recipes = crate::definitions::recipes::all(&crate::definitions::edge::self_signed(
+        dir.path(),
+        "office",
+    ));
     let repository = with_home_lab(with_networks(with_documented_components(recipes)));
     let delegation = "records:\n  - { name: cluster, type: NS, values: [vps1.example.org., vps2.example.org., vps3.example.org.] }\n";
     let repository = repository.edited("zones/example.org.yaml", "records:\n", delegation);

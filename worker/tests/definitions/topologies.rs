@@ -20,7 +20,7 @@ use windlass_core::plan::{self, Input, Inventory, OnNewerCommit, Outline, Plan, 
 use windlass_core::release::{Bundle, Release};
 use windlass_core::roll::{JournalEntry, RollEvent, RollState, RollStep, TurnAction, next};
 
-use crate::fixture::Repository;
+use crate::definitions::fixture::Repository;
 
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPxe0TE9sf+0ZEKn8nb7GuqMrKEUutLebAZrj5YqAHdd";

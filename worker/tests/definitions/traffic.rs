@@ -1,8 +1,8 @@
 //! What visitors get from the recipes.
 
-use crate::edge::{Edge, OFFICE, STRANGER, self_signed};
-use crate::fixture::Repository;
-use crate::recipes;
+use crate::definitions::edge::{Edge, OFFICE, STRANGER, self_signed};
+use crate::definitions::fixture::Repository;
+use crate::definitions::recipes;
 
 const NODES: [&str; 3] = ["192.0.2.11", "198.51.100.12", "203.0.113.13"];
 const SHOP: &str = "https://shop.example.org";

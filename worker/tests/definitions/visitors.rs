@@ -1,7 +1,7 @@
 //! What the edge believes of a request, and what it tells the application.
 
-use crate::edge::{Edge, OFFICE, STRANGER};
-use crate::fixture::{Repository, WILDCARD, lines};
+use crate::definitions::edge::{Edge, OFFICE, STRANGER};
+use crate::definitions::fixture::{Repository, WILDCARD, lines};
 
 const PROXY: &str = "203.0.113.50";
 const SITE: &str = "on: { nodes: [vps1] }\nport: 8091\n";

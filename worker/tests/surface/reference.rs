@@ -8,7 +8,7 @@ use windlass::cli::command_line;
 use windlass_core::codes::{self, CodeEntry};
 
 const NOTICE: &str =
-    "<!-- Generated: BLESS=1 cargo test -p windlass --test surface reference:: -->";
+    "<!-- Generated: BLESS=1 cargo test -p windlass --test integration surface::reference:: -->";
 
 pub(super) fn compare(name: &str, blocks: &[String]) {
     // Tests run in their package's folder.

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::fixture::{SandboxFixture, first_sentence};
+use crate::untrusted::fixture::{SandboxFixture, first_sentence};
 
 /// Exit code and standard output.
 fn windlass(world: &SandboxFixture, arguments: &[&str]) -> (Option<i32>, String) {

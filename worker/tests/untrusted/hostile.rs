@@ -8,7 +8,7 @@ use std::path::Path;
 
 use windlass_core::preview::{CommentLimits, ForgeKind, Preview, Verdict, comment};
 
-use crate::fixture::{SECRET, SandboxFixture};
+use crate::untrusted::fixture::{SECRET, SandboxFixture};
 
 /// The content of a worker's file that every user of this machine may read.
 const MARK: &str = "windlass-mark-7f31";

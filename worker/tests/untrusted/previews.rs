@@ -9,7 +9,7 @@ use windlass::preview::slots::Superseded;
 use windlass::store::Store;
 use windlass_core::preview::{Against, CommentLimits, ForgeKind, Preview, Verdict, comment};
 
-use crate::fixture::{SECRET, SandboxFixture, with};
+use crate::untrusted::fixture::{SECRET, SandboxFixture, with};
 
 const SITE: &str = "sites/www.yaml";
 

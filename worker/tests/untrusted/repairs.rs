@@ -10,7 +10,7 @@ use windlass::preview::sandbox_parent::SandboxedRenderer;
 use windlass::store::Store;
 use windlass_core::preview::{CommentLimits, CommitState, ForgeKind, comment, status};
 
-use crate::fixture::{SandboxFixture, first_sentence, with};
+use crate::untrusted::fixture::{SandboxFixture, first_sentence, with};
 
 const RELOAD: &str = "components/haproxy/reload.sh.tera";
 const LINE: &str = "logger \"reloading haproxy\"\n";

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use windlass_tests::broker::Certificates;
 
 use super::fixture::{PAGE, SECRET};
-use crate::fixture::{DaemonFixture, Worker};
+use crate::daemon::fixture::{DaemonFixture, Worker};
 
 const TRUST: &str = "ca_file: authority.pem";
 const LOGIN: &str = "user: worker, password_file: token, to: [ops@example.org]";

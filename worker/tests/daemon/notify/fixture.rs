@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use crate::fixture::DaemonFixture;
+use crate::daemon::fixture::DaemonFixture;
 
 /// What the file `token` holds; every secret of these tests contains it.
 pub(super) const SECRET: &str = "Hunter2Hunter2";

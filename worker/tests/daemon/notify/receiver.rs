@@ -14,7 +14,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::Value;
 
-use crate::fixture::wait;
+use crate::daemon::fixture::wait;
 
 #[derive(Debug, Clone)]
 pub(super) struct Request {

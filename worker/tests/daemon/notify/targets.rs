@@ -7,7 +7,7 @@ use windlass_tests::broker::Certificates;
 
 use super::fixture::{PAGE, SECRET};
 use super::receiver::{Receiver, Request, answer};
-use crate::fixture::DaemonFixture;
+use crate::daemon::fixture::DaemonFixture;
 
 const TITLE: &str = "This is a test of Windlass's notifications.";
 const TEXT: &str = "An operator ran \"windlass notify test\".\nNothing needs to be done.";

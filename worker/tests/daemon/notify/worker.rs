@@ -10,7 +10,7 @@ use rusqlite::Connection;
 
 use super::fixture::{PAGE, SECRET};
 use super::receiver::{Receiver, answer};
-use crate::fixture::{DaemonFixture, Worker, wait};
+use crate::daemon::fixture::{DaemonFixture, Worker, wait};
 
 fn webhook(name: &str, server: &Receiver) -> String {
     format!("name: {name}, webhook: {{ url: '{}' }}", server.url)

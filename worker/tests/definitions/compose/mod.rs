@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::fixture::{Repository, lines};
+use crate::definitions::fixture::{Repository, lines};
 
 mod refusals;
 mod translation;

@@ -198,7 +198,8 @@ fn a_plain_kind_called_stacks_keeps_working() {
 
 #[test]
 fn the_example_of_the_manual_has_no_findings() {
-    let page = std::fs::read_to_string(crate::fixture::root().join("docs/compose.md")).unwrap();
+    let page = std::fs::read_to_string(crate::definitions::fixture::root().join("docs/compose.md"))
+        .unwrap();
     let blocks = page.split("```yaml\n# ").skip(1);
     let files = blocks.map(|it| it.split_once("```").unwrap().0.split_once('\n').unwrap());
     let repository = web("").with(&files.collect::<Vec<_>>());

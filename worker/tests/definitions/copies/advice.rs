@@ -1,7 +1,7 @@
 //! What `check`, `status` and `diff` say about copies, roles and conflict markers.
 
 use super::checkout::{Checkout, FIRST_RELEASE};
-use crate::fixture::{Repository, lines};
+use crate::definitions::fixture::{Repository, lines};
 
 #[test]
 fn check_and_status_warn_of_missing_fixes_and_do_not_refuse() {

@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::fixture::root;
+use crate::definitions::fixture::root;
 
 pub(crate) const FIRST_RELEASE: &str = "4309652";
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::checkout::{Checkout, FIRST_RELEASE, releases};
-use crate::fixture::root;
+use crate::definitions::fixture::root;
 
 const RENDER: &str = "render --quiet --out ../../rendered";
 

@@ -1,7 +1,7 @@
 use std::fs;
 
 use super::{Checkout, assert_notes, data};
-use crate::edge::{Edge, OFFICE, STRANGER};
+use crate::definitions::edge::{Edge, OFFICE, STRANGER};
 
 #[test]
 #[ignore = "lab: needs root"]

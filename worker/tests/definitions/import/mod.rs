@@ -12,7 +12,7 @@ use std::process::{Command, Output};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::fixture::{Repository, root};
+use crate::definitions::fixture::{Repository, root};
 
 fn data(name: &str) -> PathBuf {
     root()

@@ -1,7 +1,7 @@
 //! `each` with expressions and nested clauses.
 
 use super::{COMPONENT, findings, repository};
-use crate::fixture::Repository;
+use crate::definitions::fixture::Repository;
 
 const SHOP: (&str, &str) = (
     "apps/shop.yaml",

@@ -5,7 +5,7 @@ mod remarks;
 mod secrets;
 mod values;
 
-use crate::fixture::{Repository, lines};
+use crate::definitions::fixture::{Repository, lines};
 
 const COMPONENT: &str = "components/apps/component.yaml";
 const SCHEMA: &str = "components/apps/kinds/apps.json";

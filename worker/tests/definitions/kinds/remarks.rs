@@ -6,7 +6,7 @@ use windlass_core::render::remarks;
 use windlass_core::{component, model};
 
 use super::{COMPONENT, SCHEMA, findings, repository};
-use crate::copies::checkout::Checkout;
+use crate::definitions::copies::checkout::Checkout;
 
 const KEYS: &str = "files:
   - { each: app in definitions.apps, path: '/etc/apps/{{ app.key }}', content: '{{ app.value | json }}' }

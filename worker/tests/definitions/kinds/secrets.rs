@@ -1,8 +1,8 @@
 //! Secrets that definitions and offers name.
 
 use super::{COMPONENT, SCHEMA, component, findings, repository};
-use crate::copies::checkout::Checkout;
-use crate::fixture::lines;
+use crate::definitions::copies::checkout::Checkout;
+use crate::definitions::fixture::lines;
 
 const RULES: &str = r##"{
   "$defs": { "given": { "type": "string", "refers_to": "secrets" } },

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use windlass_core::render::component_test_runner::run_component_tests;
 
 use super::{app, assert_one, in_cluster, on_vps1, said, seen_by_app};
-use crate::fixture::{Repository, lines};
+use crate::definitions::fixture::{Repository, lines};
 
 const PEER: &str = "{ keys: { name: { type: text, required: true }, port: { type: port, default: 80 }, via: address } }";
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use windlass_core::component::{self, Components};
 use windlass_core::schema::variable_table;
 
-use crate::fixture::{Repository, root};
+use crate::definitions::fixture::{Repository, root};
 
 const TABLES: &str = "## The starter's variables\n";
 
@@ -23,7 +23,7 @@ fn assert_current(path: &str, current: &str) {
     if std::env::var_os("BLESS").is_some() {
         fs::write(&file, current).unwrap();
     }
-    let how = "BLESS=1 cargo test -p windlass --test definitions variables::generated";
+    let how = "BLESS=1 cargo test -p windlass --test integration definitions::variables::generated";
     assert!(
         fs::read_to_string(file).unwrap() == current,
         "{path} is not current: {how}"

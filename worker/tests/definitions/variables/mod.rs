@@ -5,7 +5,7 @@ mod generated;
 mod overrides;
 mod starter;
 
-use crate::fixture::{Repository, lines};
+use crate::definitions::fixture::{Repository, lines};
 
 /// The starter with only these components, which renders faster.
 fn only(components: &[&str]) -> Repository {

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::{app, assert_one, in_cluster, on_vps1, only, said, seen_by_app};
-use crate::fixture::Repository;
+use crate::definitions::fixture::Repository;
 
 const VARS: &str =
     "vars: { ports: [1], pools: { web: { hosts: [a, b], size: 2 }, c++: 1 }, name: x }";

@@ -3,7 +3,7 @@
 use windlass::check::CheckCache;
 
 use super::{assert_one, in_cluster, on_vps1, only, said};
-use crate::fixture::{Repository, lines};
+use crate::definitions::fixture::{Repository, lines};
 
 const GALERA_CNF: &str = "/etc/mysql/mariadb.conf.d/91-windlass-galera.cnf";
 

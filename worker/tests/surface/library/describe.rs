@@ -7,7 +7,7 @@ use syn::{
 
 use super::crates::{self, Crates, Target, has, is_offered};
 use super::spelling::Speller;
-use crate::record::Lines;
+use crate::surface::record::Lines;
 
 /// Stands between a public path and the type or trait that it names.
 pub(super) const TYPE: &str = ": type ";

@@ -21,8 +21,4 @@ mod process;
 #[cfg(test)]
 mod proxy;
 #[cfg(test)]
-#[path = "../surface/record.rs"]
-#[expect(dead_code, reason = "the tests of commands and schemas use more of it")]
-mod record;
-#[cfg(test)]
 mod routes;

@@ -9,7 +9,7 @@ from contextlib import nullcontext, redirect_stdout
 from pathlib import Path
 from unittest.mock import patch
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "repo-template/components/backups"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
 
 from windlass_backups import datasets, pull, store, stream
 from windlass_backups.errors import Failure

@@ -11,7 +11,7 @@ mod library;
 #[cfg(test)]
 mod links;
 #[cfg(test)]
-mod record;
+pub(crate) mod record;
 #[cfg(test)]
 mod reference;
 #[cfg(test)]

@@ -1,0 +1,43 @@
+//! Tests of the program from outside, most of them in the lab. They are one binary, because each
+//! further one links the whole worker again. `tests/suites.yaml` says which run together.
+
+mod agent;
+mod applications;
+mod architecture;
+mod backups;
+mod bad_input;
+mod bootstrap;
+mod broker;
+mod cli;
+mod clock;
+mod components;
+mod crash;
+mod crash_worker;
+mod dnssec;
+mod failover_drill;
+mod forge;
+mod forwards;
+mod healing;
+mod home;
+mod https;
+mod installed;
+mod kept;
+mod lab;
+mod machines;
+mod members;
+mod onboarding;
+mod owner_page;
+mod queue;
+mod real_kernel;
+mod real_kernel_gre;
+mod regressions;
+mod secrets;
+mod setup;
+mod shared;
+mod story;
+mod suites;
+mod systems;
+mod ubuntu;
+mod upgrades;
+mod whole_stack;
+mod worker_install;

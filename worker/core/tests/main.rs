@@ -1,0 +1,5 @@
+//! Tests of the core against the starter, the manual and the schemas in the checkout.
+
+mod components_doc;
+mod schemas;
+mod template;
