@@ -134,6 +134,3 @@ class Pulls(unittest.TestCase):
     def test_other_errors_fail_a_scheduled_pull(self) -> None:
         with self.assertRaisesRegex(Failure, "Input/output error"):
             self.pull(1, "Input/output error", scheduled=True)
-
-
-unittest.main()

@@ -56,6 +56,3 @@ class Partition(unittest.TestCase):
 
     def test_a_majority_names_no_unreachable_node(self) -> None:
         self.assertEqual(answers(["vps1", "vps2"], b""), {"shop": [1, 2], "static": [1, 2]})
-
-
-unittest.main()
