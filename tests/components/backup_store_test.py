@@ -103,7 +103,8 @@ class Retention(unittest.TestCase):
         for day, size in enumerate((8, 5, 3)):
             self.pull(day, size * MIB)
         self.pull(3, origin="new")
-        self.assertEqual([loss.reason for loss in self.series.losses()], ["shrank from 8.0 MiB to 3.0 MiB", "was started anew"])
+        reasons = [str(loss.reason) for loss in self.series.losses()]
+        self.assertEqual(reasons, ["shrank from 8.0 MiB to 3.0 MiB", "was started anew"])
 
 
 class Pulls(unittest.TestCase):

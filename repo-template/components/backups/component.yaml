@@ -46,14 +46,17 @@ files:
   - { path: /usr/local/sbin/windlass-backups, source: windlass-backups, mode: "0755" }
   - { path: /usr/local/lib/windlass/windlass_backups/__init__.py, source: windlass_backups/__init__.py }
   - { path: /usr/local/lib/windlass/windlass_backups/chains.py, source: windlass_backups/chains.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/choice.py, source: windlass_backups/choice.py }
   - { path: /usr/local/lib/windlass/windlass_backups/cli.py, source: windlass_backups/cli.py }
   - { path: /usr/local/lib/windlass/windlass_backups/datasets.py, source: windlass_backups/datasets.py }
   - { path: /usr/local/lib/windlass/windlass_backups/errors.py, source: windlass_backups/errors.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_backup.py, source: windlass_backups/galera_backup.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_plan.py, source: windlass_backups/galera_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_restore.py, source: windlass_backups/galera_restore.py }
   - { path: /usr/local/lib/windlass/windlass_backups/mariadb.py, source: windlass_backups/mariadb.py }
   - { path: /usr/local/lib/windlass/windlass_backups/offsite.py, source: windlass_backups/offsite.py }
   - { path: /usr/local/lib/windlass/windlass_backups/postgres.py, source: windlass_backups/postgres.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/postgres_plan.py, source: windlass_backups/postgres_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/pull.py, source: windlass_backups/pull.py }
   - { path: /usr/local/lib/windlass/windlass_backups/recovery.py, source: windlass_backups/recovery.py }
   - { path: /usr/local/lib/windlass/windlass_backups/reports.py, source: windlass_backups/reports.py }
@@ -65,6 +68,7 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/stream.py, source: windlass_backups/stream.py }
   - { path: /usr/local/lib/windlass/windlass_backups/swarm.py, source: windlass_backups/swarm.py }
   - { path: /usr/local/lib/windlass/windlass_backups/system.py, source: windlass_backups/system.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/targets.py, source: windlass_backups/targets.py }
   - { path: /usr/local/lib/windlass/windlass_backups/units.py, source: windlass_backups/units.py }
   - { path: /usr/local/lib/windlass/windlass_backups/volumes.py, source: windlass_backups/volumes.py }
   - { path: /etc/windlass/backups/node.json, template: node.json.tera }

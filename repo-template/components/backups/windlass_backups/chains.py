@@ -17,8 +17,39 @@ def log_number(name: str) -> int:
     return int(name.rpartition(".")[2])
 
 
-def _time_of(file: Path) -> int:
-    return parse_time(file.stem.rpartition("-")[2])
+def _time_of(name: str) -> int:
+    return parse_time(Path(name).stem.rpartition("-")[2])
+
+
+@dataclass(frozen=True)
+class Listing:
+    """The file names of a chain at one moment, and what follows from them."""
+
+    start: int
+    first: int
+    names: list[str]
+
+    def _numbered(self, kind: str) -> dict[int, str]:
+        named = (re.fullmatch(rf"{kind}-([0-9]+)-{STAMP}\.\w+", name) for name in sorted(self.names))
+        return {int(found[1]): found[0] for found in named if found}
+
+    def logs(self) -> list[str]:
+        """Up to the first that is missing."""
+        found, logs = self._numbered("log"), list[str]()
+        while log := found.get(self.first + len(logs)):
+            logs.append(log)
+        return logs
+
+    def has_gap(self) -> bool:
+        return len(self.logs()) != len(self._numbered("log"))
+
+    def end(self) -> int:
+        return max([self.start, *(_time_of(log) for log in self.logs()[-1:])])
+
+    def checksums(self) -> str | None:
+        """The newest that the logs reach."""
+        found, limit = self._numbered("checksums"), self.first + len(self.logs())
+        return found.get(max((number for number in found if number < limit), default=-1))
 
 
 @dataclass(frozen=True)
@@ -27,38 +58,33 @@ class Chain:
     start: int
     first: int
 
-    def _numbered(self, kind: str) -> dict[int, Path]:
-        named = ((re.fullmatch(rf"{kind}-([0-9]+)-{STAMP}\.\w+", path.name), path) for path in sorted(self.path.iterdir()))
-        return {int(found[1]): path for found, path in named if found}
+    def _listing(self) -> Listing:
+        """Not cached, because a node's chain grows."""
+        return Listing(self.start, self.first, [path.name for path in self.path.iterdir()])
 
     def logs(self) -> list[Path]:
-        """Up to the first that is missing."""
-        found, logs = self._numbered("log"), list[Path]()
-        while log := found.get(self.first + len(logs)):
-            logs.append(log)
-        return logs
+        return [self.path / name for name in self._listing().logs()]
 
     def next_number(self) -> int:
         return self.first + len(self.logs())
 
     def has_gap(self) -> bool:
-        return len(self.logs()) != len(self._numbered("log"))
+        return self._listing().has_gap()
 
     def end(self) -> int:
-        return max([self.start, *(_time_of(log) for log in self.logs()[-1:])])
+        return self._listing().end()
 
     def data_size(self) -> int:
         """As the node reports it, within bounds."""
         return min(max(int(read_json(self.path / "dump.json").get("size", 0)), 0), 1 << 60)
 
     def checksums(self) -> Path | None:
-        """The newest that the logs reach."""
-        found, limit = self._numbered("checksums"), self.next_number()
-        return found.get(max((number for number in found if number < limit), default=-1))
+        name = self._listing().checksums()
+        return self.path / name if name else None
 
     def checksums_time(self) -> int:
         path = self.checksums()
-        return _time_of(path) if path else self.start
+        return _time_of(path.name) if path else self.start
 
 
 def chains(folder: Path) -> list[Chain]:

@@ -8,6 +8,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
+from . import postgres_plan as plan
 from . import swarm
 from .datasets import Dataset
 from .errors import Failure, last_line
@@ -29,7 +30,7 @@ from .system import (
     uninterrupted,
     workspace,
 )
-from .units import STAMP, counted, moment, parse_time, stamp
+from .units import STAMP, moment, parse_time, stamp
 
 SCRATCH = "windlass-backups-scratch"
 # A file in a dump that a scratch server has restored.
@@ -58,10 +59,6 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' 
 """
 
 
-def _identifier(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'
-
-
 def _tables(lines: str) -> Json:
     return {name: rest for name, *rest in map(json.loads, lines.splitlines())}
 
@@ -82,12 +79,8 @@ class Container:
         return dict(json.loads(self.sql(f"SELECT json_object_agg(datname, pg_database_size(oid)) FROM {source}") or "{}"))
 
     def add_roles(self, dump: Path) -> None:
-        """Existing roles keep their passwords, which may be newer."""
         existing = self.sql("SELECT quote_ident(rolname) FROM pg_roles").splitlines()
-        statements = re.finditer(
-            r'(?m)^(?:CREATE ROLE|ALTER ROLE|GRANT .+? TO) ((?:"[^"]*")+|\w+).*;$', (dump / "roles.sql").read_text()
-        )
-        self.sql("\n".join(found[0] for found in statements if found[1] not in existing))
+        self.sql("\n".join(plan.missing_roles((dump / "roles.sql").read_text(), existing)))
 
     def load(self, archive: Path, database: Json) -> None:
         with archive.open("rb") as file:
@@ -96,12 +89,6 @@ class Container:
         if done.returncode:
             raise Failure(last_line(done.stderr))
         compare(database["tables"], _tables(self.sql(CHECKSUMS, database["name"])))
-
-
-def _disconnect(name: str) -> str:
-    """The statement that ends the sessions of a database."""
-    literal = f"convert_from(decode('{name.encode().hex()}', 'hex'), 'UTF8')"
-    return f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = {literal};"
 
 
 def server(dataset: Dataset) -> Container:
@@ -193,36 +180,35 @@ def origin(dataset: Dataset) -> str:
 
 
 def describe(dataset: Dataset, files: Path) -> list[str]:
-    live, lines = server(dataset), []
+    live = server(dataset)
+    dumped = {database["name"]: database["tables"] for _, database in _archives(files)}
+    found = {name: _tables(live.sql(CHECKSUMS, name)) for name in dumped if name in live.databases()}
+    return plan.preview(dataset.users[0][0], found, dumped)
 
-    def summary(tables: Json) -> str:
-        return f"{counted(sum(rows for rows, _ in tables.values()), 'row')} in {counted(len(tables), 'table')}"
 
-    for _, database in _archives(files):
-        name = database["name"]
-        now = summary(_tables(live.sql(CHECKSUMS, name))) if name in live.databases() else "missing"
-        lines.append(f"database {name}: {now} now, {summary(database['tables'])} in the backup")
-    return [*lines, f"the other services of the stack {dataset.users[0][0]} are stopped meanwhile"]
+def _replace_databases(live: Container, files: Path, prefix: str) -> None:
+    with ExitStack() as undo:
+        for index, (archive, database) in enumerate(_archives(files)):
+            existing = json.loads(live.sql("SELECT json_agg(datname) FROM pg_database"))
+            for step in plan.replace(database["name"], index, prefix, existing):
+                match step:
+                    case plan.Sql():
+                        live.sql(step.script, step.database)
+                    case plan.OnFailure():
+                        undo.callback(live.sql, step.script)
+                    case plan.Load():
+                        live.load(archive, database)
+        undo.pop_all()
 
 
 def apply(dataset: Dataset, files: Path) -> str:
-    live, prefix = server(dataset), f"windlass_replaced_{stamp(time.time()).lower()}_"
-    stack, service = dataset.users[0]
+    live, prefix = server(dataset), plan.kept_prefix(time.time())
     _require_room(read_json(files / "dump.json")["size"])
 
     def swap() -> None:
-        with lock("postgres"), swarm.stopped(lambda user: user[0] == stack and user[1] != service), ExitStack() as undo:
+        with lock("postgres"), swarm.stopped(lambda user: plan.is_stopped(dataset.users[0], user)):
             live.add_roles(files)
-            for archive, database in _archives(files):
-                name, kept = _identifier(database["name"]), _identifier(f"{prefix}{archive.stem}_{database['name']}")
-                disconnect = _disconnect(database["name"])
-                if name in map(_identifier, json.loads(live.sql("SELECT json_agg(datname) FROM pg_database"))):
-                    live.sql(f"{disconnect} ALTER DATABASE {name} RENAME TO {kept}")
-                    undo.callback(live.sql, f"ALTER DATABASE {kept} RENAME TO {name}")
-                undo.callback(live.sql, f"{disconnect} DROP DATABASE IF EXISTS {name}")
-                live.load(archive, database)
-                live.sql("ANALYZE", database["name"])
-            undo.pop_all()
+            _replace_databases(live, files, prefix)
 
     uninterrupted(swap)
     return f"The replaced databases are kept as {prefix}*."

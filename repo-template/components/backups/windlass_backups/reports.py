@@ -13,7 +13,7 @@ from .units import counted, moment, size
 
 def _spans(series: Series) -> list[list[int]]:
     spans: list[list[int]] = []
-    for start, end in sorted({(it.start, it.end) for snapshot in series.snapshots() for it in points(series, snapshot)}):
+    for start, end in sorted({(it.start, it.end) for snapshot in series.snapshots() for it in points(snapshot)}):
         if spans and start <= spans[-1][1]:
             spans[-1][1] = max(spans[-1][1], end)
         else:
@@ -53,7 +53,7 @@ def _newest(series: Series) -> int | None:
     for snapshot in series.snapshots()[-1:]:
         # The dumps of PostgreSQL have a schedule of their own, so the drill's limit covers them.
         if series.name.startswith("galera/"):
-            return max((point.end for point in points(series, snapshot)), default=None)
+            return max((point.end for point in points(snapshot)), default=None)
         return snapshot.time
     return None
 

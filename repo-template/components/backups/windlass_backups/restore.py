@@ -6,6 +6,7 @@ from pathlib import Path
 from . import datasets, galera_restore, postgres, stream, volumes
 from .errors import Failure, NotHere, printable
 from .system import PROGRAM, STATE, lock, read_json, remove, run, save_json, settings
+from .targets import Kind, Target
 from .units import moment
 
 # The one restore that waits for its confirmation on this node.
@@ -24,18 +25,19 @@ def discard(run_id: str) -> None:
             _discard()
 
 
-def _staging_folder(what: str) -> Path:
-    if "/" not in what or what.startswith("galera/"):
-        galera_restore.require_member(what)
+def _staging_folder(target: Target) -> Path:
+    if target.kind in (Kind.TABLES, Kind.GALERA_NODE):
+        galera_restore.require_member(target)
         return STATE / "restore"
-    dataset = datasets.find(what)
+    dataset = datasets.find(target.name)
     if not dataset.is_here:
-        raise NotHere(f"{what} is on {', '.join(dataset.nodes)}")
+        raise NotHere(f"{target.name} is on {', '.join(dataset.nodes)}")
     return STATE / "restore" if dataset.kind == "postgres" else volumes.beside(volumes.locate(dataset, create=True), "restore")
 
 
 def prepare(what: str, run_id: str) -> None:
-    folder = _staging_folder(what)
+    target = Target(what)
+    folder = _staging_folder(target)
     STATE.mkdir(exist_ok=True)
     header = stream.read_line(sys.stdin.buffer)
     with lock("restore"):
@@ -48,9 +50,9 @@ def prepare(what: str, run_id: str) -> None:
             stream.receive(sys.stdin.buffer, folder, settings()["reserve"])
             # The input ends only after the store has reported success.
             sys.stdin.buffer.read(1)
-            if "/" not in what:
-                lines = galera_restore.describe(what, folder / "files")
-            elif what.startswith("postgres/"):
+            if target.kind is Kind.TABLES:
+                lines = galera_restore.describe(target, folder / "files")
+            elif target.kind is Kind.POSTGRES:
                 lines = postgres.describe(datasets.find(what), folder / "files")
             else:
                 lines = volumes.describe(datasets.find(what), folder)
@@ -63,13 +65,14 @@ def prepare(what: str, run_id: str) -> None:
 
 
 def apply(what: str, run_id: str) -> None:
+    target = Target(what)
     with lock("restore"):
         if not PENDING.exists() or read_json(PENDING).get("run") != run_id:
             raise Failure("the received data has expired, or another restore was started since; nothing was changed")
         folder = Path(read_json(PENDING)["folder"])
-        if "/" not in what:
-            kept = galera_restore.apply(what, folder / "files")
-        elif what.startswith("postgres/"):
+        if target.kind is Kind.TABLES:
+            kept = galera_restore.apply(target, folder / "files")
+        elif target.kind is Kind.POSTGRES:
             kept = postgres.apply(datasets.find(what), folder / "files")
         else:
             kept = volumes.apply(datasets.find(what), folder)

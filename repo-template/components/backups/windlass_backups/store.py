@@ -8,6 +8,7 @@ import re
 import time
 from dataclasses import dataclass
 from functools import cache, cached_property
+from itertools import pairwise
 from pathlib import Path
 
 from .datasets import KINDS
@@ -45,6 +46,10 @@ class Snapshot:
         return parse_time(self.path.name)
 
     @property
+    def kind(self) -> str:
+        return self.path.parents[1].name
+
+    @property
     def files(self) -> Path:
         return self.path / "files"
 
@@ -54,15 +59,52 @@ class Snapshot:
 
 
 @dataclass(frozen=True)
+class Measurement:
+    snapshot: Snapshot
+    size: int
+    origin: str
+
+
+@dataclass(frozen=True)
+class StartedAnew:
+    def __str__(self) -> str:
+        return "was started anew"
+
+
+@dataclass(frozen=True)
+class Shrank:
+    peak: int
+    now: int
+
+    def __str__(self) -> str:
+        return f"shrank from {size(self.peak)} to {size(self.now)}"
+
+
+@dataclass(frozen=True)
 class Loss:
     """The data shrank or was started anew between two snapshots."""
 
     before: Snapshot
     after: Snapshot
-    reason: str
+    reason: StartedAnew | Shrank
 
     def __str__(self) -> str:
         return f"{self.reason} after {moment(self.before.time)}"
+
+
+def find_losses(measurements: list[Measurement]) -> list[Loss]:
+    """Sizes are compared with the peak, so shrinking in steps counts too."""
+    peak, found = 0, []
+    for before, after in pairwise(measurements):
+        peak = max(peak, before.size)
+        if peak and before.origin != after.origin:
+            found.append(Loss(before.snapshot, after.snapshot, StartedAnew()))
+        elif after.size < peak / 2 and (peak >= SIGNIFICANT or not after.size):
+            found.append(Loss(before.snapshot, after.snapshot, Shrank(peak, after.size)))
+        else:
+            continue
+        peak = 0
+    return found
 
 
 @dataclass(frozen=True)
@@ -82,19 +124,12 @@ class Series:
         return read_json(path) if path.exists() else {}
 
     def losses(self) -> list[Loss]:
-        """Those that the operator has not accepted. Sizes are compared with the peak, so shrinking in steps counts too."""
-        accepted, peak, found = self.record("accepted").get("snapshot", 0), 0, []
+        """Those that the operator has not accepted."""
+        accepted = self.record("accepted").get("snapshot", 0)
         snapshots = [snapshot for snapshot in self.snapshots() if snapshot.time >= accepted]
-        for before, after in zip(snapshots, snapshots[1:], strict=False):
-            peak, now = max(peak, before.facts["size"]), after.facts["size"]
-            if peak and before.facts["origin"] != after.facts["origin"]:
-                found.append(Loss(before, after, "was started anew"))
-            elif now < peak / 2 and (peak >= SIGNIFICANT or not now):
-                found.append(Loss(before, after, f"shrank from {size(peak)} to {size(now)}"))
-            else:
-                continue
-            peak = 0
-        return found
+        if len(snapshots) < 2:
+            return []
+        return find_losses([Measurement(snapshot, snapshot.facts["size"], snapshot.facts["origin"]) for snapshot in snapshots])
 
     def expired(self) -> list[Path]:
         """Periods count only if they have a snapshot, so neither a silent node nor a wrong clock ages anything out."""

@@ -1,0 +1,135 @@
+"""Decides which snapshot, and which dump in it, serves a restore. Reads no file."""
+
+from dataclasses import dataclass
+
+from .chains import Chain
+from .store import Loss, Snapshot
+from .targets import Keyword, Kind, Target
+from .units import moment, parse_time
+
+
+@dataclass(frozen=True)
+class Request:
+    target: Target
+    until: Keyword | int
+    # Empty for any node.
+    node: str = ""
+
+    @property
+    def limit(self) -> int | None:
+        return None if isinstance(self.until, Keyword) else self.until
+
+    def accepts_series(self, name: str) -> bool:
+        galera = f"galera/{self.node}" if self.node else "galera"
+        prefix = galera if self.target.kind is Kind.TABLES else self.target.name
+        return f"{name}/".startswith(f"{prefix}/")
+
+    def accepts_node(self, node: str) -> bool:
+        return self.node in ("", node)
+
+
+@dataclass(frozen=True)
+class History:
+    """What the store has of one data set, the oldest first."""
+
+    name: str
+    snapshots: list[Snapshot]
+    losses: list[Loss]
+
+
+@dataclass(frozen=True)
+class Point:
+    """Something to restore from. Only a chain spans more than a moment."""
+
+    snapshot: Snapshot
+    below: str
+    start: int
+    end: int
+    chain: Chain | None = None
+
+    def covers(self, time: int) -> bool:
+        """Logs must reach the time. Other data stands for all later times."""
+        return self.start <= time and (time <= self.end or not self.chain)
+
+    def as_of(self, limit: int | None) -> int:
+        return min(limit or self.end, self.end)
+
+
+def chain_point(snapshot: Snapshot, chain: Chain, end: int) -> Point:
+    """A node cannot make its data seem newer than the snapshot."""
+    return Point(snapshot, f"./{chain.path.name}", chain.start, min(end, snapshot.time), chain)
+
+
+def dump_point(snapshot: Snapshot, name: str) -> Point:
+    """For PostgreSQL, with the same bound."""
+    time = min(parse_time(name), snapshot.time)
+    return Point(snapshot, f"./{name}", time, time)
+
+
+class Refusal:
+    """Why no backup serves a request. Its text is the message for the operator."""
+
+
+@dataclass(frozen=True)
+class UnacceptedLoss(Refusal):
+    series: str
+    loss: Loss
+
+    def __str__(self) -> str:
+        return f"{self.series} {self.loss}. Add `before-loss` for the data before that, or `latest`, or a time"
+
+
+@dataclass(frozen=True)
+class NoLoss(Refusal):
+    target: Target
+
+    def __str__(self) -> str:
+        return f"the store has seen no loss of {self.target.name}; name a time, or `latest`"
+
+
+@dataclass(frozen=True)
+class NoBackup(Refusal):
+    target: Target
+
+    def __str__(self) -> str:
+        return f"the store has no backup of {self.target.name}; see `windlass run backup-store list`"
+
+
+@dataclass(frozen=True)
+class LogsEndEarlier(Refusal):
+    end: int
+
+    def __str__(self) -> str:
+        return f"the store's logs end at {moment(self.end)}. Run `windlass run backups logs` and `windlass run backup-store pull`"
+
+
+@dataclass(frozen=True)
+class NotCovered(Refusal):
+    time: int
+
+    def __str__(self) -> str:
+        return f"no backup covers {moment(self.time)}; see `windlass run backup-store list`"
+
+
+def choose_snapshots(request: Request, histories: list[History]) -> list[Snapshot] | Refusal:
+    """After a loss the newest backup is probably not the desired one, so the operator must choose."""
+    losses = [(history.name, history.losses[-1]) for history in histories if history.losses]
+    if request.until is Keyword.OMITTED and losses:
+        return UnacceptedLoss(*losses[0])
+    if request.until is Keyword.BEFORE_LOSS:
+        return [loss.before for _, loss in losses] if losses else NoLoss(request.target)
+    return [snapshot for history in histories for snapshot in history.snapshots]
+
+
+def choose_point(request: Request, points: list[Point]) -> Point | Refusal:
+    """For a time, the last dump before it, which leaves the fewest logs to replay."""
+    if not points:
+        return NoBackup(request.target)
+    newest = max(points, key=lambda point: (point.end, point.snapshot.time, point.start))
+    if request.limit is None:
+        return newest
+    if request.target.kind is Kind.TABLES and request.limit > newest.end:
+        return LogsEndEarlier(newest.end)
+    if not (covering := [point for point in points if point.covers(request.limit)]):
+        return NotCovered(request.limit)
+    return max(covering, key=lambda point: (point.start, point.snapshot.time))

@@ -1,0 +1,154 @@
+"""What a restore does to Galera. The suite `backups` shows that MariaDB accepts the statements."""
+
+import sys
+import unittest
+from dataclasses import replace
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
+
+from windlass_backups import galera_plan as plan
+from windlass_backups.galera_plan import Databases, Evidence, Export, ForeignKey, KeyFate, Load, Sql, Trigger
+from windlass_backups.targets import Target
+
+# 2026-01-01 00:00:00 UTC
+NOW = 1767225600
+NAMES = Databases(live="shop", staging="new", kept="old")
+EMPTY = Export(collation="utf8mb4_bin", tables={}, views=[], rows={}, size=0, checksums={}, drops=[])
+KEY = ForeignKey("shop", "items", "fk", "old", "orders", on_update="RESTRICT", on_delete="RESTRICT")
+
+
+class Preparation(unittest.TestCase):
+    def test_work_databases_have_the_time_and_fit_the_limit(self) -> None:
+        self.assertEqual(
+            plan.databases(Target("shop.orders"), NOW),
+            Databases("shop", "windlass_restore_20260101t000000z_shop", "windlass_replaced_20260101t000000z_shop"),
+        )
+        names = plan.databases(Target("x" * 64), NOW)
+        self.assertEqual([len(name) for name in {names.live, names.staging, names.kept}], [64, 64, 64])
+
+    def test_only_the_named_tables_are_replaced(self) -> None:
+        live = {"orders": "BASE TABLE", "orders.2": "SYSTEM VERSIONED", "numbers": "SEQUENCE", "totals": "VIEW"}
+        for name, expected in (
+            ("shop", ["orders", "orders.2", "numbers"]),
+            ("shop.orders", ["orders"]),
+            ("shop.orders.2", ["orders.2"]),
+            ("shop.Orders", []),
+            ("shop.dropped", []),
+            ("shop.totals", []),
+        ):
+            with self.subTest(name):
+                self.assertEqual(plan.replaced_tables(Target(name), live), expected)
+
+    def test_the_preview_shows_both_sides_of_each_table(self) -> None:
+        rows = {"orders": 451, "dropped": 1}
+        export = replace(EMPTY, tables=dict.fromkeys(rows, "BASE TABLE"), rows=rows, views=["totals"], drops=["TRUNCATE t at 7"])
+        self.assertEqual(
+            plan.preview("shop", {"orders": 452, "newer": 0}, export),
+            [
+                "shop.dropped: missing now, 1 row in the backup",
+                "shop.newer: 0 rows now, missing in the backup",
+                "shop.orders: 452 rows now, 451 rows in the backup",
+                "shop.totals: a view",
+                "The backup is from after TRUNCATE t at 7",
+            ],
+        )
+
+    def test_tables_are_loaded_beside_the_live_ones_after_their_sequences_exist(self) -> None:
+        create = Sql([f"CREATE DATABASE IF NOT EXISTS `{name}` COLLATE 'utf8mb4_bin'" for name in ("shop", "new")])
+        for tables, expected in (
+            ({"orders": "BASE TABLE"}, []),
+            ({"orders": "BASE TABLE", "n`s": "SEQUENCE"}, [Sql(["CREATE SEQUENCE IF NOT EXISTS `shop`.`n``s` NOCACHE"])]),
+        ):
+            with self.subTest(tables):
+                self.assertEqual(plan.stage(NAMES, replace(EMPTY, tables=tables)), [create, *expected, Load("tables", "new")])
+
+    def test_the_collation_from_a_backup_is_quoted(self) -> None:
+        create = plan.stage(NAMES, replace(EMPTY, collation="a'b\\"))[0]
+        self.assertEqual(create.statements[0], r"CREATE DATABASE IF NOT EXISTS `shop` COLLATE 'a''b\\'")
+
+
+class Swap(unittest.TestCase):
+    def test_one_rename_keeps_the_live_tables_and_brings_the_staged_ones(self) -> None:
+        keep = "CREATE DATABASE `old`"
+        for case, replaced, staged, expected in (
+            ("replaced", ["a"], ["a"], [keep, "RENAME TABLE `shop`.`a` TO `old`.`a`, `new`.`a` TO `shop`.`a`"]),
+            ("dropped since", [], ["a"], ["RENAME TABLE `new`.`a` TO `shop`.`a`"]),
+            ("created since", ["b"], [], [keep, "RENAME TABLE `shop`.`b` TO `old`.`b`"]),
+            ("only views", [], [], ["DO 0"]),
+            ("an awkward name", [], ["ä `.;"], ["RENAME TABLE `new`.`ä ``.;` TO `shop`.`ä ``.;`"]),
+        ):
+            with self.subTest(case):
+                self.assertEqual(plan.swap(NAMES, replaced, staged, []), expected)
+
+    def test_only_the_triggers_of_replaced_tables_are_dropped(self) -> None:
+        triggers = [Trigger("no`ted", "orders"), Trigger("orders", "visits")]
+        self.assertEqual(
+            plan.swap(NAMES, ["orders"], [], triggers),
+            ["CREATE DATABASE `old`", "DROP TRIGGER `shop`.`no``ted`", "RENAME TABLE `shop`.`orders` TO `old`.`orders`"],
+        )
+
+    def test_after_a_lost_connection_the_tables_show_whether_the_swap_happened(self) -> None:
+        for staged, expected in ((["orders"], Evidence("new", has_tables=False)), ([], Evidence("old", has_tables=True))):
+            with self.subTest(staged):
+                self.assertEqual(plan.evidence_of_swap(NAMES, staged), expected)
+
+    def test_a_failure_drops_no_database_with_live_or_replaced_tables(self) -> None:
+        staging, kept = "DROP DATABASE IF EXISTS `new`", "DROP DATABASE IF EXISTS `old`"
+        for case, statements, expected in (
+            ("staging", plan.after_failed_staging(NAMES), ["SET foreign_key_checks = 0", staging]),
+            ("nothing was moved", plan.after_failed_swap(NAMES, kept_has_tables=False), [staging, kept]),
+            ("something was moved", plan.after_failed_swap(NAMES, kept_has_tables=True), [staging]),
+        ):
+            with self.subTest(case):
+                self.assertEqual(statements, expected)
+
+
+class AfterTheSwap(unittest.TestCase):
+    def test_no_foreign_key_joins_live_and_replaced_tables(self) -> None:
+        for case, schema, parent_schema, expected in (
+            ("a live child followed its replaced parent", "shop", "old", KeyFate.REPOINTED),
+            ("so did a child in another database", "blog", "old", KeyFate.REPOINTED),
+            ("a restored child whose parent was not staged", "shop", "new", KeyFate.REPOINTED),
+            ("a replaced child of a live parent", "old", "shop", KeyFate.DROPPED),
+            ("a replaced child of another database", "old", "blog", KeyFate.DROPPED),
+            ("both were restored", "shop", "shop", KeyFate.UNTOUCHED),
+            ("both were replaced", "old", "old", KeyFate.UNTOUCHED),
+            ("a restored child of another database", "shop", "blog", KeyFate.UNTOUCHED),
+            ("unrelated databases", "blog", "wiki", KeyFate.UNTOUCHED),
+        ):
+            with self.subTest(case):
+                self.assertEqual(plan.key_fate(NAMES, replace(KEY, schema=schema, parent_schema=parent_schema)), expected)
+
+    def test_a_repointed_key_keeps_its_name_columns_and_rules(self) -> None:
+        drop, add = (f"ALTER TABLE `shop`.`items` {verb} `fk`" for verb in ("DROP FOREIGN KEY", "ADD CONSTRAINT"))
+        plain = "(`of`) REFERENCES `shop`.`orders` (`id`)"
+        for on_update, on_delete, columns, expected in (
+            ("RESTRICT", "RESTRICT", [("of", "id")], f"{plain} "),
+            ("RESTRICT", "CASCADE", [("of", "id")], f"{plain} ON DELETE CASCADE"),
+            ("SET NULL", "NO ACTION", [("of", "id")], f"{plain} ON UPDATE SET NULL ON DELETE NO ACTION"),
+            ("RESTRICT", "RESTRICT", [("z", "y"), ("a`", "b")], "(`z`, `a```) REFERENCES `shop`.`orders` (`y`, `b`) "),
+        ):
+            with self.subTest(expected):
+                key = replace(KEY, on_update=on_update, on_delete=on_delete)
+                self.assertEqual(
+                    plan.reconnect(NAMES, [key], {key: columns})[0].statements[1:], [drop, f"{add} FOREIGN KEY {expected}"]
+                )
+
+    def test_keys_come_first_and_views_after_the_routines_that_they_call(self) -> None:
+        keys = [replace(KEY, parent_schema="shop"), replace(KEY, schema="old", parent_schema="shop")]
+        self.assertEqual(
+            plan.reconnect(NAMES, keys, {}),
+            [
+                Sql(["SET foreign_key_checks = 0", "ALTER TABLE `old`.`items` DROP FOREIGN KEY `fk`"]),
+                Load("triggers", "shop"),
+                Load("routines", "shop"),
+                Load("views", "shop"),
+            ],
+        )
+
+    def test_replaced_tables_stay_and_no_longer_use_live_sequences(self) -> None:
+        self.assertEqual(
+            plan.clean_up(NAMES, [("odd `näme", "id")]),
+            [Sql(["ALTER TABLE `old`.`odd ``näme` ALTER `id` DROP DEFAULT"]), Sql(["DROP DATABASE `new`"])],
+        )

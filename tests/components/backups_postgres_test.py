@@ -1,0 +1,81 @@
+"""What a restore does to PostgreSQL. The suite `backups` shows that the server accepts the statements."""
+
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
+
+from windlass_backups import postgres_plan as plan
+from windlass_backups.postgres_plan import Load, OnFailure, Sql
+
+# 2026-01-01 00:00:00 UTC
+NOW = 1767225600
+
+
+def disconnect(digits: str) -> str:
+    name = f"convert_from(decode('{digits}', 'hex'), 'UTF8')"
+    return f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = {name};"
+
+
+class Databases(unittest.TestCase):
+    def test_a_live_database_is_kept_before_anything_can_drop_its_name(self) -> None:
+        for name, digits, quoted, kept in (
+            ("wiki", "77696b69", '"wiki"', '"old_3_wiki"'),
+            ("Ä \"'", "c384202227", '"Ä ""\'"', '"old_3_Ä ""\'"'),
+        ):
+            with self.subTest(name):
+                self.assertEqual(
+                    plan.replace(name, 3, "old_", ["postgres", name]),
+                    [
+                        Sql(f"{disconnect(digits)} ALTER DATABASE {quoted} RENAME TO {kept}", "template1"),
+                        OnFailure(f"ALTER DATABASE {kept} RENAME TO {quoted}"),
+                        OnFailure(f"{disconnect(digits)} DROP DATABASE IF EXISTS {quoted}"),
+                        Load(),
+                        Sql("ANALYZE", name),
+                    ],
+                )
+
+    def test_no_other_database_is_renamed(self) -> None:
+        expected = [OnFailure(f'{disconnect("77696b69")} DROP DATABASE IF EXISTS "wiki"'), Load(), Sql("ANALYZE", "wiki")]
+        for existing in (["postgres"], ["Wiki", "wiki2"]):
+            with self.subTest(existing):
+                self.assertEqual(plan.replace("wiki", 0, "old_", existing), expected)
+
+    def test_kept_databases_have_the_prefix_that_dumps_skip(self) -> None:
+        self.assertEqual(plan.kept_prefix(NOW), "windlass_replaced_20260101t000000z_")
+
+    def test_the_preview_shows_both_sides_of_each_dumped_database(self) -> None:
+        dumped = {"wiki": {"a": [2, 71], "b": [3, 72]}, "Other one": {}, "emptied": {"a": [1, 73]}}
+        self.assertEqual(
+            plan.preview("docs", {"wiki": {"a": [1, 74]}, "emptied": {}}, dumped),
+            [
+                "database wiki: 1 row in 1 table now, 5 rows in 2 tables in the backup",
+                "database Other one: missing now, 0 rows in 0 tables in the backup",
+                "database emptied: 0 rows in 0 tables now, 1 row in 1 table in the backup",
+                "the other services of the stack docs are stopped meanwhile",
+            ],
+        )
+
+
+class Surroundings(unittest.TestCase):
+    def test_only_the_other_services_of_the_stack_are_stopped(self) -> None:
+        for service, expected in ((("wiki", "web"), True), (("wiki", "db"), False), (("shop", "web"), False)):
+            with self.subTest(service):
+                self.assertEqual(plan.is_stopped(("wiki", "db"), service), expected)
+
+    def test_missing_roles_return_and_existing_ones_keep_their_passwords(self) -> None:
+        for line, is_run in (
+            ("CREATE ROLE wiki;", False),
+            ("ALTER ROLE wiki WITH LOGIN PASSWORD 'old';", False),
+            ("GRANT reader TO wiki GRANTED BY postgres;", False),
+            ('ALTER ROLE "A ""b" WITH LOGIN;', False),
+            ("CREATE ROLE wiki2;", True),
+            ("ALTER ROLE reader WITH LOGIN PASSWORD 'old';", True),
+            ("GRANT wiki TO reader GRANTED BY postgres;", True),
+            ('CREATE ROLE "A ""c";', True),
+            ("-- CREATE ROLE reader;", False),
+        ):
+            with self.subTest(line):
+                dumped = f"SET client_encoding = 'UTF8';\n{line}\n"
+                self.assertEqual(plan.missing_roles(dumped, ["wiki", '"A ""b"']), [line] if is_run else [])
