@@ -60,6 +60,7 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/deploy.py, source: windlass_stacks/deploy.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/docker.py, source: windlass_stacks/docker.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/drain.py, source: windlass_stacks/drain.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/drain_plan.py, source: windlass_stacks/drain_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/errors.py, source: windlass_stacks/errors.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/health.py, source: windlass_stacks/health.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/images.py, source: windlass_stacks/images.py }
@@ -67,9 +68,15 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/jobs.py, source: windlass_stacks/jobs.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/queries.py, source: windlass_stacks/queries.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/records.py, source: windlass_stacks/records.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/references.py, source: windlass_stacks/references.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/retention.py, source: windlass_stacks/retention.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/roll_plan.py, source: windlass_stacks/roll_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/services.py, source: windlass_stacks/services.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/spec.py, source: windlass_stacks/spec.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/update_plan.py, source: windlass_stacks/update_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/updates.py, source: windlass_stacks/updates.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/verdicts.py, source: windlass_stacks/verdicts.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/volume_plan.py, source: windlass_stacks/volume_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/volumes.py, source: windlass_stacks/volumes.py }
   - { path: /etc/systemd/system/windlass-stacks.service, source: windlass-stacks.service }
   - { path: /etc/windlass/stacks/node.json, template: node.json.tera }

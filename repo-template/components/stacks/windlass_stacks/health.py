@@ -4,6 +4,7 @@ import http.client
 import ssl
 from functools import cache
 
+from . import verdicts
 from .definitions import Service, node, read
 from .docker import Json
 
@@ -31,8 +32,7 @@ def problem(service: Service, node_name: str = "", while_drained: bool = False) 
             status = _get(site, address, (PROBE_SOURCE, 0) if while_drained else None)
         except (OSError, http.client.HTTPException) as error:
             return f"does not answer {site['path']} on port {site['port']} ({error})"
-        ranges = [str(entry).split("-") for entry in site["status"]]
-        if not any(int(bounds[0]) <= status <= int(bounds[-1]) for bounds in ranges):
+        if not verdicts.is_accepted(status, site["status"]):
             return f"answers {site['path']} with {status}"
     return None
 

@@ -7,7 +7,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from . import docker, records
+from . import docker, records, retention
 from .definitions import Service, Stack, node, read
 from .docker import DockerError, Json
 from .errors import RetryLater
@@ -108,26 +108,14 @@ def resolve(service: Service) -> str:
 def retain(stacks: list[Stack], is_rollback: bool) -> None:
     """Notes what runs now, and removes our images that no recent release uses."""
     state = _state()
-    current = {stack.name: sorted({service.compose["image"] for service in stack.services}) for stack in stacks}
-    for name in {*current, *state["history"]}:
-        history: list[list[str]] = state["history"].get(name, [])
-        images = current.get(name, [])
-        # A release that failed must not push a good one out. A removed stack ages with every release.
-        if history[:1] != [images] or not images:
-            history = [images, *(history[1:] if is_rollback else history)]
-        state["history"][name] = history[: node()["vars"]["keep"] + 1]
-    state["history"] = {name: history for name, history in state["history"].items() if any(history)}
-    wanted = {image for history in state["history"].values() for images in history for image in images}
-    for image, digest in [] if is_rollback else list(state["pins"].items()):
-        if image not in wanted and _remove(image, digest, {state["pins"].get(other) for other in wanted}):
+    state["history"] = retention.next_history(state["history"], stacks, node()["vars"]["keep"], is_rollback)
+    for image in retention.unused_images(state["pins"], state["history"], is_rollback):
+        if _remove(image, state["pins"][image]):
             del state["pins"][image]
     _save(state)
 
 
-def _remove(image: str, digest: str, wanted_digests: set[str | None]) -> bool:
-    # Removing a repository's last tag removes its digests too, and with them an image that another tag was pinned to.
-    if digest in wanted_digests:
-        return False
+def _remove(image: str, digest: str) -> bool:
     names = [image.partition("@")[0], without_tag(f"{image.partition('@')[0]}@{digest}")]
     results = [docker.remove_unused(f"/images/{name}") for name in names[1 if "@" in image else 0 :]]
     return all(results)

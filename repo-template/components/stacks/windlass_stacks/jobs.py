@@ -4,20 +4,19 @@ import json
 import time
 from datetime import UTC, datetime
 
-from . import docker, records, services
+from . import docker, records, services, update_plan, verdicts
 from .definitions import Service, node
 from .docker import DockerError, Json
 from .errors import StepError
 from .spec import DIGEST, on_node
+from .update_plan import SLOT
 
-# Labels of a scheduled job's service: the minute of its last start, and how that run ended.
-SLOT, RESULT = "windlass.slot", "windlass.result"
+# The label of a scheduled job's service that tells how its last run ended.
+RESULT = "windlass.result"
 
 
 def is_running(existing: Json) -> bool:
-    replicas = existing["Spec"]["Mode"].get("Replicated", {}).get("Replicas")
-    is_job = existing["Spec"]["TaskTemplate"]["RestartPolicy"]["Condition"] == "none"
-    return bool(is_job and replicas) and not any(task["Status"]["State"] in services.ENDED for task in services.tasks(existing))
+    return update_plan.is_started_job(existing["Spec"]) and not any(map(verdicts.has_ended, services.tasks(existing)))
 
 
 def await_end(name: str) -> Json:
@@ -26,8 +25,7 @@ def await_end(name: str) -> Json:
     deadline = time.monotonic() + node()["vars"]["deadline"]
     while True:
         task = (services.tasks(existing) or [{"Status": {"State": "pending"}}])[0]
-        state = task["Status"]["State"]
-        if state in services.ENDED or (state == "pending" and time.monotonic() > deadline):
+        if verdicts.has_ended(task) or (task["Status"]["State"] == "pending" and time.monotonic() > deadline):
             return task
         if task.get("DesiredState") == "shutdown" and task.get("NodeID") not in services.ready_nodes():
             return task | {"Status": {"State": "orphaned", "Err": "its node went down"}}
@@ -42,14 +40,14 @@ def run_once(service: Service, spec: Json) -> None:
     # An interrupted roll leaves its job running.
     if existing and is_running(existing):
         await_end(spec["Name"])
-    is_done = existing and services.is_current(existing, spec) and await_end(spec["Name"])["Status"]["State"] == "complete"
+    is_done = existing and update_plan.is_current(existing, spec) and await_end(spec["Name"])["Status"]["State"] == "complete"
     if not is_done:
         print(f"running {service}", flush=True)
         if service.may_run_here:
             spec["TaskTemplate"]["Placement"]["Constraints"] = on_node(node()["name"])
         services.apply(spec, existing)
     task = await_end(spec["Name"])
-    error = None if task["Status"]["State"] == "complete" else services.failure(service, task, services.describe(task))
+    error = None if task["Status"]["State"] == "complete" else services.failure(service, task, verdicts.describe(task))
     if not error:
         records.put("job", digest, "done", service.stack)
     # Swarm could run it again when a node is replaced.
@@ -72,12 +70,12 @@ def trigger(service: Service, by_timer: bool) -> None:
     Between runs the service has no replica. It is the current version even where the node has missed a roll.
     """
     name = service.swarm_name("")
-    slot = str(round(time.time() / 60)) if by_timer else f"manual-{time.time_ns()}"
+    slot = update_plan.timer_slot(time.time()) if by_timer else f"manual-{time.time_ns()}"
     while True:
         existing = services.deployed(name)
         if service.kind != "scheduled" or not existing:
             raise StepError(f"{service} is not deployed as a scheduled job")
-        if existing["Spec"]["Labels"].get(SLOT) == slot:
+        if update_plan.has_started_in(slot, existing):
             return
         if is_running(existing):
             raise StepError(f"{service} is still running, so this run is skipped")
@@ -88,7 +86,7 @@ def trigger(service: Service, by_timer: bool) -> None:
             if docker.call("GET", f"/services/{name}")["Version"] == existing["Version"]:
                 raise
     task = await_end(name)
-    outcome = services.failure(service, task, services.describe(task))
+    outcome = services.failure(service, task, verdicts.describe(task))
     has_failed = task["Status"]["State"] != "complete"
     result = {
         "time": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S}",

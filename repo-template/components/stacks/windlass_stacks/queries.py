@@ -6,7 +6,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import suppress
 
-from . import docker, health, images, instances, jobs, records, services
+from . import docker, health, images, instances, jobs, records, services, verdicts
 from .definitions import Service, Stack, node, version_of
 from .docker import DockerError, Json
 from .errors import RetryLater, StepError
@@ -59,10 +59,7 @@ def _problem(service: Service) -> str | None:
     count, wanted = len(services.running(existing)), services.wanted(service, existing)
     if count >= wanted:
         return None
-    tasks = services.tasks(existing)
-    ended = [task for task in tasks if task["Status"]["State"] in services.ENDED]
-    reason = services.describe((ended or tasks)[-1]) if tasks else "has no task"
-    return service.mask(reason + (f" ({count} of {wanted} replicas run)" if wanted > 1 else ""))
+    return service.mask(verdicts.describe_shortfall(services.tasks(existing), count, wanted))
 
 
 def _sources(stack: Stack, name: str) -> Iterator[tuple[Service, Json]]:
@@ -86,7 +83,7 @@ def logs(stack: Stack, name: str, tail: int, follow: bool) -> None:
                 prefix = f"{service.name}@{ready[task['NodeID']]} |"
                 with suppress(DockerError, OSError):
                     lines.extend((time, f"{prefix} {service.mask(text)}") for time, text in docker.log_lines(task, tail))
-                if follow and task["Status"]["State"] not in services.ENDED:
+                if follow and not verdicts.has_ended(task):
                     followers.append(threading.Thread(target=_follow, args=(service, task, prefix), daemon=True))
     for time, text in sorted(lines, key=lambda line: line[0])[-tail:]:
         print(time[:19], text, flush=True)

@@ -5,21 +5,16 @@ from collections.abc import Callable
 from contextlib import suppress
 from itertools import groupby
 
-from . import docker, images
+from . import docker, images, update_plan, verdicts
 from .definitions import Service, node
 from .docker import DockerError, Json
 from .errors import StepError
-from .spec import DIGEST, NODE, SECOND, STACK, data_marker
+from .spec import NODE, SECOND
+from .update_plan import Change
+from .verdicts import Progress, Verdict
 
-ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
 POLL = 0.2
-# Seconds for which a container that nothing can probe must stay up.
-SETTLE = 3
-# After so many crashes an update has failed. A new service may crash until the deadline, while what it needs starts.
-CRASHES = 2
 LOG_LINES = 15
-# Seconds. After about a minute Swarm starts the new container although the old one is still stopping.
-SWARM_WAITS = 50
 
 
 def deployed(name: str) -> Json | None:
@@ -28,35 +23,28 @@ def deployed(name: str) -> Json | None:
     return found if found and found["Spec"]["Name"] == name else None
 
 
-def is_current(existing: Json | None, spec: Json) -> bool:
-    if not existing or existing["Spec"]["Labels"].get(DIGEST) != spec["Labels"][DIGEST]:
-        return False
-    # What people most often change by hand.
-    have, want = (side["TaskTemplate"]["ContainerSpec"] for side in (existing["Spec"], spec))
-    return bool(have["Image"].endswith(want["Image"].partition("@")[2]) and have.get("Env") == want["Env"])
-
-
 def apply(spec: Json, existing: Json | None) -> None:
     """Replaces all its tasks. The counter `ForceUpdate` tells the new ones from the old."""
     login = images.login_for(spec["TaskTemplate"]["ContainerSpec"]["Image"])
-    if existing and existing["Spec"]["Mode"].keys() != spec["Mode"].keys():
-        remove(existing)
-        existing = None
     if not existing:
         docker.call("POST", "/services/create", body=spec, login=login)
         return
-    grace = existing["Spec"]["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0) / SECOND
-    if grace > SWARM_WAITS and spec["Mode"] == {"Replicated": {"Replicas": 1}}:
-        stop(existing)
-    _update(existing, spec, login)
+    match update_plan.change(existing["Spec"], spec):
+        case Change.RECREATE:
+            remove(existing)
+            docker.call("POST", "/services/create", body=spec, login=login)
+        case Change.STOP_AND_UPDATE:
+            stop(existing)
+            _update(existing, spec, login)
+        case Change.UPDATE:
+            _update(existing, spec, login)
 
 
 def stop(existing: Json) -> None:
     """Scales it to zero, and waits until its containers have ended, on whichever node."""
     if "Replicated" not in existing["Spec"]["Mode"]:
         return
-    grace = existing["Spec"]["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0) / SECOND
-    deadline = time.monotonic() + grace + 30
+    deadline = time.monotonic() + update_plan.grace_period(existing["Spec"]) + 30
     _update(existing, existing["Spec"] | {"Mode": {"Replicated": {"Replicas": 0}}}, "")
     ready = ready_nodes()
     while time.monotonic() < deadline:
@@ -101,8 +89,7 @@ def tasks(existing: Json) -> list[Json]:
 
 
 def running(existing: Json) -> list[Json]:
-    """Swarm counts a task with a health check as running once the check passes."""
-    return [task for task in tasks(existing) if task["Status"]["State"] == task["DesiredState"] == "running"]
+    return [task for task in tasks(existing) if verdicts.is_up(task)]
 
 
 def ready_nodes() -> dict[str, str]:
@@ -114,19 +101,6 @@ def ready_nodes() -> dict[str, str]:
 def wanted(service: Service, existing: Json) -> int:
     mode = existing["Spec"]["Mode"]
     return int(mode["Replicated"]["Replicas"]) if "Replicated" in mode else len({*service.nodes} & {*ready_nodes().values()})
-
-
-def describe(task: Json) -> str:
-    status = task["Status"]
-    if data_marker("") in status.get("Err", ""):
-        stack = task["Spec"]["ContainerSpec"]["Labels"][STACK]
-        return f"does not start on a new machine. Restore its volumes, then run `windlass run stacks moved {stack}`"
-    code = status.get("ContainerStatus", {}).get("ExitCode", 0)
-    if status["State"] == "complete" or (
-        status["State"] == "failed" and "non-zero exit" in status.get("Err", "") and "unhealthy" not in status["Err"]
-    ):
-        return f"exited with status {code}"
-    return f"is {status['State']}" + (f": {status['Err']}" if status.get("Err") else "")
 
 
 def last_lines(service: Service, task: Json) -> list[str]:
@@ -158,21 +132,34 @@ def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[],
     count = wanted(service, existing)
     patience = (node()["vars"]["deadline"] + _first_check(existing)) * max(count, 1)
     deadline = time.monotonic() + patience
-    stable: tuple[list[str], float] = ([], 0)
+    stable_ids: list[str] = []
+    stable_since = 0.0
     ended: dict[str, Json] = {}
     while True:
         current = tasks(existing)
-        ended |= {task["ID"]: task for task in current if task["Status"]["State"] in ENDED}
-        up = [task for task in current if task["Status"]["State"] == task["DesiredState"] == "running"]
+        ended |= {task["ID"]: task for task in current if verdicts.has_ended(task)}
+        up = [task for task in current if verdicts.is_up(task)]
         ids = [task["ID"] for task in up]
-        stable = stable if stable[0] == ids else (ids, time.monotonic())
+        if ids != stable_ids:
+            stable_ids, stable_since = ids, time.monotonic()
         problem = probe() if probe and len(up) >= count else None
-        if len(up) >= count and not problem and (probe or not up or time.monotonic() - stable[1] >= SETTLE):
-            return
-        is_late = time.monotonic() > deadline
-        if is_late and problem:
-            raise failure(service, up[-1], problem)
-        if is_late or (len(ended) >= CRASHES and not is_new):
-            task = next(reversed([*current, *ended.values()]), None)
-            raise failure(service, task, describe(task) if task else f"has not started after {patience:.0f} s")
-        time.sleep(POLL)
+        progress = Progress(
+            wanted=count,
+            up=len(up),
+            crashes=len(ended),
+            stable_for=time.monotonic() - stable_since,
+            has_probe=probe is not None,
+            probe_fails=bool(problem),
+            is_new=is_new,
+            is_late=time.monotonic() > deadline,
+        )
+        match verdicts.of_update(progress):
+            case Verdict.HEALTHY:
+                return
+            case Verdict.PROBE_FAILED:
+                raise failure(service, up[-1], str(problem))
+            case Verdict.TASKS_FAILED:
+                task = next(reversed([*current, *ended.values()]), None)
+                raise failure(service, task, verdicts.describe(task) if task else f"has not started after {patience:.0f} s")
+            case Verdict.UNDECIDED:
+                time.sleep(POLL)

@@ -1,17 +1,14 @@
-"""Translates a service into Swarm's specification, and creates the networks and files that it refers to."""
+"""Translates a service into Swarm's specification. No I/O."""
 
 import base64
 import copy
 import hashlib
 import json
 import re
-import subprocess
-from functools import cache
+from dataclasses import dataclass
 
-from . import docker, records
-from .definitions import Service, node
+from .definitions import Service
 from .docker import Json
-from .errors import StepError
 
 STACK, SERVICE, NODE, DIGEST = "windlass.stack", "windlass.service", "windlass.node", "windlass.digest"
 KIND = "windlass.kind"
@@ -35,16 +32,36 @@ SAME_VALUE = {
 }
 
 
-def build(service: Service, image: str, node_name: str) -> Json:
-    """`node_name` is the node of a bound service; others ignore it."""
+@dataclass(frozen=True)
+class StoredFile:
+    """A secret or a config of the swarm."""
+
+    id: str
+    name: str
+
+
+@dataclass(frozen=True)
+class Context:
+    """What a specification depends on besides the service."""
+
+    # The content of node.json.
+    node: Json
+    # Docker's list of nodes. A bound service does not need it.
+    swarm_nodes: list[Json]
+    # One for each of the service's files; None for an empty file.
+    stored_files: list[StoredFile | None]
+
+
+def build(service: Service, image: str, node_name: str, context: Context) -> Json:
+    """Without the label DIGEST. `node_name` is the node of a bound service; others ignore it."""
     compose = service.compose
     labels = {STACK: service.stack, SERVICE: service.name, NAMESPACE: service.stack}
     task: Json = {
-        "ContainerSpec": _container(service, image, labels, node_name),
-        "Networks": [_network(service, network) for network in compose["networks"]],
+        "ContainerSpec": _container(service, image, labels, node_name, context),
+        "Networks": [_network(network) for network in compose["networks"]],
         "Resources": {"Limits": _resources(compose["limits"]), "Reservations": _resources(compose["reservations"])},
         "RestartPolicy": {"Condition": "none" if service.kind in ("job", "scheduled") else "any", "Delay": 2 * SECOND},
-        "Placement": {"Constraints": _constraints(service, node_name)},
+        "Placement": {"Constraints": _constraints(service, node_name, context.node["members"])},
     }
     if "logging" in compose:
         task["LogDriver"] = {"Name": compose["logging"].get("driver", "local"), "Options": compose["logging"]["options"]}
@@ -63,12 +80,11 @@ def build(service: Service, image: str, node_name: str) -> Json:
     }
     if spec["Mode"].get("Replicated", {}).get("Replicas", 2) > 1:
         spec["UpdateConfig"]["Delay"] = 3 * SECOND
-    spec["Labels"][DIGEST] = _digest(service, spec)
     return spec
 
 
-def _digest(service: Service, spec: Json) -> str:
-    """Without what changes while the definition stays, which would run a finished job again."""
+def identity(service: Service, spec: Json) -> Json:
+    """What the label DIGEST covers: not what changes while the definition stays, which would run a finished job again."""
     spec = copy.deepcopy(spec)
     container = spec["TaskTemplate"]["ContainerSpec"]
     for kind in ("Config", "Secret"):
@@ -77,7 +93,7 @@ def _digest(service: Service, spec: Json) -> str:
     if service.kind == "job":
         del spec["TaskTemplate"]["Placement"]
         container["Env"] = [entry for entry in container["Env"] if not entry.startswith("WINDLASS_NODE=")]
-    return records.digest(spec)
+    return spec
 
 
 def data_marker(stack: str) -> str:
@@ -93,12 +109,12 @@ def on_node(node_name: str) -> list[str]:
     return [f"engine.labels.{NODE}=={node_name}"]
 
 
-def _constraints(service: Service, node_name: str) -> list[str]:
+def _constraints(service: Service, node_name: str, members: list[str]) -> list[str]:
     if service.is_bound:
         return on_node(node_name)
     if service.compose["pinned"]:
         return on_node(service.nodes[0])
-    return [f"engine.labels.{NODE}!={other}" for other in node()["members"] if other not in service.nodes]
+    return [f"engine.labels.{NODE}!={other}" for other in members if other not in service.nodes]
 
 
 def _mode(service: Service) -> Json:
@@ -112,21 +128,21 @@ def _resources(values: Json) -> Json:
     return {key: values[name] * scale for name, (key, scale) in scales.items() if name in values}
 
 
-def _container(service: Service, image: str, labels: dict[str, str], node_name: str) -> Json:
+def _container(service: Service, image: str, labels: dict[str, str], node_name: str, context: Context) -> Json:
     compose = service.compose
     environment = {key: STRAY_BRACES.sub('{{"{{"}}', service.expand(value)) for key, value in compose["environment"].items()}
-    environment.setdefault("WINDLASS_NODE", node_name if service.is_bound else _node_name_template())
+    environment.setdefault("WINDLASS_NODE", node_name if service.is_bound else _node_name_template(context.swarm_nodes))
     container: Json = {key: compose[name] for name, key in SAME_VALUE.items() if name in compose}
     container |= {
         "Image": image,
         "Labels": {key: service.expand(value) for key, value in compose["labels"].items()} | labels,
         "Env": [f"{key}={value}" for key, value in sorted(environment.items())],
-        "Hosts": _hosts(service),
+        "Hosts": _hosts(service, context.node["db_hosts"]),
         "DNSConfig": {"Nameservers": compose["dns"], "Search": compose["dns_search"], "Options": compose["dns_opt"]},
         "CapabilityAdd": [_capability(name) for name in compose["cap_add"]],
         "CapabilityDrop": [_capability(name) for name in compose["cap_drop"]],
         "Ulimits": [{"Name": limit["name"], "Soft": limit["soft"], "Hard": limit["hard"]} for limit in compose["ulimits"]],
-        "Mounts": [_mount(mount) for mount in compose["mounts"]],
+        "Mounts": [_mount(mount, context.node["shared_folder"]) for mount in compose["mounts"]],
         "StopGracePeriod": compose.get("stop_grace_period", 10_000) * MILLISECOND,
     }
     for name, key in (("entrypoint", "Command"), ("command", "Args")):
@@ -144,7 +160,7 @@ def _container(service: Service, image: str, labels: dict[str, str], node_name: 
     if service.local_data:
         marker = {"Type": "bind", "Source": data_marker(service.stack), "Target": "/.windlass", "ReadOnly": True}
         container["Mounts"].append(marker)
-    _add_files(service, container)
+    _add_files(service, container, context.stored_files)
     return container
 
 
@@ -153,10 +169,10 @@ def _capability(name: str) -> str:
     return name if name == "ALL" or name.startswith("CAP_") else f"CAP_{name}"
 
 
-def _hosts(service: Service) -> list[str]:
+def _hosts(service: Service, db_hosts: dict[str, str]) -> list[str]:
     hosts = [f"{entry['address']} {entry['host']}" for entry in service.compose["extra_hosts"]]
     if service.writer:
-        hosts.append(f"{node()['db_hosts'][service.writer]} db")
+        hosts.append(f"{db_hosts[service.writer]} db")
     return hosts
 
 
@@ -166,10 +182,10 @@ def _healthcheck(service: Service, check: Json) -> Json:
     return result | {"Test": [service.expand(word) for word in check.get("test", [])], "Retries": check.get("retries", 0)}
 
 
-def _node_name_template() -> str:
+def _node_name_template(swarm_nodes: list[Json]) -> str:
     """A template that Swarm expands to the name of the task's node, which need not be its host name."""
     cases = ""
-    for member in sorted(docker.find("nodes"), key=lambda member: member["ID"]):
+    for member in sorted(swarm_nodes, key=lambda member: member["ID"]):
         description = member.get("Description", {})
         name = description.get("Engine", {}).get("Labels", {}).get(NODE)
         if name and name != description["Hostname"]:
@@ -177,11 +193,11 @@ def _node_name_template() -> str:
     return f"{cases}{{{{else}}}}{{{{.Node.Hostname}}}}{{{{end}}}}" if cases else "{{.Node.Hostname}}"
 
 
-def shared_path(mount: Json) -> str:
-    return f"{node()['shared_folder']}/{mount['source']}"
+def shared_path(shared_folder: str, mount: Json) -> str:
+    return f"{shared_folder}/{mount['source']}"
 
 
-def _mount(mount: Json) -> Json:
+def _mount(mount: Json, shared_folder: str) -> Json:
     result: Json = {"Target": mount["target"], "ReadOnly": mount.get("read_only", False)}
     if mount["type"] == "tmpfs":
         return result | {"Type": "tmpfs", "TmpfsOptions": {"SizeBytes": mount.get("size", 0), "Mode": mount.get("mode", 0)}}
@@ -191,7 +207,8 @@ def _mount(mount: Json) -> Json:
     source = mount["source"]
     if mount["type"] == "shared":
         # Unlike a bind mount, a volume gets its first content and its owner from the image.
-        options["DriverConfig"] = {"Name": "local", "Options": {"type": "none", "o": "bind", "device": shared_path(mount)}}
+        device = shared_path(shared_folder, mount)
+        options["DriverConfig"] = {"Name": "local", "Options": {"type": "none", "o": "bind", "device": device}}
         source = "shared." + source.replace("/", ".")
     elif mount["options"] or "driver" in mount:
         options["DriverConfig"] = {"Name": mount.get("driver", "local"), "Options": mount["options"]}
@@ -201,50 +218,26 @@ def _mount(mount: Json) -> Json:
     return result | {"Type": "volume", "Source": source, "VolumeOptions": options}
 
 
-def _add_files(service: Service, container: Json) -> None:
-    for file in service.compose["files"]:
-        data = base64.b64decode(file["base64"]) if "base64" in file else service.expand(file["text"]).encode()
-        if not data:
-            # Swarm stores no empty file.
+def file_content(service: Service, file: Json) -> bytes:
+    return base64.b64decode(file["base64"]) if "base64" in file else service.expand(file["text"]).encode()
+
+
+def file_kind(file: Json) -> str:
+    quotes_secret = "${" in file.get("text", "").replace("$$", "")
+    return "Secret" if file["secret"] or quotes_secret else "Config"
+
+
+def _add_files(service: Service, container: Json, stored_files: list[StoredFile | None]) -> None:
+    for file, stored in zip(service.compose["files"], stored_files, strict=True):
+        if not stored:
             container["Mounts"].append({"Type": "bind", "Source": "/dev/null", "Target": file["target"], "ReadOnly": True})
             continue
-        kind = "Secret" if file["secret"] or "${" in file.get("text", "").replace("$$", "") else "Config"
-        encoded = base64.b64encode(data).decode()
-        name = f"{service.stack[:40]}_{records.digest([service.stack, encoded])}"
-        found = docker.inspect(f"/{kind.lower()}s/{name}")
-        body = {"Name": name, "Labels": {STACK: service.stack}, "Data": encoded}
-        stored = found or docker.call("POST", f"/{kind.lower()}s/create", body=body)
+        kind = file_kind(file)
         target = {"Name": file["target"], "UID": file["uid"], "GID": file["gid"], "Mode": file["mode"]}
-        container.setdefault(f"{kind}s", []).append({f"{kind}ID": stored["ID"], f"{kind}Name": name, "File": target})
+        container.setdefault(f"{kind}s", []).append({f"{kind}ID": stored.id, f"{kind}Name": stored.name, "File": target})
 
 
-def _network(service: Service, network: Json) -> Json:
-    name = network["name"]
-    if name == "host":
-        return {"Target": name}
-    found = [candidate for candidate in docker.find("networks", name=name) if candidate["Name"] == name]
-    if not found:
-        body = {
-            "Name": name,
-            "CheckDuplicate": True,
-            "Driver": "overlay",
-            "Attachable": True,
-            "Internal": network["internal"],
-            "Labels": {STACK: service.stack},
-            "Options": {"com.docker.network.driver.mtu": str(_mesh_mtu())},
-        }
-        docker.call("POST", "/networks/create", body=body)
-    elif found[0]["Scope"] != "swarm":
-        raise StepError(f"{service.stack}: this node has a local network called {name}; remove it, or use another name")
-    elif found[0]["Internal"] != network["internal"] and (found[0]["Labels"] or {}).get(STACK) == service.stack:
-        raise StepError(f"{service.stack}: Docker cannot change `internal` of the network {name}; give the network a new name")
-    return {"Target": name, "Aliases": network["aliases"]}
-
-
-@cache
-def _mesh_mtu() -> int:
-    """Of the interface that carries the overlay. Docker subtracts VXLAN's header itself."""
-    query = ["ip", "-json", "address", "show", "to", records.swarm()["NodeAddr"]]
-    links = json.loads(subprocess.run(query, capture_output=True, check=True).stdout)
-    # On loopback the swarm has one node, and may later grow over a mesh.
-    return min([1500, *(link["mtu"] if link["ifname"] != "lo" else 1400 for link in links if link)])
+def _network(network: Json) -> Json:
+    if network["name"] == "host":
+        return {"Target": "host"}
+    return {"Target": network["name"], "Aliases": network["aliases"]}

@@ -2,39 +2,29 @@
 
 import socket
 import time
-from dataclasses import dataclass
 
-from . import docker, images, instances, jobs, records, services, spec, volumes
+from . import docker, images, instances, jobs, records, references, roll_plan, services, spec, update_plan, volume_plan, volumes
 from .definitions import Service, Stack, node
 from .docker import Json
 from .errors import RetryLater
-
-
-@dataclass(frozen=True)
-class Update:
-    service: Service
-    wanted: Json
-    existing: Json | None
-
-    @property
-    def name(self) -> str:
-        return str(self.wanted["Name"])
-
-    @property
-    def is_due(self) -> bool:
-        if self.service.kind == "job":
-            return not records.get("job", self.wanted["Labels"][spec.DIGEST])
-        return not services.is_current(self.existing, self.wanted)
+from .update_plan import Method, Update
 
 
 def plan(service: Service) -> Update:
     """For this node, or for the service's first node if it may not run here."""
-    wanted = spec.build(service, images.resolve(service), node()["name"] if service.may_run_here else service.nodes[0])
+    node_name = node()["name"] if service.may_run_here else service.nodes[0]
+    wanted = references.provide_spec(service, images.resolve(service), node_name)
     return Update(service, wanted, services.deployed(wanted["Name"]))
+
+
+def is_finished_job(update: Update) -> bool:
+    return update.service.kind == "job" and bool(records.get("job", update.wanted["Labels"][spec.DIGEST]))
 
 
 def require_ready(update: Update) -> None:
     service = update.service
+    if not update_plan.is_due(update, is_finished_job(update)):
+        return
     if not {*service.nodes} & {*services.ready_nodes().values()}:
         raise RetryLater(f"{service} cannot be updated while {' and '.join(service.nodes)} is down")
     if service.kind == "scheduled" and update.existing and jobs.is_running(update.existing):
@@ -59,9 +49,7 @@ def _require_database(service: Service) -> None:
 
 
 def strays(stacks: list[Stack]) -> list[Json]:
-    """Our services that no stack defines."""
-    wanted = {service.swarm_name(name) for stack in stacks for service in stack.services for name in service.nodes}
-    return [found for found in docker.find("services", label=spec.STACK) if found["Spec"]["Name"] not in wanted]
+    return roll_plan.strays(stacks, docker.find("services", label=spec.STACK))
 
 
 def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:
@@ -69,15 +57,16 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
     print(f"deploying {service}", flush=True)
     volumes.make_folders(service, update.wanted["TaskTemplate"]["ContainerSpec"]["Image"])
     for stray in strays(stacks):
-        if volumes.are_rivals(stray["Spec"], update.wanted):
+        if volume_plan.are_rivals(stray["Spec"], update.wanted):
             services.remove(stray)
-    if service.kind == "job":
+    method = update_plan.method(service, node()["name"])
+    if method is Method.RUN_ONCE:
         return jobs.run_once(service, update.wanted)
-    if service.kind == "scheduled":
+    if method is Method.SCHEDULE:
         return services.apply(update.wanted, update.existing)
     # Without this, a retry would take a service for healthy because its specification is current.
     records.put("unverified", update.name, update.name, service.stack)
-    if service.kind == "published" and service.may_run_here:
+    if method is Method.DRAIN_AND_REPLACE:
         instances.replace(service, update.wanted, update.existing)
     else:
         services.apply(update.wanted, update.existing)
@@ -91,7 +80,7 @@ def verify(service: Service, name: str) -> None:
     """Completes an update that was interrupted, failed, or could not be judged yet."""
     if not records.get("unverified", name):
         return
-    if service.kind == "published" and service.may_run_here:
+    if update_plan.method(service, node()["name"]) is Method.DRAIN_AND_REPLACE:
         instances.verify(service, name, is_new=True)
     else:
         services.await_healthy(service, name, is_new=True)

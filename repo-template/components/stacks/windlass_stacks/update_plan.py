@@ -1,0 +1,107 @@
+"""Decides whether one service is updated, and how. No I/O: `updates`, `services` and `jobs` act on the answers."""
+
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from .definitions import Service
+from .docker import Json
+from .spec import DIGEST, SECOND
+
+# Seconds. After about a minute Swarm starts the new container although the old one is still stopping.
+SWARM_WAITS = 50
+# The label of a scheduled job's service that has the minute of its last start.
+SLOT = "windlass.slot"
+
+
+@dataclass(frozen=True)
+class Update:
+    service: Service
+    wanted: Json
+    existing: Json | None
+
+    @property
+    def name(self) -> str:
+        return str(self.wanted["Name"])
+
+
+def is_current(existing: Json | None, spec: Json) -> bool:
+    if not existing or existing["Spec"]["Labels"].get(DIGEST) != spec["Labels"][DIGEST]:
+        return False
+    # What people most often change by hand.
+    have, want = (side["TaskTemplate"]["ContainerSpec"] for side in (existing["Spec"], spec))
+    return bool(have["Image"].endswith(want["Image"].partition("@")[2]) and have.get("Env") == want["Env"])
+
+
+def is_due(update: Update, is_finished_job: bool) -> bool:
+    if update.service.kind == "job":
+        return not is_finished_job
+    return not is_current(update.existing, update.wanted)
+
+
+class Action(Enum):
+    CARRY_OUT = auto()
+    # An earlier update may have been interrupted before it was judged.
+    VERIFY = auto()
+    LEAVE = auto()
+
+
+def action(update: Update, is_finished_job: bool, is_rollback: bool) -> Action:
+    if is_rollback and update.service.kind == "job":
+        return Action.LEAVE
+    if is_due(update, is_finished_job):
+        return Action.CARRY_OUT
+    return Action.LEAVE if is_rollback else Action.VERIFY
+
+
+class Method(Enum):
+    RUN_ONCE = auto()
+    SCHEDULE = auto()
+    DRAIN_AND_REPLACE = auto()
+    APPLY_AND_AWAIT = auto()
+
+
+def method(service: Service, here: str) -> Method:
+    if service.kind == "job":
+        return Method.RUN_ONCE
+    if service.kind == "scheduled":
+        return Method.SCHEDULE
+    if service.kind == "published" and here in service.nodes:
+        return Method.DRAIN_AND_REPLACE
+    return Method.APPLY_AND_AWAIT
+
+
+class Change(Enum):
+    RECREATE = auto()
+    STOP_AND_UPDATE = auto()
+    UPDATE = auto()
+
+
+def change(old: Json, new: Json) -> Change:
+    """How a Swarm service gets from one specification to the next."""
+    # Swarm cannot change a service's mode.
+    if old["Mode"].keys() != new["Mode"].keys():
+        return Change.RECREATE
+    if grace_period(old) > SWARM_WAITS and new["Mode"] == {"Replicated": {"Replicas": 1}}:
+        return Change.STOP_AND_UPDATE
+    return Change.UPDATE
+
+
+def grace_period(spec: Json) -> float:
+    """In seconds."""
+    return float(spec["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0) / SECOND)
+
+
+def timer_slot(now: float) -> str:
+    """The nearest minute, so that nodes whose clocks differ agree on it."""
+    return str(round(now / 60))
+
+
+def has_started_in(slot: str, existing: Json) -> bool:
+    return bool(existing["Spec"]["Labels"].get(SLOT) == slot)
+
+
+def is_started_job(spec: Json) -> bool:
+    """A scheduled job has no replica between its runs."""
+    replicas = spec["Mode"].get("Replicated", {}).get("Replicas")
+    is_job = spec["TaskTemplate"]["RestartPolicy"]["Condition"] == "none"
+    return bool(is_job and replicas)

@@ -1,0 +1,81 @@
+"""Judges Swarm's tasks and the answers to probes. No I/O."""
+
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from .docker import Json
+from .spec import STACK, data_marker
+
+ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
+# Seconds for which a container that nothing can probe must stay up.
+SETTLE = 3
+# After so many crashes an update has failed. A new service may crash until the deadline, while what it needs starts.
+CRASHES = 2
+
+
+def has_ended(task: Json) -> bool:
+    return task["Status"]["State"] in ENDED
+
+
+def is_up(task: Json) -> bool:
+    """Swarm counts a task with a health check as running once the check passes."""
+    return bool(task["Status"]["State"] == task["DesiredState"] == "running")
+
+
+@dataclass(frozen=True)
+class Progress:
+    """Of an update. The counts are of tasks."""
+
+    wanted: int
+    up: int
+    crashes: int
+    # Seconds for which the same tasks have been up.
+    stable_for: float
+    has_probe: bool
+    probe_fails: bool
+    is_new: bool
+    is_late: bool
+
+
+class Verdict(Enum):
+    HEALTHY = auto()
+    UNDECIDED = auto()
+    PROBE_FAILED = auto()
+    TASKS_FAILED = auto()
+
+
+def of_update(progress: Progress) -> Verdict:
+    has_settled = progress.has_probe or progress.up == 0 or progress.stable_for >= SETTLE
+    if progress.up >= progress.wanted and has_settled and not progress.probe_fails:
+        return Verdict.HEALTHY
+    if progress.is_late:
+        return Verdict.PROBE_FAILED if progress.probe_fails else Verdict.TASKS_FAILED
+    if progress.crashes >= CRASHES and not progress.is_new:
+        return Verdict.TASKS_FAILED
+    return Verdict.UNDECIDED
+
+
+def is_accepted(status: int, accepted: list[int | str]) -> bool:
+    """A site accepts HTTP statuses and ranges of them, such as `200-399`."""
+    ranges = [str(entry).split("-") for entry in accepted]
+    return any(int(bounds[0]) <= status <= int(bounds[-1]) for bounds in ranges)
+
+
+def describe(task: Json) -> str:
+    status = task["Status"]
+    if data_marker("") in status.get("Err", ""):
+        stack = task["Spec"]["ContainerSpec"]["Labels"][STACK]
+        return f"does not start on a new machine. Restore its volumes, then run `windlass run stacks moved {stack}`"
+    code = status.get("ContainerStatus", {}).get("ExitCode", 0)
+    if status["State"] == "complete" or (
+        status["State"] == "failed" and "non-zero exit" in status.get("Err", "") and "unhealthy" not in status["Err"]
+    ):
+        return f"exited with status {code}"
+    return f"is {status['State']}" + (f": {status['Err']}" if status.get("Err") else "")
+
+
+def describe_shortfall(tasks: list[Json], up: int, wanted: int) -> str:
+    """Why too few of the tasks, the oldest first, are up. A task that has ended tells more than its successor."""
+    ended = [task for task in tasks if has_ended(task)]
+    reason = describe((ended or tasks)[-1]) if tasks else "has no task"
+    return reason + (f" ({up} of {wanted} replicas run)" if wanted > 1 else "")

@@ -1,0 +1,178 @@
+"""What each step of a roll does, and whether and how a service is updated."""
+
+from stacks_fixture import CACHE, MIGRATE, NIGHTLY, WEB, Tables, built, deployed, service, shop
+from windlass_stacks import roll_plan, update_plan
+from windlass_stacks.definitions import Service, Stack
+from windlass_stacks.roll_plan import Chore, Deploy, Provide, Switch, Verify
+from windlass_stacks.update_plan import Action, Change, Method, Update
+
+ROLL, ROLLBACK = False, True
+DB = service("db", "published", ["vps2"])
+STORE = service("store", nodes=["vps2"])
+
+
+def new(of: Service) -> Update:
+    return Update(of, built(of), None)
+
+
+def changed(of: Service) -> Update:
+    return Update(of, built(of), deployed(of, digest="older"))
+
+
+def unchanged(of: Service) -> Update:
+    return Update(of, built(of), deployed(of))
+
+
+class Prepare(Tables):
+    def test_order(self) -> None:
+        def steps(updates: list[Update], is_rollback: bool, strays: list[Service]) -> list[object]:
+            stack = shop(*(update.service for update in updates))
+            planned = [(stack, update) for update in updates]
+            return list(roll_plan.prepare(planned, is_rollback, lambda: [deployed(stray) for stray in strays]))
+
+        migrate, cache, db, mark = new(MIGRATE), new(CACHE), new(DB), Chore.MARK_IF_LAST_TO_ROLL_BACK
+        rows = [
+            ("dependencies first, instances later", [cache, migrate, changed(WEB)], ROLL, [], [Deploy(cache), Deploy(migrate)]),
+            ("a stack on one node waits for its turn", [db, new(STORE)], ROLL, [], []),
+            ("a new database starts before its clients", [db, migrate], ROLL, [], [Deploy(db), Deploy(migrate)]),
+            ("a deployed database waits for its turn", [changed(DB), migrate], ROLL, [], [Deploy(migrate)]),
+            ("a stray may hold its port", [db, cache], ROLL, [service("old", "published", ["vps2"])], [Deploy(cache, True)]),
+            ("a stray on another node", [db, cache], ROLL, [service("old", "published", ["vps3"])], [Deploy(db), Deploy(cache)]),
+            ("a stray without ports", [db, cache], ROLL, [STORE], [Deploy(db), Deploy(cache)]),
+            ("a new service may need the first instance", [new(WEB), cache], ROLL, [], [Deploy(cache, verify_later=True)]),
+            ("a deployed service is verified at once", [new(WEB), changed(CACHE)], ROLL, [], [Deploy(changed(CACHE))]),
+            ("instances exist already", [changed(WEB), cache], ROLL, [], [Deploy(cache)]),
+            ("a rollback starts nothing early and verifies at once", [db, cache], ROLLBACK, [], [Deploy(cache), mark]),
+        ]
+        self.check(steps, rows)
+
+    def test_a_missing_instance_delays_no_other_stack(self) -> None:
+        planned = [(Stack("blog", [WEB]), new(WEB)), (shop(CACHE), new(CACHE))]
+        self.assertEqual(list(roll_plan.prepare(planned, ROLL, list)), [Deploy(new(CACHE))])
+
+    def test_what_makes_the_roll_wait(self) -> None:
+        rows = [
+            ("an instance here", shop(WEB), WEB, "vps1", ROLL, True),
+            ("an instance elsewhere", shop(WEB, DB), DB, "vps1", ROLL, False),
+            ("an internal service elsewhere", shop(WEB, STORE), STORE, "vps1", ROLL, True),
+            ("another node's stack", shop(STORE), STORE, "vps1", ROLL, False),
+            ("this node's stack", shop(STORE), STORE, "vps2", ROLL, True),
+            ("a rollback never waits", shop(WEB), WEB, "vps1", ROLLBACK, False),
+        ]
+        self.check(roll_plan.must_be_ready, rows)
+
+
+class SwitchAndPrune(Tables):
+    def test_switch(self) -> None:
+        def turn(provided: list[Service], switched: list[Service]) -> list[object]:
+            before = [Chore.RECORD_RELEASE, *map(Provide, provided), Chore.REMOVE_STRAY_INSTANCES]
+            return [*before, *map(Switch, switched), Chore.REOPEN_PORTS, Chore.RETAIN_IMAGES]
+
+        spread, single = [shop(CACHE, DB, WEB)], [shop(STORE, DB)]
+        rows = [
+            ("all images are pulled before an instance stops", spread, "vps2", ROLL, False, turn([CACHE, DB, WEB], [DB, WEB])),
+            ("only this node's instances", spread, "vps1", ROLL, False, turn([CACHE, WEB], [WEB])),
+            ("all of a stack on one node", single, "vps2", ROLL, False, turn([STORE, DB], [STORE, DB])),
+            ("nothing of another node's stack", single, "vps1", ROLL, False, turn([], [])),
+            ("others still run the failed release", [], "vps1", ROLLBACK, False, turn([], [])),
+            ("the last to roll back cleans up", [], "vps1", ROLLBACK, True, [*turn([], []), Chore.REMOVE_STRAYS]),
+            ("a roll ignores an old mark", [], "vps1", ROLL, True, turn([], [])),
+        ]
+        self.check(roll_plan.switch, rows)
+
+    def test_prune(self) -> None:
+        cleanup = [Chore.REMOVE_STRAYS_IF_ALL_SWITCHED, Chore.FORGET_RECORDS]
+        rows = [
+            ("verifies before it removes", [shop(MIGRATE, WEB, CACHE, NIGHTLY)], ROLL, [Verify(CACHE), *cleanup]),
+            ("a stack on one node was verified in its turn", [shop(STORE)], ROLL, cleanup),
+            ("the last stack is gone", [], ROLL, cleanup),
+            ("a rollback removes nothing", [shop(CACHE)], ROLLBACK, []),
+        ]
+        self.check(roll_plan.prune, rows)
+
+    def test_which_node_keeps_strays_alive(self) -> None:
+        rows = [("switched", "new", "new", False), ("skipped", "old", "new", True), ("never deployed", None, "new", False)]
+        self.check(roll_plan.runs_another_release, rows)
+
+    def test_last_to_roll_back(self) -> None:
+        rows = [
+            ("another node has the failed release", "bad", "good", ["bad", "bad", "good"], False),
+            ("only this node has it", "bad", "good", ["bad", "good", "good"], True),
+            ("it failed before any switch", "good", "good", ["good", "good", "good"], True),
+            ("the first release failed before any switch", None, "empty", [], True),
+        ]
+        self.check(roll_plan.is_last_to_roll_back, rows)
+
+    def test_strays(self) -> None:
+        def names(stacks: list[Stack]) -> list[str]:
+            return [stray["Spec"]["Name"] for stray in roll_plan.strays(stacks, [deployed(WEB), deployed(CACHE)])]
+
+        rows = [
+            ("all are defined", [shop(WEB, CACHE)], []),
+            ("a removed service", [shop(WEB)], ["shop_cache"]),
+            ("an instance that left its node", [shop(service("web", "published", ["vps2"]), CACHE)], ["shop_web_vps1"]),
+            ("a removed stack", [], ["shop_web_vps1", "shop_cache"]),
+        ]
+        self.check(names, rows)
+
+    def test_restart(self) -> None:
+        rows = [
+            ("each node its instance", WEB, "vps2", True),
+            ("no instance here", DB, "vps1", False),
+            ("Swarm's service from its first node", CACHE, "vps1", True),
+            ("and not again", CACHE, "vps2", False),
+            ("never a migration", MIGRATE, "vps1", False),
+        ]
+        self.check(roll_plan.restarts_here, rows)
+
+
+class Updates(Tables):
+    def test_action(self) -> None:
+        other_image = Update(WEB, built(WEB), deployed(WEB, "shop:1@sha256:bbb"))
+        other_environment = Update(WEB, built(WEB), deployed(service("web", "published", environment={"DEBUG": "1"})))
+        rows = [
+            ("new", new(WEB), False, ROLL, Action.CARRY_OUT),
+            ("changed", changed(WEB), False, ROLL, Action.CARRY_OUT),
+            ("unchanged", unchanged(WEB), False, ROLL, Action.VERIFY),
+            ("image changed manually", other_image, False, ROLL, Action.CARRY_OUT),
+            ("environment changed manually", other_environment, False, ROLL, Action.CARRY_OUT),
+            ("a rollback restores", changed(WEB), False, ROLLBACK, Action.CARRY_OUT),
+            ("a rollback leaves the unchanged", unchanged(WEB), False, ROLLBACK, Action.LEAVE),
+            ("a new migration", new(MIGRATE), False, ROLL, Action.CARRY_OUT),
+            ("an interrupted migration", unchanged(MIGRATE), False, ROLL, Action.CARRY_OUT),
+            ("a finished migration", new(MIGRATE), True, ROLL, Action.VERIFY),
+            ("a rollback runs no migration", new(MIGRATE), False, ROLLBACK, Action.LEAVE),
+            ("a rollback restores a scheduled job", changed(NIGHTLY), False, ROLLBACK, Action.CARRY_OUT),
+        ]
+        self.check(update_plan.action, rows)
+
+    def test_method(self) -> None:
+        rows = [
+            ("migration", MIGRATE, "vps1", Method.RUN_ONCE),
+            ("scheduled job", NIGHTLY, "vps1", Method.SCHEDULE),
+            ("instance here", WEB, "vps1", Method.DRAIN_AND_REPLACE),
+            ("instance elsewhere", DB, "vps1", Method.APPLY_AND_AWAIT),
+            ("internal service", CACHE, "vps1", Method.APPLY_AND_AWAIT),
+        ]
+        self.check(update_plan.method, rows)
+
+    def test_change(self) -> None:
+        slow = service("cache", stop_grace_period=51_000)
+        rows = [
+            ("ordinary", CACHE, CACHE, Change.UPDATE),
+            ("another mode", CACHE, service("cache", **{"global": True}), Change.RECREATE),
+            ("the old container stops slowly", slow, CACHE, Change.STOP_AND_UPDATE),
+            ("as slowly as Swarm waits", service("cache", stop_grace_period=50_000), CACHE, Change.UPDATE),
+            ("only the new container stops slowly", CACHE, slow, Change.UPDATE),
+            ("replicas never stop together", slow, service("cache", replicas=2), Change.UPDATE),
+        ]
+        self.check(lambda old, wanted: update_plan.change(built(old), built(wanted)), rows)
+
+    def test_timers_of_several_nodes_start_one_run(self) -> None:
+        existing = {"Spec": {"Labels": {update_plan.SLOT: update_plan.timer_slot(600.2)}}}
+        rows = [("a slow clock", 598.0, True), ("a late timer", 615.0, True), ("the next minute", 660.0, False)]
+        self.check(lambda now: update_plan.has_started_in(update_plan.timer_slot(now), existing), rows)
+
+    def test_started_jobs(self) -> None:
+        rows = [("migration", MIGRATE, True), ("between runs", NIGHTLY, False), ("no job", CACHE, False)]
+        self.check(lambda of: update_plan.is_started_job(built(of)), rows)
