@@ -1,6 +1,6 @@
 # Every command that the README names. `make` alone lists them.
 .DEFAULT_GOAL := help
-.PHONY: help setup demo check test test-due test-all suites lint bench package image lab-base lab-up lab-ssh lab-down
+.PHONY: help setup demo check test test-due test-release test-all suites lint bench package image lab-base lab-up lab-ssh lab-down
 BASE ?= core
 NODE ?= vps1
 # DEBIAN=13: the lab's machines have that release.
@@ -8,7 +8,7 @@ export WINDLASS_LAB_DEBIAN = $(DEBIAN)
 LAB = scripts/cargo.sh build --quiet -p windlass-tests --bin lab && $${CARGO_TARGET_DIR:-target}/debug/lab
 
 help: ## List the commands
-	@awk -F':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 setup: ## Install the Debian packages that building and all tests need
 	@scripts/setup.sh
@@ -28,6 +28,9 @@ test: ## Run the quick tests, as root also in the lab (SUITE=name: that suite; F
 
 test-due: ## Run the suites whose inputs changed since they last passed
 	@scripts/suites.sh due
+
+test-release: ## Prove a release within two hours; after an interruption or a failure it resumes
+	@scripts/suites.sh release
 
 test-all: ## Run every suite; after an interruption or a failure it resumes (PART=2/4: the second quarter)
 	@WINDLASS_WHOLE_SERIES=1 scripts/suites.sh $(if $(FILTER),test $(FILTER),all $(addprefix --part ,$(PART)))

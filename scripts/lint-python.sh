@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs ruff and mypy on the Python that nodes get, and ruff on the lab's images. Debian 12 has no ruff, so both come from PyPI.
+# Runs ruff and mypy on the Python that nodes get, and ruff on its tests and the lab's images. Debian 12 has no ruff, so both come from PyPI.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -15,6 +15,6 @@ mapfile -t sources < <({
     # Installed programs have no suffix. The one of consul-dns has no type annotations.
     git grep -lE '^#!.*python' -- repo-template ':!*.tera' ':!*.yaml' ':!repo-template/components/consul-dns'
 } | sort -u)
-"$tools/bin/ruff" check --quiet --no-cache "${sources[@]}" tests/lab/images
-"$tools/bin/ruff" format --quiet --no-cache --check "${sources[@]}" tests/lab/images
+"$tools/bin/ruff" check --quiet --no-cache "${sources[@]}" tests/components tests/lab/images
+"$tools/bin/ruff" format --quiet --no-cache --check "${sources[@]}" tests/components tests/lab/images
 "$tools/bin/mypy" --strict --python-version 3.11 --scripts-are-modules --no-error-summary --cache-dir "$tools/cache" "${sources[@]}"

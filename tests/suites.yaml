@@ -1,13 +1,42 @@
 # Every test belongs to exactly one suite. tests/README.md explains how they are run.
 #
-#   tests      `BINARY` or `BINARY PREFIX`, as cargo-nextest prints them. The longest match decides.
-#   inputs     prefixes of paths. A change to such a file makes the suite due.
-#   default    it is part of `make test`, and so runs after every change.
-#   needs      groups of scripts/setup.sh.
-#   image      the lab's base image, or `vm` for the virtual machine's. Its ignored tests boot machines, or need root otherwise.
-#   variable   it is skipped unless this environment variable is set.
-#   debian_13  it also runs on Debian 13, as the suite NAME-13.
-#   on_demand  it is never due, and CI leaves it out. It runs by name, and in `make test-all`.
+#   tests          `BINARY` or `BINARY PREFIX`, as cargo-nextest prints them. The longest match decides.
+#   inputs         prefixes of paths. A change to such a file makes the suite due.
+#   whole_product  every file of the program, its starter and its package is an input too.
+#   default        it is part of `make test`, and so runs after every change.
+#   needs          groups of scripts/setup.sh.
+#   image          the lab's base image, or `vm` for the virtual machine's. Its ignored tests boot machines, or need root otherwise.
+#   variable       it is skipped unless this environment variable is set.
+#   debian_13      it also runs on Debian 13, as the suite NAME-13.
+#   always_in_ci   CI runs it for every change.
+#   on_demand      it is never due, and CI leaves it out. It runs by name, and in `make test-all`.
+
+# `make test-release` runs these in order. Each component of the starter needs a suite that shows it with the real programs.
+release:
+  minutes: 120
+  suites:
+    # `make test`: one file for a site, `windlass diff`, the real checkers, the surface of earlier releases.
+    - suite: test
+    # A push deploys a Compose application with its database, and a bad release is rolled back.
+    - { suite: main-job, components: [wireguard] }
+    # `make demo`: checked first, rolled back on failure, guarded against lockouts, and a component of the owner's.
+    - suite: demo
+    # The README's commands on an empty Debian 13, then an application and a second machine.
+    - suite: quick-start-13
+    # Sites, zones and databases on six machines, through the loss of a VPS and a restore.
+    - suite: whole-stack
+      components: [
+        backup-store, backups, base, bind-primary, bind-secondary, consul, consul-dns, databases, db-proxy, fail2ban,
+        firewall, galera, gluster, gre, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
+        registry-trust, sshd, stacks, swarm, tinc, windlass-worker, xinetd,
+        ]
+    # What earlier releases stored.
+    - suite: stored-state
+    - { suite: backups-store, components: [backup-offsite] }
+    - { suite: dnssec, components: [dnssec] }
+    - { suite: forwards-nat, components: [nat] }
+    - { suite: upgrades, components: [upgrades] }
+    - { suite: worker-failover, components: [rabbitmq] }
 
 # Every file below these must be an input of some suite.
 guarded: [repo-template/, tests/tests/, worker/core/src/, worker/node/, worker/src/, worker/tests/]
@@ -22,6 +51,7 @@ suites:
       - windlass
       - windlass-core
       - "windlass-core::integration components_doc::"
+      - "windlass-core::integration regressions::"
       - "windlass-core::integration schemas::"
       - "windlass-core::integration template::"
       - windlass-tests
@@ -61,6 +91,7 @@ suites:
       - repo-template/docs/
       - tests/tests/architecture
       - tests/tests/secrets.rs
+      - tests/components/
       - tests/tests/components.rs
       - tests/tests/main.rs
       - worker/core/tests/
@@ -88,9 +119,7 @@ suites:
   - name: smoke
     default: true
     image: core
-    needs: [broker]
     tests:
-      - "windlass-tests::e2e kept::"
       - "windlass-tests::e2e bad_input::a_service_that_does_not_come_back_"
     inputs: []
 
@@ -234,35 +263,15 @@ suites:
       - "windlass-tests::e2e crash::"
     inputs: [tests/tests/clock.rs, tests/tests/crash.rs, worker/core/src/roll/, worker/node/, worker/src/roll/]
 
-  - name: regressions-mistakes-1
+  - name: regressions-mistakes
     image: core
-    tests: ["windlass-tests::e2e regressions::cases::mistakes_1"]
-    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
+    tests: ["windlass-tests::e2e regressions::cases::mistakes"]
+    inputs: [tests/tests/regressions, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
 
-  - name: regressions-mistakes-2
+  - name: regressions-valid
     image: core
-    tests: ["windlass-tests::e2e regressions::cases::mistakes_2"]
-    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
-
-  - name: regressions-mistakes-3
-    image: core
-    tests: ["windlass-tests::e2e regressions::cases::mistakes_3"]
-    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
-
-  - name: regressions-valid-1
-    image: core
-    tests: ["windlass-tests::e2e regressions::cases::valid_changes_1"]
-    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
-
-  - name: regressions-valid-2
-    image: core
-    tests: ["windlass-tests::e2e regressions::cases::valid_changes_2"]
-    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
-
-  - name: regressions-valid-3
-    image: core
-    tests: ["windlass-tests::e2e regressions::cases::valid_changes_3"]
-    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
+    tests: ["windlass-tests::e2e regressions::cases::valid_changes"]
+    inputs: [tests/tests/regressions, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
 
   - name: regressions-policy
     image: core
@@ -444,21 +453,27 @@ suites:
       - "windlass-tests::e2e real_kernel_gre::"
     inputs: [repo-template/components/gre/, tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel, worker/node/]
 
-  - name: forwards
+  - name: forwards-nat
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e forwards::nat::"
-      - "windlass-tests::e2e forwards::xinetd::"
     inputs:
       - repo-template/components/nat/
+      - repo-template/components/firewall/
+      - tests/tests/forwards/fixture.rs
+      - tests/tests/forwards/nat.rs
+
+  - name: forwards-xinetd
+    image: stack
+    tests:
+      - "windlass-tests::e2e forwards::xinetd::"
+    inputs:
       - repo-template/components/xinetd/
       - repo-template/components/firewall/
       - tests/tests/forwards
 
   - name: forwards-gre
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e forwards::gre::"
     inputs:
@@ -468,6 +483,20 @@ suites:
       - tests/tests/forwards/fixture.rs
       - tests/tests/forwards/gre.rs
 
+  - name: stored-state
+    image: stack
+    needs: [broker]
+    tests:
+      - "windlass-tests::e2e kept::"
+    inputs:
+      - tests/compat/
+      - tests/tests/kept
+      - worker/core/src/regression/stored.rs
+      - worker/core/src/release
+      - worker/node/
+      - worker/src/queue/
+      - worker/src/store/
+
   - name: recorder
     image: core
     needs: [authority, broker]
@@ -475,9 +504,15 @@ suites:
       - "windlass-tests::e2e kept::recorder::"
     inputs: [docs/clustered-components.md, tests/tests/kept]
 
+  - name: demo
+    image: core
+    needs: [authority]
+    tests:
+      - "windlass-tests::e2e story::demo::"
+    inputs: [tests/demo/, tests/src/cluster/, tests/src/demo/, tests/tests/story/demo.rs]
+
   - name: story
     image: core
-    debian_13: true
     needs: [authority]
     tests:
       - "windlass-tests::e2e story::"
@@ -632,15 +667,20 @@ suites:
 
   - name: dnssec
     image: stack
-    debian_13: true
     needs: [authority]
     tests:
       - "windlass-tests::e2e dnssec::"
     inputs: [repo-template/components/bind-, repo-template/components/dnssec/, tests/tests/dnssec]
 
+  - name: dnssec-keys
+    image: stack
+    needs: [authority]
+    tests:
+      - "windlass-tests::e2e dnssec::keys::"
+    inputs: [repo-template/components/dnssec/, tests/tests/dnssec]
+
   - name: split-dns
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e home::hidden_primary::"
       - "windlass-tests::e2e home::split_dns::"
@@ -717,7 +757,6 @@ suites:
 
   - name: network
     image: core
-    debian_13: true
     tests:
       - "windlass-tests::e2e systems::firewall::"
       - "windlass-tests::e2e systems::firewall_before::"
@@ -738,7 +777,6 @@ suites:
 
   - name: firewall
     image: core
-    debian_13: true
     tests:
       - "windlass-tests::e2e systems::firewall_private::"
     inputs:
@@ -747,7 +785,6 @@ suites:
 
   - name: fail2ban
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e systems::fail2ban::"
     inputs:
@@ -757,7 +794,6 @@ suites:
 
   - name: members
     image: members
-    debian_13: true
     needs: [broker]
     tests:
       - "windlass-tests::e2e members::club::"
@@ -812,7 +848,6 @@ suites:
 
   - name: restarts
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::restarts::"
     inputs: [repo-template/components/wireguard/, tests/tests/members/restarts.rs]
@@ -838,9 +873,20 @@ suites:
       - worker/core/src/members/
       - worker/src/members/
 
+  - name: main-job
+    image: stack
+    always_in_ci: true
+    needs: [authority]
+    tests:
+      - "windlass-tests::e2e applications::main_job::"
+    inputs:
+      - repo-template/components/stacks/
+      - tests/lab/images/
+      - tests/src/applications/
+      - tests/tests/applications/main_job.rs
+
   - name: applications
     image: stack
-    debian_13: true
     needs: [authority]
     tests:
       - "windlass-tests::e2e applications::releases::"
@@ -853,7 +899,6 @@ suites:
 
   - name: applications-recovery
     image: stack
-    debian_13: true
     needs: [authority]
     tests:
       - "windlass-tests::e2e applications::recovery::"
@@ -867,7 +912,6 @@ suites:
 
   - name: applications-one-node
     image: stack
-    debian_13: true
     needs: [authority]
     tests:
       - "windlass-tests::e2e applications::one_node::"
@@ -878,7 +922,6 @@ suites:
 
   - name: backups-galera
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e backups::galera::"
     inputs:
@@ -911,12 +954,12 @@ suites:
     inputs:
       - repo-template/components/backup
       - repo-template/components/stacks/windlass_stacks/services.py
+      - repo-template/components/stacks/windlass_stacks/update_plan.py
       - tests/lab/images/postgres.sh
       - tests/tests/backups
 
   - name: swarm
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::swarm::lifecycle"
     inputs:
@@ -929,7 +972,6 @@ suites:
 
   - name: swarm-docker
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::swarm::"
     inputs:
@@ -942,7 +984,6 @@ suites:
 
   - name: swarm-recovery
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::swarm::recovery_"
     inputs:
@@ -967,7 +1008,6 @@ suites:
 
   - name: gluster-faults
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::gluster::"
     inputs:
@@ -980,7 +1020,6 @@ suites:
 
   - name: registry
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::registry::"
     inputs:
@@ -989,7 +1028,6 @@ suites:
 
   - name: icinga
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::icinga::"
     inputs:
@@ -1000,7 +1038,6 @@ suites:
 
   - name: databases
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::databases::"
     inputs:
@@ -1012,7 +1049,6 @@ suites:
 
   - name: consul
     image: members
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::consul::"
     inputs:
@@ -1036,11 +1072,13 @@ suites:
 
   - name: quick-start
     image: bare
+    debian_13: true
     needs: [authority, package]
     tests:
       - "windlass-tests::e2e onboarding::quick_start::"
     inputs:
       - README.md
+      - docs/applications.md
       - tests/tests/onboarding
       - worker/src/cli/init/
       - worker/src/cli/remote_worker/
@@ -1060,7 +1098,6 @@ suites:
 
   - name: openvpn
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e home::vpn::"
     inputs:
@@ -1081,14 +1118,16 @@ suites:
 
   - name: whole-stack
     image: stack
+    whole_product: true
     on_demand: true
     needs: [authority]
     tests:
       - "windlass-tests::e2e whole_stack::"
-    inputs: [tests/lab/stack/, tests/src/whole_stack.rs, tests/tests/whole_stack.rs, worker/catalog/examples/]
+    inputs: [tests/lab/stack/, tests/src/whole_stack.rs, tests/tests/healing.rs, tests/tests/whole_stack.rs]
 
   - name: healing-services
     image: stack
+    whole_product: true
     on_demand: true
     needs: [authority]
     tests:
@@ -1097,6 +1136,7 @@ suites:
 
   - name: healing-machines
     image: stack
+    whole_product: true
     on_demand: true
     needs: [authority]
     tests:
@@ -1105,6 +1145,7 @@ suites:
 
   - name: healing-series
     image: stack
+    whole_product: true
     on_demand: true
     needs: [authority]
     tests:
@@ -1113,6 +1154,7 @@ suites:
 
   - name: whole-stack-demo
     image: stack
+    whole_product: true
     on_demand: true
     needs: [authority]
     tests:

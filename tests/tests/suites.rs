@@ -38,6 +38,11 @@ suites:
   - { name: database, image: members, debian_13: true, tests: [small lab_], inputs: [worker/database/] }
 ";
 
+const RELEASE: &str = "release:
+  minutes: 2
+  suites: [{ suite: test }, { suite: database-13, components: [db] }]
+";
+
 const LOG_CALL: &str =
     r#"echo "${0##*/} $*${WINDLASS_LAB_DEBIAN:+ on $WINDLASS_LAB_DEBIAN}" >>calls.log"#;
 
@@ -99,7 +104,14 @@ impl Project {
             .args(["-c", &line, env!("CARGO_BIN_EXE_suites")])
             .current_dir(self.dir.path());
         for (name, _) in std::env::vars_os() {
-            let prefixes = ["NEXTEST", "WINDLASS_", "CARGO_TARGET_DIR", "CARGO_BUILD_"];
+            let prefixes = [
+                "NEXTEST",
+                "WINDLASS_",
+                "INSTA_",
+                "BLESS",
+                "CARGO_TARGET_DIR",
+                "CARGO_BUILD_",
+            ];
             if prefixes
                 .iter()
                 .any(|prefix| name.to_string_lossy().starts_with(prefix))
@@ -187,19 +199,17 @@ fn a_suite_is_due_until_it_passes_on_its_current_inputs() -> Result<()> {
         .runs("suites test database", &["database"])?
         .ended(0);
     project
-        .runs("suites ci 0", &["database", "database13"])?
+        .runs("suites ci 600", &["database", "database13"])?
         .ended(0)
         .names(&["Not run: long\n"]);
-    project
-        .runs("suites ci 600", &["database", "database13", "long"])?
-        .ended(0);
+    project.runs("suites ci 600", &[])?.ended(0);
 
     project.write("long.log", "")?;
     project
         .runs("suites test --suite long", &["long"])?
         .ended(1)
         .names(&["FAILED"]);
-    project.runs("suites ci 0", &["long"])?.ended(1);
+    project.runs("suites ci 600", &["long"])?.ended(1);
     Ok(())
 }
 
@@ -214,7 +224,18 @@ fn ci_reports_a_due_suite_that_does_not_fit() -> Result<()> {
 }
 
 #[test]
-fn a_full_run_resumes_until_the_code_changes_or_everything_has_passed() -> Result<()> {
+fn ci_runs_the_main_job_even_without_time_or_a_change() -> Result<()> {
+    let project = Project::new()?;
+    let suites = SUITES.replace("image: members", "image: members, always_in_ci: true");
+    project.write("tests/suites.yaml", &suites)?;
+    project.runs("suites ci 0", &["database"])?.ended(0);
+    project.write("database.log", "")?;
+    project.runs("suites ci -60", &["database"])?.ended(1);
+    Ok(())
+}
+
+#[test]
+fn a_full_run_resumes_until_the_product_changes() -> Result<()> {
     let project = Project::new()?;
     let all = ["database", "database13", "long", "quick", "smoke"];
     project.write("long.log", "")?;
@@ -224,22 +245,102 @@ fn a_full_run_resumes_until_the_code_changes_or_everything_has_passed() -> Resul
         .runs("suites all", &["long"])?
         .ended(1)
         .names(&["passed earlier"]);
-    project.write("scripts/other.sh", "")?;
+    project.write("packaging/other.sh", "")?;
     project
         .runs("suites all --part 1/2", &["database", "quick", "smoke"])?
         .ended(0);
     project
         .runs("rm long.log; suites all", &["database13", "long"])?
         .ended(0);
-    project.runs("suites all --part 2/4", &["long"])?.ended(0);
     // A pass without the recordings does not stand for one with them.
-    project.runs("suites test", &["quick", "smoke"])?.ended(0);
     project
-        .runs(
-            "ANSWERS=here suites all --part 1/4",
-            &["quick", "recorded", "smoke"],
-        )?
+        .runs("ANSWERS=here suites all", &["quick", "recorded", "smoke"])?
         .ended(0);
+    Ok(())
+}
+
+#[test]
+fn a_release_resumes_and_is_proven_again_after_any_change_to_the_product() -> Result<()> {
+    let project = Project::new()?;
+    project.write("tests/suites.yaml", &format!("{SUITES}{RELEASE}"))?;
+    project.write("repo-template/components/db/component.yaml", "1")?;
+    let all = ["database13", "quick", "smoke"];
+    project.write("database.log", "")?;
+    project.runs("suites release", &all)?.ended(1);
+    project
+        .runs("rm database.log; suites release", &["database13"])?
+        .ended(0);
+    project.write("worker/database/README.md", "an input")?;
+    project.runs("suites release", &["database13"])?.ended(0);
+    project.write("repo-template/components/db/component.yaml", "2")?;
+    project.runs("suites release", &all)?.ended(0);
+
+    project.write("packaging/other.sh", "")?;
+    project.script("tests/lab/preflight.sh", "false")?;
+    project.runs("suites release", &["quick"])?.ended(1);
+    Ok(())
+}
+
+#[test]
+fn a_release_must_show_every_component_within_its_time() -> Result<()> {
+    let project = Project::new()?;
+    let mistyped = RELEASE.replace("suite: test", "suite: tests");
+    project.write("tests/suites.yaml", &format!("{SUITES}{mistyped}"))?;
+    project.write("repo-template/components/mail/component.yaml", "")?;
+    project.runs("suites test", &[])?.ended(2).names(&[
+        "the component mail has no place in `release`",
+        "the component db, which does not exist",
+        "the suite tests, which does not exist",
+    ]);
+
+    let release = RELEASE.replace("[db]", "[mail]");
+    project.write("tests/suites.yaml", &format!("{SUITES}{release}"))?;
+    project.write("tests/suites.lock", "test old 61\ndatabase-13 old 60\n")?;
+    let refused = project.runs("suites test", &[])?.ended(2);
+    refused.names(&["took 3 minutes, and may take 2"]);
+    project.write("database.log", "")?;
+    project.write("tests/suites.lock", "database-13 old 121\n")?;
+    let all = ["database13", "quick", "smoke"];
+    let refused = project.runs("suites release", &all)?.ended(2);
+    refused.names(&["and may take 2"]);
+    project
+        .runs("rm database.log; suites release", &["database13"])?
+        .ended(0);
+    Ok(())
+}
+
+#[test]
+fn a_narrowed_run_is_not_recorded() -> Result<()> {
+    let project = Project::new()?;
+    for variable in [
+        "WINDLASS_FAULTS=power",
+        "WINDLASS_CASES=",
+        "WINDLASS_STACK_LAB=1",
+        "WINDLASS_NOT_INVENTED_YET=1",
+        "NEXTEST_RETRIES=3",
+    ] {
+        project
+            .runs(&format!("{variable} suites test --suite long"), &["long"])?
+            .ended(0)
+            .names(&["is set, so this run is not recorded"]);
+        assert_eq!(project.read("tests/suites.lock"), "", "{variable}");
+    }
+    let harmless = "WINDLASS_LAB_DEBIAN= WINDLASS_KEEP_LAB=1 suites test --suite long";
+    project.runs(harmless, &["long"])?.ended(0);
+    assert!(project.read("tests/suites.lock").contains("\nlong "));
+    Ok(())
+}
+
+#[test]
+fn a_suite_of_the_whole_product_is_outdated_by_any_change_to_it() -> Result<()> {
+    let project = Project::new()?;
+    let suites = SUITES.replace("needs: [broker]", "whole_product: true");
+    project.write("tests/suites.yaml", &suites)?;
+    project.runs("suites due", &["database", "database13", "long"])?;
+    project.write("repo-template/README.md", "")?;
+    project.runs("suites due", &[])?;
+    project.write("packaging/other.sh", "")?;
+    project.runs("suites due", &["long"])?;
     Ok(())
 }
 
@@ -292,7 +393,7 @@ fn a_suite_on_demand_runs_by_name_and_with_all_but_never_in_ci() -> Result<()> {
     project.write("tests/suites.yaml", &suites)?;
     project.script("tests/lab/vm/build.sh", "echo vm >>calls.log")?;
     project.runs("suites due", &["long"])?.ended(0);
-    project.runs("suites ci 6000", &["long"])?.ended(0);
+    project.runs("suites ci 6000", &[])?.ended(0);
     project
         .runs("suites all", &["database", "quick", "smoke"])?
         .ended(0);

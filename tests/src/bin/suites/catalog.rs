@@ -8,7 +8,9 @@ use anyhow::{Context as _, Result, ensure};
 use serde::Deserialize;
 
 use crate::inventory::Test;
-use crate::sources::Sources;
+use crate::passes::Digests;
+use crate::release::Release;
+use crate::sources::{Sources, is_product};
 
 const FILE: &str = "tests/suites.yaml";
 /// The job that `make test` runs.
@@ -18,6 +20,8 @@ const DEFAULT: &str = "test";
 #[serde(deny_unknown_fields)]
 pub struct Catalog {
     guarded: Vec<String>,
+    #[serde(default)]
+    pub release: Release,
     suites: Vec<Suite>,
 }
 
@@ -39,6 +43,10 @@ pub struct Suite {
     debian_13: bool,
     #[serde(default)]
     on_demand: bool,
+    #[serde(default)]
+    always_in_ci: bool,
+    #[serde(default)]
+    whole_product: bool,
     #[serde(skip)]
     members: Vec<Test>,
 }
@@ -66,6 +74,7 @@ impl Catalog {
         let mut mistakes = catalog.place(tests);
         mistakes.extend(catalog.check_names());
         mistakes.extend(catalog.check_inputs(sources));
+        mistakes.extend(catalog.release.mistakes(&catalog.jobs(), sources));
         ensure!(
             mistakes.is_empty(),
             "{FILE} needs an edit:\n  {}",
@@ -223,21 +232,31 @@ impl<'a> Job<'a> {
         self.tests.iter().any(|(suite, _)| suite.on_demand)
     }
 
+    pub fn is_always_in_ci(&self) -> bool {
+        !self.is_repeat && self.tests.iter().any(|(suite, _)| suite.always_in_ci)
+    }
+
     pub fn inputs(&self) -> BTreeSet<&'a str> {
         let inputs = self.tests.iter().flat_map(|(suite, _)| &suite.inputs);
         inputs.map(String::as_str).collect()
     }
 
-    /// Changes with its inputs, its list of tests, and any file that `also` chooses.
-    pub fn digest(&self, sources: &Sources, also: impl Fn(&str) -> bool) -> String {
+    pub fn digests(&self, sources: &Sources) -> Digests {
         let inputs = self.inputs();
         let tests: Vec<String> = self
             .tests
             .iter()
             .map(|(_, test)| test.to_string())
             .collect();
-        let is_input =
-            |path: &str| also(path) || inputs.iter().any(|input| path.starts_with(input));
-        sources.digest(is_input, &tests.join("\n"))
+        let is_whole = self.tests.iter().any(|(suite, _)| suite.whole_product);
+        let is_input = |path: &str| {
+            (is_whole && is_product(path)) || inputs.iter().any(|input| path.starts_with(input))
+        };
+        // A pass without some data does not stand for one with it.
+        let lacks_data = self.tests.iter().any(|(suite, _)| suite.lacks_data());
+        Digests {
+            inputs: sources.digest(is_input, &format!("{tests:?} {lacks_data}")),
+            product: sources.digest(is_product, ""),
+        }
     }
 }

@@ -4,6 +4,7 @@
 mod catalog;
 mod inventory;
 mod passes;
+mod release;
 mod report;
 mod runner;
 mod schedule;
@@ -17,7 +18,6 @@ use clap::Parser;
 
 use catalog::{Catalog, Job};
 use runner::Runner;
-use schedule::Budget;
 use sources::Sources;
 
 #[derive(Parser)]
@@ -30,12 +30,14 @@ enum Command {
     },
     /// Run the suites whose inputs changed since their last pass.
     Due,
-    /// Run the due suites and then others, as far as they fit into so many seconds.
+    /// Run the main job, and then the due suites as far as they fit into so many seconds.
     Ci {
         #[arg(allow_negative_numbers = true)]
         seconds: i64,
     },
-    /// Run every suite that has not passed on these sources yet.
+    /// Run the suites that prove a release, unless they have passed on this product.
+    Release,
+    /// Run every suite that has not passed on this product yet.
     All {
         /// K/N: every Nth suite, beginning with the Kth.
         #[arg(long, value_parser = part, default_value = "1/1")]
@@ -73,49 +75,40 @@ fn run(command: Command) -> Result<bool> {
     let sources = Sources::read()?;
     let catalog = Catalog::load(tests, &sources)?;
     let jobs = catalog.jobs();
+    let release = &catalog.release;
     let mut runner = Runner::new(&sources)?;
     let (default, suites) = jobs.split_first().context("there are no suites")?;
     // Whoever asks for particular tests must not get a success for skipped tests.
     let mut may_skip = false;
     match command {
         Command::List => {
-            runner.list(&jobs);
+            runner.list(&jobs, release);
             return Ok(true);
         }
-        Command::Test { suite, filter } => {
-            may_skip = suite.is_empty() && filter.is_empty();
-            let named = suite.iter().map(|name| Job::named(&jobs, name));
-            let named: Vec<&Job<'_>> = named.collect::<Result<_>>()?;
-            match (&named[..], &filter[..]) {
-                ([], []) => runner.run(default)?,
-                (_, []) => named.iter().try_for_each(|job| runner.run(job))?,
-                ([], _) => runner.run(&Job::filtered(
-                    jobs.iter().filter(|job| !job.is_repeat),
-                    &filter,
-                )?)?,
-                _ => runner.run(&Job::filtered(named, &filter)?)?,
-            }
+        // Other runs do not check the time, so that a shortened suite can record its new one.
+        Command::Test { suite, filter } if suite.is_empty() && filter.is_empty() => {
+            may_skip = true;
+            release.check_time(&runner.passes)?;
+            runner.run(default)?;
         }
+        Command::Test { suite, filter } => run_chosen(&mut runner, &jobs, &suite, &filter)?,
         Command::Due => {
-            for job in schedule::order(suites, &runner, &sources) {
-                if runner.is_due(job) {
-                    runner.run(job)?;
-                }
+            for job in schedule::due(suites, &runner) {
+                runner.run_and_record(job)?;
             }
         }
         Command::Ci { seconds } => {
-            may_skip = true;
-            let budget = Budget::new(Duration::from_secs(seconds.try_into().unwrap_or(0)));
-            for job in schedule::order(suites, &runner, &sources) {
-                if budget.allows(
-                    began.elapsed(),
-                    runner.last_duration(job),
-                    runner.is_due(job),
-                ) {
-                    runner.run(job)?;
-                }
+            let deadline = began + Duration::from_secs(seconds.try_into().unwrap_or(0));
+            run_ci(&mut runner, suites, deadline)?;
+            return Ok(runner.report(suites, true));
+        }
+        Command::Release => {
+            for job in release.jobs(&jobs)? {
+                runner.resume(job)?;
             }
-            return Ok(runner.report(suites, may_skip));
+            let has_passed = runner.report(&[], false);
+            release.check_time(&runner.passes)?;
+            return Ok(has_passed);
         }
         Command::All {
             part: (index, count),
@@ -123,8 +116,40 @@ fn run(command: Command) -> Result<bool> {
             for job in jobs.iter().skip(index - 1).step_by(count) {
                 runner.resume(job)?;
             }
-            runner.end_resumption(&jobs);
         }
     }
     Ok(runner.report(&jobs, may_skip))
+}
+
+fn run_chosen(
+    runner: &mut Runner<'_>,
+    jobs: &[Job<'_>],
+    suites: &[String],
+    filter: &[String],
+) -> Result<()> {
+    let named = suites.iter().map(|name| Job::named(jobs, name));
+    let named: Vec<&Job<'_>> = named.collect::<Result<_>>()?;
+    if filter.is_empty() {
+        named.iter().try_for_each(|job| runner.run_and_record(job))
+    } else if named.is_empty() {
+        let on_debian_12 = jobs.iter().filter(|job| !job.is_repeat);
+        runner.run(&Job::filtered(on_debian_12, filter)?)
+    } else {
+        runner.run(&Job::filtered(named, filter)?)
+    }
+}
+
+fn run_ci(runner: &mut Runner<'_>, suites: &[Job<'_>], deadline: Instant) -> Result<()> {
+    let mut due = schedule::due(suites, runner);
+    due.retain(|job| !job.is_always_in_ci());
+    for job in suites.iter().filter(|job| job.is_always_in_ci()) {
+        runner.run_and_record(job)?;
+    }
+    for job in due {
+        let left = deadline.saturating_duration_since(Instant::now());
+        if schedule::fits(runner.passes.duration(&job.name), left) {
+            runner.run_and_record(job)?;
+        }
+    }
+    Ok(())
 }

@@ -1,7 +1,7 @@
 //! A file that records on which sources each suite last passed, and how long it took.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
+use std::fmt::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,9 +11,22 @@ use anyhow::{Context as _, Result};
 
 /// Committed, so that a fresh clone knows which suites are due without a base commit.
 pub const LOCK: &str = "tests/suites.lock";
-const HEADER: &str =
-    "# Written by the test runner: suite, digest of its inputs at its last pass, seconds.\n";
+const HEADER: &str = "# Written by the test runner: suite, digests of its inputs and of the product at its last pass, seconds.\n";
 const FAILED: &str = "failed";
+
+/// What a suite runs on.
+#[derive(PartialEq, Eq)]
+pub struct Digests {
+    /// Of its inputs and its list of tests.
+    pub inputs: String,
+    pub product: String,
+}
+
+impl fmt::Display for Digests {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.inputs, self.product)
+    }
+}
 
 pub struct Passes {
     file: PathBuf,
@@ -48,10 +61,15 @@ impl Passes {
         Ok(Self { file, suites })
     }
 
-    pub fn has(&self, suite: &str, digest: &str) -> bool {
-        self.suites
-            .get(suite)
-            .is_some_and(|(recorded, _)| recorded == digest)
+    /// The product may have changed elsewhere since.
+    pub fn has_on_inputs(&self, suite: &str, now: &Digests) -> bool {
+        let recorded = self.suites.get(suite);
+        recorded.is_some_and(|(digests, _)| digests.starts_with(&now.inputs))
+    }
+
+    pub fn has_on_product(&self, suite: &str, now: &Digests) -> bool {
+        let recorded = self.suites.get(suite);
+        recorded.is_some_and(|(digests, _)| *digests == now.to_string())
     }
 
     pub fn duration(&self, suite: &str) -> Option<Duration> {
@@ -60,8 +78,9 @@ impl Passes {
             .map(|(_, seconds)| Duration::from_secs(*seconds))
     }
 
-    pub fn record(&mut self, suite: &str, digest: String, took: Duration) {
-        self.update(|suites| _ = suites.insert(suite.to_owned(), (digest, took.as_secs())));
+    pub fn record(&mut self, suite: &str, digests: &Digests, took: Duration) {
+        let pass = (digests.to_string(), took.as_secs());
+        self.update(|suites| _ = suites.insert(suite.to_owned(), pass));
     }
 
     /// A failure cancels an earlier pass on the same sources. The duration stays.
@@ -71,10 +90,6 @@ impl Passes {
                 FAILED.clone_into(digest);
             }
         });
-    }
-
-    pub fn clear(&mut self) {
-        self.update(BTreeMap::clear);
     }
 
     fn update(&mut self, change: impl FnOnce(&mut BTreeMap<String, (String, u64)>)) {
@@ -95,7 +110,7 @@ impl Passes {
     fn write(&self) -> Result<()> {
         let mut text = HEADER.to_owned();
         for (suite, (digest, seconds)) in &self.suites {
-            writeln!(text, "{suite:<24} {digest:<16} {seconds:>4}")?;
+            writeln!(text, "{suite:<24} {digest:<33} {seconds:>4}")?;
         }
         fs::write(&self.file, text)?;
         // Under sudo it must stay writable for the owner of the checkout. Other users cannot give it away.

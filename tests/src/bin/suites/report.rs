@@ -33,7 +33,7 @@ impl JobResult {
     fn describe(&self) -> String {
         let mut text = match self.outcome {
             Outcome::Passed(took) => format!("passed in {} s", took.as_secs()),
-            Outcome::PassedEarlier => "passed earlier, on the same code".to_owned(),
+            Outcome::PassedEarlier => "passed earlier, on the same product".to_owned(),
             Outcome::Failed => "FAILED".to_owned(),
             Outcome::NotPrepared => "FAILED to install what it needs".to_owned(),
             Outcome::AllSkipped => "not run".to_owned(),

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::env;
 use std::io::Write as _;
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -12,79 +11,75 @@ use anyhow::{Context as _, Result};
 use crate::catalog::{Job, Kind, Suite};
 use crate::inventory::Test;
 use crate::passes::{LOCK, Passes};
+use crate::release::Release;
 use crate::report::{self, JobResult, Outcome};
 use crate::sources::Sources;
 
-/// A suite that takes longer should be split.
-pub const SUITE_LIMIT: Duration = Duration::from_secs(8 * 60);
 const DEBIAN: &str = "WINDLASS_LAB_DEBIAN";
+/// Variables that begin like this choose cases, programs or labs, or make a test accept its result.
+const CUSTOMIZING: [&str; 4] = ["WINDLASS_", "NEXTEST_", "INSTA_UPDATE", "BLESS"];
+/// These change nothing of what a suite tests.
+const HARMLESS: [&str; 4] = [
+    "WINDLASS_KEEP_LAB",
+    "WINDLASS_LAB_CACHE",
+    "WINDLASS_RECORDED_ANSWERS",
+    "WINDLASS_WHOLE_SERIES",
+];
 
 pub struct Runner<'a> {
     sources: &'a Sources,
-    lock: Passes,
-    /// Passes on exactly this code, from which `make test-all` resumes.
-    progress: Passes,
+    pub passes: Passes,
     /// Why this machine cannot boot the lab.
     no_lab: Option<String>,
     results: Vec<JobResult>,
-}
-
-fn is_code(path: &str) -> bool {
-    !path.ends_with(".md")
 }
 
 fn is_set(variable: &str) -> bool {
     env::var_os(variable).is_some_and(|value| !value.is_empty())
 }
 
-/// With these set, something else is tested than a suite describes.
-fn is_customized() -> bool {
-    is_set(DEBIAN) || is_set("WINDLASS_BIN")
-}
-
-/// Of all the code, and of whether tests are skipped for lack of data.
-fn progress_digest(job: &Job<'_>, sources: &Sources) -> String {
-    let is_whole = job.tests.iter().all(|(suite, _)| !suite.lacks_data());
-    job.digest(sources, is_code) + if is_whole { "" } else { "-partly" }
+/// A variable with which something else is tested than a suite describes. New variables count too.
+fn customization() -> Option<String> {
+    let mut names = env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+    names.find(|name| {
+        CUSTOMIZING.iter().any(|start| name.starts_with(start))
+            && !HARMLESS.contains(&name.as_str())
+            // The Makefile always exports it. An empty list of cases, however, selects none.
+            && (name != DEBIAN || is_set(DEBIAN))
+    })
 }
 
 impl<'a> Runner<'a> {
     pub fn new(sources: &'a Sources) -> Result<Self> {
-        let target =
-            PathBuf::from(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()));
         let preflight = Command::new("tests/lab/preflight.sh")
             .arg("make test")
             .output()?;
         let reason = String::from_utf8_lossy(&preflight.stderr).trim().to_owned();
         Ok(Self {
             sources,
-            lock: Passes::read(LOCK.into())?,
-            progress: Passes::read(target.join("suites.progress"))?,
+            passes: Passes::read(LOCK.into())?,
             no_lab: (!preflight.status.success()).then_some(reason),
             results: Vec::new(),
         })
     }
 
+    fn is_current(&self, job: &Job<'_>) -> bool {
+        self.passes
+            .has_on_inputs(&job.name, &job.digests(self.sources))
+    }
+
+    fn has_passed_on_this_product(&self, job: &Job<'_>) -> bool {
+        self.passes
+            .has_on_product(&job.name, &job.digests(self.sources))
+    }
+
     pub fn is_due(&self, job: &Job<'_>) -> bool {
-        job.kind == Kind::Suite
-            && !job.is_on_demand()
-            && !self
-                .lock
-                .has(&job.name, &job.digest(self.sources, |_| false))
-    }
-
-    pub fn last_duration(&self, job: &Job<'_>) -> Option<Duration> {
-        self.lock.duration(&job.name)
-    }
-
-    fn has_passed_on_this_code(&self, job: &Job<'_>) -> bool {
-        self.progress
-            .has(&job.name, &progress_digest(job, self.sources))
+        job.kind == Kind::Suite && !job.is_on_demand() && !self.is_current(job)
     }
 
     pub fn resume(&mut self, job: &Job<'_>) -> Result<()> {
-        if !self.has_passed_on_this_code(job) || is_customized() {
-            return self.run(job);
+        if !self.has_passed_on_this_product(job) || customization().is_some() {
+            return self.run_and_record(job);
         }
         self.results.push(JobResult {
             name: job.name.clone(),
@@ -99,14 +94,28 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Once everything has passed, the next `make test-all` starts from the beginning.
-    pub fn end_resumption(&mut self, jobs: &[Job<'_>]) {
-        if jobs.iter().all(|job| self.has_passed_on_this_code(job)) {
-            self.progress.clear();
-        }
+    /// For `make test` and filters, which leave the checkout unchanged.
+    pub fn run(&mut self, job: &Job<'_>) -> Result<()> {
+        let result = self.result_of(job)?;
+        self.results.push(result);
+        Ok(())
     }
 
-    pub fn run(&mut self, job: &Job<'_>) -> Result<()> {
+    pub fn run_and_record(&mut self, job: &Job<'_>) -> Result<()> {
+        let result = self.result_of(job)?;
+        match (customization(), &result.outcome) {
+            (Some(variable), _) => {
+                println!("{variable} is set, so this run is not recorded.");
+            }
+            (None, Outcome::Passed(took)) if result.without_lab == 0 => self.record(job, *took)?,
+            (None, Outcome::Failed) => self.passes.revoke(&job.name),
+            _ => {}
+        }
+        self.results.push(result);
+        Ok(())
+    }
+
+    fn result_of(&self, job: &Job<'_>) -> Result<JobResult> {
         println!("\n== {}: {} tests", job.name, job.tests.len());
         let (mut runnable, mut without_lab, mut without_data) = (Vec::new(), 0, 0);
         for &(suite, test) in &job.tests {
@@ -125,56 +134,54 @@ impl<'a> Runner<'a> {
         } else {
             execute(job, &runnable)?
         };
-        match outcome {
-            _ if job.kind == Kind::Filtered || is_customized() => {}
-            Outcome::Passed(took) if without_lab == 0 => self.record(job, took)?,
-            Outcome::Failed => {
-                self.lock.revoke(&job.name);
-                self.progress.revoke(&job.name);
-            }
-            _ => {}
-        }
-        self.results.push(JobResult {
+        Ok(JobResult {
             name: job.name.clone(),
             outcome,
             without_lab,
             without_data,
-        });
-        Ok(())
+        })
     }
 
+    /// Each suite is built as it starts, so after an edit it is unknown what has passed.
     fn record(&mut self, job: &Job<'_>, took: Duration) -> Result<()> {
-        let now = Sources::read()?;
-        let code = progress_digest(job, self.sources);
-        if progress_digest(job, &now) == code {
-            self.progress.record(&job.name, code, took);
-        }
-        let inputs = job.digest(self.sources, |_| false);
-        if job.digest(&now, |_| false) != inputs {
+        let digests = job.digests(self.sources);
+        if job.digests(&Sources::read()?) == digests {
+            self.passes.record(&job.name, &digests, took);
+        } else {
             println!(
-                "The inputs of {} changed during the run, so its pass is not recorded.",
+                "The product or the inputs of {} changed during the run, so its pass is not recorded.",
                 job.name
             );
-        } else if job.kind == Kind::Suite {
-            self.lock.record(&job.name, inputs, took);
         }
         Ok(())
     }
 
-    pub fn list(&self, jobs: &[Job<'_>]) {
-        println!("{:<24} {:>5} {:>8}", "suite", "tests", "seconds");
+    pub fn list(&self, jobs: &[Job<'_>], release: &Release) {
+        println!("{:<24} {:>5} {:>8}  last pass", "suite", "tests", "seconds");
         for job in jobs {
-            let seconds = self
-                .last_duration(job)
-                .map(|took| took.as_secs().to_string());
-            let due = if self.is_due(job) { "  due" } else { "" };
+            let seconds = self.passes.duration(&job.name);
+            let seconds = seconds.map(|took| took.as_secs().to_string());
+            let state = if self.has_passed_on_this_product(job) {
+                "on this product"
+            } else if self.is_current(job) {
+                "on these inputs"
+            } else if self.is_due(job) {
+                "due"
+            } else {
+                "outdated"
+            };
             println!(
-                "{:<24} {:>5} {:>8}{due}",
+                "{:<24} {:>5} {:>8}  {state}",
                 job.name,
                 job.tests.len(),
                 seconds.unwrap_or_default()
             );
         }
+        let seconds = release.recorded_time(&self.passes).as_secs();
+        println!(
+            "\nThe suites of a release took {} minutes.",
+            seconds.div_ceil(60)
+        );
     }
 
     /// Returns whether the run succeeded.
@@ -199,7 +206,7 @@ impl<'a> Runner<'a> {
 }
 
 impl Suite {
-    fn lacks_data(&self) -> bool {
+    pub fn lacks_data(&self) -> bool {
         self.variable
             .as_deref()
             .is_some_and(|variable| !is_set(variable))

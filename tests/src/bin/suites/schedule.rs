@@ -1,32 +1,20 @@
-//! In which order CI tries the suites, and which of them fit into its time.
+//! In which order the due suites run, and which of them fit into CI's time.
 
 use std::cmp::Reverse;
 use std::process::Command;
 use std::time::Duration;
 
 use crate::catalog::Job;
-use crate::runner::{Runner, SUITE_LIMIT};
-use crate::sources::Sources;
+use crate::runner::Runner;
 
-/// Due suites get this long even if a cold build has used up the time.
-const MINIMUM_FOR_DUE: Duration = Duration::from_secs(12 * 60);
+/// A suite that takes longer should be split.
+const SUITE_LIMIT: Duration = Duration::from_secs(8 * 60);
 
-/// Due suites first, those of the newest change before older ones. The others follow from a
-/// starting point that moves with every change of the sources.
-pub fn order<'a, 'b>(
-    jobs: &'a [Job<'b>],
-    runner: &Runner<'_>,
-    sources: &Sources,
-) -> Vec<&'a Job<'b>> {
-    let scheduled = jobs.iter().filter(|job| !job.is_on_demand());
-    let (mut due, mut others): (Vec<_>, Vec<_>) = scheduled.partition(|job| runner.is_due(job));
-    let seed = usize::from_str_radix(&sources.digest(|_| true, "")[..6], 16).unwrap_or(0);
-    for list in [&mut due, &mut others] {
-        let start = seed.checked_rem(list.len()).unwrap_or(0);
-        list.rotate_left(start);
-    }
+/// Those of the newest change come before older ones.
+pub fn due<'a, 'b>(jobs: &'a [Job<'b>], runner: &Runner<'_>) -> Vec<&'a Job<'b>> {
+    let mut due: Vec<_> = jobs.iter().filter(|job| runner.is_due(job)).collect();
     due.sort_by_cached_key(|job| (Reverse(last_change(job)), job.is_repeat));
-    [due, others].concat()
+    due
 }
 
 /// The time of the newest commit to its inputs; 0 without Git.
@@ -42,24 +30,9 @@ fn last_change(job: &Job<'_>) -> u64 {
     time.and_then(|time| time.trim().parse().ok()).unwrap_or(0)
 }
 
-pub struct Budget {
-    total: Duration,
-}
-
-impl Budget {
-    pub fn new(total: Duration) -> Self {
-        Self { total }
-    }
-
-    /// A suite is never cut short, so it starts only if a slower run than its last one would fit.
-    pub fn allows(&self, used: Duration, last: Option<Duration>, is_due: bool) -> bool {
-        let total = if is_due {
-            self.total.max(MINIMUM_FOR_DUE)
-        } else {
-            self.total
-        };
-        used + last.unwrap_or(SUITE_LIMIT).mul_f32(1.2) <= total
-    }
+/// A suite is never cut short, so it starts only if a slower run than its last one would fit.
+pub fn fits(last: Option<Duration>, left: Duration) -> bool {
+    last.unwrap_or(SUITE_LIMIT).mul_f32(1.2) <= left
 }
 
 #[cfg(test)]
@@ -67,24 +40,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_suite_starts_only_if_it_fits_and_due_ones_outlast_a_cold_build() {
-        for (total, used, last, is_due, starts) in [
-            (900, 0, Some(400), false, true),
-            (900, 500, Some(400), false, false),
-            (900, 500, Some(400), true, false),
-            (900, 500, Some(100), false, true),
-            (900, 400, None, true, false),
-            (0, 0, Some(10), false, false),
-            (0, 0, None, true, true),
-            (0, 700, Some(100), true, false),
+    fn a_suite_starts_only_if_a_slower_run_would_fit() {
+        for (last, left, starts) in [
+            (Some(400), 500, true),
+            (Some(400), 450, false),
+            (Some(10), 0, false),
+            (None, 600, true),
+            (None, 500, false),
         ] {
-            let budget = Budget::new(Duration::from_secs(total));
-            let allowed = budget.allows(
-                Duration::from_secs(used),
-                last.map(Duration::from_secs),
-                is_due,
-            );
-            assert_eq!(allowed, starts, "{total} {used} {last:?} {is_due}");
+            let allowed = fits(last.map(Duration::from_secs), Duration::from_secs(left));
+            assert_eq!(allowed, starts, "{last:?} {left}");
         }
     }
 }

@@ -75,6 +75,15 @@ impl Sources {
     }
 }
 
+/// Whether the file becomes part of the program, its starter or its package.
+pub fn is_product(path: &str) -> bool {
+    let is_test = path.contains("/tests/") || path.ends_with("tests.rs");
+    let is_shipped = ["Cargo.", "packaging/", "repo-template/", "worker/"]
+        .iter()
+        .any(|start| path.starts_with(start));
+    is_shipped && !is_test && !path.ends_with(".md")
+}
+
 /// Left by an editor, by Python, or by a snapshot test that failed.
 fn is_temporary(path: &Path) -> bool {
     let path = path.to_string_lossy();
