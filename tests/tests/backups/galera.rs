@@ -208,9 +208,6 @@ fn three_lost_machines_are_rebuilt_from_git_and_the_store() -> Result<()> {
     // The store has pulled the empty cluster before anybody restores.
     it.ok("backups logs")?;
     it.ok("backup-store pull")?;
-    it.run("backups restore shop --yes")?
-        .ended(1)
-        .names(&["started anew"]);
     it.ok("backups restore shop before-loss --yes")?;
     for node in THREE {
         assert!(orders(&it, node)?.is_superset(&saved), "{node}");

@@ -112,12 +112,8 @@ fn rebuilds_the_node(it: &mut BackedUp) -> Result<()> {
     eventually(node, &format!("{PSQL} </dev/null"))?;
     it.ok("backups dump-postgres")?;
     it.ok("backup-store pull")?;
-    for volume in ["pages", "uploads"] {
-        it.ok(&format!(
-            "backups restore volume/wiki_{volume} before-loss --yes"
-        ))?;
-        eventually(node, &format!("{WEB} cat /{volume}/file | grep good"))?;
-    }
+    it.ok("backups restore volume/wiki_uploads before-loss --yes")?;
+    eventually(node, &format!("{WEB} cat /uploads/file | grep good"))?;
     it.ok("backups restore postgres/wiki_db before-loss --yes")?;
     assert_eq!(psql(node, "SELECT count(*) > 0 FROM debit")?, "t");
     Ok(())

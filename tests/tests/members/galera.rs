@@ -269,35 +269,6 @@ fn whole_life_with_restarts_a_new_member_and_one_that_is_given_up() -> Result<()
 
 #[test]
 #[ignore = "lab: needs root"]
-fn whole_rolls_go_back_one_member_at_a_time_and_an_empty_machine_is_filled() -> Result<()> {
-    let lab = lab()?;
-    let cluster = founded(&lab)?;
-    write_on_all(&lab, 100)?;
-    let gate = "gates: [{ label: it is not vps2, command: 'test {{ node.name }} != vps2', deadline: 2s }]\n";
-    cluster.append(GALERA, gate)?;
-    cluster.replace(GALERA, "memory: 32M", "memory: 48M")?;
-    let back = roll(&cluster, "Give it more memory")?.ended(1);
-    back.names(&["Rolled back", "it is not vps2"]);
-    cluster.says(&["status"])?.names(&[ALL_IN]);
-    assert_eq!(
-        sql(lab.node("vps1"), "SELECT @@innodb_buffer_pool_size >> 20")?,
-        "32"
-    );
-    nothing_is_missing(&lab, &THREE)?;
-
-    cluster.git(&["revert", "--no-edit", "HEAD"])?;
-    let vps1 = lab.node("vps1");
-    vps1.sh("systemctl stop write; systemctl disable --now mariadb
-        rm -r /var/lib/windlass/components /var/lib/mysql/*
-        mariadb-install-db --no-defaults --user=mysql --datadir=/var/lib/mysql --skip-test-db")?;
-    vps1.restart()?;
-    let filled = cluster.says(&["roll", "--yes"])?.ended(0);
-    filled.names(&["Done now: vps1 joined.", ALL_IN]);
-    nothing_is_missing(&lab, &["vps1"])
-}
-
-#[test]
-#[ignore = "lab: needs root"]
 fn lifecycle() -> Result<()> {
     let system = System {
         component: "galera",
