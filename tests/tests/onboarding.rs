@@ -1,5 +1,6 @@
 //! From empty machines to a cluster with `init`, `node` and `doctor`, as an owner types them.
 
+mod application;
 mod growth;
 mod owner;
 mod provider;

@@ -286,12 +286,8 @@ impl Cluster {
 
     /// Writes each code block of a manual page that names its file after the language.
     pub fn write_examples(&self, page: &str) -> anyhow::Result<()> {
-        let page = crate::manual::page(page);
-        let blocks = page.split("\n```");
-        for (info, text) in blocks.filter_map(|block| block.split_once('\n')) {
-            if let Some((_, path)) = info.split_once(' ') {
-                self.write(path, &format!("{text}\n"))?;
-            }
+        for (path, text) in crate::manual::example_files(page) {
+            self.write(&path, &text)?;
         }
         Ok(())
     }

@@ -8,7 +8,6 @@ use anyhow::{Context, Result, bail};
 use super::disk;
 use super::network;
 use super::node::Node;
-use super::spec::Base;
 
 /// Moves itself into every cgroup of its arguments before `--`, then becomes what comes after it.
 const ENTER: &str =
@@ -67,7 +66,7 @@ pub(super) fn launch(node: &Node) -> Result<()> {
 
 /// What Docker, GlusterFS and the VPNs need of the host.
 fn stack_options(node: &Node) -> Result<Vec<String>> {
-    if node.base() != Base::Stack {
+    if !node.may_run_docker() {
         return Ok(Vec::new());
     }
     let mut options = vec!["--system-call-filter=@keyring bpf".to_owned()];

@@ -9,7 +9,6 @@ use anyhow::{Context, Result};
 use super::command::run;
 use super::node::Node;
 use super::slot::state_dir;
-use super::spec::Base;
 
 const HOST_KEY: &str = "etc/ssh/ssh_host_ed25519_key";
 /// The base image's `admin`.
@@ -60,7 +59,7 @@ pub(super) fn write(node: &Node, all: &[Node]) -> Result<()> {
         node.lab()
     );
     put(&root, "etc/systemd/network/10-host0.network", &network)?;
-    if node.base() == Base::Stack {
+    if node.may_run_docker() {
         let drop_in = "etc/systemd/system/docker.service.d/lab.conf";
         put(&root, drop_in, DOCKER_CGROUPS)?;
     }

@@ -107,8 +107,12 @@ impl Node {
         self.lab
     }
 
-    pub(super) fn base(&self) -> Base {
-        self.base
+    /// A bare machine can install it, if its disk is one for images.
+    pub(super) fn may_run_docker(&self) -> bool {
+        matches!(
+            (self.base, self.disk),
+            (Base::Stack, _) | (Base::Bare, Disk::Host)
+        )
     }
 
     pub(super) fn disk(&self) -> Disk {

@@ -1,4 +1,5 @@
-//! The README's quick start, unchanged, on a machine that has only systemd and sshd.
+//! The README's quick start, unchanged, on a machine that has only systemd and sshd. The manual's
+//! application and a second machine follow.
 
 use std::fs;
 use std::process::Command;
@@ -9,6 +10,7 @@ use windlass_tests::cluster::{Authority, Said, program};
 use windlass_tests::lab::{Base, Disk, LabSpec, Node, wait_until};
 use windlass_tests::manual;
 
+use super::application;
 use super::owner::Owner;
 use super::provider::Provider;
 
@@ -27,8 +29,8 @@ fn quick_start() -> Result<Vec<String>> {
     Ok(lines.map(str::to_owned).collect())
 }
 
-fn rent(owner: &Owner, node: &Node) -> Result<()> {
-    node.offer_packages(&Vec::from_iter(PACKAGES.split(' ')))?;
+fn rent(owner: &Owner, node: &Node, packages: &str) -> Result<()> {
+    node.offer_packages(&Vec::from_iter(packages.split(' ')))?;
     fs::copy(
         owner.home.join(".resolv.conf"),
         node.root().join("etc/resolv.conf"),
@@ -62,11 +64,15 @@ fn await_https(owner: &Owner, host: &str, node: &Node) -> Result<()> {
 fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
     let owner = Owner::boot(&LabSpec {
         base: Base::Bare,
-        disk: Disk::Memory { mib: 1024 },
+        disk: Disk::Host,
         ..LabSpec::only(&["vps1", "vps2"])
     })?;
     let first = owner.lab.node("vps1");
-    rent(&owner, first)?;
+    rent(
+        &owner,
+        first,
+        &format!("{PACKAGES} {}", application::PACKAGES),
+    )?;
     first.sh("echo Port 2222 >>/etc/ssh/sshd_config && systemctl restart ssh")?;
     let config = format!(
         "Host {EXAMPLE}\nHostName {}\nPort 2222\nIdentityFile ~/.ssh/servers\n",
@@ -111,16 +117,18 @@ fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
     await_https(&owner, "www.example.org", first)?;
     first.sh("! command -v named")?;
     assert_eq!(owner.succeeds("git status --short")?.out, "");
+    application::deploy(&owner, &provider)?;
     a_push_sets_up_a_second_machine(&owner, &provider)
 }
 
 fn a_push_sets_up_a_second_machine(owner: &Owner, provider: &Provider<'_>) -> Result<()> {
     let second = owner.lab.node("vps2");
-    rent(owner, second)?;
+    rent(owner, second, PACKAGES)?;
     let add = format!("windlass node add admin@{}", second.ip());
     let added = owner.types(&add, "y")?.ended(0);
     owner.succeeds("git push")?;
     await_https(owner, "example.org", second)?;
+    application::await_shop(owner, second)?;
     // The CA may now ask this node, which must reach the worker.
     let challenge = format!(
         "curl -sS -o /dev/null -w '%{{http_code}}' -H 'Host: example.org' http://{}/.well-known/acme-challenge/none",
