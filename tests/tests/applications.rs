@@ -1,6 +1,7 @@
 //! Compose stacks on real machines, deployed by a worker while visitors write.
 
 mod fixture;
+mod main_job;
 mod one_node;
 mod recovery;
 mod releases;

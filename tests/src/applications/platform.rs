@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
+use super::images::RECIPES;
 use crate::cluster::{Authority, Cluster, DOMAIN, Report, Worker};
 use crate::lab::{Base, Disk, Lab, LabSpec, Node, wait_until};
 
@@ -24,6 +25,8 @@ pub struct Platform {
     authority: Authority,
     pub cluster: Cluster,
     pub lab: Lab,
+    /// The longest wait for one condition.
+    pub patience: Duration,
 }
 
 impl Platform {
@@ -64,6 +67,7 @@ impl Platform {
             authority,
             cluster,
             lab,
+            patience: PATIENCE,
         })
     }
 
@@ -87,15 +91,31 @@ impl Platform {
         self.cluster.write(&format!("sites/{name}.yaml"), &site)
     }
 
+    /// Writes the stack, site and database `notes`: nginx before `django:1`, with Redis and a worker.
+    pub fn write_notes(&self) -> Result<()> {
+        let read = |file: &str| fs::read_to_string(format!("{RECIPES}/django-stack/{file}"));
+        self.write_stack("notes", &read("compose.yaml")?, "{ path: /health }")?;
+        self.cluster
+            .write("stacks/notes/nginx.conf", &read("nginx.conf")?)?;
+        self.cluster
+            .write("databases/notes.yaml", "password: notes_db\n")
+    }
+
     /// Commits another tag for the image `shop`, without pushing.
     pub fn retag(&self, tag: &str) -> Result<String> {
-        let path = "stacks/shop/compose.yaml";
-        let compose = fs::read_to_string(self.cluster.checkout().join(path))?;
-        let (_, rest) = compose.split_once("/shop:").context("no image")?;
+        self.retag_image("shop", "shop", tag)
+    }
+
+    /// Commits another tag for an image of a stack, without pushing.
+    pub fn retag_image(&self, stack: &str, image: &str, tag: &str) -> Result<String> {
+        let path = format!("stacks/{stack}/compose.yaml");
+        let name = format!("/{image}:");
+        let compose = fs::read_to_string(self.cluster.checkout().join(&path))?;
+        let (_, rest) = compose.split_once(&name).context("no image")?;
         let old = rest.split_whitespace().next().context("no tag")?;
         self.cluster
-            .replace(path, &format!("/shop:{old}"), &format!("/shop:{tag}"))?;
-        self.cluster.commit(&format!("Deploy shop {tag}"))
+            .replace(&path, &format!("{name}{old}"), &format!("{name}{tag}"))?;
+        self.cluster.commit(&format!("Deploy {stack} {tag}"))
     }
 
     /// Makes the missing secrets, commits, pushes, and waits for the first outcome.
@@ -129,7 +149,7 @@ impl Platform {
                 false
             }
         };
-        wait_until(PATIENCE, slowly)
+        wait_until(self.patience, slowly)
             .with_context(|| format!("never: {what}\n{}", self.worker.log_tail(40)))
     }
 

@@ -1,0 +1,9 @@
+"""Django's commands, such as `migrate`, and the site's `worker`."""
+
+import os
+import sys
+
+from django.core.management import execute_from_command_line
+
+os.environ.setdefault("DJANGO_SETTINGS_MODULE", "notes.settings")
+execute_from_command_line(sys.argv)

@@ -1,0 +1,39 @@
+"""Production settings, from the environment."""
+
+import os
+from urllib.parse import unquote, urlsplit
+
+SECRET_KEY = os.environ["SECRET_KEY"]
+ALLOWED_HOSTS = os.environ["ALLOWED_HOSTS"].split(",")
+REDIS_URL = os.environ["REDIS_URL"]
+
+_database = urlsplit(os.environ["DATABASE_URL"])
+DATABASES = {
+    "default": {
+        "ENGINE": "django.db.backends.mysql",
+        "HOST": _database.hostname,
+        "PORT": _database.port or 3306,
+        "NAME": _database.path.removeprefix("/"),
+        "USER": _database.username,
+        "PASSWORD": unquote(_database.password or ""),
+    }
+}
+DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
+
+INSTALLED_APPS = ["django.contrib.auth", "django.contrib.contenttypes", "django.contrib.sessions", "notes"]
+MIDDLEWARE = ["django.middleware.security.SecurityMiddleware", "django.middleware.common.CommonMiddleware"]
+ROOT_URLCONF = "notes.views"
+MEDIA_ROOT = "/app/media"
+MEDIA_URL = "/media/"
+TIME_ZONE = "UTC"
+
+SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
+SECURE_SSL_REDIRECT = True
+SECURE_REDIRECT_EXEMPT = ["^health$"]
+
+LOGGING = {
+    "version": 1,
+    "disable_existing_loggers": False,
+    "handlers": {"console": {"class": "logging.StreamHandler"}},
+    "root": {"handlers": ["console"], "level": "INFO"},
+}
