@@ -1,7 +1,8 @@
-//! What every queue backend must guarantee, as one suite that each backend's tests run. It needs a
-//! backend whose `patience` is short, and waits for conditions instead of for times.
+//! What every queue backend must guarantee, as one suite that each backend's tests run. It waits
+//! for conditions instead of for times.
 
 mod answers;
+mod backend;
 
 use std::future::Future;
 use std::time::Duration;
@@ -13,53 +14,52 @@ use windlass::queue::{
 use windlass_core::ids::ClusterName;
 
 use answers::{breaks, dead_letters, retries};
+pub use backend::Backend;
 
 /// Long enough for a slow machine; no test waits that long unless it fails.
 const DEADLINE: Duration = Duration::from_secs(30);
 /// Long enough to see that no event arrives.
 const QUIET: Duration = Duration::from_millis(300);
+/// A broker's lease in the tests in which none may expire, and in those that wait for that.
+pub const LONG: Duration = Duration::from_secs(60);
+const SHORT: Duration = Duration::from_secs(2);
 
-/// Runs the whole suite; `make` returns a new, empty backend each time.
-pub async fn run<Q, F, M>(make: M) -> anyhow::Result<()>
-where
-    Q: EventQueue,
-    F: Future<Output = Q>,
-    M: Fn() -> F,
-{
-    order_and_ack(&make().await)
-        .await
-        .context("order and ack")?;
-    what_follows(&make().await).await.context("what follows")?;
-    one_id_is_one_event(&make().await)
+/// Runs the whole suite; `make` returns a new, empty backend each time, given a broker's lease.
+pub async fn run<Q: EventQueue>(
+    make: impl Fn(Duration) -> anyhow::Result<Backend<Q>>,
+) -> anyhow::Result<()> {
+    let queue = || make(LONG).map(|backend| backend.queue);
+    order_and_ack(&queue()?).await.context("order and ack")?;
+    what_follows(&queue()?).await.context("what follows")?;
+    one_id_is_one_event(&queue()?)
         .await
         .context("one id is one event")?;
-    one_in_flight(&make().await)
-        .await
-        .context("one in flight")?;
-    clusters_do_not_wait(&make().await)
+    one_in_flight(&queue()?).await.context("one in flight")?;
+    clusters_do_not_wait(&queue()?)
         .await
         .context("clusters do not wait for each other")?;
-    leases_run_out(&make().await)
+    leases_run_out(&make(SHORT)?)
         .await
         .context("leases run out")?;
-    extended_leases_stay(&make().await)
+    extended_leases_stay(&make(SHORT)?)
         .await
         .context("extended leases stay")?;
-    retries(&make().await).await.context("retries")?;
-    breaks(&make().await).await.context("breaks")?;
-    dead_letters(&make().await).await.context("dead letters")?;
-    waiting_consumers_wake(&make().await)
+    retries(&make(SHORT)?).await.context("retries")?;
+    breaks(&make(SHORT)?).await.context("breaks")?;
+    dead_letters(&queue()?).await.context("dead letters")?;
+    waiting_consumers_wake(&queue()?)
         .await
         .context("waiting consumers wake")?;
-    lanes(&make().await).await.context("lanes")?;
-    orders(&make().await).await.context("orders")?;
-    shared_events_are_answered(&make().await)
+    lanes(&queue()?).await.context("lanes")?;
+    orders(&make(SHORT)?).await.context("orders")?;
+    shared_events_are_answered(&queue()?)
         .await
         .context("shared events are answered")
 }
 
 /// What two workers with the same queue must see of each other.
-pub async fn together<Q: EventQueue>(one: &Q, other: &Q) -> anyhow::Result<()> {
+pub async fn together<Q: EventQueue>(workers: &[Backend<Q>; 2]) -> anyhow::Result<()> {
+    let (one, other) = (&workers[0].queue, &workers[1].queue);
     let cluster = cluster("one")?;
     let clusters = std::slice::from_ref(&cluster);
     let both = tokio::join!(
@@ -67,10 +67,11 @@ pub async fn together<Q: EventQueue>(one: &Q, other: &Q) -> anyhow::Result<()> {
         quiet(other.next_shared(clusters))
     );
     both.0.and(both.1).context("before anything is published")?;
+    settle(workers).await?;
     for id in ["o1", "o2"] {
         one.publish(&order(&cluster, id)).await?;
     }
-    let (holder, first) = either(one, other, clusters).await?;
+    let (holder, first) = either(workers, clusters).await?;
     let idle = if std::ptr::eq(holder, one) {
         other
     } else {
@@ -80,13 +81,14 @@ pub async fn together<Q: EventQueue>(one: &Q, other: &Q) -> anyhow::Result<()> {
     quiet(idle.next_shared(clusters))
         .await
         .context("an order beside an order")?;
+    settle(workers).await?;
     for n in 0..8_u64 {
         one.publish(&request(&cluster, n)).await?;
     }
     // Together they receive all of them, each once.
     let mut taken = Vec::new();
     while taken.len() < 8 {
-        let (queue, lease) = either(one, other, clusters).await?;
+        let (queue, lease) = either(workers, clusters).await?;
         ensure!(lease.event.kind == EventKind::Request, "{lease:?}");
         queue.ack(lease.clone(), &[]).await?;
         taken.push(lease.event.id);
@@ -95,7 +97,7 @@ pub async fn together<Q: EventQueue>(one: &Q, other: &Q) -> anyhow::Result<()> {
     taken.dedup();
     ensure!(taken.len() == 8, "taken twice: {taken:?}");
     holder.ack(first, &[]).await?;
-    let (queue, second) = either(one, other, clusters).await?;
+    let (queue, second) = either(workers, clusters).await?;
     ensure!(second.event.id == "o2", "{second:?}");
     queue.ack(second, &[]).await?;
     Ok(())
@@ -130,7 +132,8 @@ async fn lanes<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
 }
 
 /// One certificate order at a time for each cluster; other kinds and clusters do not wait for it.
-async fn orders<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
+async fn orders<Q: EventQueue>(backend: &Backend<Q>) -> anyhow::Result<()> {
+    let queue = &backend.queue;
     let (one, other) = (cluster("one")?, cluster("other")?);
     let both = [one.clone(), other.clone()];
     queue.publish(&order(&one, "a")).await?;
@@ -148,6 +151,7 @@ async fn orders<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
     let second = take_shared(queue, &both).await?;
     ensure!(second.event.id == "b", "{second:?}");
     // Here, too, an event whose lease expires is redelivered.
+    backend.skip(queue.lease_duration()).await?;
     let again = take_shared(queue, &both).await?;
     ensure!(again.attempt == 2, "{again:?}");
     Ok(())
@@ -259,10 +263,12 @@ async fn clusters_do_not_wait<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn leases_run_out<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
+async fn leases_run_out<Q: EventQueue>(backend: &Backend<Q>) -> anyhow::Result<()> {
+    let queue = &backend.queue;
     let cluster = cluster("one")?;
     queue.publish(&event(&cluster, "1")).await?;
     let lost = take(queue, &cluster).await?;
+    backend.skip(queue.lease_duration()).await?;
     let again = take(queue, &cluster).await?;
     ensure!(
         again.event.id == "1" && again.attempt == 2,
@@ -277,23 +283,23 @@ async fn leases_run_out<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
     nothing(queue, &cluster).await
 }
 
-async fn extended_leases_stay<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
+async fn extended_leases_stay<Q: EventQueue>(backend: &Backend<Q>) -> anyhow::Result<()> {
+    let queue = &backend.queue;
     let cluster = cluster("one")?;
     queue.publish(&event(&cluster, "1")).await?;
     let lease = take(queue, &cluster).await?;
     let holding = async {
-        loop {
-            tokio::time::sleep(queue.lease_duration() / 4).await;
-            if let Err(error) = queue.extend(&lease).await {
-                return error;
-            }
+        for _ in 0..12 {
+            backend.pass(queue.lease_duration() / 4).await?;
+            queue.extend(&lease).await?;
         }
+        anyhow::Ok(())
     };
     tokio::select! {
-        error = holding => bail!("the lease could not be held: {error}"),
+        held = holding => held.context("the lease could not be held")?,
         second = queue.next(&cluster) => bail!("given out twice: {second:?}"),
-        () = tokio::time::sleep(queue.lease_duration() * 3) => {}
     }
+    nothing(queue, &cluster).await?;
     queue.ack(lease, &[]).await?;
     nothing(queue, &cluster).await
 }
@@ -348,18 +354,32 @@ async fn take_shared<Q: EventQueue>(queue: &Q, clusters: &[ClusterName]) -> anyh
     Ok(next.await.context("no shared event came")??)
 }
 
+/// A call that was given up is still carried out, and must not lease what is published later.
+async fn settle<Q>(workers: &[Backend<Q>; 2]) -> anyhow::Result<()> {
+    for worker in workers {
+        worker.skip(Duration::ZERO).await?;
+    }
+    Ok(())
+}
+
 /// The next event that either of them receives, and which one did.
 async fn either<'a, Q: EventQueue>(
-    one: &'a Q,
-    other: &'a Q,
+    workers: &'a [Backend<Q>; 2],
     clusters: &[ClusterName],
 ) -> anyhow::Result<(&'a Q, Lease)> {
     let begun = std::time::Instant::now();
     while begun.elapsed() < DEADLINE {
         // One after the other: a call that is dropped half way may have leased an event.
-        for queue in [one, other] {
+        for worker in workers {
+            // A table has the event for whoever asks; a broker has chosen one of them.
+            let turn = if worker.is_table() {
+                DEADLINE
+            } else {
+                QUIET * 4
+            };
+            let queue = &worker.queue;
             let next = queue.next_shared(clusters);
-            if let Ok(lease) = tokio::time::timeout(QUIET * 4, next).await {
+            if let Ok(lease) = tokio::time::timeout(turn, next).await {
                 return Ok((queue, lease?));
             }
         }

@@ -211,7 +211,10 @@ mod tests {
         let screen = Screen::new(WaitDisplay::Lines);
         screen.wait_for("a gate".to_owned());
         screen.clear();
-        std::thread::sleep(TICK + TICK / 2);
-        assert!(!screen.0.lock().ticks);
+        let deadline = Instant::now() + TICK * 60;
+        while screen.0.lock().ticks {
+            assert!(Instant::now() < deadline, "it still ticks");
+            std::thread::sleep(TICK / 20);
+        }
     }
 }

@@ -159,24 +159,23 @@ mod tests {
     use parking_lot::Mutex;
 
     use super::*;
-    use crate::queue::{EventKind, QueueState};
+    use crate::queue::embedded_sql::{EventFilter, NextEvent, lease_next, millis};
+    use crate::queue::{EventKind, Lane, QueueState};
     use crate::store::Store;
+
+    /// No lease expires by the machine's clock, however busy the machine is.
+    const LEASE: Duration = Duration::from_secs(3600);
+    const DEADLINE: Duration = Duration::from_secs(60);
 
     /// Returns its dispositions in turn, and records the events that it was given.
     struct Scripted {
         answers: Mutex<Vec<Option<Disposition>>>,
         asked: Mutex<Vec<String>>,
-        slow: Duration,
-        queue: QueueBackend,
         stop: CancellationToken,
     }
 
     impl Handler for Scripted {
         async fn handle(&self, event: Event) -> Disposition {
-            // No other consumer is given an event of this cluster meanwhile, however long it takes.
-            let other = self.queue.next(&event.subject);
-            let other = tokio::time::timeout(self.slow, other).await;
-            assert!(other.is_err(), "{other:?}");
             self.asked.lock().push(event.id);
             let mut answers = self.answers.lock();
             let answer = answers.remove(0);
@@ -195,41 +194,60 @@ mod tests {
         cluster: ClusterName,
     }
 
-    async fn play(
-        answers: Vec<Option<Disposition>>,
-        ids: &[&str],
-        slow: Duration,
-    ) -> (World, Vec<String>) {
-        let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(&dir.path().join("q.db")).unwrap();
-        let queue = QueueBackend::embedded(store.clone(), Duration::from_secs(1));
-        let cluster: ClusterName = "example".parse().unwrap();
-        for id in ids {
-            let event = Event::new(EventKind::Moved, "/test", &cluster, *id);
-            queue.publish(&event).await.unwrap();
-        }
-        let stop = CancellationToken::new();
-        let handler = Arc::new(Scripted {
-            answers: Mutex::new(answers),
-            asked: Mutex::new(Vec::new()),
-            slow,
-            queue: queue.clone(),
-            stop: stop.clone(),
-        });
-        let deadline = Duration::from_secs(60);
-        let consuming = consume(queue.clone(), Arc::clone(&handler), cluster.clone(), stop);
-        tokio::time::timeout(deadline, consuming).await.unwrap();
-        let asked = handler.asked.lock().clone();
-        let world = World {
-            _dir: dir,
-            store,
-            queue,
-            cluster,
-        };
-        (world, asked)
-    }
-
     impl World {
+        async fn with(ids: &[&str]) -> Self {
+            let dir = tempfile::tempdir().unwrap();
+            let store = Store::open(&dir.path().join("q.db")).unwrap();
+            let queue = QueueBackend::embedded(store.clone(), LEASE);
+            let cluster: ClusterName = "example".parse().unwrap();
+            for id in ids {
+                let event = Event::new(EventKind::Moved, "/test", &cluster, *id);
+                queue.publish(&event).await.unwrap();
+            }
+            Self {
+                _dir: dir,
+                store,
+                queue,
+                cluster,
+            }
+        }
+
+        /// Consumes until the answers are used up, and returns the events that were handled.
+        async fn play(&self, answers: Vec<Option<Disposition>>) -> Vec<String> {
+            let stop = CancellationToken::new();
+            let handler = Arc::new(Scripted {
+                answers: Mutex::new(answers),
+                asked: Mutex::default(),
+                stop: stop.clone(),
+            });
+            let (queue, cluster) = (self.queue.clone(), self.cluster.clone());
+            let consuming = consume(queue, Arc::clone(&handler), cluster, stop);
+            tokio::time::timeout(DEADLINE, consuming).await.unwrap();
+            handler.asked.lock().clone()
+        }
+
+        async fn execute(&self, sql: &str) {
+            let sql = sql.to_owned();
+            let execute = move |db: &mut rusqlite::Connection| db.execute_batch(&sql);
+            self.store.call(execute).await.unwrap();
+        }
+
+        /// Otherwise a retry overtakes the next event when the machine stalls for five seconds.
+        async fn postpone_retries(&self) {
+            self.execute(
+                "CREATE TEMP TRIGGER postpone AFTER UPDATE OF state ON event WHEN NEW.state = 'ready'
+                 BEGIN UPDATE event SET due = due + 3600000 WHERE seq = NEW.seq; END",
+            )
+            .await;
+        }
+
+        async fn is_given_to_another(&self) -> bool {
+            let clusters = std::slice::from_ref(&self.cluster);
+            let filter = EventFilter::for_clusters(clusters, Lane::Cluster).unwrap();
+            let next = self.store.call(move |db| lease_next(db, &filter, 0));
+            !matches!(next.await.unwrap(), NextEvent::Nothing { .. })
+        }
+
         async fn state(&self, id: &str) -> (QueueState, u32, String) {
             let queued = self.queue.show(id).await.unwrap().unwrap();
             assert_eq!(queued.readable().unwrap().subject, self.cluster);
@@ -238,8 +256,7 @@ mod tests {
 
         /// Makes every event that waits for a retry due.
         async fn hurry(&self) {
-            let hurry = |db: &mut rusqlite::Connection| db.execute("UPDATE event SET due = 0", []);
-            self.store.call(hurry).await.unwrap();
+            self.execute("UPDATE event SET due = 0").await;
         }
     }
 
@@ -247,8 +264,9 @@ mod tests {
     async fn answers_reach_the_queue() {
         let later = Disposition::Retry("remote away".to_owned());
         let answers = vec![Some(Disposition::Ack), Some(later), Some(Disposition::Ack)];
-        let (world, asked) = play(answers, &["1", "2", "3"], Duration::ZERO).await;
-        assert_eq!(asked, ["1", "2", "3"]);
+        let world = World::with(&["1", "2", "3"]).await;
+        world.postpone_retries().await;
+        assert_eq!(world.play(answers).await, ["1", "2", "3"]);
         assert_eq!(world.state("1").await.0, QueueState::Done);
         let waiting = (QueueState::Ready, 1, "remote away".to_owned());
         assert_eq!(world.state("2").await, waiting);
@@ -260,7 +278,8 @@ mod tests {
         let pause = Duration::from_secs(600);
         let again = Disposition::RetryAfter(pause, "too many questions".to_owned());
         let before = jiff::Timestamp::now();
-        let (world, _) = play(vec![Some(again)], &["1"], Duration::ZERO).await;
+        let world = World::with(&["1"]).await;
+        world.play(vec![Some(again)]).await;
         let waiting = (QueueState::Ready, 1, "too many questions".to_owned());
         assert_eq!(world.state("1").await, waiting);
         let queued = world.queue.show("1").await.unwrap().unwrap();
@@ -279,8 +298,8 @@ mod tests {
         let broken = |why: &str| Some(Disposition::Fail(why.to_owned()));
         let mut answers: Vec<_> = (0..8).map(|_| wait()).collect();
         answers.push(broken("disk full"));
-        let (world, asked) = play(answers, &["1"], Duration::ZERO).await;
-        assert_eq!(asked.len(), 9);
+        let world = World::with(&["1"]).await;
+        assert_eq!(world.play(answers).await.len(), 9);
         let waiting = (QueueState::Ready, 9, "disk full".to_owned());
         assert_eq!(world.state("1").await, waiting);
         let queued = world.queue.show("1").await.unwrap().unwrap();
@@ -290,20 +309,14 @@ mod tests {
 
     #[tokio::test]
     async fn what_breaks_again_and_again_is_given_up() {
-        let answers = vec![Some(Disposition::Ack)];
-        let (world, _) = play(answers, &["first"], Duration::ZERO).await;
-        let cluster = world.cluster.clone();
-        let event = Event::new(EventKind::Moved, "/test", &cluster, "poison");
-        world.queue.publish(&event).await.unwrap();
+        let world = World::with(&["poison"]).await;
         for broke in 1..=MAX_BREAKS {
             let handler = Arc::new(Scripted {
                 answers: Mutex::new(vec![None]),
                 asked: Mutex::default(),
-                slow: Duration::ZERO,
-                queue: world.queue.clone(),
                 stop: CancellationToken::new(),
             });
-            let lease = world.queue.next(&cluster).await.unwrap();
+            let lease = world.queue.next(&world.cluster).await.unwrap();
             assert_eq!(lease.breaks, broke - 1);
             work(&world.queue, &handler, lease).await.unwrap();
             let (state, ..) = world.state("poison").await;
@@ -314,23 +327,52 @@ mod tests {
 
     #[tokio::test]
     async fn a_panic_takes_only_its_event_with_it() {
-        let (world, asked) = play(
-            vec![None, Some(Disposition::Ack)],
-            &["bad", "good"],
-            Duration::ZERO,
-        )
-        .await;
+        let world = World::with(&["bad", "good"]).await;
+        world.postpone_retries().await;
+        let asked = world.play(vec![None, Some(Disposition::Ack)]).await;
         assert_eq!(asked, ["bad", "good"]);
         let (state, _, why) = world.state("bad").await;
         assert!(state == QueueState::Ready && why.contains("panic"), "{why}");
         assert_eq!(world.state("good").await.0, QueueState::Done);
     }
 
-    #[tokio::test]
+    /// Ends when it is told to.
+    struct Working(CancellationToken);
+
+    impl Handler for Working {
+        async fn handle(&self, _: Event) -> Disposition {
+            self.0.cancelled().await;
+            Disposition::Ack
+        }
+    }
+
+    /// The test moves both clocks: the runtime's, which is paused, and the table's.
+    #[tokio::test(start_paused = true)]
     async fn long_work_keeps_its_event() {
-        let answers = vec![Some(Disposition::Ack)];
-        let (world, asked) = play(answers, &["long"], Duration::from_secs(3)).await;
-        assert_eq!(asked, ["long"]);
+        // A paused clock jumps while the database's thread works, unless a blocking task runs.
+        let (_running, ended) = std::sync::mpsc::channel::<()>();
+        tokio::task::spawn_blocking(move || ended.recv());
+        let world = World::with(&["long"]).await;
+        let lease = world.queue.next(&world.cluster).await.unwrap();
+        let handler = Arc::new(Working(CancellationToken::new()));
+        let step = LEASE / 4;
+        let age = format!(
+            "UPDATE event SET leased_until = leased_until - {}",
+            millis(step)
+        );
+        let three_leases = async {
+            for quarter in 1..=12 {
+                world.execute(&age).await;
+                assert!(!world.is_given_to_another().await, "in quarter {quarter}");
+                tokio::time::advance(step).await;
+                // The database works in order, so an extension that was due is done after this.
+                tokio::task::yield_now().await;
+                world.execute("").await;
+            }
+            handler.0.cancel();
+        };
+        let (worked, ()) = tokio::join!(work(&world.queue, &handler, lease), three_leases);
+        worked.unwrap();
         assert_eq!(
             world.state("long").await,
             (QueueState::Done, 1, String::new())
@@ -367,20 +409,14 @@ mod tests {
 
     #[tokio::test]
     async fn what_comes_during_the_work_is_heard_of() {
-        let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(&dir.path().join("q.db")).unwrap();
-        let queue = QueueBackend::embedded(store, Duration::from_secs(60));
-        let cluster: ClusterName = "example".parse().unwrap();
-        let event = Event::new(EventKind::Moved, "/test", &cluster, "first");
-        queue.publish(&event).await.unwrap();
+        let world = World::with(&["first"]).await;
         let stop = CancellationToken::new();
         let handler = Arc::new(Hearing {
-            queue: queue.clone(),
+            queue: world.queue.clone(),
             heard: tokio::sync::Notify::new(),
             stop: stop.clone(),
         });
-        let consuming = consume(queue, handler, cluster, stop);
-        let deadline = Duration::from_secs(60);
-        tokio::time::timeout(deadline, consuming).await.unwrap();
+        let consuming = consume(world.queue.clone(), handler, world.cluster.clone(), stop);
+        tokio::time::timeout(DEADLINE, consuming).await.unwrap();
     }
 }

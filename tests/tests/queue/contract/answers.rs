@@ -2,13 +2,14 @@
 
 use super::*;
 
-pub(super) async fn retries<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
+pub(super) async fn retries<Q: EventQueue>(backend: &Backend<Q>) -> anyhow::Result<()> {
+    let queue = &backend.queue;
     let cluster = cluster("one")?;
     queue.publish(&event(&cluster, "broken")).await?;
     queue.publish(&event(&cluster, "mending")).await?;
     let lease = take(queue, &cluster).await?;
     queue
-        .retry(lease, Duration::from_secs(2), "remote away")
+        .retry(lease, queue.lease_duration(), "remote away")
         .await?;
     let second = take(queue, &cluster).await?;
     ensure!(
@@ -16,6 +17,7 @@ pub(super) async fn retries<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
         "a waiting event blocked the one behind it"
     );
     queue.ack(second, &[]).await?;
+    backend.skip(queue.lease_duration()).await?;
     let again = take(queue, &cluster).await?;
     ensure!(
         again.event.id == "broken" && again.attempt == 2,
@@ -26,7 +28,8 @@ pub(super) async fn retries<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
 }
 
 /// Many attempts are not many failures, and only the caller knows which it was.
-pub(super) async fn breaks<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
+pub(super) async fn breaks<Q: EventQueue>(backend: &Backend<Q>) -> anyhow::Result<()> {
+    let queue = &backend.queue;
     let cluster = cluster("one")?;
     queue.publish(&event(&cluster, "1")).await?;
     let counts = |lease: &Lease| (lease.attempt, lease.breaks);
@@ -44,6 +47,7 @@ pub(super) async fn breaks<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
     let lease = take(queue, &cluster).await?;
     ensure!(counts(&lease) == (4, 1), "{lease:?}");
     // The lease expires: whether that was a failure is unknown.
+    backend.skip(queue.lease_duration()).await?;
     let lease = take(queue, &cluster).await?;
     ensure!(lease.attempt > 4 && lease.breaks == 1, "{lease:?}");
     queue.dead_letter(lease.broken(), "broken").await?;

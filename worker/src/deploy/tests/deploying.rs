@@ -289,13 +289,13 @@ async fn a_worker_that_stops_takes_the_turn_back() {
 async fn a_slow_start_is_not_taken_back_for_a_newer_commit() {
     let world = DeployFixture::new();
     world.run(Moved).await.unwrap();
-    world.fleet.forget_when_asked();
     world.app("second", "slow", "2m");
     world.commit("Needs a few seconds");
     let pushing = async {
         world.until_activated(3).await;
         world.app("third", "good", "1m");
         world.commit("While the first node starts");
+        world.start_once_newer_is_seen().await;
     };
     let deadline = Duration::from_secs(60);
     let both = async { tokio::join!(world.run(Moved), pushing) };
@@ -310,13 +310,14 @@ async fn where_the_policy_stops_the_nodes_done_stay_and_the_newer_commit_follows
     world.stops_for_newer();
     world.commit("Stop for what is newer");
     world.run(Moved).await.unwrap();
-    world.fleet.forget_when_asked();
     world.app("second", "slow", "2m");
     let second = world.commit("Needs a few seconds");
     let pushing = async {
         world.until_activated(3).await;
         world.app("third", "good", "1m");
-        world.commit("While the first node starts")
+        let third = world.commit("While the first node starts");
+        world.start_once_newer_is_seen().await;
+        third
     };
     let moved = world.event(Moved);
     let deadline = Duration::from_secs(60);

@@ -1,10 +1,9 @@
 //! Nodes in memory that accept every step. A command gate passes if its text contains `good`, or
-//! `slow` once it was probed for a while.
+//! `slow` once the test says that the service has started.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
 use windlass_core::gate::{Gate, ProbeResult};
@@ -16,9 +15,6 @@ use windlass_core::release::{Questions, Release, ReleaseMeta};
 
 use crate::deploy::fleet::Fleet;
 use crate::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWriter, Prober};
-
-/// Longer than a worker needs to notice a newer commit.
-const SLOW: Duration = Duration::from_secs(8);
 
 #[derive(Default)]
 struct Node {
@@ -41,8 +37,7 @@ struct Inside {
     activations: Vec<String>,
     /// After this many activations, gates with `frail` in their text fail.
     ails: Option<usize>,
-    /// When a slow gate was probed first.
-    asked: Option<Instant>,
+    has_started: bool,
 }
 
 /// Cheap to clone: all clones are the same nodes.
@@ -81,9 +76,9 @@ impl Memory {
         self.inside().ails = Some(activations);
     }
 
-    /// Makes slow gates slow again.
-    pub(super) fn forget_when_asked(&self) {
-        self.inside().asked = None;
+    /// Lets gates with `slow` in their text pass.
+    pub(super) fn finish_starting(&self) {
+        self.inside().has_started = true;
     }
 
     /// As if the last roll had ended without releasing its nodes.
@@ -348,7 +343,7 @@ impl NodeWriter for Memory {
         script: &str,
         _: u32,
     ) -> Result<(Option<i32>, String), NodeError> {
-        let since = *self.inside().asked.get_or_insert_with(Instant::now);
+        let has_started = self.inside().has_started;
         let ails = {
             let inside = self.inside();
             let ails = inside
@@ -357,7 +352,7 @@ impl NodeWriter for Memory {
             ails && script.contains("frail")
         };
         self.on(name, |_| {
-            let up = script.contains("slow") && since.elapsed() > SLOW;
+            let up = script.contains("slow") && has_started;
             let good = (script.contains("good") && !ails) || up;
             (Some(i32::from(!good)), script.to_owned())
         })

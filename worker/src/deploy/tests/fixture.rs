@@ -112,6 +112,12 @@ impl DeployFixture {
         self.write("cluster.yaml", &CLUSTER.replace("policy: { ", policy));
     }
 
+    /// Keeps slow gates failing until the worker has noticed a newer commit.
+    pub(super) async fn start_once_newer_is_seen(&self) {
+        self.deploy.roller.newer_commit.seen().await;
+        self.fleet.finish_starting();
+    }
+
     /// Waits until this many turns have begun.
     pub(super) async fn until_activated(&self, count: usize) {
         while self.fleet.activations().len() < count {

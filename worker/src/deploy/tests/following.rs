@@ -252,6 +252,7 @@ async fn while_a_roll_is_under_way_requests_wait_and_are_not_looked_at() {
             "{first}"
         );
         assert!(rest.ends_with(&before), "{comment}");
+        place.world.fleet.finish_starting();
     };
     let (report, ()) = tokio::join!(place.world.run(EventKind::Moved), meanwhile);
     assert_eq!(report.unwrap().outcome.word(), "rolled out");

@@ -43,7 +43,6 @@ async fn a_newer_commit_in_the_first_of_three_turns_ends_the_roll_there() {
     pair.publish(EventKind::Moved).await;
     pair.drain().await;
     assert_eq!(pair.world.fleet.activations().len(), 3);
-    pair.world.fleet.forget_when_asked();
     pair.world.app("second", "slow", "2m");
     let second = pair.world.commit("Needs a few seconds");
     pair.publish(EventKind::Moved).await;

@@ -1,5 +1,6 @@
 //! Two workers that receive one queue's events alternately.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::fake_nodes::Memory;
@@ -75,17 +76,23 @@ impl Pair {
     }
 
     /// Handles events until none is left, and pushes a good commit once another turn has begun.
-    /// Returns how the rolls ended.
+    /// Slow gates fail until a worker has noticed that commit. Returns how the rolls ended.
     pub(super) async fn drain_and_push(&mut self, subject: &str) -> Vec<&'static str> {
         let fleet = self.world.fleet.clone();
         let before = fleet.activations().len();
         self.world.app(subject, "good", "1m");
         let (dir, pushed) = (self.world.dir.path().join("origin"), subject.to_owned());
+        let [one, other] = [0, 1].map(|n| Arc::clone(&self.workers[n].roller.newer_commit));
         let pushing = async move {
             while fleet.activations().len() == before {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
             commit(&dir, &pushed);
+            tokio::select! {
+                () = one.seen() => {}
+                () = other.seen() => {}
+            }
+            fleet.finish_starting();
         };
         let deadline = Duration::from_secs(90);
         let both = async { tokio::join!(self.drain(), pushing) };

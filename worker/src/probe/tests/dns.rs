@@ -1,3 +1,4 @@
+use tokio::net::UdpSocket;
 use windlass_core::gate::DnsExpect;
 
 use super::*;
@@ -28,8 +29,13 @@ async fn named(serial: u32) -> (Server, SocketAddr) {
     let server = Server::start("named", &["-g", "-c", "named.conf"], directory);
     // `named` listens before its zones are loaded.
     let deadline = Instant::now() + Duration::from_secs(30);
-    let own = || dns(local(port), "example.org", "SOA", DnsExpect::Authoritative);
-    while !own().await.ok {
+    let own = || Probe::Dns {
+        server: local(port),
+        name: "example.org".to_owned(),
+        rtype: "SOA".to_owned(),
+        expect: DnsExpect::Authoritative,
+    };
+    while !probe_within(Duration::from_secs(1), None, own()).await.ok {
         assert!(Instant::now() < deadline, "named does not serve its zone");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
@@ -91,6 +97,7 @@ async fn other_answers_are_told_in_words() {
         assert_seen(&seen, false, words);
         assert!(!seen.is_silent(), "an error is an answer: {seen:?}");
     }
+    tokio::time::pause();
     let dead = answer(local(free_port()), "example.org", "A", &["10.0.0.1"]).await;
     assert!(!dead.ok);
 }
@@ -109,7 +116,19 @@ async fn a_stale_secondary_is_told_from_a_current_one() {
     assert_seen(&ahead, true, "serial 5");
     let behind = dns(old, "example.org", "SOA", serial(new)).await;
     assert_seen(&behind, false, "serial 4294967290 is behind 5");
-    let dead = dns(new, "example.org", "SOA", serial(local(free_port()))).await;
+    let silent = UdpSocket::bind(local(0)).await.unwrap();
+    let skipping_the_wait = async {
+        silent.recv(&mut [0; 512]).await.unwrap();
+        tokio::time::pause();
+    };
+    let asking = dns(
+        new,
+        "example.org",
+        "SOA",
+        serial(silent.local_addr().unwrap()),
+    );
+    let (dead, ()) = tokio::join!(asking, skipping_the_wait);
+    tokio::time::resume();
     assert_seen(&dead, false, "the primary");
     let own = dns(new, "example.org", "SOA", DnsExpect::Authoritative).await;
     assert_seen(&own, true, "authoritative, serial 5");

@@ -15,7 +15,8 @@ use windlass_core::gate::GateScope;
 
 use super::*;
 
-const QUICK: Duration = Duration::from_millis(1500);
+/// Only a test that fails waits so long: silence is awaited with a paused clock.
+const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A server process that ends with its test.
 struct Server {
@@ -55,9 +56,13 @@ fn local(port: u16) -> SocketAddr {
 }
 
 async fn probe(extra_ca: Option<PathBuf>, probe: Probe) -> ProbeResult {
+    probe_within(PATIENCE, extra_ca, probe).await
+}
+
+async fn probe_within(timeout: Duration, extra_ca: Option<PathBuf>, probe: Probe) -> ProbeResult {
     let _ = rustls::crypto::ring::default_provider().install_default();
     let mut prober = NetProber::new(extra_ca.as_deref()).unwrap();
-    prober.timeout = QUICK;
+    prober.timeout = timeout;
     prober.probe(&gate(probe)).await
 }
 
@@ -120,9 +125,11 @@ async fn ports_are_open_closed_or_silent() {
     let full = socket.listen(1).unwrap();
     let silent = full.local_addr().unwrap();
     let mut waiting = Vec::new();
-    while let Ok(connected) = tokio::time::timeout(QUICK / 4, TcpStream::connect(silent)).await {
+    let moment = Duration::from_millis(400);
+    while let Ok(connected) = tokio::time::timeout(moment, TcpStream::connect(silent)).await {
         waiting.push(connected);
     }
+    tokio::time::pause();
     assert_seen(
         &probe(None, Probe::Tcp { connect: silent }).await,
         false,
@@ -133,7 +140,13 @@ async fn ports_are_open_closed_or_silent() {
         true,
         "no answer",
     );
-    for (connect, is_silent) in [(open, false), (shut, true), (silent, true)] {
+    assert!(
+        probe(None, Probe::Tcp { connect: silent })
+            .await
+            .is_silent()
+    );
+    tokio::time::resume();
+    for (connect, is_silent) in [(open, false), (shut, true)] {
         let seen = probe(None, Probe::Tcp { connect }).await;
         assert_eq!(seen.is_silent(), is_silent, "{seen:?}");
     }

@@ -287,6 +287,7 @@ async fn tls_judges_the_served_certificate() {
     );
 
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    tokio::time::pause();
     let silent = web
         .tls(silent.local_addr().unwrap(), "blog.example.org", 14)
         .await;
