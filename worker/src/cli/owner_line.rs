@@ -53,10 +53,19 @@ pub(super) async fn led_to_owner(
     std::thread::spawn(move || {
         let _ = sender.send(refusal.led());
     });
-    match timeout(LONGEST, found).await {
+    match timeout(budget(), found).await {
         Ok(Ok(led)) => led,
         _ => findings,
     }
+}
+
+/// A debug build needs most of `LONGEST` on an idle machine, so its tests may give it more.
+fn budget() -> Duration {
+    #[cfg(debug_assertions)]
+    if let Ok(seconds) = std::env::var("WINDLASS_TEST_SEARCH_SECONDS") {
+        return seconds.parse().map_or(LONGEST, Duration::from_secs);
+    }
+    LONGEST
 }
 
 /// The revisions before a commit or a working tree, the nearest first. Often a working tree is as

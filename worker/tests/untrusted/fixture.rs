@@ -8,6 +8,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
@@ -218,6 +219,29 @@ impl SandboxFixture {
 
     pub(crate) async fn look(&self, asked: &PreviewRequest) -> Preview {
         self.try_look(asked).await.unwrap()
+    }
+
+    /// The same with the runtime's clock fifty times slower, so that a budget of seconds is enough
+    /// for a debug build on a busy machine. A clock that stood still would end no polling loop.
+    pub(crate) async fn look_unhurried(&self, asked: &PreviewRequest) -> Preview {
+        let (tick, mut ticks) = tokio::sync::mpsc::channel(1);
+        tokio::time::pause();
+        // While a blocking task runs, the paused clock does not jump to the next timer.
+        tokio::task::spawn_blocking(move || {
+            while tick.blocking_send(()).is_ok() {
+                std::thread::sleep(Duration::from_millis(50));
+            }
+        });
+        let clock = tokio::spawn(async move {
+            while ticks.recv().await.is_some() {
+                tokio::time::advance(Duration::from_millis(1)).await;
+            }
+        });
+        let preview = self.look(asked).await;
+        clock.abort();
+        let _ = clock.await;
+        tokio::time::resume();
+        preview
     }
 
     pub(crate) async fn try_look(&self, asked: &PreviewRequest) -> Result<Preview, Superseded> {

@@ -11,6 +11,7 @@ fn windlass(world: &SandboxFixture, arguments: &[&str]) -> (Option<i32>, String)
     let mut command = Command::new(env!("CARGO_BIN_EXE_windlass"));
     let secrets = world.dir.path().join("secrets");
     command.arg("-C").arg(world.origin()).args(arguments);
+    command.env("WINDLASS_TEST_SEARCH_SECONDS", "150");
     let output = command.arg("--secrets").arg(secrets).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     (output.status.code(), text)
@@ -145,17 +146,10 @@ async fn a_value_that_haproxy_rejects_is_named_with_its_line() {
         let wrong = format!("{vars}      local_address: nowhere.invalid\n");
         world.edit("cluster.yaml", vars, &wrong);
     });
-    let mut told = Vec::new();
-    // The searches for the line have a second, which may not do on a busy machine.
-    for _ in 0..5 {
-        let comment = first_sentence(&world.look(&asked).await);
-        let (_, of_check) = windlass(&world, &["check", "request"]);
-        told = vec![comment, verdict(&world).1, of_check];
-        let is_led = |text: &String| text.contains("haproxy rejects cluster.yaml:");
-        if told.iter().all(is_led) {
-            assert_eq!(told[0], told[1]);
-            return;
-        }
-    }
-    panic!("{told:#?}");
+    let comment = first_sentence(&world.look_unhurried(&asked).await);
+    let (_, of_check) = windlass(&world, &["check", "request"]);
+    let told = [comment, verdict(&world).1, of_check];
+    let is_led = |text: &String| text.contains("haproxy rejects cluster.yaml:");
+    assert!(told.iter().all(is_led), "{told:#?}");
+    assert_eq!(told[0], told[1]);
 }

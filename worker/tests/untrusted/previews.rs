@@ -144,16 +144,9 @@ async fn a_value_that_haproxy_rejects_is_named_with_its_line() {
         let wrong = format!("{vars}      local_address: nowhere.invalid\n");
         world.edit("cluster.yaml", vars, &wrong);
     });
-    let mut told = String::new();
-    // The search for the line has few seconds, which may not do on a busy machine.
-    for _ in 0..5 {
-        let preview = world.look(&asked).await;
-        assert_eq!(preview.verdict, Verdict::Refused, "{preview:#?}");
-        told = comment(&preview, &CommentLimits::for_forge(ForgeKind::GitHub));
-        if told.contains("`cluster.yaml:") {
-            break;
-        }
-    }
+    let preview = world.look_unhurried(&asked).await;
+    assert_eq!(preview.verdict, Verdict::Refused, "{preview:#?}");
+    let told = comment(&preview, &CommentLimits::for_forge(ForgeKind::GitHub));
     let first = "**This cannot be rolled out: haproxy rejects `cluster.yaml:";
     assert!(told.starts_with(first), "{told}");
 }
