@@ -1,5 +1,5 @@
 //! Rolls the commits of mistakes.yaml and valid.yaml. `WINDLASS_CASES=word,word` chooses cases by
-//! name instead of by part, and `WINDLASS_SEED` gives the valid changes other values and neighbours.
+//! name, and `WINDLASS_SEED` gives the valid changes other values and neighbours.
 
 use std::time::Instant;
 
@@ -8,8 +8,6 @@ use serde::Deserialize;
 use sha2::{Digest as _, Sha256};
 
 use super::fixture::{Trial, data};
-
-const PARTS: usize = 3;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -36,13 +34,13 @@ fn seeded(case: &Case) -> u64 {
     u16::from_be_bytes([digest[0], digest[1]]).into()
 }
 
-fn run(commits: &[Vec<Case>], part: usize, test: fn(&Trial, &[Case]) -> Result<()>) -> Result<()> {
+fn run(commits: &[Vec<Case>], test: fn(&Trial, &[Case]) -> Result<()>) -> Result<()> {
     let commits = commits.iter().map(Vec::as_slice);
     let chosen: Vec<&[Case]> = match std::env::var("WINDLASS_CASES") {
         Ok(words) => commits
             .filter(|cases| words.split(',').any(|word| names(cases).contains(word)))
             .collect(),
-        Err(_) => commits.skip(part).step_by(PARTS).collect(),
+        Err(_) => commits.collect(),
     };
     ensure!(!chosen.is_empty(), "no case has such a name");
     let trial = Trial::rolled_out()?;
@@ -109,48 +107,16 @@ fn is_rolled_out(trial: &Trial, cases: &[Case]) -> Result<()> {
     Ok(())
 }
 
-fn mistakes(part: usize) -> Result<()> {
-    run(&load("mistakes.yaml")?, part, is_rolled_back)
+#[test]
+#[ignore = "lab: needs root"]
+fn mistakes() -> Result<()> {
+    run(&load("mistakes.yaml")?, is_rolled_back)
 }
 
-fn valid_changes(part: usize) -> Result<()> {
+#[test]
+#[ignore = "lab: needs root"]
+fn valid_changes() -> Result<()> {
     let mut cases = load("valid.yaml")?;
     cases.sort_by_key(|commit| commit.first().map(seeded));
-    run(&cases, part, is_rolled_out)
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn mistakes_1() -> Result<()> {
-    mistakes(0)
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn mistakes_2() -> Result<()> {
-    mistakes(1)
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn mistakes_3() -> Result<()> {
-    mistakes(2)
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn valid_changes_1() -> Result<()> {
-    valid_changes(0)
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn valid_changes_2() -> Result<()> {
-    valid_changes(1)
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn valid_changes_3() -> Result<()> {
-    valid_changes(2)
+    run(&cases, is_rolled_out)
 }

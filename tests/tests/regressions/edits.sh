@@ -2,7 +2,7 @@
 # The functions and variables with which cases edit the repository. $LAB is the lab's number.
 export NET="10.81.$LAB" NET6="fd81:$LAB:" ZONE=zones/example.org.yaml
 export HAPROXY=components/haproxy/haproxy.cfg.tera NAMED=components/bind-secondary/named.conf.tera
-export RULES=components/firewall/rules.tera SSHD=components/sshd/50-windlass.conf.tera
+export SSHD=components/sshd/50-windlass.conf.tera
 export KEY='ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPxe0TE9sf+0ZEKn8nb7GuqMrKEUutLebAZrj5YqAHdd'
 export ADMIN="{ name: admin1, sudo: true, ssh_keys: [$KEY] }" GUEST="{ name: guest, ssh_keys: [$KEY] }"
 
@@ -40,7 +40,6 @@ COMPONENT
 }
 
 listener() { service "$1" "socat TCP6-LISTEN:$2,fork,reuseaddr,ipv6only=0 EXEC:hostname"; }
-offer() { echo "offers: { ports: [{ $2 }] }" >>"components/$1/component.yaml"; }
 
 start() {
     rm -r components/consul* components/galera components/tinc components/wireguard
