@@ -1,6 +1,6 @@
 //! Backups and restores on real machines.
 
-mod fixture;
+pub mod fixture;
 mod galera;
 mod nat;
 mod stacks;

@@ -1,4 +1,5 @@
-//! Machines with backups. homelab is the store. Timers are off, so that tests choose the moments.
+//! Machines with backups. The last one is the store: homelab, unless a VPS is alone. Timers are
+//! off, so that tests choose the moments.
 
 use std::fs;
 use std::process::Command;
@@ -64,7 +65,8 @@ impl BackedUp {
     pub fn add_backups(&self) -> Result<()> {
         add(&self.cluster, &["backups"])?;
         self.cluster.append("cluster.yaml", BACKUPS)?;
-        give(&self.cluster, "backup-store", &["homelab"])
+        let store = self.lab.nodes().last().context("no machine")?;
+        give(&self.cluster, "backup-store", &[store.name()])
     }
 
     pub fn roll(&self) -> Result<()> {

@@ -4,8 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use windlass_tests::cluster::Said;
+use windlass_tests::lab::{Base, Disk, LabSpec};
 
 /// What the first release's machines run besides their files: the application of the site `shop`.
 const FIRST_SERVICES: &str = "systemctl daemon-reload
@@ -20,7 +21,7 @@ const FIRST_SERVICES: &str = "systemctl daemon-reload
     systemctl restart windlass-firewall named; systemctl start windlass-recover";
 
 /// The recorder's archives include the links of enabled units.
-pub(super) const RECORDED_SERVICES: &str = "systemctl daemon-reload
+const RECORDED_SERVICES: &str = "systemctl daemon-reload
     systemctl restart windlass-firewall named
     if [ -e /etc/club ]; then systemctl restart hello@www hello@shop haproxy club; fi
     systemctl start windlass-recover";
@@ -29,6 +30,7 @@ pub(super) struct Archive {
     pub(super) file: PathBuf,
     /// Starts what a boot would start on a restored machine.
     pub(super) services: &'static str,
+    pub(super) lab: LabSpec,
 }
 
 fn compat() -> PathBuf {
@@ -41,6 +43,7 @@ impl Archive {
         Self {
             file: compat().join("windlass-0.1.0-state.tar.gz"),
             services: FIRST_SERVICES,
+            lab: LabSpec::default(),
         }
     }
 
@@ -49,7 +52,51 @@ impl Archive {
         Self {
             file: compat().join(release).join("state.tar.gz"),
             services: RECORDED_SERVICES,
+            lab: LabSpec::default(),
         }
+    }
+
+    /// Made by `applications`, which also starts the machine's services.
+    pub(super) fn of_applications(release: &str) -> Self {
+        Self {
+            file: compat().join(release).join("applications.tar.gz"),
+            services: "systemctl daemon-reload",
+            lab: LabSpec {
+                base: Base::Stack,
+                disk: Disk::Host,
+                ..LabSpec::only(&["vps1"])
+            },
+        }
+    }
+
+    /// Archives what `fill` puts into a new folder: for the release that `RELEASE` names, or else
+    /// in `scratch`.
+    pub(super) fn record(
+        of: fn(&str) -> Self,
+        scratch: &Path,
+        fill: impl FnOnce(&Path) -> Result<()>,
+    ) -> Result<Self> {
+        let unnamed = Self {
+            file: scratch.join("unnamed.tar.gz"),
+            ..of("")
+        };
+        let archive = std::env::var("RELEASE").map_or(unnamed, |release| of(&release));
+        ensure!(
+            !archive.file.exists(),
+            "{:?} exists, and a recorded release never changes",
+            archive.file
+        );
+        let folder = scratch.join("state");
+        fs::create_dir(&folder)?;
+        fill(&folder)?;
+        fs::create_dir_all(archive.file.parent().context("no folder")?)?;
+        let mut tar = Command::new("tar");
+        run(tar
+            .arg("czf")
+            .arg(&archive.file)
+            .arg("state")
+            .current_dir(scratch))?;
+        Ok(archive)
     }
 
     pub(super) fn all() -> Result<Vec<Self>> {

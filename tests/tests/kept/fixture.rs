@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
 use windlass_tests::cluster::{Said, program};
-use windlass_tests::lab::{Lab, LabSpec, Node, wait_until};
+use windlass_tests::lab::{Lab, Node, NodeSpec, wait_until};
 
 use super::archive::{Archive, run};
 
@@ -51,15 +51,15 @@ impl StoredClusterFixture {
         archive.unpack(&folder)?;
         let place = Self {
             worker: None,
-            lab: Lab::boot(&LabSpec::default())?,
+            lab: Lab::boot(&archive.lab)?,
             network: Archive::network(&folder),
             dir,
         };
         let address = format!("{}.1/24", place.network);
         let add = ["address", "replace", &address, "dev", "br-lab"];
         run(place.lab.run_in_net("ip").args(add))?;
-        for (name, host) in MACHINES {
-            let restored = place.machine(snapshot, place.lab.node(name), host, archive.services);
+        for NodeSpec { name, host } in &archive.lab.nodes {
+            let restored = place.machine(snapshot, place.lab.node(name), *host, archive.services);
             restored.with_context(|| format!("{name} of {snapshot}"))?;
         }
         place.of_worker(snapshot)?;
@@ -222,7 +222,8 @@ impl StoredClusterFixture {
                 .args(who)
                 .args(arguments))
         };
-        git(&["commit", "--quiet", "--all", "--message", subject])?;
+        git(&["add", "--all"])?;
+        git(&["commit", "--quiet", "--message", subject])?;
         git(&["push", "--quiet", "origin", "HEAD:main"])?;
         Ok(git(&["rev-parse", "HEAD"])?.trim().to_owned())
     }

@@ -1,4 +1,4 @@
-//! The two snapshots that `recorder` takes of a release, restored and used by today's program.
+//! The snapshots `at-rest` and `queued` of a release, restored and used by today's program.
 
 use std::fs;
 use std::time::Duration;
@@ -17,7 +17,7 @@ pub(super) const ALL_IN: &str = "club is up on vps1, vps2 and vps3.";
 pub(super) const HOLD: &str = "moving house";
 pub(super) const ROLLS: &str = "/api/v1/rolls?cluster=demo&limit=100";
 const PATIENCE: Duration = Duration::from_secs(120);
-const KEY_FOLDERS: &str = "certificates: certificates\nsecrets: secrets\n";
+pub(super) const KEY_FOLDERS: &str = "certificates: certificates\nsecrets: secrets\n";
 const MEMBERS: [&str; 3] = ["vps1", "vps2", "vps3"];
 
 #[test]
@@ -30,6 +30,18 @@ fn what_5c432d35_left_at_rest_is_read_and_rolled_on() -> Result<()> {
 #[ignore = "lab: needs root"]
 fn what_5c432d35_left_at_the_broker_is_carried_out() -> Result<()> {
     queued(&Archive::of("5c432d35"))
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn what_b94cd864_left_at_rest_is_read_and_rolled_on() -> Result<()> {
+    at_rest(&Archive::of("b94cd864"))
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn what_b94cd864_left_at_the_broker_is_carried_out() -> Result<()> {
+    queued(&Archive::of("b94cd864"))
 }
 
 pub(super) fn at_rest(archive: &Archive) -> Result<()> {
@@ -160,15 +172,7 @@ pub(super) fn queued(archive: &Archive) -> Result<()> {
     let mut vhost = Vhost::read(&place.archived("queued/broker.json"))?;
     let preview = date_previews_today(&mut vhost)?;
     vhost.import(&broker)?;
-    let proxy = Proxy::at(place.lab().host_ip(), broker.node(0).address())?;
-    fs::write(place.path("password"), PASSWORD)?;
-    let url = format!(
-        "amqp://{USER}@{}:{}/{VHOST}",
-        place.lab().host_ip(),
-        proxy.port()
-    );
-    let queue = format!("{KEY_FOLDERS}queue: {url}\nbroker: {{ password_file: password }}\n");
-    place.configure_with("demo", &queue)?;
+    let _proxy = use_broker(&place, &broker)?;
 
     // vps2 rolled back at its boot, so the queued turn fails. Only the retry lifts the quarantine.
     place.start_worker()?;
@@ -198,6 +202,20 @@ pub(super) fn queued(archive: &Archive) -> Result<()> {
     Ok(())
 }
 
+/// Configures the worker, which reaches the broker for as long as the proxy lives.
+pub(super) fn use_broker(place: &StoredClusterFixture, broker: &Broker) -> Result<Proxy> {
+    let proxy = Proxy::at(place.lab().host_ip(), broker.node(0).address())?;
+    fs::write(place.path("password"), PASSWORD)?;
+    let url = format!(
+        "amqp://{USER}@{}:{}/{VHOST}",
+        place.lab().host_ip(),
+        proxy.port()
+    );
+    let queue = format!("{KEY_FOLDERS}queue: {url}\nbroker: {{ password_file: password }}\n");
+    place.configure_with("demo", &queue)?;
+    Ok(proxy)
+}
+
 /// A worker discards previews after 30 days. Returns the id of the last one.
 fn date_previews_today(vhost: &mut Vhost) -> Result<Value> {
     let mut id = None;
@@ -212,7 +230,7 @@ fn date_previews_today(vhost: &mut Vhost) -> Result<Value> {
     id.context("no preview was recorded")
 }
 
-fn facts(place: &StoredClusterFixture, snapshot: &str) -> Result<Value> {
+pub(super) fn facts(place: &StoredClusterFixture, snapshot: &str) -> Result<Value> {
     Ok(serde_json::from_slice(&fs::read(
         place.archived(snapshot).join("facts.json"),
     )?)?)

@@ -1,25 +1,25 @@
-//! Makes the archive of a release: it runs a cluster until every store has content, and takes two
+//! Makes the archive of a release: it runs a cluster until every store has content, and takes four
 //! snapshots. `RELEASE=NAME` writes it to `tests/compat/NAME`; `WINDLASS_BIN` names the program.
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result};
 use serde_json::{Value, json};
 use windlass_tests::broker::Broker;
 use windlass_tests::cluster::{Authority, Cluster, Worker, button};
 use windlass_tests::forge::{Fake, ForgeKind};
 use windlass_tests::lab::{Lab, LabSpec, wait_until};
 
-use super::archive::{Archive, RECORDED_SERVICES, run};
+use super::archive::Archive;
 use super::queues::{VHOST, Vhost, send_garbage};
-use super::recorded;
+use super::{baselines, packing, recorded};
 
 const PATIENCE: Duration = Duration::from_secs(240);
 const TWENTY_YEARS: u32 = 20 * 365 * 24 * 3600;
 const APP: &str = "components/app/component.yaml";
+const WAITING: &str = "components/waiting/component.yaml";
 
 /// Nothing listens at the target, so notifications stay in the outbox.
 const WEB_AND_NOTIFY: &str = "public_url: http://127.0.0.1:8320
@@ -27,19 +27,8 @@ page: { user_header: Remote-User, proxies: [127.0.0.1] }
 notify: { targets: [{ webhook: { url: 'http://127.0.0.1:9/' } }] }
 ";
 
-/// Everything that Windlass and its components wrote since the boot.
-const PACK_NODE: &str = "cd / && find etc usr/local var/lib/windlass* var/lib/club var/lib/bind var/cache/bind \
-    -cnewer run/recording ! -type s -print0 2>/dev/null | tar c --null --no-recursion -T - -f var/tmp/node.tar";
-
-/// `$1` is the cluster's folder, `$2` the forge's repository, `$3` the archive.
-const PACK_WORKER: &str = r#"set -e
-cd "$(mktemp -d -p "$1")"
-mkdir -p var/lib srv/git
-cp -a "$1/state" var/lib/windlass-worker
-cp -a "$1/state1" var/lib/second-worker
-cp -a "$1/certificates" "$1/secrets" .
-git clone --quiet --bare --no-hardlinks --template= --single-branch --branch main "$2" srv/git/cluster.git
-tar cf "$3" var srv certificates secrets"#;
+/// What the components write outside the usual folders.
+const DATA: &str = "var/lib/club var/lib/bind var/cache/bind";
 
 /// Each version has a gate of its own: one that failed before the roll would not count.
 fn app(version: &str) -> String {
@@ -49,6 +38,14 @@ fn app(version: &str) -> String {
          secrets: [{{ name: token, make: random }}]\n\
          gates:\n  - {{ command: 'test ! -e /run/hold # {version}', deadline: 90s }}\n\
          \x20 - {{ command: 'test {version} != broken', deadline: 1s }}\n"
+    )
+}
+
+/// A node's turn waits before it changes anything, for as long as the node has `/run/wait`.
+fn waiting(version: &str) -> String {
+    format!(
+        "name: waiting\non: all\nfiles: [{{ path: /etc/waiting.conf, content: {version} }}]\n\
+         before: [{{ command: 'touch /run/probed; test ! -e /run/wait', deadline: 90s }}]\n"
     )
 }
 
@@ -70,6 +67,7 @@ impl Recorder {
         cluster.write_ordered_site("shop", 8082)?;
         cluster.encrypt_secrets()?;
         cluster.write(APP, &app("one"))?;
+        cluster.write(WAITING, &waiting("first"))?;
         cluster.write_examples("clustered-components")?;
         cluster.replace("components/club/component.yaml", "role: club", "role: web")?;
         cluster.says(&["secret", "make"])?.ended(0);
@@ -77,17 +75,7 @@ impl Recorder {
         let forge = Fake::start(ForgeKind::Gitea);
         cluster.move_to(&forge)?;
 
-        fs::create_dir(out)?;
-        for node in lab.nodes() {
-            node.sh("touch /run/recording; cd / && tar cf var/tmp/keys.tar etc/ssh/ssh_host_*")?;
-            let keys = format!("hostkey-{}.tar", node.name());
-            fs::copy(node.root().join("var/tmp/keys.tar"), out.join(keys))?;
-        }
-        fs::write(out.join("network"), format!("10.81.{}", lab.number()))?;
-        fs::copy(lab.ssh_key(), out.join("ssh.key"))?;
-        fs::copy(lab.ssh_key().with_extension("pub"), out.join("ssh.key.pub"))?;
-        fs::copy(cluster.dir().join("owner.agekey"), out.join("age.key"))?;
-        fs::copy(cluster.ca(), out.join("ca.pem"))?;
+        packing::begin(&lab, &cluster, out)?;
         Ok(Self {
             out: out.to_owned(),
             forge,
@@ -133,10 +121,7 @@ impl Recorder {
         worker.kill()?;
         worker.says(&["retry", "demo"])?.ended(0);
         let folder = self.snapshot("queued", &facts)?;
-        fs::write(
-            folder.join("broker.json"),
-            serde_json::to_vec_pretty(&Vhost::export(&broker)?)?,
-        )?;
+        export(&broker, &folder)?;
 
         vps2.sh("rm /run/hold")?;
         worker.restart()?;
@@ -147,7 +132,41 @@ impl Recorder {
                 .any(|report| report.value["trigger"] == "asked");
             Ok(has_retried && self.lab.node("vps3").sh("cat /etc/app.conf")? == "two")
         })?;
+        self.between_turns(&mut worker, baselines::IN_MESSAGE, Some(&broker))?;
         worker.terminate().map(drop)
+    }
+
+    /// The worker is killed after vps1's turn and before vps2 is changed, so the roll can go on.
+    fn between_turns(
+        &self,
+        worker: &mut Worker,
+        name: &str,
+        broker: Option<&Broker>,
+    ) -> Result<()> {
+        let (vps1, vps2) = (self.lab.node("vps1"), self.lab.node("vps2"));
+        vps2.sh("touch /run/wait")?;
+        let commit = self.forge.push_main(&[(WAITING, &waiting(name))]);
+        let is_confirmed =
+            format!("grep -q {name} /var/lib/windlass/current/files/etc/waiting.conf");
+        until(worker, "the turn of vps1", || {
+            Ok(vps1.sh(&is_confirmed).is_ok())
+        })?;
+        vps2.sh("rm -f /run/probed")?;
+        until(worker, "the turn of vps2", || {
+            Ok(vps2.sh("test -e /run/probed").is_ok())
+        })?;
+        worker.kill()?;
+        let folder = self.snapshot(name, &json!({ "commit": commit }))?;
+        if let Some(broker) = broker {
+            export(broker, &folder)?;
+        }
+
+        vps2.sh("rm /run/wait")?;
+        worker.respawn()?;
+        until(worker, "the resumed roll", || {
+            let reports = worker.reports(&commit)?;
+            Ok(reports.iter().any(|report| report.outcome == "rolled-out"))
+        })
     }
 
     /// With the embedded queue: a commit is in quarantine, the branch is held, and an event waits.
@@ -155,6 +174,7 @@ impl Recorder {
         let mut worker = self
             .cluster
             .worker_with_token(&"0".repeat(32), WEB_AND_NOTIFY)?;
+        self.between_turns(&mut worker, baselines::IN_JOURNAL, None)?;
         let comment = self.preview(&worker, 13)?;
         let (_, link) = comment
             .split_once("/previews/")
@@ -218,20 +238,15 @@ impl Recorder {
         let folder = self.out.join(name);
         fs::create_dir(&folder)?;
         fs::write(folder.join("facts.json"), serde_json::to_vec_pretty(facts)?)?;
-        for node in self.lab.nodes() {
-            node.sh(PACK_NODE)?;
-            let file = folder.join(format!("node-{}.tar", node.name()));
-            fs::copy(node.root().join("var/tmp/node.tar"), file)?;
-        }
-        let mut pack = Command::new("sh");
-        pack.args(["-c", PACK_WORKER, "sh"]);
-        run(pack.args([
-            self.cluster.dir(),
-            self.forge.work(),
-            &folder.join("worker.tar"),
-        ]))?;
+        packing::nodes(&self.lab, DATA, &folder)?;
+        packing::worker(&self.cluster, "state", self.forge.work(), &folder)?;
         Ok(folder)
     }
+}
+
+fn export(broker: &Broker, folder: &Path) -> Result<()> {
+    let vhost = serde_json::to_vec_pretty(&Vhost::export(broker)?)?;
+    Ok(fs::write(folder.join("broker.json"), vhost)?)
 }
 
 fn until(worker: &Worker, what: &str, mut is_there: impl FnMut() -> Result<bool>) -> Result<()> {
@@ -254,26 +269,13 @@ fn dead_letters(worker: &Worker) -> Result<Value> {
 #[ignore = "lab: needs root"]
 fn a_release_is_recorded() -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let scratch = Archive {
-        file: dir.path().join("state.tar.gz"),
-        services: RECORDED_SERVICES,
-    };
-    let archive = std::env::var("RELEASE").map_or(scratch, |release| Archive::of(&release));
-    ensure!(
-        !archive.file.exists(),
-        "{:?} exists, and a recorded release never changes",
-        archive.file
-    );
-    let recorder = Recorder::start(&dir.path().join("state"))?;
-    recorder.queued()?;
-    recorder.at_rest()?;
-    drop(recorder);
-    fs::create_dir_all(archive.file.parent().context("no folder")?)?;
-    run(Command::new("tar")
-        .arg("czf")
-        .arg(&archive.file)
-        .arg("state")
-        .current_dir(dir.path()))?;
+    let archive = Archive::record(Archive::of, dir.path(), |out| {
+        let recorder = Recorder::start(out)?;
+        recorder.queued()?;
+        recorder.at_rest()
+    })?;
     recorded::at_rest(&archive)?;
-    recorded::queued(&archive)
+    recorded::queued(&archive)?;
+    baselines::in_journal(&archive)?;
+    baselines::in_message(&archive)
 }
