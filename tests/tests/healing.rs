@@ -16,14 +16,13 @@ const RECOVERY_LIMIT: Duration = Duration::from_mins(5);
 /// See `push_change`.
 const CHANGES: [&str; 3] = ["image", "firewall", "record"];
 
-struct Trial {
-    stack: WholeStack,
+pub struct Trial<'a> {
+    stack: &'a mut WholeStack,
     failed: Vec<String>,
 }
 
-impl Trial {
-    fn start() -> Result<Self> {
-        let stack = WholeStack::up()?;
+impl<'a> Trial<'a> {
+    pub fn start(stack: &'a mut WholeStack) -> Result<Self> {
         stack.show("start_writers")?;
         let failed = Vec::new();
         Ok(Self { stack, failed })
@@ -42,11 +41,19 @@ impl Trial {
         println!("\n== {fault}");
         let words: Vec<&str> = fault.split(' ').collect();
         self.stack.show("before_fault")?;
-        if let Some(change) = change {
-            self.stack.show(&format!("push_change {change}"))?;
-        }
+        self.stack.show(&match change {
+            Some(change) => format!("push_change {change}"),
+            None => format!("settle_alerts {fault}"),
+        })?;
         self.cause(&words)?;
         self.check("keeps_serving", fault);
+        if fault == "node control" && change.is_none() {
+            self.check("icinga_reports_control", fault);
+        }
+        // The worker's machine returns first, and reports what is still missing.
+        if matches!(fault, "node control" | "power") {
+            self.stack.lab.node("control").start()?;
+        }
         // The worker runs no health checks during a roll.
         if change.is_none() {
             self.check("is_reported", fault);
@@ -54,6 +61,7 @@ impl Trial {
             self.check("eventually 400 roll_has_noticed", fault);
         }
         let began = Instant::now();
+        self.stack.show("release_broker")?;
         self.end(&words)?;
         let recovered = self.stack.show("recovers");
         recovered.with_context(|| format!("after {fault}; failed earlier: {:?}", self.failed))?;
@@ -92,7 +100,7 @@ impl Trial {
     /// What the provider does. Only a replacement involves the owner.
     fn end(&mut self, fault: &[&str]) -> Result<()> {
         match fault {
-            ["node", node] => self.stack.lab.node(node).start(),
+            ["node", node] if *node != "control" => self.stack.lab.node(node).start(),
             ["replace", vps] => {
                 self.stack.reinstall(vps)?;
                 self.stack.show("push_host_key")
@@ -100,13 +108,9 @@ impl Trial {
             ["partition", _] => self.stack.lab.heal(),
             ["offline"] => self.stack.show("line up"),
             // Each machine starts before those that it needs.
-            ["power"] => self
-                .stack
-                .lab
-                .nodes()
-                .iter()
-                .rev()
-                .try_for_each(Node::start),
+            ["power"] => (NODES.iter().rev())
+                .filter(|node| **node != "control")
+                .try_for_each(|node| self.stack.lab.node(node).start()),
             _ => Ok(()),
         }
     }
@@ -117,7 +121,7 @@ impl Trial {
         Ok(listed.lines().map(str::to_owned).collect())
     }
 
-    fn play_all(mut self, faults: &[String]) -> Result<()> {
+    pub fn play_all(mut self, faults: &[String]) -> Result<()> {
         for fault in chosen(faults) {
             self.play(&fault, None)?;
         }
@@ -130,7 +134,7 @@ impl Trial {
     }
 }
 
-impl Drop for Trial {
+impl Drop for Trial<'_> {
     fn drop(&mut self) {
         drop(self.stack.show("stop_writers"));
     }
@@ -146,7 +150,8 @@ fn chosen(faults: &[String]) -> Vec<String> {
 #[test]
 #[ignore = "lab: needs root"]
 fn each_service_is_killed() -> Result<()> {
-    let trial = Trial::start()?;
+    let mut stack = WholeStack::up()?;
+    let trial = Trial::start(&mut stack)?;
     let faults = trial.services()?;
     trial.play_all(&faults)
 }
@@ -154,10 +159,18 @@ fn each_service_is_killed() -> Result<()> {
 #[test]
 #[ignore = "lab: needs root"]
 fn machines_and_networks_fail() -> Result<()> {
-    // vps1 has bootstrapped every clustered service, and takes the database's writes.
-    let mut faults = NODES.map(|node| format!("node {node}")).to_vec();
-    faults.extend(["partition vps1", "offline", "replace vps1", "power"].map(str::to_owned));
-    Trial::start()?.play_all(&faults)
+    // The test of the whole stack loses vps1, and vps3 is like vps2.
+    let faults = [
+        "node gateway",
+        "node homelab",
+        "node vps2",
+        "node control",
+        "partition vps1",
+        "offline",
+        "replace vps1",
+        "power",
+    ];
+    Trial::start(&mut WholeStack::up()?)?.play_all(&faults.map(str::to_owned))
 }
 
 #[test]
@@ -170,7 +183,8 @@ fn faults_strike_during_pushes() -> Result<()> {
         digest = Sha256::digest(digest);
         usize::from(digest[0]) % count
     };
-    let mut trial = Trial::start()?;
+    let mut stack = WholeStack::up()?;
+    let mut trial = Trial::start(&mut stack)?;
     let services = trial.services()?;
     let mut faults = [
         services[below(services.len())].clone(),

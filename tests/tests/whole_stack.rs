@@ -1,4 +1,5 @@
-//! The example `stack`, from empty machines to a pull request. The checks are in `lab/stack`.
+//! The example `stack`, from empty machines through the loss of a VPS and a restore to a pull
+//! request. The checks are in `lab/stack`.
 
 use std::time::Duration;
 
@@ -7,17 +8,25 @@ use windlass_tests::forge::{Fake, ForgeKind};
 use windlass_tests::lab::wait_until;
 use windlass_tests::whole_stack::WholeStack;
 
+use crate::healing::Trial;
+
 const PREVIEW: Duration = Duration::from_secs(300);
 
 #[test]
 #[ignore = "lab: needs root"]
 fn one_push_takes_empty_machines_to_the_whole_stack() -> Result<()> {
-    let stack = WholeStack::up()?;
+    let mut stack = WholeStack::up()?;
     // The stack takes long to build, so a failure does not hide the next one.
     let verified = stack.show(r#". "$STACK/acceptance.sh"; accept"#);
+    // vps1 has bootstrapped every clustered service, and takes the database's writes.
+    let survived = Trial::start(&mut stack)?.play_all(&["node vps1".to_owned()]);
+    let restored = stack.show(r#". "$STACK/restore.sh"; deleted_data_is_restored"#);
     let previewed = a_pull_request_is_previewed(&stack);
-    let restored = stack.show(r#". "$STACK/forge.sh"; leave_forge"#);
-    previewed.and(verified).and(restored)
+    let left = stack.show(r#". "$STACK/forge.sh"; leave_forge"#);
+    let failures = [verified, survived, restored, previewed, left];
+    let failures: Vec<_> = failures.into_iter().filter_map(Result::err).collect();
+    ensure!(failures.is_empty(), "{failures:#?}");
+    Ok(())
 }
 
 fn a_pull_request_is_previewed(stack: &WholeStack) -> Result<()> {

@@ -60,6 +60,29 @@ accepts_writes() {
     contains " on $1" fetch "$1" shop "/$name" --data '' && echo "200 /$name" >>"$TRIAL/writes-checks"
 }
 
+# A broker may start within the 30 seconds after which it is reported, or not. A held one is always late.
+hold_broker() {
+    on control 'mkdir -p /etc/systemd/system/rabbitmq-server.service.d && touch /var/lib/broker-is-held &&
+        printf "[Service]\nExecStartPre=test ! -e /var/lib/broker-is-held\n" >/etc/systemd/system/rabbitmq-server.service.d/lab.conf &&
+        systemctl daemon-reload'
+}
+
+release_broker() { rm -f "$(root_of control)/var/lib/broker-is-held"; }
+
+has_just_checked_health() {
+    local checked
+    checked=$(api /metrics | awk '/^windlass_survey_timestamp_seconds/ { print $2 }') && ((EPOCHSECONDS - checked < 10))
+}
+
+# settle_alerts FAULT: makes the alerts of a short fault independent of the moment at which it strikes.
+settle_alerts() {
+    case $* in
+    'service control rabbitmq-server' | 'node control' | power) hold_broker ;;
+    # The service then has most of a minute to return unnoticed.
+    service*) eventually 120 has_just_checked_health ;;
+    esac
+}
+
 before_fault() {
     alerts | wc -l >"$TRIAL/alerts"
     icinga_alerts | wc -l >"$TRIAL/icinga"
@@ -100,10 +123,12 @@ keeps_serving() {
     esac
 }
 
-# expected_alerts FAULT: of the worker, while the fault lasts.
+# expected_alerts FAULT: all that the worker must open, sorted.
 expected_alerts() {
     case $* in
-    'node control' | service* | power) ;;
+    'service control rabbitmq-server' | 'node control') echo broker-away/broker ;;
+    service*) ;;
+    power) echo broker-away/broker node-away/{gateway,homelab,vps1,vps2,vps3} ;;
     node* | replace*) echo "node-away/$2" ;;
     partition*) echo members/tinc ;;
     offline) echo node-away/vps{1,2,3} ;;
@@ -115,9 +140,10 @@ is_reported() {
     local alert
     for alert in $(expected_alerts "$@"); do eventually 240 contains "$alert" opened_alerts; done
     if [ "$1" = offline ]; then contains 'the local network is offline' new_alerts; fi
-    # The worker cannot report its own loss.
-    if [ "$*" = 'node control' ]; then eventually 600 contains 'control ' new_icinga_alerts; fi
 }
+
+# The worker cannot report its own loss.
+icinga_reports_control() { eventually 600 contains 'control ' new_icinga_alerts; }
 
 runs_its_services() {
     local missing
@@ -196,14 +222,7 @@ alerts_end() {
 alerts_were_right() {
     local opened
     opened=$(opened_alerts)
-    case $* in
-    # Whether these are noticed depends on when the next health check comes.
-    service*) [[ $opened =~ ^((members|site-down|broker-away)/[^\ ]+)?$ ]] ;;
-    power) [[ $opened =~ ^((members|site-down|broker-away|node-away)/[^\ ]+\ ?)*$ ]] ;;
-    # The worker starts before the broker on its machine, and reports one that takes half a minute.
-    'node control') [[ $opened =~ ^(broker-away/broker)?$ ]] ;;
-    *) [ "$opened" = "$(expected_alerts "$@")" ] ;;
-    esac || fail "these alerts opened: $opened"
+    [ "$opened" = "$(expected_alerts "$@")" ] || fail "these alerts opened: $opened"
 }
 
 push_without_waiting() { git add --all && git commit --quiet --message "$1" && git push --quiet; }

@@ -1,0 +1,27 @@
+# shellcheck shell=bash
+# The manual's restore, of everything that the writers of healing.sh have stored.
+
+is_after() { ((EPOCHSECONDS > $1)); }
+
+# Prints a second that is later than all that has happened, and earlier than all that follows.
+quiet_second() {
+    local second=$((EPOCHSECONDS + 1))
+    eventually 10 is_after "$second"
+    date --utc --date "@$second" +%FT%T
+}
+
+deleted_data_is_restored() {
+    local before
+    windlass run backup-store pull
+    before=$(quiet_second)
+    on vps2 'mariadb -e "DELETE FROM shop.visits" && find /srv/shared/shop/uploads -type f -delete'
+    if has_all vps2 "mariadb -NBe 'SELECT name FROM shop.visits'" 2>/dev/null; then fail 'no row was deleted'; fi
+    if has_all vps2 "grep -rh '' /srv/shared/shop/uploads" 2>/dev/null; then fail 'no file was deleted'; fi
+
+    windlass run backups logs
+    windlass run backup-store pull
+    windlass run backups restore shop "$before" --yes
+    windlass run backups restore volume/shop_uploads "$before" --yes
+    eventually 300 works
+    nothing_is_lost
+}
