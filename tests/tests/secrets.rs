@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use windlass_tests::cluster::{Said, program};
+use windlass_tests::lab::wait_until;
 
 const VALUE: &str = "hunter2-is-no-password";
 
@@ -166,8 +167,9 @@ fn a_secret_is_typed_and_not_shown() -> anyhow::Result<()> {
     let command = place.command(&["secret", "set", "vault_key"])?;
     let words = std::iter::once(command.get_program()).chain(command.get_args());
     let words: Vec<String> = words.map(|word| word.display().to_string()).collect();
+    let line = format!("tty; {}", words.join(" "));
     let mut terminal = Command::new("script")
-        .args(["--quiet", "--return", "--command", &words.join(" ")])
+        .args(["--quiet", "--return", "--command", &line])
         .arg("/dev/null")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -181,7 +183,12 @@ fn a_secret_is_typed_and_not_shown() -> anyhow::Result<()> {
         shown.extend(byte);
     }
     // What is typed before the terminal's echo is off is dropped.
-    std::thread::sleep(Duration::from_secs(1));
+    let prompt = String::from_utf8_lossy(&shown).into_owned();
+    let device = prompt.lines().next().context("no terminal")?;
+    wait_until(Duration::from_secs(60), || {
+        let settings = Said::of(Command::new("stty").args(["--all", "--file", device]));
+        settings.is_ok_and(|said| said.out.split_whitespace().any(|flag| flag == "-echo"))
+    })?;
     writeln!(input, "{VALUE}")?;
     output.read_to_end(&mut shown)?;
     let shown = String::from_utf8_lossy(&shown);
