@@ -489,6 +489,8 @@ suites:
     tests:
       - "windlass-tests::e2e kept::"
     inputs:
+      - repo-template/components/backup
+      - repo-template/components/stacks/
       - tests/compat/
       - tests/tests/kept
       - worker/core/src/regression/stored.rs
@@ -498,9 +500,10 @@ suites:
       - worker/src/store/
 
   - name: recorder
-    image: core
+    image: stack
     needs: [authority, broker]
     tests:
+      - "windlass-tests::e2e kept::applications::the_applications_of_a_release_are_recorded"
       - "windlass-tests::e2e kept::recorder::"
     inputs: [docs/clustered-components.md, tests/tests/kept]
 
