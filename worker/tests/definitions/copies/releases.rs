@@ -39,7 +39,9 @@ fn an_unedited_starter_becomes_what_init_writes() {
         checkout.run("component update", 0);
         for name in checkout.components() {
             let expected = today.path(&format!("components/{name}"));
-            checkout.sh(&format!("diff -r components/{name} {}", expected.display()));
+            // A copy that needs no update keeps the release that it was made after.
+            let diff = "diff -r -I ^follows:";
+            checkout.sh(&format!("{diff} components/{name} {}", expected.display()));
         }
         assert_eq!(checkout.sh("git rev-list --count HEAD"), "1\n");
         assert_eq!(checkout.sh("git diff --cached --name-only"), "");
