@@ -20,7 +20,7 @@ cargo_tool() {
     "$cargo" install --locked --debug "cargo-$1${2:+@$2}"
 }
 
-everything="build check lab outside authority broker secrets clock mail page monitoring package scripts newer-pebble rabbitmq4"
+everything="build check lab outside authority broker secrets clock mail page monitoring package scripts python newer-pebble rabbitmq4"
 wanted=${1:-all}
 case $wanted in
 all) groups=$everything ;;
@@ -73,7 +73,7 @@ group mail "to test against a mail server" python3-aiosmtpd
 group page "to look at the page of a preview" chromium-headless-shell
 group monitoring "to check metrics, alert rules and dashboards" prometheus
 group scripts "to check the scripts" shellcheck python3-venv
-group python "to run pyinfra and Ansible" python3-venv
+group python "to install from PyPI" python3-venv
 group package "to build the package and a repository for its trial" dpkg-dev
 group image "to build the image and to read the compose file" podman runc docker-compose
 

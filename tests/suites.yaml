@@ -18,16 +18,16 @@ release:
     # `make test`: one file for a site, `windlass diff`, the real checkers, the surface of earlier releases.
     - suite: test
     # A push deploys a Compose application with its database, and a bad release is rolled back.
-    - { suite: main-job, components: [wireguard] }
+    - suite: main-job
     # `make demo`: checked first, rolled back on failure, guarded against lockouts, and a component of the owner's.
     - suite: demo
     # The README's commands on an empty Debian 13, then an application and a second machine.
-    - suite: quick-start-13
+    - { suite: quick-start-13, components: [wireguard] }
     # Sites, zones and databases on six machines, through the loss of a VPS and a restore.
     - suite: whole-stack
       components: [
         backup-store, backups, base, bind-primary, bind-secondary, consul, consul-dns, databases, db-proxy, fail2ban,
-        firewall, galera, gluster, gre, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
+        firewall, galera, gluster, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
         registry-trust, sshd, stacks, swarm, tinc, windlass-worker, xinetd,
         ]
     # What earlier releases stored.
@@ -35,6 +35,7 @@ release:
     - { suite: backups-store, components: [backup-offsite] }
     - { suite: dnssec, components: [dnssec] }
     - { suite: forwards-nat, components: [nat] }
+    - { suite: real-kernel-gre, components: [gre] }
     - { suite: upgrades, components: [upgrades] }
     - { suite: worker-failover, components: [rabbitmq] }
 
@@ -450,8 +451,14 @@ suites:
     on_demand: true
     tests:
       - "windlass-tests::e2e real_kernel::"
+    inputs: [tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel.rs, worker/node/]
+
+  - name: real-kernel-gre
+    image: vm
+    on_demand: true
+    tests:
       - "windlass-tests::e2e real_kernel_gre::"
-    inputs: [repo-template/components/gre/, tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel, worker/node/]
+    inputs: [repo-template/components/gre/, tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel_gre.rs]
 
   - name: forwards-nat
     image: stack
@@ -879,7 +886,7 @@ suites:
   - name: main-job
     image: stack
     always_in_ci: true
-    needs: [authority]
+    needs: [authority, python]
     tests:
       - "windlass-tests::e2e applications::main_job::"
     inputs:

@@ -108,6 +108,7 @@ impl Project {
                 "NEXTEST",
                 "WINDLASS_",
                 "INSTA_",
+                "PROPTEST_",
                 "BLESS",
                 "CARGO_TARGET_DIR",
                 "CARGO_BUILD_",
@@ -242,7 +243,7 @@ fn a_full_run_resumes_until_the_product_changes() -> Result<()> {
     project.runs("suites all", &all)?.ended(1);
     project.write("docs/page.md", "")?;
     project
-        .runs("suites all", &["long"])?
+        .runs("suites all", &["long", "quick", "smoke"])?
         .ended(1)
         .names(&["passed earlier"]);
     project.write("packaging/other.sh", "")?;
@@ -271,7 +272,11 @@ fn a_release_resumes_and_is_proven_again_after_any_change_to_the_product() -> Re
         .runs("rm database.log; suites release", &["database13"])?
         .ended(0);
     project.write("worker/database/README.md", "an input")?;
-    project.runs("suites release", &["database13"])?.ended(0);
+    project.runs("suites release", &all)?.ended(0);
+    project.write("docs/page.md", "no input of database")?;
+    project
+        .runs("suites release", &["quick", "smoke"])?
+        .ended(0);
     project.write("repo-template/components/db/component.yaml", "2")?;
     project.runs("suites release", &all)?.ended(0);
 
@@ -295,17 +300,20 @@ fn a_release_must_show_every_component_within_its_time() -> Result<()> {
 
     let release = RELEASE.replace("[db]", "[mail]");
     project.write("tests/suites.yaml", &format!("{SUITES}{release}"))?;
-    project.write("tests/suites.lock", "test old 61\ndatabase-13 old 60\n")?;
     let refused = project.runs("suites test", &[])?.ended(2);
-    refused.names(&["took 3 minutes, and may take 2"]);
-    project.write("database.log", "")?;
-    project.write("tests/suites.lock", "database-13 old 121\n")?;
-    let all = ["database13", "quick", "smoke"];
-    let refused = project.runs("suites release", &all)?.ended(2);
-    refused.names(&["and may take 2"]);
+    refused.names(&["the suite test of `release` has no recorded time"]);
     project
-        .runs("rm database.log; suites release", &["database13"])?
+        .runs("suites release", &["database13", "quick", "smoke"])?
         .ended(0);
+    let slower = "sed -i '/^database-13/ s/[0-9]*$/121/' tests/suites.lock";
+    for command in ["test", "release"] {
+        let refused = project.runs(&format!("{slower}; suites {command}"), &[])?;
+        refused.ended(2).names(&["minutes, and may take 2"]);
+    }
+    project
+        .runs("suites test --suite database-13", &["database13"])?
+        .ended(0);
+    project.runs("suites release", &[])?.ended(0);
     Ok(())
 }
 

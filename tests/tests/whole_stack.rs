@@ -19,7 +19,8 @@ fn one_push_takes_empty_machines_to_the_whole_stack() -> Result<()> {
     // The stack takes long to build, so a failure does not hide the next one.
     let verified = stack.show(r#". "$STACK/acceptance.sh"; accept"#);
     // vps1 has bootstrapped every clustered service, and takes the database's writes.
-    let survived = Trial::start(&mut stack)?.play_all(&["node vps1".to_owned()]);
+    let survived =
+        Trial::start(&mut stack).and_then(|trial| trial.play_all(&["node vps1".to_owned()]));
     let restored = stack.show(r#". "$STACK/restore.sh"; deleted_data_is_restored"#);
     let previewed = a_pull_request_is_previewed(&stack);
     let left = stack.show(r#". "$STACK/forge.sh"; leave_forge"#);

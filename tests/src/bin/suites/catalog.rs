@@ -250,7 +250,10 @@ impl<'a> Job<'a> {
             .collect();
         let is_whole = self.tests.iter().any(|(suite, _)| suite.whole_product);
         let is_input = |path: &str| {
-            (is_whole && is_product(path)) || inputs.iter().any(|input| path.starts_with(input))
+            // The tests of `make test` read nearly every file.
+            self.kind == Kind::Default
+                || (is_whole && is_product(path))
+                || inputs.iter().any(|input| path.starts_with(input))
         };
         // A pass without some data does not stand for one with it.
         let lacks_data = self.tests.iter().any(|(suite, _)| suite.lacks_data());

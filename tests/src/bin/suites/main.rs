@@ -107,7 +107,9 @@ fn run(command: Command) -> Result<bool> {
                 runner.resume(job)?;
             }
             let has_passed = runner.report(&[], false);
-            release.check_time(&runner.passes)?;
+            if has_passed {
+                release.check_time(&runner.passes)?;
+            }
             return Ok(has_passed);
         }
         Command::All {

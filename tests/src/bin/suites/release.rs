@@ -62,6 +62,12 @@ impl Release {
     }
 
     pub fn check_time(&self, passes: &Passes) -> Result<()> {
+        for Entry { suite, .. } in &self.suites {
+            ensure!(
+                passes.duration(suite).is_some(),
+                "the suite {suite} of `release` has no recorded time: run `make test SUITE={suite}`"
+            );
+        }
         let recorded = self.recorded_time(passes).as_secs().div_ceil(60);
         ensure!(
             recorded <= self.minutes,

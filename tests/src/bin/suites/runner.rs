@@ -17,7 +17,7 @@ use crate::sources::Sources;
 
 const DEBIAN: &str = "WINDLASS_LAB_DEBIAN";
 /// Variables that begin like this choose cases, programs or labs, or make a test accept its result.
-const CUSTOMIZING: [&str; 4] = ["WINDLASS_", "NEXTEST_", "INSTA_UPDATE", "BLESS"];
+const CUSTOMIZING: [&str; 5] = ["WINDLASS_", "NEXTEST_", "PROPTEST_", "INSTA_", "BLESS"];
 /// These change nothing of what a suite tests.
 const HARMLESS: [&str; 4] = [
     "WINDLASS_KEEP_LAB",
