@@ -69,17 +69,15 @@ hold_broker() {
 
 release_broker() { rm -f "$(root_of control)/var/lib/broker-is-held"; }
 
-has_just_checked_health() {
-    local checked
-    checked=$(api /metrics | awk '/^windlass_survey_timestamp_seconds/ { print $2 }') && ((EPOCHSECONDS - checked < 10))
-}
+last_health_check() { api /metrics | awk '/^windlass_survey_timestamp_seconds/ { print $2 }'; }
+has_checked_health_since() { (($(last_health_check) > $1)); }
 
 # settle_alerts FAULT: makes the alerts of a short fault independent of the moment at which it strikes.
 settle_alerts() {
     case $* in
     'service control rabbitmq-server' | 'node control' | power) hold_broker ;;
-    # The service then has most of a minute to return unnoticed.
-    service*) eventually 120 has_just_checked_health ;;
+    # The service then has a minute to return unnoticed.
+    service*) eventually 120 has_checked_health_since "$(last_health_check)" ;;
     esac
 }
 
