@@ -20,8 +20,11 @@ deleted_data_is_restored() {
 
     windlass run backups logs
     windlass run backup-store pull
+    contains 'It shrank' windlass run backup-store list
     windlass run backups restore shop "$before" --yes
     windlass run backups restore volume/shop_uploads "$before" --yes
     eventually 300 works
     nothing_is_lost
+    windlass run backup-store accept volume/shop_uploads --yes
+    eventually 300 healthy
 }
