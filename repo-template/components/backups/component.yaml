@@ -64,6 +64,7 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/retry.py, source: windlass_backups/retry.py }
   - { path: /usr/local/lib/windlass/windlass_backups/sandbox.py, source: windlass_backups/sandbox.py }
   - { path: /usr/local/lib/windlass/windlass_backups/scratch.py, source: windlass_backups/scratch.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/spool.py, source: windlass_backups/spool.py }
   - { path: /usr/local/lib/windlass/windlass_backups/store.py, source: windlass_backups/store.py }
   - { path: /usr/local/lib/windlass/windlass_backups/stream.py, source: windlass_backups/stream.py }
   - { path: /usr/local/lib/windlass/windlass_backups/swarm.py, source: windlass_backups/swarm.py }

@@ -12,6 +12,15 @@ class NotHere(Failure):
     """`windlass run` tries the next node."""
 
 
+class DiskFull(Failure):
+    """Free space has fallen to the reserve."""
+
+
+class Stalled(Failure):
+    def __init__(self, seconds: float) -> None:
+        super().__init__(f"timed out after {seconds:.0f} seconds without progress")
+
+
 class ProcessFailure(Failure):
     def __init__(self, message: str, status: int) -> None:
         super().__init__(message)

@@ -19,6 +19,9 @@ from .units import STAMP, moment, parse_time, size
 PERIODS = {"last": "%F %T", "daily": "%F", "weekly": "%G %V", "monthly": "%Y %m"}
 # Smaller data halves too easily to mean anything.
 SIGNIFICANT = 1 << 20
+# For an older copy of the component backup-store, which lacks these variables.
+MAX_STALL = 900
+MAX_ENTRIES = 10_000_000
 
 
 @cache
@@ -28,13 +31,19 @@ def root() -> Path:
     is_known = record.exists() and read_json(record)["path"] == str(path)
     if is_known and not marker.exists():
         raise Failure(f"the snapshots in {path} are gone. Mount its disk, or delete {record} to start an empty store")
-    if not is_known:
-        for folder in (STATE, *(path / kind for kind in KINDS)):
+    # An older store lacks the newer kinds.
+    for folder in (STATE, *(path / kind for kind in KINDS)):
+        if not is_known or not folder.exists():
             folder.mkdir(parents=True, exist_ok=True)
             folder.chmod(0o700)
+    if not is_known:
         marker.touch()
         save_json(record, {"path": str(path)})
     return path
+
+
+def stall_seconds() -> float:
+    return float(min(settings("store")["timeout"], settings("store").get("max_stall", MAX_STALL)))
 
 
 @dataclass(frozen=True)

@@ -7,13 +7,15 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
+import uuid
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
 from pathlib import Path
 from typing import IO, Any, Protocol
 
-from .errors import EXPECTED, Failure, ProcessFailure, last_line, printable
+from .errors import EXPECTED, DiskFull, Failure, ProcessFailure, Stalled, last_line, printable
 from .units import size
 
 Json = dict[str, Any]
@@ -22,6 +24,7 @@ ETC = Path("/etc/windlass/backups")
 # Dumps and logs that wait for the store.
 SPOOL = Path("/var/backups/windlass")
 STATE = Path("/var/lib/windlass-backups")
+RUN = Path("/run")
 CHUNK = 1 << 20
 SPARE_INODES = 1000
 
@@ -81,26 +84,75 @@ def output(*command: str | Path) -> Iterator[bytes]:
         yield from chunks(printed)
 
 
+class Watchdog:
+    """Ends what makes no progress, and nothing else."""
+
+    def __init__(self, seconds: float) -> None:
+        self._seconds = seconds
+        self._progress: object = None
+        self._since = time.monotonic()
+
+    def check(self, progress: object) -> None:
+        if progress != self._progress:
+            self._progress, self._since = progress, time.monotonic()
+        elif time.monotonic() - self._since > self._seconds:
+            raise Stalled(self._seconds)
+
+
+def runtime_file(name: str) -> Path:
+    return RUN / f"windlass-backups.{name.replace('/', '.')}"
+
+
 @contextmanager
 def lock(name: str, mode: int = fcntl.LOCK_EX) -> Iterator[None]:
-    with open(f"/run/windlass-backups.{name}", "w") as file:
+    with runtime_file(name).open("w") as file:
         fcntl.flock(file, mode)
         yield
 
 
 @contextmanager
 def reading(name: str) -> Iterator[None]:
+    """Nothing expires meanwhile, so this is for listing and choosing. Long reads are `holding` their folder."""
     with lock(name, fcntl.LOCK_SH):
         yield
 
 
+@contextmanager
+def holding(folder: Path, mode: int = fcntl.LOCK_SH) -> Iterator[None]:
+    """Keeps one dump or snapshot from expiring."""
+    handle = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(handle, mode)
+        yield
+    finally:
+        os.close(handle)
+
+
+@contextmanager
+def unused(name: str, folder: Path) -> Iterator[None]:
+    """Keeps readers out. Raises BlockingIOError if there is one."""
+    exclusive = fcntl.LOCK_EX | fcntl.LOCK_NB
+    # The first lock keeps one expiry from taking another for a reader.
+    with lock(f"{name}-expiry"), lock(name, exclusive), holding(folder, exclusive):
+        yield
+
+
+def trash(path: Path, parent: Path) -> None:
+    """Deleting takes long, and nobody may see half a folder."""
+    path.rename(parent / f".expired-{uuid.uuid4().hex}")
+
+
+def empty_trash(parent: Path) -> None:
+    for path in parent.glob(".expired*"):
+        remove(path)
+
+
 def expire(name: str, folders: Iterable[Path]) -> None:
-    """Deletes them, unless somebody is `reading`. The next run catches up."""
-    with suppress(BlockingIOError), lock(name, fcntl.LOCK_EX | fcntl.LOCK_NB):
-        for folder in folders:
-            trash = folder.with_name(".expired")
-            remove(trash)
-            remove(folder.rename(trash))
+    """Deletes those that nobody is reading. The next run catches up."""
+    for folder in folders:
+        with suppress(BlockingIOError, FileNotFoundError), unused(name, folder):
+            trash(folder, folder.parent)
+        empty_trash(folder.parent)
 
 
 def remove(path: Path) -> None:
@@ -129,7 +181,7 @@ def require_room(folder: Path, reserve: int) -> None:
     disk = os.statvfs(folder)
     free = disk.f_bavail * disk.f_frsize
     if free < reserve or (disk.f_files and disk.f_favail < SPARE_INODES):
-        raise Failure(f"the disk is full: {folder} has {size(free)} and {disk.f_favail} inodes free, and needs {size(reserve)}")
+        raise DiskFull(f"the disk is full: {folder} has {size(free)} and {disk.f_favail} inodes free, and needs {size(reserve)}")
 
 
 def save(path: Path, content: Iterable[bytes], reserve: int = 0) -> None:
