@@ -49,6 +49,7 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/choice.py, source: windlass_backups/choice.py }
   - { path: /usr/local/lib/windlass/windlass_backups/cli.py, source: windlass_backups/cli.py }
   - { path: /usr/local/lib/windlass/windlass_backups/datasets.py, source: windlass_backups/datasets.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/drill.py, source: windlass_backups/drill.py }
   - { path: /usr/local/lib/windlass/windlass_backups/errors.py, source: windlass_backups/errors.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_backup.py, source: windlass_backups/galera_backup.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_plan.py, source: windlass_backups/galera_plan.py }

@@ -5,7 +5,7 @@ import signal
 import sys
 from collections.abc import Callable
 
-from . import datasets, galera_backup, offsite, postgres, pull, recovery, reports, restore, scratch
+from . import datasets, drill, galera_backup, offsite, postgres, pull, recovery, reports, restore, scratch
 from .errors import EXPECTED, Failure, NotHere, printable
 from .retry import despite_upgrades
 from .system import read_json, settings
@@ -36,7 +36,7 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "apply": restore.apply,
     "discard": restore.discard,
     "pull": lambda: despite_upgrades(pull.pull),
-    "drill": lambda: despite_upgrades(recovery.drill),
+    "drill": lambda: despite_upgrades(drill.drill),
     "extract": recovery.extract,
     "scratch": lambda: scratch.main(read_json(scratch.WORK / "request.json")),
     "list": reports.show,

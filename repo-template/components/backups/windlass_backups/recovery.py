@@ -3,13 +3,12 @@
 import os
 import sys
 
-from . import choice, datasets, postgres, sandbox, store, stream
+from . import choice, postgres, sandbox, store, stream
 from .chains import chains
 from .choice import History, Point, Refusal, Request
-from .datasets import Dataset
 from .errors import EXPECTED, Failure
-from .store import Series, Snapshot
-from .system import reading, save_json
+from .store import Snapshot
+from .system import reading
 from .targets import Kind, Target, parse_until
 from .units import moment
 
@@ -34,7 +33,7 @@ def _choose(request: Request) -> Point:
     return chosen
 
 
-def _verify(snapshot: Snapshot, below: str = ".") -> None:
+def verify(snapshot: Snapshot, below: str = ".") -> None:
     try:
         with open(os.devnull, "wb") as nowhere:
             stream.send(nowhere, {}, stream.stored(snapshot.path, below))
@@ -56,34 +55,6 @@ def extract(what: str, until: str, node: str) -> None:
             stream.send(sys.stdout.buffer, header, stream.stored(point.snapshot.path, point.below))
             return
         print(f"Replaying the dump of {moment(point.start)} and its logs in a scratch server.", file=sys.stderr)
-        _verify(point.snapshot, point.below)
+        verify(point.snapshot, point.below)
         with sandbox.restored(point.chain, {"what": what, "until": request.limit}) as (folder, _):
             stream.send(sys.stdout.buffer, header, stream.walk(folder))
-
-
-def _drill(dataset: Dataset) -> str:
-    series = Series(dataset.name)
-    if not series.snapshots():
-        raise Failure("there is no snapshot yet")
-    snapshot = series.snapshots()[-1]
-    _verify(snapshot)
-    found, result = points(snapshot), "all files match their checksums"
-    if dataset.kind == "postgres":
-        found = [point for point in found if (snapshot.files / point.below / postgres.TESTED).exists()]
-        result = "the dump that its node restored is intact"
-    # A pull may come between a dump and its first log.
-    if not (found := [point for point in found if not point.chain or point.chain.checksums()]):
-        raise Failure("there is no dump that can be verified")
-    verified = found[-1].end
-    if chain := found[-1].chain:
-        # Later logs are replayed too, but there is nothing to compare their result with.
-        verified = min(verified, chain.checksums_time())
-        with sandbox.restored(chain, {}) as (_, line):
-            result = line
-    save_json(series.path / "drill.json", {"snapshot": snapshot.time, "data": verified})
-    return f"as of {moment(verified)}, {result}"
-
-
-def drill() -> None:
-    with reading("store"):
-        datasets.for_each(datasets.defined(), _drill)

@@ -1,0 +1,37 @@
+"""The restore drill: tests the newest snapshot of each data set on the store."""
+
+from . import datasets, postgres, sandbox
+from .datasets import Dataset
+from .errors import Failure
+from .recovery import points, verify
+from .store import Series
+from .system import reading, save_json
+from .units import moment
+
+
+def _drill(dataset: Dataset) -> str:
+    series = Series(dataset.name)
+    if not series.snapshots():
+        raise Failure("there is no snapshot yet")
+    snapshot = series.snapshots()[-1]
+    verify(snapshot)
+    found, result = points(snapshot), "all files match their checksums"
+    if dataset.kind == "postgres":
+        found = [point for point in found if (snapshot.files / point.below / postgres.TESTED).exists()]
+        result = "the dump that its node restored is intact"
+    # A pull may come between a dump and its first log.
+    if not (found := [point for point in found if not point.chain or point.chain.checksums()]):
+        raise Failure("there is no dump that can be verified")
+    verified = found[-1].end
+    if chain := found[-1].chain:
+        # Later logs are replayed too, but there is nothing to compare their result with.
+        verified = min(verified, chain.checksums_time())
+        with sandbox.restored(chain, {}) as (_, line):
+            result = line
+    save_json(series.path / "drill.json", {"snapshot": snapshot.time, "data": verified})
+    return f"as of {moment(verified)}, {result}"
+
+
+def drill() -> None:
+    with reading("store"):
+        datasets.for_each(datasets.defined(), _drill)
