@@ -4,14 +4,15 @@ import io
 import os
 import sys
 import tempfile
+import tracemalloc
 import unittest
-from contextlib import nullcontext, redirect_stdout
 from pathlib import Path
 from unittest.mock import patch
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
 
-from windlass_backups import datasets, pull, store, stream
+from windlass_backups import datasets, inventory, order, spool, store, stream, system, volumes
+from windlass_backups.chains import chains
 from windlass_backups.errors import Failure
 from windlass_backups.system import save_json
 from windlass_backups.units import parse_time, stamp
@@ -48,6 +49,12 @@ class Streams(unittest.TestCase):
             [item("./..", "folder")],
             [link, item("./link/out")],
             [link, item("./link", "folder")],
+            [link, item("./m"), item("./link", "folder")],
+            [item("./a", "folder"), item("./a/../../out")],
+            [item("./ab", "folder"), item("./abc/out")],
+            [item("./a"), item("./a")],
+            [(item("./unsent")[0], None)],
+            [(item("./unsent")[0], [stream.KnownChunk(b"x")])],
             [item("./disk", "device")],
             [item("./file", mode="rw")],
         ):
@@ -68,6 +75,45 @@ class Streams(unittest.TestCase):
         folder = self.receive(packed(item(f"./{name}", mode=0o6755)))
         stream.unpack(folder)
         self.assertEqual((folder / "files" / name).stat().st_mode, 0o100755)
+
+    def peak_memory(self, files: int) -> int:
+        """Of a second pull, a preview and a restore, with all files in one folder."""
+        live, first, second = (Path(tempfile.mkdtemp(dir=self.root)) for _ in range(3))
+        for number in range(files):
+            (live / f"{number:0200}").touch()
+        # pathlib interns names, and Python resizes that table at any moment.
+        with patch.object(order, "NAMES_IN_MEMORY", 500), patch.object(sys, "intern", str):
+            for folder, previous in ((first, None), (second, first)):
+                if previous:
+                    tracemalloc.start()
+                    self.addCleanup(tracemalloc.stop)
+                with tempfile.TemporaryFile() as line:
+                    known = inventory.read(map(str.encode, inventory.write(previous, self.root / "none")))
+                    stream.send(line, {}, inventory.subtract(stream.walk(live), known))
+                    line.seek(0)
+                    stream.read_line(line)
+                    self.assertEqual(stream.receive(line, folder, 0, previous), (files, 0))
+            self.assertEqual(
+                len(volumes.differences(live, (entry for entry, _ in stream.walk(live)), stream.manifest(second))), 1
+            )
+            stream.unpack(second)
+        peak = tracemalloc.get_traced_memory()[1]
+        tracemalloc.stop()
+        return peak
+
+    def test_memory_does_not_grow_with_the_files(self) -> None:
+        self.assertLess(self.peak_memory(2500), 1.25 * self.peak_memory(500))
+
+    def test_a_failure_after_a_swap_undoes_it(self) -> None:
+        self.enterContext(patch.object(volumes, "settings", lambda: {"shared_folder": "", "reserve": 0}))
+        (self.root / "folder").mkdir()
+        for source, file, name in (("folder", "folder/a", "a"), ("file", "file", stream.SINGLE_FILE)):
+            (self.root / file).write_text("live")
+            dataset = datasets.Dataset("volume/a", [], str(self.root / source))
+            with self.assertRaises(Failure), volumes.swapped(dataset, self.receive(packed(item(f"./{name}")))):
+                self.assertEqual((self.root / file).read_text(), "content")
+                raise Failure
+            self.assertEqual((self.root / file).read_text(), "live")
 
 
 class Retention(unittest.TestCase):
@@ -107,31 +153,59 @@ class Retention(unittest.TestCase):
         self.assertEqual(reasons, ["shrank from 8.0 MiB to 3.0 MiB", "was started anew"])
 
 
-class Pulls(unittest.TestCase):
-    def pull(self, status: int, message: str, *, scheduled: bool) -> str:
-        """Returns the output of a pull whose SSH command fails in this way."""
-        settings = {"reserve": 0, "keep": dict.fromkeys(store.PERIODS, 1)}
-        with (
-            tempfile.TemporaryDirectory() as root,
-            patch.multiple(store, root=lambda: Path(root), settings=lambda _: settings),
-            patch.multiple(pull, settings=lambda _: settings, lock=nullcontext, expire=lambda *_: None),
-            patch.object(pull, "_command", lambda _: ["sh", "-c", f"echo '{message}' >&2; exit {status}"]),
-            patch.object(datasets, "defined", lambda: [datasets.Dataset("folder/a", ["vps1"])]),
-            patch.dict(os.environ, INVOCATION_ID="1"),
-            redirect_stdout(io.StringIO()) as output,
-        ):
-            if not scheduled:
-                del os.environ["INVOCATION_ID"]
-            pull.pull()
-        return output.getvalue()
+class Expiry(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        keep = {"last": 1, "daily": 14, "weekly": 8, "monthly": 6}
+        self.enterContext(patch.object(system, "RUN", self.root))
+        self.enterContext(patch.multiple(store, root=lambda: self.root, settings=lambda _: {"keep": keep}))
+        self.series = store.Series("galera/a")
 
-    def test_only_a_scheduled_pull_skips_an_unavailable_node(self) -> None:
-        for status, message in ((255, "Network is unreachable"), (255, "Permission denied"), (75, "not ready")):
-            with self.subTest(message):
-                self.assertRegex(self.pull(status, message, scheduled=True), f"folder/a: skipped, .*{message}")
-                with self.assertRaisesRegex(Failure, message):
-                    self.pull(status, message, scheduled=False)
+    def test_a_pull_keeps_only_its_dumps_and_only_until_it_ends(self) -> None:
+        folder = self.root / "spool"
+        (folder / "1").mkdir(parents=True)
+        with spool.current(folder):
+            for name in "23":
+                (folder / name).mkdir()
+            spool.expire([folder / "1", folder / "2"])
+            with spool.current(folder) as of_another_store:
+                self.assertEqual(of_another_store, ["3"])
+            self.assertEqual(sorted(os.listdir(folder)), ["1", "3"])
+        self.assertEqual(os.listdir(folder), ["3"])
 
-    def test_other_errors_fail_a_scheduled_pull(self) -> None:
-        with self.assertRaisesRegex(Failure, "Input/output error"):
-            self.pull(1, "Input/output error", scheduled=True)
+    def pull(self, day: int, *, may_thin: bool = True) -> Path:
+        """At 23:46, from a node that has its last four dumps of 02:00."""
+        now, items = START + day * DAY + DAY - 840, []
+        for start in (START + dumped * DAY + 7200 for dumped in range(day - 3, day + 1)):
+            chain = f"./{stamp(start)}-1"
+            items += [item(chain, "folder"), item(f"{chain}/log-1-{stamp(min(start + DAY, now))}.gz")]
+        folder, source = self.series.path / stamp(now), io.BytesIO(packed(*items))
+        folder.mkdir(parents=True)
+        stream.read_line(source)
+        stream.receive(source, folder, 0)
+        save_json(folder / "snapshot.json", {"size": 1, "origin": ""} | ({"may_thin": True} if may_thin else {}))
+        return folder
+
+    def test_old_snapshots_keep_one_chain_and_fourteen_days_stay_covered(self) -> None:
+        for day in range(200):
+            self.pull(day)
+            if day > 190:
+                self.series.apply_retention()
+        snapshots = self.series.snapshots()
+        found = [chains(snapshot.files) for snapshot in snapshots]
+        self.assertEqual({len(of_one) for of_one in found[:-14]}, {1})
+        self.assertLessEqual(len({chain.start for of_one in found for chain in of_one}), 14 + 8 + 6 + 3)
+        covered = snapshots[-1].time - 14 * DAY
+        for start, end in sorted((chain.start, chain.end()) for of_one in found for chain in of_one):
+            covered = max(covered, end) if start <= covered else covered
+        self.assertEqual(covered, snapshots[-1].time)
+        self.assertEqual(found[0][0].end(), snapshots[0].time)
+        self.assertEqual([b"".join(content) for _, content in stream.stored(snapshots[0].path) if content], [b"content"])
+
+    def test_a_reader_keeps_only_its_snapshot_and_earlier_versions_stay_whole(self) -> None:
+        folders = [self.pull(day, may_thin=day > 3) for day in range(30)]
+        with system.holding(folders[0]):
+            self.series.apply_retention()
+        self.assertEqual([len(chains(folders[day] / "files")) for day in (0, 1, 3, 10)], [4, 0, 4, 1])
+        self.series.apply_retention()
+        self.assertFalse(folders[0].exists())

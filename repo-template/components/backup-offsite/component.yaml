@@ -12,7 +12,7 @@ vars:
 
 var_types:
   repository:
-    description: The restic repository; required. It is created if it does not exist.
+    description: The restic repository; required. The first copy creates it.
     type: text
     empty: true
     example: s3:s3.example.org/backups
@@ -46,7 +46,6 @@ tasks:
   copy:
     description: Copy the newest snapshots, check a sample of the repository, and delete expired copies.
     at: "{{ vars.copy_at }}"
-    timeout: 23h
     run: windlass-backups copy
   fetch:
     description: Bring the snapshots of a copy back into the store.

@@ -10,6 +10,8 @@ vars:
   keep: { last: 96, daily: 14, weekly: 8, monthly: 6 }
   reserve: 2G
   timeout: 6h
+  max_stall: 15m
+  max_entries: 10000000
   max_age: 1h
   max_restored_age: 2d
 
@@ -25,7 +27,9 @@ var_types:
       weekly: { type: integer, min: 0, default: 8 }
       monthly: { type: integer, min: 0, default: 6 }
   reserve: { description: The disk space that pulls and drills leave free., type: size, unit: B, min: 1M }
-  timeout: { description: The longest time for pulling or test-restoring one data set., type: duration, unit: s, min: 1m }
+  timeout: { description: "The longest time without progress in a pull, a drill or an off-site copy.", type: duration, unit: s, min: 1m }
+  max_stall: { description: A shorter limit for pulls. The next pull resumes the transfer., type: duration, unit: s, min: 1m }
+  max_entries: { description: "The most files, folders and links that one data set may have.", type: integer, min: 1 }
   max_age: { description: An alert is raised when the newest backup of a data set is older., type: duration, unit: s, min: 1m }
   max_restored_age: { description: The same for the newest backup that has passed a drill., type: duration, unit: s, min: 1m }
 
@@ -60,9 +64,10 @@ watch:
 
 tasks:
   pull:
-    description: Take a snapshot of every data set, and delete expired snapshots.
+    description: Take a snapshot of every data set or those named, and delete expired snapshots.
     at: "{{ vars.pull_at }}"
-    run: windlass-backups pull
+    args: { name: { type: text, example: "galera/*" } }
+    run: windlass-backups pull ${name:+"$name"}
   drill:
     description: Test the newest snapshots by restoring them. Live data is not touched.
     at: "{{ vars.drill_at }}"
@@ -76,3 +81,6 @@ tasks:
     args: { name: { type: text, example: "galera/*", required: true } }
     confirm: The snapshots from before the change will expire as usual.
     run: windlass-backups accept "$name"
+
+remove:
+  - { label: stop the pulls, run: "systemctl stop 'windlass-backups-pull-*'" }

@@ -48,14 +48,18 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/chains.py, source: windlass_backups/chains.py }
   - { path: /usr/local/lib/windlass/windlass_backups/choice.py, source: windlass_backups/choice.py }
   - { path: /usr/local/lib/windlass/windlass_backups/cli.py, source: windlass_backups/cli.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/connection.py, source: windlass_backups/connection.py }
   - { path: /usr/local/lib/windlass/windlass_backups/datasets.py, source: windlass_backups/datasets.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/dispatch.py, source: windlass_backups/dispatch.py }
   - { path: /usr/local/lib/windlass/windlass_backups/drill.py, source: windlass_backups/drill.py }
   - { path: /usr/local/lib/windlass/windlass_backups/errors.py, source: windlass_backups/errors.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_backup.py, source: windlass_backups/galera_backup.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_plan.py, source: windlass_backups/galera_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_restore.py, source: windlass_backups/galera_restore.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/inventory.py, source: windlass_backups/inventory.py }
   - { path: /usr/local/lib/windlass/windlass_backups/mariadb.py, source: windlass_backups/mariadb.py }
   - { path: /usr/local/lib/windlass/windlass_backups/offsite.py, source: windlass_backups/offsite.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/order.py, source: windlass_backups/order.py }
   - { path: /usr/local/lib/windlass/windlass_backups/postgres.py, source: windlass_backups/postgres.py }
   - { path: /usr/local/lib/windlass/windlass_backups/postgres_plan.py, source: windlass_backups/postgres_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/pull.py, source: windlass_backups/pull.py }
@@ -65,6 +69,7 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/retry.py, source: windlass_backups/retry.py }
   - { path: /usr/local/lib/windlass/windlass_backups/sandbox.py, source: windlass_backups/sandbox.py }
   - { path: /usr/local/lib/windlass/windlass_backups/scratch.py, source: windlass_backups/scratch.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/serve.py, source: windlass_backups/serve.py }
   - { path: /usr/local/lib/windlass/windlass_backups/spool.py, source: windlass_backups/spool.py }
   - { path: /usr/local/lib/windlass/windlass_backups/store.py, source: windlass_backups/store.py }
   - { path: /usr/local/lib/windlass/windlass_backups/stream.py, source: windlass_backups/stream.py }

@@ -5,7 +5,7 @@ import signal
 import sys
 from collections.abc import Callable
 
-from . import datasets, drill, galera_backup, offsite, postgres, pull, recovery, reports, restore, scratch
+from . import datasets, dispatch, drill, galera_backup, offsite, postgres, recovery, reports, restore, scratch, serve
 from .errors import EXPECTED, Failure, NotHere, printable
 from .retry import despite_upgrades
 from .system import read_json, settings
@@ -31,11 +31,12 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "logs": lambda: _with_galera(galera_backup.logs),
     "checksums": lambda: _with_galera(galera_backup.checksums),
     "dump-postgres": lambda: despite_upgrades(_dump_postgres),
-    "serve": pull.serve,
+    "serve": serve.serve,
     "prepare": restore.prepare,
     "apply": restore.apply,
     "discard": restore.discard,
-    "pull": lambda: despite_upgrades(pull.pull),
+    "pull": lambda pattern="": despite_upgrades(lambda: dispatch.pull_all(pattern)),
+    "pull-one": dispatch.pull_one,
     "drill": lambda: despite_upgrades(drill.drill),
     "extract": recovery.extract,
     "scratch": lambda: scratch.main(read_json(scratch.WORK / "request.json")),

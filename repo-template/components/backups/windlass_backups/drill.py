@@ -1,19 +1,27 @@
 """The restore drill: tests the newest snapshot of each data set on the store."""
 
+from contextlib import ExitStack
+
 from . import datasets, postgres, sandbox
 from .datasets import Dataset
 from .errors import Failure
 from .recovery import points, verify
-from .store import Series
-from .system import reading, save_json
+from .store import Series, Snapshot
+from .system import holding, reading, save_json
 from .units import moment
 
 
 def _drill(dataset: Dataset) -> str:
     series = Series(dataset.name)
-    if not series.snapshots():
-        raise Failure("there is no snapshot yet")
-    snapshot = series.snapshots()[-1]
+    with ExitStack() as held:
+        with reading("store"):
+            if not (snapshots := series.snapshots()):
+                raise Failure("there is no snapshot yet")
+            held.enter_context(holding(snapshots[-1].path))
+        return _test(dataset, series, snapshots[-1])
+
+
+def _test(dataset: Dataset, series: Series, snapshot: Snapshot) -> str:
     verify(snapshot)
     found, result = points(snapshot), "all files match their checksums"
     if dataset.kind == "postgres":
@@ -33,5 +41,4 @@ def _drill(dataset: Dataset) -> str:
 
 
 def drill() -> None:
-    with reading("store"):
-        datasets.for_each(datasets.defined(), _drill)
+    datasets.for_each(datasets.defined(), _drill)

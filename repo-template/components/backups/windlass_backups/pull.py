@@ -1,67 +1,79 @@
-"""Both ends of a pull. The store connects to the nodes; no node has a login on the store."""
+"""Pulls one snapshot of one data set. The store connects to the nodes; no node has a login on the store."""
 
+import errno
+import io
 import json
-import os
-import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
+from typing import IO
 
-from . import datasets, galera_backup, postgres, store, stream, volumes
+from . import inventory, postgres, store, stream
 from .chains import chains
+from .connection import connect
 from .datasets import Dataset
-from .errors import EXPECTED, Failure, ProcessFailure
+from .errors import EXPECTED, DiskFull, Failure
+from .order import position
 from .store import Series
-from .system import ETC, PROGRAM, SPOOL, expire, lock, process, publish, reading, require_room, save_json, settings, workspace
+from .system import Json, publish, remove, require_room, save_json, settings, workspace
 from .units import counted, moment, size, stamp
 
-PARALLEL = 4
-SSH_OPTIONS = (
-    "BatchMode=yes",
-    "IdentitiesOnly=yes",
-    f"IdentityFile={ETC}/key",
-    "StrictHostKeyChecking=yes",
-    f"UserKnownHostsFile={ETC}/known_hosts",
-    "UpdateHostKeys=no",
-    "ConnectTimeout=20",
-    "ServerAliveInterval=20",
-    "User=windlass-backup",
-)
-# A node's messages are cut, or it could fill the disk with them.
-LIMITED = """
-set -o pipefail
-{ timeout --foreground "$@" 2>&1 >&3 | tail -c 4096 >&2 3>&-; } 3>&1 ||
-    { status=$?; [ $status != 124 ] || echo "timed out" >&2; exit $status; }
-"""
-# The exit statuses of a node that is not ready, and of SSH itself. A new or replaced node refuses the key at first.
-UNAVAILABLE = (75, 255)
+ANSWER_SECONDS = 30
 
 
-def serve() -> None:
-    """All that the store's key can run."""
-    request = json.loads(sys.stdin.readline())
-    dataset = datasets.find(request["dataset"])
-    if not dataset.is_here:
-        raise Failure(f"{dataset.name} is not on this node")
-    with reading("spool"):
-        if dataset.kind == "galera":
-            path, origin, skip = galera_backup.FOLDER, galera_backup.origin(), "."
-        elif dataset.kind == "postgres":
-            path, origin, skip = SPOOL / dataset.name, postgres.origin(dataset), "."
-        else:
-            path, origin, skip = volumes.locate(dataset), volumes.origin(dataset), stream.RESERVED
-        # Docker creates a volume only when its service first runs.
-        is_unused = dataset.kind != "folder" and not path.exists()
-        stream.send(sys.stdout.buffer, {"origin": origin}, [] if is_unused else stream.walk(path, request["known"], skip))
+def room(node: str) -> int | None:
+    """A Galera member's free space, unless it is unreachable or runs version 0.3.0."""
+    with suppress(*EXPECTED), connect(node, ANSWER_SECONDS) as connection:
+        connection.send([json.dumps({"ask": "room"}), "\n"], is_last=True)
+        # One read, so that no node can hold up a restore by answering slowly.
+        return int(json.loads(connection.read(100) or b"")["room"])
+    return None
 
 
-def _command(node: str) -> list[str]:
-    command = [PROGRAM, "serve"]
-    if node != settings()["name"]:
-        address, port = settings("store")["nodes"][node]
-        options = [f"-o{option}" for option in (*SSH_OPTIONS, f"HostKeyAlias={node}", f"Port={port}")]
-        command = ["ssh", "-T", "-F", "/dev/null", *options, address, "serve"]
-    return ["bash", "-c", LIMITED, "bash", str(settings("store")["timeout"]), *command]
+@contextmanager
+def _request(series: Series, node: str, previous: Path | None) -> Iterator[tuple[Json, IO[bytes]]]:
+    """The header of the node's stream, and the rest."""
+    with connect(node, store.stall_seconds()) as connection, io.BufferedReader(connection) as source:
+        connection.send([json.dumps({"dataset": series.name, "known": {}, "inventory": True}), "\n"], is_last=False)
+        header = stream.read_line(source)
+        if header.get("inventory"):
+            connection.send(inventory.write(previous, series.partial), is_last=True)
+        if header.get("inventory") or not previous:
+            yield header, source
+            return
+    # The node runs version 0.3.0, and was about to send everything.
+    with connect(node, store.stall_seconds()) as connection, io.BufferedReader(connection) as source:
+        connection.send(inventory.write_old_request(series.name, previous), is_last=True)
+        yield stream.read_line(source), source
+
+
+def _prune_partial(series: Series) -> None:
+    """Deletes the files that this pull has passed without finding them on the node."""
+    reached = max((position(entry["path"]) for entry in stream.manifest(series.unfinished)), default=position("."))
+    for entry, _ in stream.walk(series.partial, skip=()):
+        if position(entry["path"]) >= reached:
+            return
+        if entry["type"] == "file" and not (series.unfinished / "files" / entry["path"]).exists():
+            (series.partial / entry["path"]).unlink()
+
+
+@contextmanager
+def _resumable(series: Series, reserve: int) -> Iterator[Path]:
+    """The folder for a new snapshot. After a failure the received content stays, unless other data sets need the room."""
+    with ExitStack() as cleanup:
+        try:
+            require_room(store.root(), reserve)
+            yield cleanup.enter_context(workspace(series.unfinished))
+        except EXPECTED as error:
+            is_full = isinstance(error, DiskFull) or (isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT))
+            if is_full:
+                series.discard_unfinished()
+            else:
+                with suppress(*EXPECTED):
+                    _prune_partial(series)
+            raise
+    remove(series.partial)
 
 
 def _data_size(dataset: Dataset, files: Path, total: int) -> int:
@@ -83,17 +95,15 @@ def _fetch(dataset: Dataset, node: str) -> str:
         if newest[0].time >= int(time.time()):
             raise Failure(f"the snapshot {newest[0].path} is ahead of this machine's clock")
     previous = newest[0].path if newest and not damaged.exists() else None
-    known = {entry["path"]: entry["version"] for entry in stream.manifest(previous) if "sha256" in entry} if previous else {}
-    require_room(store.root(), reserve)
-    with workspace(series.path / ".new") as folder:
-        with process(*_command(node), name=f"the pull from {node}") as (given, printed):
-            given.write(json.dumps({"dataset": dataset.name, "known": known}).encode() + b"\n")
-            given.close()
-            origin = str(stream.read_line(printed)["origin"])[:100]
-            count, total = stream.receive(printed, folder, reserve, previous)
-        save_json(
-            folder / "snapshot.json", {"node": node, "origin": origin, "size": _data_size(dataset, folder / "files", total)}
-        )
+    max_entries = settings("store").get("max_entries", store.MAX_ENTRIES)
+    with _resumable(series, reserve) as folder:
+        with _request(series, node, previous) as (header, source):
+            count, total = stream.receive(source, folder, reserve, previous, partial=series.partial, max_entries=max_entries)
+            # This waits for the node's exit status.
+            if source.read(1):
+                raise Failure("the sender's data is malformed")
+        facts = {"node": node, "origin": str(header["origin"])[:100], "size": _data_size(dataset, folder / "files", total)}
+        save_json(folder / "snapshot.json", facts | {"may_thin": True})
         # Named by its end, so that it holds nothing later than its name says.
         publish(folder, stamp(time.time()))
     if not previous:
@@ -121,20 +131,8 @@ def _pull(dataset: Dataset) -> str:
     return result
 
 
-def pull() -> None:
-    store.root()
-    with lock("pull"), ThreadPoolExecutor(PARALLEL) as pool:
-        pulls = {dataset.name: pool.submit(_pull, dataset) for dataset in datasets.defined()}
-
-        def finish(dataset: Dataset) -> str:
-            try:
-                return pulls[dataset.name].result()
-            except ProcessFailure as error:
-                # Under the timer, this would be a second alert for an outage, and outlast it. `max_age` still applies.
-                if error.status in UNAVAILABLE and "INVOCATION_ID" in os.environ:
-                    return f"skipped, because {error}"
-                raise
-            finally:
-                expire("store", Series(dataset.name).expired())
-
-        datasets.for_each(datasets.defined(), finish)
+def pull(dataset: Dataset) -> str:
+    try:
+        return _pull(dataset)
+    finally:
+        Series(dataset.name).apply_retention()

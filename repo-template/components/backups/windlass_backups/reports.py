@@ -3,8 +3,8 @@
 import time
 from fnmatch import fnmatchcase
 
-from . import datasets, store
-from .errors import Failure
+from . import datasets, dispatch, store
+from .errors import Failure, printable
 from .recovery import points
 from .store import Series
 from .system import STATE, reading, save_json, settings
@@ -34,10 +34,15 @@ def show(pattern: str) -> None:
         for series in _matching(pattern):
             snapshots, spans, drill = series.snapshots(), _spans(series), series.record("drill")
             facts = [counted(len(snapshots), "snapshot"), *(size(it.facts["size"]) for it in snapshots[-1:])]
-            facts.append(f"verified as of {moment(drill['data'])}" if drill else "never verified")
+            verdict = "files intact" if drill.get("unsafe") else "verified"
+            facts.append(f"{verdict} as of {moment(drill['data'])}" if drill else "never verified")
+            if dispatch.is_running(series.name):
+                facts.append("being pulled")
             print(f"{series.name}: {', '.join(facts)}" + ("" if series.name in defined else "; no longer backed up"))
             for start, end in spans if pattern else spans[-1:]:
                 print(f"    {moment(start)}" + (f" to {moment(end)}" if end > start else ""))
+            if uncompared := drill.get("uncompared"):
+                print(f"    Not compared: {printable(', '.join(uncompared))}")
             for loss in series.losses():
                 print(f"    It {loss}.")
 
@@ -69,17 +74,27 @@ def _defined_since(series: Series) -> float:
 def age(of: str) -> int:
     """Prints the oldest time among all data sets. A new one has until the limit to get its first."""
     found = [Series(dataset.name) for dataset in datasets.defined()]
-    times = {series: series.record("drill").get("data") if of == "restored" else _newest(series) for series in found}
+    with reading("store"):
+        times = {series: series.record("drill").get("data") if of == "restored" else _newest(series) for series in found}
     if not times:
         return 75
     limit = time.time() - settings("store")["max_restored_age" if of == "restored" else "max_age"]
     late = [series.name for series, when in times.items() if (when or _defined_since(series)) < limit]
     missing = [series.name for series, when in times.items() if not when]
-    remarks = [f"{what} for {', '.join(names)}" for what, names in (("too old", late), ("none yet", missing)) if names]
+    drills = {series.name: series.record("drill") for series in found if of == "restored"}
+    remarkable = {
+        "too old": late,
+        "none yet": missing,
+        "some tables not compared": [name for name, drill in drills.items() if drill.get("uncompared")],
+        "unsafe": [name for name, drill in drills.items() if drill.get("unsafe")],
+    }
+    remarks = [f"{what} for {', '.join(names)}" for what, names in remarkable.items() if names]
     print(min(filter(None, times.values()), default="never"), *(["; ".join(remarks)] if remarks else []), sep=": ")
     return int(bool(late))
 
 
 def check_losses() -> None:
-    if found := [f"{series.name} {loss}" for series in store.all_series() for loss in series.losses()[-1:]]:
+    with reading("store"):
+        found = [f"{series.name} {loss}" for series in store.all_series() for loss in series.losses()[-1:]]
+    if found:
         raise Failure("; ".join(found))

@@ -1,19 +1,23 @@
 """The snapshots on the store, and which of them are kept.
 
 KIND/NAME/TIME/   files/, manifest.jsonl.gz, snapshot.json
-KIND/NAME/        drill.json, accepted.json, and `damaged` until the next pull
+KIND/NAME/        drill.json, accepted.json, and `damaged` and .partial/ until the next complete pull
 """
 
 import re
 import time
+from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, cached_property
 from itertools import pairwise
 from pathlib import Path
 
+from . import stream
+from .chains import chains
 from .datasets import KINDS
 from .errors import Failure
-from .system import STATE, Json, read_json, save_json, settings
+from .system import STATE, Json, empty_trash, expire, read_json, remove, save_json, settings, trash, unused
 from .units import STAMP, moment, parse_time, size
 
 PERIODS = {"last": "%F %T", "daily": "%F", "weekly": "%G %V", "monthly": "%Y %m"}
@@ -65,6 +69,14 @@ class Snapshot:
     @cached_property
     def facts(self) -> Json:
         return read_json(self.path / "snapshot.json")
+
+    def thin(self) -> None:
+        """Drops all chains but the newest. What version 0.3.0 stored stays whole."""
+        if self.kind == "galera" and self.facts.get("may_thin") and len(found := chains(self.files)) > 1:
+            with suppress(BlockingIOError), unused("store", self.path):
+                stream.narrow(self.path, f"./{found[-1].path.name}")
+                for chain in found[:-1]:
+                    trash(chain.path, self.path.parent)
 
 
 @dataclass(frozen=True)
@@ -124,6 +136,19 @@ class Series:
     def path(self) -> Path:
         return root() / self.name
 
+    @property
+    def unfinished(self) -> Path:
+        return self.path / ".new"
+
+    @property
+    def partial(self) -> Path:
+        """The content that was received since the last snapshot."""
+        return self.path / ".partial"
+
+    def discard_unfinished(self) -> None:
+        remove(self.unfinished)
+        remove(self.partial)
+
     def snapshots(self) -> list[Snapshot]:
         """The oldest first."""
         return [Snapshot(path) for path in sorted(self.path.glob("*")) if re.fullmatch(STAMP, path.name)]
@@ -140,16 +165,23 @@ class Series:
             return []
         return find_losses([Measurement(snapshot, snapshot.facts["size"], snapshot.facts["origin"]) for snapshot in snapshots])
 
-    def expired(self) -> list[Path]:
+    def expired(self, periods: Iterable[str] = PERIODS) -> list[Path]:
         """Periods count only if they have a snapshot, so neither a silent node nor a wrong clock ages anything out."""
         snapshots, losses = self.snapshots(), self.losses()
         kept = {self.record("drill").get("snapshot")}
-        for period, pattern in PERIODS.items():
-            newest = {time.strftime(pattern, time.gmtime(snapshot.time)): snapshot.time for snapshot in snapshots}
+        for period in periods:
+            newest = {time.strftime(PERIODS[period], time.gmtime(snapshot.time)): snapshot.time for snapshot in snapshots}
             kept.update(sorted(newest.values(), reverse=True)[: settings("store")["keep"][period]])
         kept.update(snapshot.time for loss in losses for snapshot in (loss.before, loss.after))
         held = losses[0].after.time if losses else 0
         return [snapshot.path for snapshot in snapshots if snapshot.time > held and snapshot.time not in kept]
+
+    def apply_retention(self) -> None:
+        expire("store", self.expired())
+        # The newest and the daily snapshots need their older chains to cover every second between them.
+        for path in self.expired(("last", "daily")):
+            Snapshot(path).thin()
+        empty_trash(self.path)
 
 
 def all_series() -> list[Series]:

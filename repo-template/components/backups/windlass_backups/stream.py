@@ -2,7 +2,7 @@
 
 A stream is a JSON line as header, one for each entry, and an empty object. A file's line is followed by its content in
 chunks with their lengths, and its SHA-256. The receiver creates only plain files and folders. Owners, modes and
-symbolic links stay text in a manifest, so no path can lead out of the folder.
+symbolic links stay text in a manifest, so no path can lead out of the folder. Entries are sorted by `order.position`.
 """
 
 import base64
@@ -11,23 +11,29 @@ import gzip
 import hashlib
 import json
 import os
+import shutil
 import stat
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
 from .errors import Failure
-from .system import CHUNK, Json, chunks, require_room
+from .order import Cursor, position, sorted_names
+from .system import CHUNK, Json, chunks, remove, require_room, save
 
 MANIFEST = "manifest.jsonl.gz"
-# These bound the memory that a sender can make the receiver use.
+# This bounds the memory that a sender can make the receiver use.
 LONGEST_LINE = 1 << 18
-LARGEST_MANIFEST = 1 << 29
+# In place of a length: the receiver has this chunk.
+KNOWN_CHUNK = b"\xff" * 4
 KEPT_ATTRIBUTES = ("user.", "system.posix_acl_")
 # What a restore keeps within a volume.
 RESERVED = ".windlass-"
+# A single file travels as a folder with only this name in it.
+SINGLE_FILE = f"{RESERVED}file"
 FIELDS = {
     "path": str,
     "type": str,
@@ -43,13 +49,42 @@ FIELDS = {
 Item = tuple[Json, Iterable[bytes] | None]
 
 
-def walk(root: Path, known: Json | None = None, skip: str = RESERVED) -> Iterator[Item]:
-    """Without the content of files whose version is `known`."""
-    root.stat()
-    yield from _walk(None, str(root), ".", known or {}, skip)
+class KnownChunk(bytes):
+    """Content that counts for the checksum, but is not sent."""
 
 
-def _walk(parent: int | None, name: str, path: str, known: Json, skip: str) -> Iterator[Item]:
+@dataclass(frozen=True)
+class OpenFile:
+    """Its descriptors are valid until the walk goes on."""
+
+    folder: int
+    name: str
+    handle: int
+    entry: Json
+    size: int
+
+    def item(self) -> Item:
+        return self.entry, _content(self.handle, self.size)
+
+
+Copy = Callable[[OpenFile], Item | None]
+
+
+def walk(
+    root: Path, *, skip: tuple[str, ...] = (RESERVED,), omit: Collection[str] = (), copy: Copy = OpenFile.item
+) -> Iterator[Item]:
+    """Without names that begin with any of `skip`, and the paths in `omit`. `copy` may replace a file or leave it out."""
+    is_file = stat.S_ISREG(root.lstat().st_mode)
+    parent = os.open(root.parent, os.O_RDONLY)
+    try:
+        if is_file:
+            yield _entry(".", "folder", os.fstat(parent)), None
+        yield from _walk(parent, root.name or ".", f"./{SINGLE_FILE}" if is_file else ".", skip, omit, copy)
+    finally:
+        os.close(parent)
+
+
+def _walk(parent: int, name: str, path: str, skip: tuple[str, ...], omit: Collection[str], copy: Copy) -> Iterator[Item]:
     """By descriptors, because a container may swap a folder for a link to the node's files meanwhile."""
     try:
         info = os.lstat(name, dir_fd=parent)
@@ -60,20 +95,20 @@ def _walk(parent: int | None, name: str, path: str, known: Json, skip: str) -> I
         handle = os.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=parent)
     except OSError as error:
         # Deleted meanwhile; GlusterFS reports that as a stale handle.
-        if error.errno in (errno.ENOENT, errno.ESTALE) and parent is not None:
+        if error.errno in (errno.ENOENT, errno.ESTALE) and path != ".":
             return
         raise
     try:
         info = os.fstat(handle)
         if stat.S_ISDIR(info.st_mode):
             yield _entry(path, "folder", info) | {"xattrs": _attributes(handle)}, None
-            for child in sorted(os.listdir(handle)):
-                if not child.startswith(skip):
-                    yield from _walk(handle, child, f"{path}/{child}", known, skip)
+            for child in sorted_names(handle):
+                if not child.startswith(skip) and f"{path}/{child}" not in omit:
+                    yield from _walk(handle, child, f"{path}/{child}", skip, omit, copy)
         elif stat.S_ISREG(info.st_mode):
             entry = _entry(path, "file", info) | {"xattrs": _attributes(handle)}
-            is_known = entry["version"] and known.get(path) == entry["version"]
-            yield entry, None if is_known else _content(handle, info.st_size)
+            if item := copy(OpenFile(parent, name, handle, entry, info.st_size)):
+                yield item
     finally:
         os.close(handle)
 
@@ -128,13 +163,19 @@ def _line(value: Json) -> bytes:
 
 def send(out: IO[bytes], header: Json, items: Iterable[Item]) -> None:
     out.write(_line(header))
+    out.flush()
     for entry, content in items:
         out.write(_line(entry | {"has_content": content is not None}))
         if content is not None:
             digest = hashlib.sha256()
             for chunk in content:
                 digest.update(chunk)
-                out.write(len(chunk).to_bytes(4) + chunk)
+                if isinstance(chunk, KnownChunk):
+                    out.write(KNOWN_CHUNK)
+                    # The receiver must see progress.
+                    out.flush()
+                else:
+                    out.write(len(chunk).to_bytes(4) + chunk)
             out.write(bytes(4) + digest.digest())
     out.write(_line({}))
     out.flush()
@@ -155,56 +196,117 @@ def _read(source: IO[bytes], length: int) -> bytes:
     return data
 
 
-def _checked(line: Json, is_folder: dict[str, bool]) -> Json:
+def _may_follow(last: Json | None, entry: Json) -> bool:
+    """In sorted order no path comes twice, and an entry's folder is the last entry or lies above it."""
+    if last is None:
+        return bool(entry["path"] == "." and entry["type"] == "folder")
+    parent, _, name = entry["path"].rpartition("/")
+    is_in_folder = (last["path"] + ("/" if last["type"] == "folder" else "")).startswith(f"{parent}/")
+    return is_in_folder and name not in ("", ".", "..") and position(last["path"]) < position(entry["path"])
+
+
+def _checked(line: Json, last: Json | None) -> Json:
     entry = {key: line.get(key) for key in FIELDS}
     if any(type(entry[key]) is not kind for key, kind in FIELDS.items()) or line["type"] not in ("folder", "file", "link"):
         raise Failure("the sender's data is malformed")
-    path = line["path"]
-    parent, _, name = path.rpartition("/")
-    is_root = path == "." and line["type"] == "folder"
-    if path in is_folder or not (is_root or (is_folder.get(parent) and name not in ("", ".", ".."))):
-        raise Failure(f"the path {path!r} is refused")
-    is_folder[path] = line["type"] == "folder"
-    return entry
+    if not _may_follow(last, entry):
+        raise Failure(f"the path {entry['path']!r} is refused")
+    return entry | ({"consistent": True} if line.get("consistent") is True else {})
 
 
-def _receive_file(source: IO[bytes], path: Path, reserve: int) -> str:
+def _receive_content(source: IO[bytes], file: IO[bytes], folder: Path, reserve: int) -> str:
     digest = hashlib.sha256()
-    with path.open("xb") as file:
-        while chunk := _read(source, int.from_bytes(_read(source, 4))):
-            require_room(path.parent, reserve)
-            digest.update(chunk)
+    while any(length := _read(source, 4)):
+        if length == KNOWN_CHUNK:
+            if not (chunk := file.read(CHUNK)):
+                raise Failure("the sender's data is malformed")
+        else:
+            chunk = _read(source, int.from_bytes(length))
+            require_room(folder, reserve)
             file.write(chunk)
+        digest.update(chunk)
     if _read(source, digest.digest_size) != digest.digest():
-        raise Failure(f"{path.name!r} was altered in the transfer")
-    path.chmod(0o444)
+        raise Failure(f"{Path(file.name).name!r} was altered in the transfer")
+    file.truncate()
+    os.fchmod(file.fileno(), 0o444)
     return digest.hexdigest()
 
 
-def receive(source: IO[bytes], folder: Path, reserve: int, previous: Path | None = None) -> tuple[int, int]:
-    """Reads what follows the header. Unchanged files become hard links to `previous`. Returns the number of files and bytes."""
-    digests = {entry["path"]: entry.get("sha256") for entry in manifest(previous)} if previous else {}
-    is_folder: dict[str, bool] = {}
-    count = total = 0
+def _reopen(path: Path, reserve: int) -> IO[bytes]:
+    """Opens a file that an interrupted transfer may have begun, whatever that left in its way."""
+    with suppress(FileExistsError, FileNotFoundError, NotADirectoryError):
+        return path.open("x+b")
+    if not path.is_file():
+        if (obstacle := next(above for above in (path, *path.parents) if above.exists())) == path or obstacle.is_file():
+            remove(obstacle)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        return path.open("x+b")
+    # A snapshot shares it, and must not change.
+    if path.stat().st_nlink > 1:
+        require_room(path.parent, reserve + path.stat().st_size)
+        with path.open("rb") as shared:
+            path.unlink()
+            with path.open("xb") as private:
+                shutil.copyfileobj(shared, private)
+    path.chmod(0o600)
+    return path.open("r+b")
+
+
+def receive(
+    source: IO[bytes],
+    folder: Path,
+    reserve: int,
+    previous: Path | None = None,
+    *,
+    partial: Path | None = None,
+    max_entries: int | None = None,
+) -> tuple[int, int]:
+    """Reads what follows the header. Returns the number of files and bytes.
+
+    Unchanged files become hard links to `previous`. Content arrives in `partial`, where it outlasts an interruption.
+    """
+    digests = Cursor((position(entry["path"]), entry.get("sha256", "")) for entry in (manifest(previous) if previous else ()))
+
+    def receive_file(name: str, path: Path, has_content: bool) -> str:
+        before = digests.get(position(name))
+        if not has_content:
+            if not previous or not before:
+                raise Failure("the sender's data is malformed")
+            os.link(f"{previous}/files/{name}", path)
+            return before
+        arrival = partial / name if partial else path
+        with _reopen(arrival, reserve) if partial else path.open("x+b") as file:
+            digest = _receive_content(source, file, folder, reserve)
+        if digest == before:
+            arrival.unlink()
+            os.link(f"{previous}/files/{name}", arrival)
+        if partial:
+            os.link(arrival, path)
+        return digest
+
+    files, entry = folder / "files", None
+    entries = count = total = 0
     with gzip.open(folder / MANIFEST, "wb", compresslevel=1) as lines:
         while line := read_line(source):
+            if entries == max_entries:
+                raise Failure(f"it has more than {max_entries} files and folders; raise `max_entries` of backup-store")
             require_room(folder, reserve)
-            entry = _checked(line, is_folder)
-            path = folder / "files" / entry["path"]
+            entry, entries = _checked(line, entry), entries + 1
+            path = files / entry["path"]
             if entry["type"] == "folder":
                 path.mkdir()
                 path.chmod(0o755)
             elif entry["type"] == "file":
-                before = digests.get(entry["path"])
-                entry["sha256"] = _receive_file(source, path, reserve) if line["has_content"] else before
-                if previous and before == entry["sha256"]:
-                    path.unlink(missing_ok=True)
-                    path.hardlink_to(previous / "files" / entry["path"])
+                entry["sha256"] = receive_file(entry["path"], path, line["has_content"])
                 count, total = count + 1, total + path.stat().st_size
             lines.write(_line(entry))
-            if lines.tell() > LARGEST_MANIFEST:
-                raise Failure("it has too many files")
     return count, total
+
+
+def narrow(folder: Path, below: str) -> None:
+    """Leaves only one of the top folders in the manifest."""
+    kept = (entry for entry in manifest(folder) if entry["path"] == "." or f"{entry['path']}/".startswith(f"{below}/"))
+    save(folder / MANIFEST, (gzip.compress(_line(entry)) for entry in kept))
 
 
 def set_attributes(path: Path, entry: Json) -> None:
@@ -220,8 +322,10 @@ def set_attributes(path: Path, entry: Json) -> None:
 
 def unpack(folder: Path) -> None:
     """Gives received files their links, owners, modes and times."""
-    for entry in reversed(list(manifest(folder))):
-        path = folder / "files" / entry["path"]
+    files = folder / "files"
+    # First, because a new link changes its folder's time.
+    for entry in manifest(folder):
         if entry["type"] == "link":
-            path.symlink_to(entry["link"])
-        set_attributes(path, entry)
+            (files / entry["path"]).symlink_to(entry["link"])
+    for entry in manifest(folder):
+        set_attributes(files / entry["path"], entry)

@@ -1,18 +1,25 @@
-"""Finds a volume or folder on its node, and replaces its content."""
+"""Finds a volume, folder or single file on its node, and replaces its content."""
 
+import heapq
 import os
 import re
+import shutil
 import time
-from contextlib import ExitStack, nullcontext
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager, nullcontext
+from dataclasses import dataclass, field
+from itertools import groupby, islice
 from pathlib import Path
 
 from . import stream, swarm
 from .datasets import Dataset
 from .errors import Failure, NotHere
-from .system import run, settings, uninterrupted
+from .order import Position, position
+from .system import Json, require_room, run, settings, uninterrupted
 from .units import counted, stamp
 
 GLUSTER_VOLUME = Path("/var/lib/glusterd/vols/shared/info")
+EXAMPLES = 5
 
 
 def locate(dataset: Dataset, create: bool = False) -> Path:
@@ -25,11 +32,12 @@ def locate(dataset: Dataset, create: bool = False) -> Path:
         path = Path(run("timeout", "60", "docker", "info", "--format={{.DockerRootDir}}"), "volumes", dataset.source, "_data")
         if not path.is_absolute():
             raise Failure("Docker does not respond")
-    if path.exists() and not path.is_dir():
-        raise Failure(f"{path} is not a folder; mount its folder instead, or add {dataset.name} to `exclude`")
-    if create and not path.exists():
+    if path.exists() and not path.is_dir() and not path.is_file():
+        raise Failure(f"{path} is neither a folder nor a file; add {dataset.name} to `exclude`")
+    # Only the backup tells whether the path itself is a folder.
+    if create and not path.parent.exists():
         # Regardless of the umask, so that the owner of the files can reach them.
-        run("install", "--directory", path)
+        run("install", "--directory", path.parent)
     return path.resolve()
 
 
@@ -44,43 +52,117 @@ def origin(dataset: Dataset) -> str:
 
 def beside(path: Path, purpose: str) -> Path:
     """On the same file system, so that files can be renamed."""
-    return (path if os.path.ismount(path) else path.parent) / f"{stream.RESERVED}{purpose}-{path.name}"
+    return (path if path.is_dir() and os.path.ismount(path) else path.parent) / f"{stream.RESERVED}{purpose}-{path.name}"
+
+
+@dataclass
+class Tally:
+    count: int = 0
+    examples: list[str] = field(default_factory=list)
+
+    def add(self, name: str) -> None:
+        self.count += 1
+        if self.count <= EXAMPLES:
+            self.examples.append(name)
+
+
+def _times(entries: Iterable[Json], side: str) -> Iterator[tuple[Position, str, int]]:
+    return ((position(entry["path"]), side, entry["mtime"]) for entry in entries if entry["type"] != "folder")
+
+
+def differences(path: Path, live: Iterable[Json], backup: Iterable[Json]) -> list[str]:
+    returned, modified, removed, same = Tally(), Tally(), Tally(), Tally()
+    for (parts, _), sides in groupby(heapq.merge(_times(live, "live"), _times(backup, "backup")), key=lambda file: file[0]):
+        times = {side: mtime for _, side, mtime in sides}
+        name = path.name if parts[1] == stream.SINGLE_FILE else "/".join(parts[1:])
+        if len(times) == 1:
+            (removed if "live" in times else returned).add(name)
+        else:
+            (same if times["live"] == times["backup"] else modified).add(name)
+    in_both = same.count + modified.count
+    lines = [f"{path}: {counted(in_both + removed.count, 'file')} now, {in_both + returned.count} in the backup"]
+    for what, tally in (("brought back", returned), ("modified since", modified), ("removed", removed)):
+        if tally.count:
+            lines.append(f"{tally.count} {what}: {', '.join(tally.examples)}" + ", ..." * (tally.count > EXAMPLES))
+    return lines
 
 
 def describe(dataset: Dataset, staged: Path) -> list[str]:
     path = locate(dataset)
     if not any(stream.manifest(staged)):
         raise Failure(f"{dataset.name} did not exist at that time")
-    now = {entry["path"]: entry["mtime"] for entry, _ in stream.walk(path) if entry["type"] != "folder"}
-    then = {entry["path"]: entry["mtime"] for entry in stream.manifest(staged) if entry["type"] != "folder"}
-    lines = [f"{path}: {counted(len(now), 'file')} now, {len(then)} in the backup"]
-    changed = {name for name in now.keys() & then.keys() if now[name] != then[name]}
-    for what, names in (
-        ("brought back", then.keys() - now.keys()),
-        ("modified since", changed),
-        ("removed", now.keys() - then.keys()),
-    ):
-        if names:
-            lines.append(f"{len(names)} {what}: {', '.join(name[2:] for name in sorted(names)[:5])}" + ", ..." * (len(names) > 5))
+    live = (entry for entry, _ in (stream.walk(path) if path.exists() else ()))
+    lines = differences(path, live, stream.manifest(staged))
     return lines + [f"{service} of the stack {stack} is stopped meanwhile" for stack, service in sorted({*dataset.users})]
 
 
+def _move_content(source: Path, target: Path) -> None:
+    # Some file systems skip names when a folder changes while it is listed.
+    has_moved = True
+    while has_moved:
+        has_moved = False
+        with os.scandir(source) as entries:
+            for entry in entries:
+                if not entry.name.startswith(stream.RESERVED):
+                    os.rename(entry, target / entry.name)
+                    has_moved = True
+
+
+def _overwrite(path: Path, source: Path) -> None:
+    with source.open("rb") as content, open(os.open(path, os.O_WRONLY | os.O_TRUNC | os.O_NOFOLLOW), "wb") as file:
+        shutil.copyfileobj(content, file)
+    run("sync", path)
+
+
+def _top(entries: Iterable[Json]) -> Json:
+    """The entry of the folder itself, or of the single file."""
+    first = list(islice(entries, 2))
+    is_file = first[-1]["path"] == f"./{stream.SINGLE_FILE}" and first[-1]["type"] == "file"
+    return first[-1] if is_file else first[0]
+
+
+def _kept(dataset: Dataset) -> Path:
+    return beside(locate(dataset), f"replaced-{stamp(time.time())}")
+
+
+@contextmanager
+def swapped(dataset: Dataset, staged: Path, kept: Path | None = None) -> Iterator[str]:
+    """Puts unpacked data in place, and undoes that after a failure. The inode stays, because it may be mounted elsewhere."""
+    path, kept, top = locate(dataset), kept or _kept(dataset), _top(stream.manifest(staged))
+    restored = staged / "files" / top["path"]
+    kept.mkdir()
+    with ExitStack() as undo:
+        # Docker makes a folder of a missing file.
+        if path.exists() and path.is_dir() != restored.is_dir():
+            undo.callback(path.rename(kept / path.name).rename, path)
+        if not path.exists():
+            undo.callback(restored.rename(path).rename, restored)
+        else:
+            undo.callback(stream.set_attributes, path, _top(entry for entry, _ in stream.walk(path)))
+            if path.is_dir():
+                for source, target in ((path, kept), (restored, path)):
+                    undo.callback(_move_content, target, source)
+                    _move_content(source, target)
+            else:
+                require_room(kept, settings()["reserve"] + max(path.stat().st_size, restored.stat().st_size))
+                run("cp", "--archive", path, kept)
+                run("sync", "--file-system", kept)
+                undo.callback(_overwrite, path, kept / path.name)
+                _overwrite(path, restored)
+        stream.set_attributes(path, top)
+        yield f"The replaced files are in {kept}."
+        undo.pop_all()
+
+
 def apply(dataset: Dataset, staged: Path) -> str:
-    path = locate(dataset)
-    kept = beside(path, f"replaced-{stamp(time.time())}")
+    kept = _kept(dataset)
     stream.unpack(staged)
     run("sync", "--file-system", staged)
 
     def swap() -> None:
-        kept.mkdir()
-        # The folder itself stays, because it may be mounted elsewhere.
-        with swarm.stopped(lambda user: user in dataset.users) if dataset.users else nullcontext(), ExitStack() as undo:
-            for source, target in ((path, kept), (staged / "files", path)):
-                for name in os.listdir(source):
-                    if not name.startswith(stream.RESERVED):
-                        undo.callback((source / name).rename(target / name).rename, source / name)
-            stream.set_attributes(path, next(stream.manifest(staged)))
-            undo.pop_all()
+        stopped = swarm.stopped(lambda user: user in dataset.users) if dataset.users else nullcontext()
+        with stopped, swapped(dataset, staged, kept):
+            pass
 
     uninterrupted(swap)
     return f"The replaced files are in {kept}."
