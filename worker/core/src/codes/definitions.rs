@@ -119,6 +119,9 @@ super::codes! {
         "A node with `retired` in its file is leaving the cluster: nothing may run on it or point to it, because clients would get no response. Move those services first. `windlass help machines` shows the steps.";
     NO_FAILOVER = "WL166", "a name that does not fail over",
         "With `edge.aliases` the hosts of sites are aliases of DNS failover names, which omit a node while it is down. DNS allows no alias at the apex of a zone, beside other records of the same name, or as the target of an MX, NS or SRV record. Such a host keeps the addresses of all edge nodes. Browsers try the next address after a while; other clients may fail.";
+    #[doc(hidden)]
+    STACK_BACKUP = "WL167", "data of a stack without a reliable backup",
+        "Backups dump PostgreSQL, MariaDB and MySQL. The files of other databases are copied while the server writes, and may not be restorable: add a service with the same image, `x-schedule` and `depends_on` that writes a dump to a volume. System paths and volumes with their own driver or file system, such as NFS, are not backed up.";
     SECRET_IN_CLEAR = "WL170", "a secret that is not encrypted",
         "Files of `secrets/` are encrypted with age and named `<name>.age`; `README.md` and hidden files are allowed beside them. Whatever was pushed unencrypted can be read by everyone who has the repository, even after it was deleted: replace the secret itself.";
     SECRET_FORM = "WL171", "an encrypted secret that cannot be used",
@@ -154,11 +157,11 @@ super::codes! {
     STACK_FILE = "WL186", "a file that a stack cannot use",
         "Relative paths stay within the stack's folder, and the files must be committed. A relative path that is not in Git, and does not look like a file, is a data folder on the node.";
     STACK_PLACEMENT = "WL187", "a service that cannot run where or as often as written",
-        "A named volume or a folder exists separately on each node, so a service that moved would start without its data. Pin the service, the volume or the whole stack with `x-node: NODE`, or put the volume on GlusterFS with `x-shared: true`. A database server runs only once.";
+        "A named volume or a folder exists separately on each node, so a service that moved would start without its data. Pin the service, the volume or the whole stack with `x-node: NODE`, or put the volume on GlusterFS with `x-shared: true`. A database server runs only once, and needs its own volume at its data folder: unlike Compose, Swarm discards an image's anonymous volume with each container.";
     STACK_JOB = "WL188", "a job that cannot run as written",
-        "A job runs once, to completion, before any published service is replaced. It therefore publishes no ports and cannot depend on a published service. A service with `x-schedule` runs only at its times.";
+        "A job runs once, to completion, and publishes no ports. It runs before any published service is replaced, unless it depends on one: then it runs after all of them, and none can wait for it. A service with `x-schedule` runs only at its times.";
     STACK_NAME = "WL189", "a name in a stack that cannot be used",
-        "Names become part of Docker's names, systemd units and paths. Docker allows 63 characters for `STACK_SERVICE_NODE`. With `x-database`, the host name `db` is taken.";
+        "Names become part of Docker's names, systemd units and paths. Docker allows 63 characters for `STACK_SERVICE_NODE`. With `x-database`, the host name `db` is taken. On a network that stacks share, a name resolves to every service that has it.";
     STACK_LIMIT = "WL190", "a stack that exceeds a limit",
         "`windlass help compose` lists the limits. Large files belong in the image.";
     STACK_EXPOSURE = "WL191", "a stack that exposes a password or its node",
