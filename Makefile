@@ -41,7 +41,7 @@ suites: ## List the suites, with their times and whether they are due
 lint: ## Check format, lints, dependencies and shell scripts
 	@scripts/lint.sh
 
-bench: ## Measure Windlass beside a shell script, pyinfra and Ansible
+bench: ## Measure Windlass beside a shell script, pyinfra and Ansible (ONLY=backups: backup and restore)
 	@tests/bench/run.sh
 
 package: ## Build the Debian package and try it on Debian 12 and 13 (target/package)

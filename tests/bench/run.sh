@@ -4,6 +4,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
+if [ "${ONLY:-}" = backups ]; then
+    for script in tests/bench/backup-*; do "$script"; done
+    exit
+fi
+
 target=${CARGO_TARGET_DIR:-target}
 cache=${WINDLASS_LAB_CACHE:-/var/cache/windlass-lab}
 recipe=tests/bench/requirements.txt
