@@ -1,6 +1,7 @@
 #!/bin/bash
 # Builds the root file system of an image with Debian 12's PostgreSQL, for `docker import`, and prints the path of the tar.
-# Like the official image, it has the user postgres, and its command /start reads POSTGRES_USER and POSTGRES_PASSWORD.
+# Like the official image, it has the user postgres, and its command /start reads PGDATA, POSTGRES_USER and
+# POSTGRES_PASSWORD or its _FILE.
 set -euo pipefail
 
 here=$(dirname "$(readlink -f "$0")")
@@ -21,19 +22,21 @@ mmdebstrap --variant=extract --mode=root "${options[@]}" --include=busybox-stati
     bookworm "$root" - < <(debian_sources bookworm) >&2
 rm -rf "$root"/usr/share/{doc,i18n,locale,man,perl*} "$root"/usr/lib/*/{libLLVM*,libz3*,libperl*,perl*,gconv} \
     "$root"/usr/lib/postgresql/15/lib/{bitcode,llvmjit*} "$root"/var/{cache,lib/apt}
-for name in sh cat echo sleep; do ln -sf busybox "$root/bin/$name"; done
+for name in sh cat chown echo grep mkdir rm sleep; do ln -sf busybox "$root/bin/$name"; done
 mkdir -p "$root/usr/local/bin"
 for program in "$root"/usr/lib/postgresql/15/bin/*; do ln -s "${program#"$root"}" "$root/usr/local/bin/"; done
 printf 'root:x:0:0::/:/bin/sh\npostgres:x:999:999::/var/lib/postgresql:/bin/sh\n' >"$root/etc/passwd"
 printf 'root:x:0:\npostgres:x:999:\n' >"$root/etc/group"
 install -d -m 1777 "$root/tmp"
-install -d -o 999 -g 999 "$root/var/run/postgresql" "$root/var/lib/postgresql/data"
+install -d -o 999 -g 999 "$root/var/run/postgresql" "$root"/var/lib/postgresql{,/data}
 install /dev/stdin "$root/start" <<'START'
 #!/bin/sh -e
-export PGDATA=/var/lib/postgresql/data
+export PGDATA="${PGDATA:-/var/lib/postgresql/data}"
 if [ ! -e "$PGDATA/PG_VERSION" ]; then
-    echo "$POSTGRES_PASSWORD" >/tmp/password
-    initdb --no-sync --encoding=UTF8 --auth=scram-sha-256 --username="$POSTGRES_USER" --pwfile=/tmp/password
+    echo "${POSTGRES_PASSWORD:-$(cat "$POSTGRES_PASSWORD_FILE")}" >/tmp/password
+    initdb --no-sync --encoding=UTF8 --auth=scram-sha-256 --username="${POSTGRES_USER:-postgres}" --pwfile=/tmp/password
+    echo "listen_addresses = '*'" >>"$PGDATA/postgresql.conf"
+    echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
 fi
 exec postgres
 START
