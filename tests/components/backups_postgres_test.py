@@ -9,9 +9,6 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/comp
 from windlass_backups import postgres_plan as plan
 from windlass_backups.postgres_plan import Load, OnFailure, Sql
 
-# 2026-01-01 00:00:00 UTC
-NOW = 1767225600
-
 
 def disconnect(digits: str) -> str:
     name = f"convert_from(decode('{digits}', 'hex'), 'UTF8')"
@@ -42,28 +39,8 @@ class Databases(unittest.TestCase):
             with self.subTest(existing):
                 self.assertEqual(plan.replace("wiki", 0, "old_", existing), expected)
 
-    def test_kept_databases_have_the_prefix_that_dumps_skip(self) -> None:
-        self.assertEqual(plan.kept_prefix(NOW), "windlass_replaced_20260101t000000z_")
 
-    def test_the_preview_shows_both_sides_of_each_dumped_database(self) -> None:
-        dumped = {"wiki": {"a": [2, 71], "b": [3, 72]}, "Other one": {}, "emptied": {"a": [1, 73]}}
-        self.assertEqual(
-            plan.preview("docs", {"wiki": {"a": [1, 74]}, "emptied": {}}, dumped),
-            [
-                "database wiki: 1 row in 1 table now, 5 rows in 2 tables in the backup",
-                "database Other one: missing now, 0 rows in 0 tables in the backup",
-                "database emptied: 0 rows in 0 tables now, 1 row in 1 table in the backup",
-                "the other services of the stack docs are stopped meanwhile",
-            ],
-        )
-
-
-class Surroundings(unittest.TestCase):
-    def test_only_the_other_services_of_the_stack_are_stopped(self) -> None:
-        for service, expected in ((("wiki", "web"), True), (("wiki", "db"), False), (("shop", "web"), False)):
-            with self.subTest(service):
-                self.assertEqual(plan.is_stopped(("wiki", "db"), service), expected)
-
+class Roles(unittest.TestCase):
     def test_missing_roles_return_and_existing_ones_keep_their_passwords(self) -> None:
         for line, is_run in (
             ("CREATE ROLE wiki;", False),

@@ -20,7 +20,7 @@ var_types:
   dump_at: { description: "When each Galera node is dumped, as in systemd's `OnCalendar`.", type: text }
   logs_at: { description: When the binary log is closed and set aside for the store., type: text }
   checksums_at: { description: When the checksums for the drill are recorded; between the dump and the drill., type: text }
-  postgres_at: { description: When the PostgreSQL servers of stacks are dumped., type: text }
+  postgres_at: { description: "When the PostgreSQL, MariaDB and MySQL servers of stacks are dumped.", type: text }
   keep: { description: How long a Galera node keeps a dump and its logs after the next dump., type: duration, unit: s, min: 1h }
   reserve: { description: The disk space that dumps and restores leave free on a node., type: size, unit: B, min: 1M }
   folders:
@@ -30,7 +30,7 @@ var_types:
     map: { type: text, pattern: '/[^/].*', example: /var/mail }
   exclude:
     description: Data sets that are not backed up. `*` matches any text.
-    list: { type: text, pattern: '(galera|postgres|volume|folder)/.+', example: volume/shop_cache }
+    list: { type: text, pattern: '(galera|postgres|mariadb|mysql|volume|folder)/.+', example: volume/shop_cache }
 
 # Only the keys of stores are installed and accepted. No other node is given a store's key.
 secrets: [{ name: backups, make: ssh, each: node }]
@@ -49,15 +49,22 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/choice.py, source: windlass_backups/choice.py }
   - { path: /usr/local/lib/windlass/windlass_backups/cli.py, source: windlass_backups/cli.py }
   - { path: /usr/local/lib/windlass/windlass_backups/connection.py, source: windlass_backups/connection.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/container.py, source: windlass_backups/container.py }
   - { path: /usr/local/lib/windlass/windlass_backups/datasets.py, source: windlass_backups/datasets.py }
   - { path: /usr/local/lib/windlass/windlass_backups/dispatch.py, source: windlass_backups/dispatch.py }
   - { path: /usr/local/lib/windlass/windlass_backups/drill.py, source: windlass_backups/drill.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/dumps.py, source: windlass_backups/dumps.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/engine.py, source: windlass_backups/engine.py }
   - { path: /usr/local/lib/windlass/windlass_backups/errors.py, source: windlass_backups/errors.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/frozen.py, source: windlass_backups/frozen.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_backup.py, source: windlass_backups/galera_backup.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_plan.py, source: windlass_backups/galera_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_restore.py, source: windlass_backups/galera_restore.py }
   - { path: /usr/local/lib/windlass/windlass_backups/inventory.py, source: windlass_backups/inventory.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/live_files.py, source: windlass_backups/live_files.py }
   - { path: /usr/local/lib/windlass/windlass_backups/mariadb.py, source: windlass_backups/mariadb.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/mysql.py, source: windlass_backups/mysql.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/mysql_plan.py, source: windlass_backups/mysql_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/offsite.py, source: windlass_backups/offsite.py }
   - { path: /usr/local/lib/windlass/windlass_backups/order.py, source: windlass_backups/order.py }
   - { path: /usr/local/lib/windlass/windlass_backups/postgres.py, source: windlass_backups/postgres.py }
@@ -70,7 +77,10 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/sandbox.py, source: windlass_backups/sandbox.py }
   - { path: /usr/local/lib/windlass/windlass_backups/scratch.py, source: windlass_backups/scratch.py }
   - { path: /usr/local/lib/windlass/windlass_backups/serve.py, source: windlass_backups/serve.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/servers.py, source: windlass_backups/servers.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/servers_plan.py, source: windlass_backups/servers_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/spool.py, source: windlass_backups/spool.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/sqlite.py, source: windlass_backups/sqlite.py }
   - { path: /usr/local/lib/windlass/windlass_backups/store.py, source: windlass_backups/store.py }
   - { path: /usr/local/lib/windlass/windlass_backups/stream.py, source: windlass_backups/stream.py }
   - { path: /usr/local/lib/windlass/windlass_backups/swarm.py, source: windlass_backups/swarm.py }
@@ -146,7 +156,7 @@ tasks:
     on_each: true
     run: windlass-backups checksums
   dump-postgres:
-    description: Dump the PostgreSQL servers of stacks.
+    description: Dump the PostgreSQL, MariaDB and MySQL servers of stacks.
     when: '"swarm" in node.roles'
     at: "{{ vars.postgres_at }}"
     on_each: true

@@ -5,14 +5,14 @@ import signal
 import sys
 from collections.abc import Callable
 
-from . import datasets, dispatch, drill, galera_backup, offsite, postgres, recovery, reports, restore, scratch, serve
+from . import datasets, dispatch, drill, galera_backup, offsite, recovery, reports, restore, scratch, serve, servers
 from .errors import EXPECTED, Failure, NotHere, printable
 from .retry import despite_upgrades
 from .system import read_json, settings
 
 
-def _dump_postgres() -> None:
-    datasets.for_each((it for it in datasets.defined() if it.kind == "postgres" and it.is_here), postgres.dump)
+def _dump_servers() -> None:
+    datasets.for_each((it for it in datasets.defined() if it.is_dumped and it.is_here), servers.dump)
 
 
 def _with_galera(step: Callable[[], None]) -> None:
@@ -30,7 +30,7 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "dump": lambda: _with_galera(galera_backup.dump),
     "logs": lambda: _with_galera(galera_backup.logs),
     "checksums": lambda: _with_galera(galera_backup.checksums),
-    "dump-postgres": lambda: despite_upgrades(_dump_postgres),
+    "dump-postgres": lambda: despite_upgrades(_dump_servers),
     "serve": serve.serve,
     "prepare": restore.prepare,
     "apply": restore.apply,

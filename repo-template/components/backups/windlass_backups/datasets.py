@@ -1,17 +1,26 @@
 """What is backed up. The store derives the list from Git too, so no node can add to it or drop out of it."""
 
 import re
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from functools import cache
+from posixpath import normpath
 
 from .errors import EXPECTED, Failure, printable
 from .system import Json, settings
 
-KINDS = ("galera", "postgres", "volume", "folder")
-SYSTEM_PATH = re.compile(r"/$|/(dev|etc|proc|run|sys|tmp|var/run|var/lib/docker)(/|$)|.*[.]sock$")
+ENGINES = ("postgres", "mariadb", "mysql")
+KINDS = ("galera", *ENGINES, "volume", "folder")
+# As in `windlass check`.
+SYSTEM_PATH = re.compile(
+    r"/$|/(dev|proc|sys|run|var/run|tmp|lib/modules|var/lib/docker|etc/localtime|etc/timezone)(/|$)|/.*[.]sock$"
+)
 STACK_DATA = "/var/lib/windlass-stacks/data"
+POSTGRES_HOME = "/var/lib/postgresql"
+# These reveal the server in an unknown image.
+DATA_FOLDERS = {"postgres": rf"{POSTGRES_HOME}(/[\d.]+)?(/(data|docker|main|pgdata))*", "mysql": "/var/lib/mysql"}
 
 
 @dataclass
@@ -19,19 +28,49 @@ class Dataset:
     name: str
     # Each of them has all its data.
     nodes: list[str]
-    # An absolute path, or the name of a Docker volume.
+    # An absolute path, or the name of a Docker volume. For a dumped server, the data folder in its container.
     source: str = ""
     is_shared: bool = False
     # The stacks and services that use it.
     users: list[tuple[str, str]] = field(default_factory=list)
+    # For a dumped server, the volume with its files.
+    volume: "Dataset | None" = None
+    # For a volume, the data folders in it (`.` or `./PATH`) with the data sets that dump them.
+    databases: dict[str, str] = field(default_factory=dict)
+    # For a volume, the database services whose files are copied in use.
+    undumped: list[str] = field(default_factory=list)
 
     @property
     def kind(self) -> str:
         return self.name.partition("/")[0]
 
     @property
+    def is_dumped(self) -> bool:
+        return self.kind in ENGINES
+
+    @property
     def is_here(self) -> bool:
         return settings()["name"] in self.nodes
+
+    @property
+    def place(self) -> tuple[str, str]:
+        return self.source, "" if self.is_shared else self.nodes[0]
+
+
+@dataclass(frozen=True)
+class Server:
+    engine: str
+    # The data folder in the container, and the mount that has it.
+    data: str
+    mount: Json
+    # Otherwise the mount may hold something else, and is copied as well.
+    is_certain: bool = True
+
+
+def _below(path: str, folder: str) -> str | None:
+    """As in a manifest: `.` or `./PATH`."""
+    path, folder = normpath(path), normpath(folder)
+    return f".{path.removeprefix(folder)}" if f"{path}/".startswith(f"{folder}/") else None
 
 
 def _volume(mount: Json) -> Dataset | None:
@@ -43,43 +82,72 @@ def _volume(mount: Json) -> Dataset | None:
     elif mount["type"] == "bind":
         name = mount["stack"] + source.removeprefix(f"{STACK_DATA}/{mount['stack']}")
     name = re.sub(r"[^\w.-]", "_", name.rstrip("/"))
-    user = (mount["stack"], mount["service"])
-    return Dataset(f"volume/{name}", mount["nodes"], mount["device"] or source, mount["type"] == "shared", [user])
+    return Dataset(f"volume/{name}", mount["nodes"], mount["device"] or source, mount["type"] == "shared")
 
 
-def _of_stacks() -> Iterator[Dataset]:
-    volumes: dict[tuple[str, str], Dataset] = {}
-    servers: dict[str, Dataset] = {}
-    dumped = set()
-    for mount in settings()["mounts"]:
-        if not (volume := _volume(mount)):
+def _server(mounts: list[Json]) -> Server | None:
+    """From the mounts of one service."""
+    mounts = sorted(mounts, key=lambda mount: -len(mount["target"]))
+    engine, data = mounts[0].get("engine", ""), mounts[0].get("data", "")
+    for mount in mounts:
+        if _below(data, mount["target"]) and (engine or _below(data, POSTGRES_HOME)):
+            return Server(engine or "postgres", data, mount)
+    for mount in mounts:
+        for guess, pattern in DATA_FOLDERS.items():
+            if re.fullmatch(pattern, normpath(mount["target"])):
+                return Server(guess, mount["target"], mount, is_certain=not engine)
+    near = [mount for mount in mounts if _below(mount["target"], POSTGRES_HOME)]
+    return Server("postgres", near[-1]["target"], near[-1], is_certain=False) if near else None
+
+
+def _dumps(servers: list[Server], volumes: list[Dataset]) -> Iterator[Dataset]:
+    """Notes in the volumes which of their folders are dumped."""
+    known = {server.mount["volume"].place for server in servers if server.mount.get("engine")}
+    for server in servers:
+        mount, volume = server.mount, server.mount["volume"]
+        name = f"{server.engine}/{mount['stack']}_{mount['service']}"
+        # A tool that shares the server's volume is no second server. Redis replaces its dump.rdb atomically.
+        if (not mount.get("engine") and volume.place in known) or server.engine == "redis":
             continue
-        place = (volume.source, "" if volume.is_shared else volume.nodes[0])
-        if volumes.setdefault(place, volume) is not volume:
-            volumes[place].users += volume.users
-        name = f"postgres/{mount['stack']}_{mount['service']}"
-        if re.match(r"/var/lib/postgresql(/|$)", mount["target"]) and not volume.is_shared and not _is_excluded(name):
-            servers[name] = Dataset(name, volume.nodes, users=volume.users[:1])
-            # Files that are copied from a running server cannot be restored.
-            dumped.add(place)
-    yield from servers.values()
-    names = [volume.name for volume in volumes.values()]
-    for place, volume in volumes.items():
-        if names.count(volume.name) > 1:
-            volume.name += f"@{place[1] or 'shared'}"
-        if place not in dumped:
-            yield volume
+        # Version 0.3.0 knew the other servers only by their volume, so that is the name by which owners exclude them.
+        was_dumped = _below(mount["target"], POSTGRES_HOME) and not volume.is_shared
+        if server.engine not in ENGINES or is_excluded(name) or (is_excluded(volume.name) and not was_dumped):
+            volume.undumped += [mount["service"]] if mount.get("engine") else []
+            continue
+        folder = f"{volume.source}/{_below(server.data, mount['target'])}"
+        for other in volumes:
+            if server.is_certain and other.place[1] == volume.place[1] and (path := _below(folder, other.source)):
+                other.databases[path] = name
+        yield Dataset(name, mount["nodes"], server.data, volume.is_shared, [(mount["stack"], mount["service"])], volume)
 
 
-def _is_excluded(name: str) -> bool:
+def _of_stacks() -> list[Dataset]:
+    volumes: dict[tuple[str, str], Dataset] = {}
+    services = defaultdict(list)
+    for mount in settings()["mounts"]:
+        if volume := _volume(mount):
+            volume, user = volumes.setdefault(volume.place, volume), (mount["stack"], mount["service"])
+            volume.users.append(user)
+            if mount.get("kind") not in ("job", "scheduled"):
+                services[user].append(mount | {"volume": volume})
+    names = Counter(volume.name for volume in volumes.values())
+    for volume in volumes.values():
+        if names[volume.name] > 1:
+            volume.name += f"@{volume.place[1] or 'shared'}"
+    servers = [server for mounts in services.values() if (server := _server(mounts))]
+    return [*_dumps(servers, [*volumes.values()]), *volumes.values()]
+
+
+def is_excluded(name: str) -> bool:
     return any(fnmatchcase(name, entry["pattern"]) for entry in settings()["excluded"])
 
 
 @cache
-def defined() -> list[Dataset]:
+def restorable() -> list[Dataset]:
+    """Also the volumes of dumped servers, which are copied while their dumps fail, and were before they were dumped."""
     found = [*(Dataset(f"galera/{node}", [node]) for node in settings()["galera"]), *_of_stacks()]
     found += [Dataset(f"folder/{it['node']}_{it['name']}", [it["node"]], it["path"]) for it in settings()["folders"]]
-    found = [dataset for dataset in found if not _is_excluded(dataset.name)]
+    found = [dataset for dataset in found if not is_excluded(dataset.name)]
     seen: dict[str, Dataset] = {}
     for dataset in found:
         if seen.setdefault(dataset.name, dataset) is not dataset:
@@ -87,11 +155,29 @@ def defined() -> list[Dataset]:
     return found
 
 
+def defined() -> list[Dataset]:
+    return [dataset for dataset in restorable() if "." not in dataset.databases]
+
+
 def find(name: str) -> Dataset:
-    for dataset in defined():
+    for dataset in restorable():
         if dataset.name == name:
             return dataset
     raise Failure(f"{name} is not backed up. These are: {', '.join(dataset.name for dataset in defined())}")
+
+
+def volume_of(server: Dataset) -> Dataset:
+    assert server.volume
+    return server.volume
+
+
+def stacks() -> dict[str, str]:
+    """With the Galera database of each, or an empty text."""
+    return dict(settings().get("stacks", {}))
+
+
+def of_stack(stack: str) -> list[Dataset]:
+    return [dataset for dataset in defined() if any(user[0] == stack for user in dataset.users)]
 
 
 def for_each(datasets: Iterable[Dataset], step: Callable[[Dataset], str]) -> None:

@@ -102,7 +102,7 @@ def _wait(children: Children, *, blocks_timer: bool) -> None:
 
 
 def _discard_abandoned() -> None:
-    defined = {dataset.name for dataset in datasets.defined()}
+    defined = {dataset.name for dataset in datasets.restorable()}
     for series in store.all_series():
         if series.name not in defined and series.partial.exists() and not is_running(series.name):
             series.discard_unfinished()

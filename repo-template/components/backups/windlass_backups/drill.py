@@ -2,7 +2,7 @@
 
 from contextlib import ExitStack
 
-from . import datasets, postgres, sandbox
+from . import datasets, dumps, live_files, sandbox
 from .datasets import Dataset
 from .errors import Failure
 from .recovery import points, verify
@@ -24,19 +24,24 @@ def _drill(dataset: Dataset) -> str:
 def _test(dataset: Dataset, series: Series, snapshot: Snapshot) -> str:
     verify(snapshot)
     found, result = points(snapshot), "all files match their checksums"
-    if dataset.kind == "postgres":
-        found = [point for point in found if (snapshot.files / point.below / postgres.TESTED).exists()]
-        result = "the dump that its node restored is intact"
+    unsafe = live_files.databases(dataset, snapshot.path) if dataset.kind in ("volume", "folder") else []
+    if unsafe:
+        result += f"; {live_files.warning(unsafe)}"
+    if dataset.is_dumped:
+        dumps.require_working(snapshot.files)
+        found = [point for point in found if (snapshot.files / point.below / dumps.TESTED).exists()]
     # A pull may come between a dump and its first log.
     if not (found := [point for point in found if not point.chain or point.chain.checksums()]):
         raise Failure("there is no dump that can be verified")
     verified = found[-1].end
+    if dataset.is_dumped:
+        result = dumps.verdict(snapshot.files / found[-1].below)
     if chain := found[-1].chain:
         # Later logs are replayed too, but there is nothing to compare their result with.
         verified = min(verified, chain.checksums_time())
         with sandbox.restored(chain, {}) as (_, line):
             result = line
-    save_json(series.path / "drill.json", {"snapshot": snapshot.time, "data": verified})
+    save_json(series.path / "drill.json", {"snapshot": snapshot.time, "data": verified, "unsafe": unsafe})
     return f"as of {moment(verified)}, {result}"
 
 

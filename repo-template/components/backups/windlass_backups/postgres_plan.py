@@ -3,9 +3,6 @@
 import re
 from dataclasses import dataclass
 
-from .system import Json
-from .units import counted, stamp
-
 
 @dataclass(frozen=True)
 class Sql:
@@ -38,15 +35,6 @@ def _disconnect(name: str) -> str:
     return f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = {literal};"
 
 
-def kept_prefix(now: float) -> str:
-    return f"windlass_replaced_{stamp(now).lower()}_"
-
-
-def is_stopped(server: tuple[str, str], other: tuple[str, str]) -> bool:
-    """Both are a stack and a service."""
-    return other[0] == server[0] and other[1] != server[1]
-
-
 def missing_roles(dumped: str, existing: list[str]) -> list[str]:
     """The statements of `roles.sql` to run. Existing roles keep their passwords, which may be newer."""
     statements = re.finditer(r'(?m)^(?:CREATE ROLE|ALTER ROLE|GRANT .+? TO) ((?:"[^"]*")+|\w+).*;$', dumped)
@@ -62,16 +50,3 @@ def replace(database: str, index: int, prefix: str, existing: list[str]) -> list
         steps.append(OnFailure(f"ALTER DATABASE {kept} RENAME TO {name}"))
     # Only after the rename, or a failure would drop the live database.
     return [*steps, OnFailure(f"{disconnect} DROP DATABASE IF EXISTS {name}"), Load(), Sql("ANALYZE", database)]
-
-
-def _summary(tables: Json) -> str:
-    return f"{counted(sum(rows for rows, _ in tables.values()), 'row')} in {counted(len(tables), 'table')}"
-
-
-def preview(stack: str, live: dict[str, Json], dumped: dict[str, Json]) -> list[str]:
-    """Both have the rows and checksum of each table, by database."""
-    lines = []
-    for name, tables in dumped.items():
-        now = _summary(live[name]) if name in live else "missing"
-        lines.append(f"database {name}: {now} now, {_summary(tables)} in the backup")
-    return [*lines, f"the other services of the stack {stack} are stopped meanwhile"]

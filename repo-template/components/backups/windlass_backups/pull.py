@@ -9,7 +9,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
-from . import inventory, postgres, store, stream
+from . import dumps, inventory, store, stream
 from .chains import chains
 from .connection import connect
 from .datasets import Dataset
@@ -82,8 +82,8 @@ def _data_size(dataset: Dataset, files: Path, total: int) -> int:
         # This also refuses impossible times in names, before they are stored.
         ends = [chain.end() for chain in chains(files)]
         return chains(files)[-1].data_size() if ends else 0
-    if dataset.kind == "postgres":
-        return sum(path.stat().st_size for dump in postgres.dumps(files)[-1:] for path in dump.iterdir())
+    if dataset.is_dumped:
+        return sum(path.stat().st_size for dump in dumps.dumps(files)[-1:] for path in dump.iterdir())
     return total
 
 
@@ -128,6 +128,8 @@ def _pull(dataset: Dataset) -> str:
                 raise
     if dataset.kind == "galera":
         _check_logs(Series(dataset.name))
+    if dataset.is_dumped and (volume := dumps.fallback(dataset, Series(dataset.name).snapshots()[-1].files)):
+        return f"{result}; its dumps fail, so {volume.name} was copied in use: {pull(volume)}"
     return result
 
 

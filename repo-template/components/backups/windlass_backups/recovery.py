@@ -3,7 +3,7 @@
 import os
 import sys
 
-from . import choice, postgres, sandbox, store, stream
+from . import choice, datasets, dumps, sandbox, store, stream
 from .chains import chains
 from .choice import History, Point, Refusal, Request
 from .errors import EXPECTED, Failure
@@ -16,8 +16,8 @@ from .units import moment
 def points(snapshot: Snapshot) -> list[Point]:
     if snapshot.kind == "galera":
         return [choice.chain_point(snapshot, chain, chain.end()) for chain in chains(snapshot.files)]
-    if snapshot.kind == "postgres":
-        return [choice.dump_point(snapshot, dump.name) for dump in postgres.dumps(snapshot.files)]
+    if snapshot.kind in datasets.ENGINES:
+        return [choice.dump_point(snapshot, dump.name) for dump in dumps.dumps(snapshot.files)]
     return [Point(snapshot, ".", snapshot.time, snapshot.time)]
 
 

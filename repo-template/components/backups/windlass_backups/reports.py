@@ -3,7 +3,7 @@
 import time
 from fnmatch import fnmatchcase
 
-from . import datasets, dispatch, store
+from . import datasets, dispatch, live_files, store
 from .errors import Failure, printable
 from .recovery import points
 from .store import Series
@@ -43,6 +43,8 @@ def show(pattern: str) -> None:
                 print(f"    {moment(start)}" + (f" to {moment(end)}" if end > start else ""))
             if uncompared := drill.get("uncompared"):
                 print(f"    Not compared: {printable(', '.join(uncompared))}")
+            if unsafe := drill.get("unsafe"):
+                print(f"    {printable(live_files.warning(unsafe))}")
             for loss in series.losses():
                 print(f"    It {loss}.")
 

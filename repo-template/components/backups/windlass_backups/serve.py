@@ -8,10 +8,10 @@ import threading
 import time
 from collections.abc import Iterator
 
-from . import datasets, galera_backup, inventory, postgres, spool, stream, volumes
+from . import datasets, dumps, galera_backup, inventory, spool, sqlite, stream, volumes
 from .datasets import Dataset
 from .errors import Failure
-from .system import SPOOL
+from .system import settings
 
 CLEANUP_SECONDS = 10
 
@@ -21,7 +21,7 @@ def _origin(dataset: Dataset) -> str:
         # Reports a shared folder that is not mounted.
         volumes.locate(dataset)
         return volumes.origin(dataset)
-    return galera_backup.origin() if dataset.kind == "galera" else postgres.origin(dataset)
+    return galera_backup.origin() if dataset.kind == "galera" else dumps.origin(dataset)
 
 
 def _items(dataset: Dataset) -> Iterator[stream.Item]:
@@ -29,13 +29,13 @@ def _items(dataset: Dataset) -> Iterator[stream.Item]:
         path = volumes.locate(dataset)
         # Docker creates a volume only when its service first runs.
         if dataset.kind == "folder" or path.exists():
-            yield from stream.walk(path)
+            yield from stream.walk(path, omit=dumps.covered(dataset), copy=sqlite.Copier(settings()["reserve"]))
         return
-    path = galera_backup.FOLDER if dataset.kind == "galera" else SPOOL / dataset.name
+    path = galera_backup.FOLDER if dataset.kind == "galera" else dumps.spool(dataset)
     if path.exists():
-        with spool.current(path) as dumps:
+        with spool.current(path) as current:
             for entry, content in stream.walk(path, skip=(".",)):
-                if entry["path"] == "." or entry["path"].split("/")[1] in dumps:
+                if entry["path"] == "." or entry["path"].split("/")[1] in current:
                     yield entry, content
 
 

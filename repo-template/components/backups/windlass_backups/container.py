@@ -1,0 +1,99 @@
+"""The container of a stack's database, and a scratch container of the same image."""
+
+import json
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+
+from .system import Json, process, run
+from .units import parse_time
+
+SCRATCH = "windlass-backups-scratch"
+SCRATCH_DATA = "/scratch/data"
+# The user of the official images.
+SERVER_ID = 999
+# PostgreSQL needs a name for its user. The container ends with its input, so it cannot outlive this program.
+IDLE = """
+set -e
+echo "windlass:x:$1::/scratch:/bin/sh" >>/etc/passwd
+mkdir -p /scratch/data
+chown "$1" /scratch /scratch/data
+echo
+read -r _ || true
+"""
+# Prints the first of these variables that has a value or a _FILE. So no password leaves the container.
+SETTING = """
+setting() {
+    for name; do
+        eval "value=\\${$name:-} file=\\${${name}_FILE:-}"
+        [ -z "$value" ] || { printf %s "$value"; return; }
+        [ -z "$file" ] || { cat "$file"; return; }
+    done
+    false
+}
+"""
+
+
+@dataclass(frozen=True)
+class Container:
+    id: str
+    # The server's data folder in it.
+    data: str
+    user: str = ""
+
+    @cached_property
+    def facts(self) -> Json:
+        return dict(json.loads(run("docker", "container", "inspect", self.id))[0])
+
+    @property
+    def age(self) -> float:
+        return time.time() - parse_time(self.facts["State"]["StartedAt"])
+
+    def shell(self, script: str, *arguments: str) -> list[str]:
+        options = ["--interactive", f"--user={self.user}", f"--env=WINDLASS_DATA={self.data}"]
+        return ["docker", "exec", *options, self.id, "sh", "-c", SETTING + script, "sh", *arguments]
+
+    def command_lines(self) -> Iterator[list[str]]:
+        for path in Path(f"/proc/{self.facts['State']['Pid']}/root/proc").glob("[0-9]*/cmdline"):
+            with suppress(OSError):
+                yield path.read_text(errors="replace").split("\0")
+
+    def is_initialising(self) -> bool:
+        """The official and Bitnami's images first run a temporary server, whose accounts and data are incomplete."""
+        scripts = [words[1] for words in self.command_lines() if len(words) > 1 and words[0].endswith("sh")]
+        return any(script.endswith(("docker-entrypoint.sh", "/setup.sh")) for script in scripts)
+
+
+def running(stack: str, service: str, data: str) -> Container | None:
+    found = run("docker", "ps", "--quiet", f"--filter=label=windlass.stack={stack}", f"--filter=label=windlass.service={service}")
+    return Container(found.split()[0], data) if found else None
+
+
+def docker_root() -> Path:
+    return Path(run("docker", "info", "--format={{.DockerRootDir}}"))
+
+
+def _discard_scratch() -> None:
+    subprocess.run(["docker", "rm", "--force", "--volumes", SCRATCH], capture_output=True, check=False)
+
+
+@contextmanager
+def scratch(image: str, environment: list[str], data: Path | None) -> Iterator[Container]:
+    """Without a network. Its data folder is empty, or this folder of the node."""
+    owner = f"{data.stat().st_uid}:{data.stat().st_gid}" if data else f"{SERVER_ID}:{SERVER_ID}"
+    options = [f"--name={SCRATCH}", "--interactive", "--network=none", "--no-healthcheck", "--user=0", "--entrypoint=sh"]
+    # If memory runs out, the live servers must survive.
+    options += ["--oom-score-adj=1000", *(f"--env={entry}" for entry in environment)]
+    options += [f"--volume={data}:{SCRATCH_DATA}"] if data else []
+    _discard_scratch()
+    try:
+        with process("docker", "run", *options, image, "-c", IDLE, "sh", owner, name="the scratch container") as (_, printed):
+            if not printed.readline():
+                raise EOFError("the scratch container has ended")
+            yield Container(SCRATCH, SCRATCH_DATA, owner)
+    finally:
+        _discard_scratch()

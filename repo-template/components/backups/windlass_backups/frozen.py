@@ -1,0 +1,93 @@
+"""Copies a running server's files as a crash would leave them, which its database can recover from."""
+
+import os
+import stat
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from .errors import Failure, last_line
+from .system import chunks, require_room
+
+LONGEST_PAUSE = 10
+# A process of its own resumes the container, also if this program is killed.
+PAUSE = """
+trap '' HUP INT PIPE TERM
+docker pause "$1" || exit
+read -r -t "$2"
+status=$?
+docker unpause "$1" && exit $status
+"""
+TOO_SLOW = f"its changed files cannot be copied in a pause of {LONGEST_PAUSE} seconds"
+Version = tuple[int, int, int] | None
+
+
+@contextmanager
+def _paused(container: str) -> Iterator[None]:
+    command, pipe = ["bash", "-c", PAUSE, "bash", container, str(LONGEST_PAUSE)], subprocess.PIPE
+    with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, start_new_session=True) as child:
+        assert child.stdout
+        if not child.stdout.readline():
+            raise Failure(f"docker pause failed: {last_line(child.communicate()[1])}")
+        yield
+        child.communicate(b"\n")
+    if child.returncode:
+        raise Failure(TOO_SLOW)
+
+
+def _refuse(error: OSError) -> None:
+    if not isinstance(error, FileNotFoundError):
+        raise error
+
+
+def _copy_file(folder: int, target: Path, known: Version, reserve: int) -> Version:
+    # The container may have put a link to the node's files there.
+    with open(os.open(target.name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=folder), "rb") as source:
+        info = os.fstat(source.fileno())
+        # A file that changed a moment ago may change again under the same time.
+        version = (info.st_ino, info.st_size, info.st_ctime_ns) if time.time() - info.st_ctime > 2 else None
+        if stat.S_ISREG(info.st_mode) and (not version or version != known):
+            target.unlink(missing_ok=True)
+            require_room(target.parent, reserve + info.st_size)
+            with target.open("wb") as file:
+                file.writelines(chunks(source))
+        return version
+
+
+def mirror(source: int, target: Path, known: dict[Path, Version], reserve: int) -> dict[Path, Version]:
+    """Brings `target` up to date with an open folder. `known` is the result of the last call."""
+    found: dict[Path, Version] = {}
+    owner = os.fstat(source)
+    for below, _, names, folder in os.fwalk(".", dir_fd=source, onerror=_refuse):
+        (target / below).mkdir(exist_ok=True)
+        found[target / below] = None
+        for path in (target / below / name for name in names):
+            with suppress(FileNotFoundError):
+                if stat.S_ISREG(os.lstat(path.name, dir_fd=folder).st_mode):
+                    found[path] = _copy_file(folder, path, known.get(path), reserve)
+    for path in sorted(known.keys() - found.keys(), reverse=True):
+        (path.rmdir if path.is_dir() else path.unlink)()
+    for path in found:
+        os.chown(path, owner.st_uid, owner.st_gid)
+    return found
+
+
+def copy(container: str, source: Path, target: Path, reserve: int) -> None:
+    """Only the last pass pauses the container. The pass before it shows whether that would take too long."""
+    folder = os.open(source, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        if Path(f"/proc/self/fd/{folder}").readlink() != source:
+            raise Failure(f"{source} is behind a symbolic link")
+        known = mirror(folder, target, {}, reserve)
+        for _ in range(3):
+            start = time.monotonic()
+            known = mirror(folder, target, known, reserve)
+            if time.monotonic() - start < LONGEST_PAUSE / 2:
+                with _paused(container):
+                    mirror(folder, target, known, reserve)
+                return
+        raise Failure(TOO_SLOW)
+    finally:
+        os.close(folder)
