@@ -2,6 +2,7 @@
 
 import sys
 import unittest
+from dataclasses import replace
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
@@ -38,13 +39,24 @@ class Requests(unittest.TestCase):
             ("shop", Kind.TABLES),
             ("shop.orders", Kind.TABLES),
             ("postgres", Kind.TABLES),
+            ("shop.a/b", Kind.TABLES),
+            ("stack/shop", Kind.STACK),
             ("galera/vps1", Kind.GALERA_NODE),
-            ("postgres/wiki_db", Kind.POSTGRES),
+            ("postgres/wiki_db", Kind.DUMP),
             ("volume/postgres.data", Kind.FILES),
             ("folder/vps1_mail", Kind.FILES),
         ):
             with self.subTest(name):
                 self.assertEqual(Target(name).kind, kind)
+
+    def test_backticks_quote_a_name(self) -> None:
+        for name, expected in (("a.b.c", ("a", "b.c")), ("`a.b`.`c``d`", ("a.b", "c`d")), ("a.odd `one", ("a", "odd `one"))):
+            with self.subTest(name):
+                self.assertEqual((Target(name).database, Target(name).table), expected)
+        for name in ("a.b", "volume/x", "`", "a`.`b"):
+            with self.subTest(name):
+                target = Target.of_database(name)
+                self.assertEqual((target.kind, target.database, target.table), (Kind.TABLES, name, ""))
 
     def test_system_databases_are_recognised(self) -> None:
         for name, expected in (("mysql", True), ("MySQL.user", True), ("sys", True), ("mysql2", False), ("shop.mysql", False)):
@@ -143,7 +155,7 @@ class Losses(unittest.TestCase):
             ("latest", Keyword.LATEST, [lost, intact], [before, after, other]),
             ("a time", START, [lost, intact], [before, after, other]),
             ("before the loss", Keyword.BEFORE_LOSS, [lost, intact], [before]),
-            ("before the last of two", Keyword.BEFORE_LOSS, [History("galera/vps1", [], [loss, later])], [later.before]),
+            ("two losses", Keyword.BEFORE_LOSS, [History("a", [], [loss, later])], choice.SeveralLosses("a", [loss, later])),
             ("before no loss", Keyword.BEFORE_LOSS, [intact], NoLoss(SHOP)),
         ):
             with self.subTest(case):
@@ -160,7 +172,7 @@ class Points(unittest.TestCase):
             ("the second of a dump", START + 10, early),
             ("the later of two dumps", START + 25, overlapping),
             ("the last second of the logs", START + 40, overlapping),
-            ("in a gap", START + 41, NotCovered(START + 41)),
+            ("in a gap", START + 41, choice.LogsHaveGap(START + 40, START + 50)),
             ("another node fills a gap", START + 55, longest),
             ("the later dump of two nodes", START + 65, after_gap),
             ("the last second of all", START + 80, longest),
@@ -168,6 +180,10 @@ class Points(unittest.TestCase):
         ):
             with self.subTest(case):
                 self.assertEqual(choice.choose_point(Request(SHOP, until), [early, overlapping, after_gap, longest]), expected)
+
+    def test_no_pull_is_advised_when_a_log_is_missing(self) -> None:
+        broken = replace(chain(10, 30, pulled=90), has_gap=True)
+        self.assertEqual(choice.choose_point(Request(SHOP, START + 50), [broken]), choice.LogsHaveGap(START + 30, None))
 
     def test_other_data_returns_to_its_last_dump_before_the_time(self) -> None:
         first, second = dump(10, pulled=30), dump(20, pulled=30)

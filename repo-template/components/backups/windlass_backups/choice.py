@@ -46,6 +46,8 @@ class Point:
     start: int
     end: int
     chain: Chain | None = None
+    # A log is missing after `end`, so no pull can extend it.
+    has_gap: bool = False
 
     def covers(self, time: int) -> bool:
         """Logs must reach the time. Other data stands for all later times."""
@@ -55,13 +57,22 @@ class Point:
         return min(limit or self.end, self.end)
 
 
-def chain_point(snapshot: Snapshot, chain: Chain, end: int) -> Point:
+@dataclass(frozen=True)
+class Choice:
+    point: Point
+    # The moment that the data returns to.
+    time: int
+    # Where the replay of logs stops, if before their end.
+    stop: int | None = None
+
+
+def chain_point(snapshot: Snapshot, chain: Chain, end: int, has_gap: bool = False) -> Point:
     """A node cannot make its data seem newer than the snapshot."""
-    return Point(snapshot, f"./{chain.path.name}", chain.start, min(end, snapshot.time), chain)
+    return Point(snapshot, f"./{chain.path.name}", chain.start, min(end, snapshot.time), chain, has_gap)
 
 
 def dump_point(snapshot: Snapshot, name: str) -> Point:
-    """For PostgreSQL, with the same bound."""
+    """For a database in a container, with the same bound."""
     time = min(parse_time(name), snapshot.time)
     return Point(snapshot, f"./{name}", time, time)
 
@@ -77,6 +88,15 @@ class UnacceptedLoss(Refusal):
 
     def __str__(self) -> str:
         return f"{self.series} {self.loss}. Add `before-loss` for the data before that, or `latest`, or a time"
+
+
+@dataclass(frozen=True)
+class SeveralLosses(Refusal):
+    series: str
+    losses: list[Loss]
+
+    def __str__(self) -> str:
+        return f"`before-loss` is ambiguous: {self.series} {', and '.join(map(str, self.losses))}. Name one of these times"
 
 
 @dataclass(frozen=True)
@@ -104,6 +124,17 @@ class LogsEndEarlier(Refusal):
 
 
 @dataclass(frozen=True)
+class LogsHaveGap(Refusal):
+    start: int
+    # The next dump, if the store has one.
+    end: int | None
+
+    def __str__(self) -> str:
+        end = moment(self.end) if self.end else "the next dump"
+        return f"the logs have a gap from {moment(self.start)} to {end}, and no time between can be restored"
+
+
+@dataclass(frozen=True)
 class NotCovered(Refusal):
     time: int
 
@@ -113,10 +144,14 @@ class NotCovered(Refusal):
 
 def choose_snapshots(request: Request, histories: list[History]) -> list[Snapshot] | Refusal:
     """After a loss the newest backup is probably not the desired one, so the operator must choose."""
-    losses = [(history.name, history.losses[-1]) for history in histories if history.losses]
+    losses = [(history.name, history.losses[0]) for history in histories if history.losses]
     if request.until is Keyword.OMITTED and losses:
         return UnacceptedLoss(*losses[0])
     if request.until is Keyword.BEFORE_LOSS:
+        # The first may be long repaired, and the last may have hit data that was already gone.
+        for history in histories:
+            if len(history.losses) > 1:
+                return SeveralLosses(history.name, history.losses)
         return [loss.before for _, loss in losses] if losses else NoLoss(request.target)
     return [snapshot for history in histories for snapshot in history.snapshots]
 
@@ -129,7 +164,23 @@ def choose_point(request: Request, points: list[Point]) -> Point | Refusal:
     if request.limit is None:
         return newest
     if request.target.kind is Kind.TABLES and request.limit > newest.end:
-        return LogsEndEarlier(newest.end)
+        return LogsHaveGap(newest.end, None) if newest.has_gap else LogsEndEarlier(newest.end)
     if not (covering := [point for point in points if point.covers(request.limit)]):
+        if ends := [point.end for point in points if point.end < request.limit]:
+            return LogsHaveGap(max(ends), min((point.start for point in points if point.start > request.limit), default=None))
         return NotCovered(request.limit)
     return max(covering, key=lambda point: (point.start, point.snapshot.time))
+
+
+def match(parts: dict[Target, list[Point]], limit: int | None) -> dict[Target, Choice]:
+    """Brings all parts as close as possible to the last moment that each of them reaches. No point starts after `limit`."""
+    goal = min((max(point.as_of(limit) for point in points) for points in parts.values()), default=0)
+
+    def nearest(point: Point) -> Choice:
+        time = min(max(goal, point.start), point.end)
+        return Choice(point, time, time if time < point.end or time == limit else None)
+
+    def rank(choice: Choice) -> tuple[int, ...]:
+        return -abs(choice.time - goal), choice.point.start, choice.point.snapshot.time
+
+    return {part: max(map(nearest, points), key=rank) for part, points in parts.items()}

@@ -3,7 +3,7 @@
 import sys
 from pathlib import Path
 
-from . import datasets, galera_restore, postgres, stream, volumes
+from . import datasets, galera_restore, servers, stream, volumes
 from .errors import Failure, NotHere, printable
 from .system import PROGRAM, STATE, lock, read_json, remove, run, save_json, settings
 from .targets import Kind, Target
@@ -32,7 +32,7 @@ def _staging_folder(target: Target) -> Path:
     dataset = datasets.find(target.name)
     if not dataset.is_here:
         raise NotHere(f"{target.name} is on {', '.join(dataset.nodes)}")
-    return STATE / "restore" if dataset.kind == "postgres" else volumes.beside(volumes.locate(dataset, create=True), "restore")
+    return STATE / "restore" if dataset.is_dumped else volumes.beside(volumes.locate(dataset, create=True), "restore")
 
 
 def prepare(what: str, run_id: str) -> None:
@@ -52,8 +52,8 @@ def prepare(what: str, run_id: str) -> None:
             sys.stdin.buffer.read(1)
             if target.kind is Kind.TABLES:
                 lines = galera_restore.describe(target, folder / "files")
-            elif target.kind is Kind.POSTGRES:
-                lines = postgres.describe(datasets.find(what), folder / "files")
+            elif target.kind is Kind.DUMP:
+                lines = servers.describe(datasets.find(what), folder / "files")
             else:
                 lines = volumes.describe(datasets.find(what), folder)
         except BaseException:
@@ -72,8 +72,8 @@ def apply(what: str, run_id: str) -> None:
         folder = Path(read_json(PENDING)["folder"])
         if target.kind is Kind.TABLES:
             kept = galera_restore.apply(target, folder / "files")
-        elif target.kind is Kind.POSTGRES:
-            kept = postgres.apply(datasets.find(what), folder / "files")
+        elif target.kind is Kind.DUMP:
+            kept = servers.apply(datasets.find(what), folder / "files")
         else:
             kept = volumes.apply(datasets.find(what), folder)
         # Not after an interruption: the swap may still need the files.

@@ -1,11 +1,13 @@
 """What a restore is asked for: the data, and the time."""
 
+import re
 from dataclasses import dataclass
 from enum import Enum, auto
 
 from .units import parse_time
 
 SYSTEM_DATABASES = ("mysql", "sys", "information_schema", "performance_schema")
+QUOTED = r"`(?:[^`]|``)+`"
 
 
 class Kind(Enum):
@@ -13,33 +15,62 @@ class Kind(Enum):
     TABLES = auto()
     # The data set `galera/NODE`, which cannot be restored as a whole.
     GALERA_NODE = auto()
-    POSTGRES = auto()
+    # A database server in a container.
+    DUMP = auto()
     FILES = auto()
+    STACK = auto()
+
+
+PREFIXES = {
+    "galera": Kind.GALERA_NODE,
+    "postgres": Kind.DUMP,
+    "mariadb": Kind.DUMP,
+    "mysql": Kind.DUMP,
+    "volume": Kind.FILES,
+    "folder": Kind.FILES,
+    "stack": Kind.STACK,
+}
+
+
+def _unquoted(name: str) -> str:
+    return name[1:-1].replace("``", "`") if re.fullmatch(QUOTED, name) else name
 
 
 @dataclass(frozen=True)
 class Target:
-    """DATABASE, DATABASE.TABLE, or the name of a data set."""
+    """DATABASE, DATABASE.TABLE, stack/NAME, or the name of a data set. Backticks quote a name as in SQL."""
 
     name: str
+
+    @staticmethod
+    def of_database(name: str) -> "Target":
+        return Target(name if re.fullmatch(r"[\w-]+", name) else "`" + name.replace("`", "``") + "`")
 
     @property
     def kind(self) -> Kind:
         prefix, slash, _ = self.name.partition("/")
-        if not slash:
-            return Kind.TABLES
-        return {"galera": Kind.GALERA_NODE, "postgres": Kind.POSTGRES}.get(prefix, Kind.FILES)
+        return PREFIXES.get(prefix, Kind.TABLES) if slash else Kind.TABLES
+
+    @property
+    def _database_end(self) -> int:
+        quoted = re.match(rf"{QUOTED}(?=\.|$)", self.name)
+        return len(quoted[0] if quoted else self.name.partition(".")[0])
 
     @property
     def database(self) -> str:
-        return self.name.partition(".")[0]
+        return _unquoted(self.name[: self._database_end])
+
+    @property
+    def table(self) -> str:
+        """Empty for a whole database."""
+        return _unquoted(self.name[self._database_end + 1 :])
 
     @property
     def is_system_database(self) -> bool:
         return self.database.lower() in SYSTEM_DATABASES
 
     def includes(self, table: str) -> bool:
-        return self.name.partition(".")[2] in ("", table)
+        return self.table in ("", table)
 
 
 class Keyword(Enum):
@@ -48,6 +79,8 @@ class Keyword(Enum):
     OMITTED = ""
     LATEST = "latest"
     BEFORE_LOSS = "before-loss"
+    # Galera's newest dump, without its logs.
+    DUMP = "dump"
 
 
 def parse_until(text: str) -> Keyword | int:
