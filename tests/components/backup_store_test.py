@@ -115,6 +115,19 @@ class Streams(unittest.TestCase):
                 raise Failure
             self.assertEqual((self.root / file).read_text(), "live")
 
+    def test_a_swap_spares_a_dumped_database(self) -> None:
+        self.enterContext(patch.object(volumes, "settings", lambda: {"shared_folder": ""}))
+        (table := self.root / "live/18/docker/table").parent.mkdir(parents=True)
+        table.touch()
+        dataset = datasets.Dataset("volume/a", [], str(self.root / "live"), databases={"./18/docker": "postgres/a"})
+        stream.unpack(staged := self.receive(packed(item("./18", "link", link=str(self.root)))))
+        with self.assertRaisesRegex(Failure, "symbolic link"), volumes.swapped(dataset, staged, self.root / "kept"):
+            pass
+        staged = self.receive(packed(item("./a")))
+        self.assertEqual(volumes.describe(dataset, staged)[1:], ["1 brought back: a"])
+        with volumes.swapped(dataset, staged):
+            self.assertTrue(table.exists())
+
 
 class Retention(unittest.TestCase):
     def setUp(self) -> None:

@@ -87,11 +87,17 @@ def differences(path: Path, live: Iterable[Json], backup: Iterable[Json]) -> lis
     return lines
 
 
+def _spared(dataset: Dataset, path: Path, staged: Path) -> list[str]:
+    """The live data folders that the snapshot lacks, because their databases are dumped instead."""
+    live = (name for name in sorted(dataset.databases) if (path / name).is_dir() and (path / name).resolve() == path / name)
+    return [name for name in live if not (staged / "files" / name).exists()]
+
+
 def describe(dataset: Dataset, staged: Path) -> list[str]:
     path = locate(dataset)
     if not any(stream.manifest(staged)):
         raise Failure(f"{dataset.name} did not exist at that time")
-    live = (entry for entry, _ in (stream.walk(path) if path.exists() else ()))
+    live = (entry for entry, _ in (stream.walk(path, omit=_spared(dataset, path, staged)) if path.exists() else ()))
     lines = differences(path, live, stream.manifest(staged))
     return lines + [f"{service} of the stack {stack} is stopped meanwhile" for stack, service in sorted({*dataset.users})]
 
@@ -106,6 +112,16 @@ def _move_content(source: Path, target: Path) -> None:
                 if not entry.name.startswith(stream.RESERVED):
                     os.rename(entry, target / entry.name)
                     has_moved = True
+
+
+def _put_back(name: str, kept: Path, path: Path) -> Path:
+    if (path / name).resolve() != path / name:
+        raise Failure(f"the backup has a symbolic link on the way to the database in {path / name}")
+    for parent in reversed(Path(name).parents):
+        if not (path / parent).exists():
+            (path / parent).mkdir()
+            stream.set_attributes(path / parent, next(stream.walk(kept / parent))[0])
+    return (kept / name).rename(path / name)
 
 
 def _overwrite(path: Path, source: Path) -> None:
@@ -140,9 +156,12 @@ def swapped(dataset: Dataset, staged: Path, kept: Path | None = None) -> Iterato
         else:
             undo.callback(stream.set_attributes, path, _top(entry for entry, _ in stream.walk(path)))
             if path.is_dir():
+                spared = _spared(dataset, path, staged)
                 for source, target in ((path, kept), (restored, path)):
                     undo.callback(_move_content, target, source)
                     _move_content(source, target)
+                for name in spared:
+                    undo.callback(_put_back(name, kept, path).rename, kept / name)
             else:
                 require_room(kept, settings()["reserve"] + max(path.stat().st_size, restored.stat().st_size))
                 run("cp", "--archive", path, kept)
