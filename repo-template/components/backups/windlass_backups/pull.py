@@ -16,7 +16,7 @@ from .datasets import Dataset
 from .errors import EXPECTED, DiskFull, Failure
 from .order import position
 from .store import Series
-from .system import Json, publish, remove, require_room, save_json, settings, workspace
+from .system import Json, lock, publish, remove, require_room, save_json, settings, workspace
 from .units import counted, moment, size, stamp
 
 ANSWER_SECONDS = 30
@@ -129,7 +129,8 @@ def _pull(dataset: Dataset) -> str:
     if dataset.kind == "galera":
         _check_logs(Series(dataset.name))
     if dataset.is_dumped and (volume := dumps.fallback(dataset, Series(dataset.name).snapshots()[-1].files)):
-        return f"{result}; its dumps fail, so {volume.name} was copied in use: {pull(volume)}"
+        with lock(f"pull.{volume.name}"):
+            return f"{result}; its dumps fail, so {volume.name} was copied in use: {pull(volume)}"
     return result
 
 
