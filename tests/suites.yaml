@@ -965,6 +965,7 @@ suites:
       - repo-template/components/backup
       - repo-template/components/stacks/windlass_stacks/services.py
       - repo-template/components/stacks/windlass_stacks/update_plan.py
+      - tests/lab/images/mariadb
       - tests/lab/images/postgres.sh
       - tests/tests/backups
 

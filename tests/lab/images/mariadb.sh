@@ -7,8 +7,9 @@ set -euo pipefail
 
 begin mariadb mariadb-start.sh
 unpack mariadb-server,tzdata
-take /usr/sbin/mariadbd /usr/bin/{mariadb,my_print_defaults,resolveip} /usr/bin/mariadb-{admin,dump,install-db,tzinfo-to-sql} \
+take /usr/sbin/mariadbd /usr/bin/{mariadb,my_print_defaults,resolveip} /usr/bin/mariadb-{admin,dump,tzinfo-to-sql} \
     /usr/share/mysql /usr/share/zoneinfo/Europe
+cp "$unpacked/usr/bin/mariadb-install-db" "$root/usr/bin/"
 add_user mysql 999 /var/lib/mysql
 install -d -m 1777 "$root/run/mysqld"
 mkdir -p "$root"/{docker-entrypoint-initdb.d,etc/mysql/conf.d,usr/lib/mysql/plugin}

@@ -115,10 +115,12 @@ def _dumps(servers: list[Server], volumes: list[Dataset]) -> Iterator[Dataset]:
             volume.undumped += [mount["service"]] if mount.get("engine") else []
             continue
         folder = f"{volume.source}/{_below(server.data, mount['target'])}"
+        user = (mount["stack"], mount["service"])
         for other in volumes:
             if server.is_certain and other.place[1] == volume.place[1] and (path := _below(folder, other.source)):
                 other.databases[path] = name
-        yield Dataset(name, mount["nodes"], server.data, volume.is_shared, [(mount["stack"], mount["service"])], volume)
+                other.users += [] if user in other.users else [user]
+        yield Dataset(name, mount["nodes"], server.data, volume.is_shared, [user], volume)
 
 
 def _of_stacks() -> list[Dataset]:

@@ -28,7 +28,8 @@ def _test(dataset: Dataset, series: Series, snapshot: Snapshot) -> str:
     if unsafe:
         result += f"; {live_files.warning(unsafe)}"
     if dataset.is_dumped:
-        dumps.require_working(snapshot.files)
+        if problem := dumps.problem(snapshot.files):
+            raise Failure(problem)
         found = [point for point in found if (snapshot.files / point.below / dumps.TESTED).exists()]
     # A pull may come between a dump and its first log.
     if not (found := [point for point in found if not point.chain or point.chain.checksums()]):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from . import datasets
 from .datasets import Dataset
-from .errors import Failure, NotHere
+from .errors import NotHere
 from .system import SPOOL, read_json, settings
 from .units import STAMP
 
@@ -56,15 +56,14 @@ def fallback(dataset: Dataset, files: Path) -> Dataset | None:
     return volume if _keeps_failing(files) and "." in volume.databases and not datasets.is_excluded(volume.name) else None
 
 
-def require_working(files: Path) -> None:
+def problem(files: Path) -> str | None:
     """A restore takes the newest dump, so an older one must not pass in its place."""
     if not (files / FAILURE).exists():
-        return
+        return None
     failure = read_json(files / FAILURE)
     if _keeps_failing(files):
-        raise Failure(f"UNSAFE: its volume is copied in use, because the dump fails: {failure['error']}")
-    if dumps(files)[-1].name >= failure["began"]:
-        raise Failure(f"the newest dump failed its test: {failure['error']}")
+        return f"UNSAFE: its volume is copied in use, because the dump fails: {failure['error']}"
+    return f"the newest dump failed its test: {failure['error']}" if dumps(files)[-1].name >= failure["began"] else None
 
 
 def warnings(dump: Path) -> list[str]:

@@ -81,7 +81,7 @@ class Engine(ABC):
 
     @abstractmethod
     def dump(self, folder: Path, access: Access) -> Json:
-        """Returns the content of dump.json."""
+        """Returns the content of dump.json. Its `time` is that of the newest data."""
 
     @abstractmethod
     def replace(self, dump: Path, prefix: str, undo: ExitStack) -> list[str]:

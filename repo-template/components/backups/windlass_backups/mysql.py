@@ -4,6 +4,7 @@ import gzip
 import json
 import shlex
 import subprocess
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import partial
@@ -31,7 +32,10 @@ DUMP = (
     'exec "$dump" "$@" --hex-blob --no-tablespaces --skip-add-locks'
     " --loose-dump-history --loose-set-gtid-purged=OFF --loose-column-statistics=0"
 )
-SESSION = "SET sql_mode = '', foreign_key_checks = 0, lock_wait_timeout = 60 /*!80017 , print_identified_with_as_hex = 1 */"
+SESSION = (
+    "SET sql_mode = '', foreign_key_checks = 0, lock_wait_timeout = 60"
+    " /*!80017 , print_identified_with_as_hex = 1, information_schema_stats_expiry = 0 */"
+)
 # A table that exists may be one that the server would no longer create.
 LOAD_SESSION = b"SET innodb_strict_mode = 0 /*M! , max_statement_time = 0 */ /*!80400 , restrict_fk_on_non_standard_key = 0 */;\n"
 LOAD_GLOBALS = {"max_allowed_packet": str(1 << 30), "log_bin_trust_function_creators": "1", "event_scheduler": "OFF"}
@@ -50,13 +54,14 @@ class Mysql(Engine):
         "user=root password=",
         "user=$(setting MARIADB_USER MYSQL_USER || echo root) password=$(setting MARIADB_PASSWORD MYSQL_PASSWORD)",
     )
+    # A copy is recovered without its binary log, so transactions that were being committed are rolled back.
     START = f"""
 set -e
 cd /scratch
 {SERVER}
-set -- --no-defaults "$@" --datadir="$PWD/data" --tmpdir="$PWD"
+set -- --no-defaults "$@" --datadir="$PWD/data" --tmpdir="$PWD" --skip-log-bin
 if [ ! -d data/mysql ]; then
-    set -- "$@" --skip-log-bin --innodb-flush-log-at-trx-commit=0
+    set -- "$@" --innodb-flush-log-at-trx-commit=0
     case $("$server" --no-defaults --version) in
     *MariaDB*) "$(command -v mariadb-install-db || echo mysql_install_db)" "$@" --rpm --skip-test-db ;;
     *) "$server" "$@" --initialize-insecure ;;
@@ -70,7 +75,7 @@ GRANT ALL ON *.* TO {ACCOUNT}@localhost WITH GRANT OPTION;" >init.sql
 {{
     "$server" "$@" --user=root --init-file="$PWD/init.sql" --socket="$PWD/socket" --pid-file="$PWD/pid" --skip-networking \
         --loose-mysqlx=OFF --loose-skip-slave-start --performance-schema=OFF --event-scheduler=OFF \
-        --myisam-recover-options=FORCE || true
+        --myisam-recover-options=FORCE --tc-heuristic-recover=ROLLBACK || true
     : >ended
 }} </dev/null >log 2>&1 &
 until grep -qs 'ready for connections' log; do
@@ -145,7 +150,8 @@ done
         program = f"{first}{DUMP} --databases -- {shlex.join(databases)}"
         return self._command(program, "--skip-lock-tables", *options, *ignored)
 
-    def _dump_data(self, path: Path, sizes: dict[str, int], attempt: int) -> list[str]:
+    def _dump_data(self, path: Path, sizes: dict[str, int], attempt: int) -> tuple[float, list[str]]:
+        """Returns its time, and warnings."""
         names, started = [*sizes], list[str]()
         broken, unversioned = self._broken_views(names), self._tables(names, "tables WHERE engine != 'InnoDB'")
         locks = bool(unversioned) and not attempt and sum(sizes.values()) < LARGEST_LOCKED
@@ -161,9 +167,10 @@ done
         ):
             given.close()
             started.append(printed.readline().decode().strip())
+            taken = time.time()
             save(path, compressed(chunks(printed)), settings()["reserve"])
         warnings = _about("broken views are left out", broken)
-        return warnings + _about("not InnoDB, and so each dumped at a moment of its own", [] if locks else unversioned)
+        return taken, warnings + _about("not InnoDB, and so each dumped at a moment of its own", [] if locks else unversioned)
 
     def _account_names(self) -> list[str]:
         """MariaDB's roles have no host."""
@@ -189,10 +196,11 @@ done
         sizes, path = self.databases(), folder / "data.sql.gz"
         save_json(folder / "accounts.json", self._accounts(access))
         save(path, compressed([]))
-        warnings = retried(partial(self._dump_data, path, sizes)) if sizes else []
+        taken, warnings = retried(partial(self._dump_data, path, sizes)) if sizes else (time.time(), [])
         with gzip.open(path) as lines:
             content = plan.summarise(lines)
         return {
+            "time": taken,
             "size": sum(sizes.values()),
             "databases": [{"name": name, "tables": content.databases[name]} for name in sizes],
             "version": self.sql("SELECT @@version"),

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from .engine import KEPT, Access
+from .errors import Failure
 from .mariadb import identifier
 from .system import Json
 
@@ -19,7 +20,7 @@ INHERITED = re.compile(
 NAME = rb"`((?:[^`]|``)+)`"
 USE = re.compile(rb"USE " + NAME)
 CREATE = re.compile(rb"CREATE TABLE " + NAME)
-INSERT = re.compile(rb"INSERT INTO " + NAME + rb" (?:\((?:`[^`]*`|, )+\) )?VALUES ?")
+INSERT = re.compile(rb"INSERT INTO " + NAME + rb" (?:\((?:`[^`]*`|[^`)])*\) )?VALUES ?")
 ZONE = re.compile(rb"/\*!50003 SET time_zone += '([A-Z][\w/+-]*)'")
 # MariaDB dumps the values of virtual columns, also of those that depend on the clock or the session.
 VOLATILE = re.compile(rb" +`.* GENERATED ALWAYS AS .*(\w\(\)|(timestamp|curtime|sysdate)\(\d\)).* VIRTUAL")
@@ -62,6 +63,8 @@ def summarise(dump: Iterable[bytes]) -> Content:
                 totals[0] += _count_rows(values)
                 if (database, table) not in content.volatile:
                     totals[1] += sum(map(zlib.crc32, values[1:-1].split(b"),(")))
+        elif line.startswith((b"INSERT ", b"REPLACE ")):
+            raise Failure(f"the rows of {database}.{table} are dumped in an unknown format")
         elif found := USE.match(line):
             content.databases.setdefault(database := _name(found), {})
         elif found := CREATE.match(line):

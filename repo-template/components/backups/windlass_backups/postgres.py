@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import time
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
@@ -116,20 +117,24 @@ pg_ctl -w -t 86400 -D "$PWD/data" -l log -o "-k $PWD -c config_file=$PWD/server.
             given.flush()
             if not (snapshot := printed.readline().decode().strip()):
                 raise EOFError("psql has ended")
-            # It could wait forever behind a migration that waits for psql.
+            taken = time.time()
+            # pg_dump could wait forever behind a migration that waits for psql.
             options = ("--format=custom", "--create", "--lock-wait-timeout=30000", f"--snapshot={snapshot}")
             save(archive, output(*self.command("pg_dump", *options, database=name)), settings()["reserve"])
             given.write(CHECKSUMS.encode())
             given.close()
-            return {"name": name, "tables": _tables(printed.read().decode())}
+            return {"name": name, "time": taken, "tables": _tables(printed.read().decode())}
 
     def dump(self, folder: Path, access: Access) -> Json:
         sizes = self.databases()
         options = [] if access is Access.FULL else ["--no-role-passwords"]
         save(folder / "roles.sql", output(*self.command("pg_dumpall", "--roles-only", *options)))
-        databases = [retried(partial(self._dump_database, name, folder / f"{index}.dump")) for index, name in enumerate(sizes)]
+        # The largest last, so that the snapshots are close in time.
+        names = sorted(sizes, key=sizes.__getitem__)
+        databases = [retried(partial(self._dump_database, name, folder / f"{index}.dump")) for index, name in enumerate(names)]
+        taken = databases[-1]["time"] if databases else time.time()
         cluster = self.sql("SELECT system_identifier FROM pg_control_system()")
-        return {"cluster": cluster, "size": sum(sizes.values()), "databases": databases, "warnings": []}
+        return {"cluster": cluster, "time": taken, "size": sum(sizes.values()), "databases": databases, "warnings": []}
 
     def _load(self, archive: Path, database: Json) -> None:
         with archive.open("rb") as file:

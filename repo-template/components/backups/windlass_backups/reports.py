@@ -3,7 +3,7 @@
 import time
 from fnmatch import fnmatchcase
 
-from . import datasets, dispatch, live_files, store
+from . import datasets, dispatch, dumps, live_files, store
 from .errors import Failure, printable
 from .recovery import points
 from .store import Series
@@ -29,7 +29,10 @@ def _matching(pattern: str) -> list[Series]:
 
 
 def show(pattern: str) -> None:
-    defined = {dataset.name for dataset in datasets.defined()}
+    remarks = {
+        dataset.name: f"; UNSAFE copies of the files of {dataset.databases['.']}" if "." in dataset.databases else ""
+        for dataset in datasets.restorable()
+    }
     with reading("store"):
         for series in _matching(pattern):
             snapshots, spans, drill = series.snapshots(), _spans(series), series.record("drill")
@@ -38,13 +41,15 @@ def show(pattern: str) -> None:
             facts.append(f"{verdict} as of {moment(drill['data'])}" if drill else "never verified")
             if dispatch.is_running(series.name):
                 facts.append("being pulled")
-            print(f"{series.name}: {', '.join(facts)}" + ("" if series.name in defined else "; no longer backed up"))
+            print(f"{series.name}: {', '.join(facts)}" + remarks.get(series.name, "; no longer backed up"))
             for start, end in spans if pattern else spans[-1:]:
                 print(f"    {moment(start)}" + (f" to {moment(end)}" if end > start else ""))
             if uncompared := drill.get("uncompared"):
                 print(f"    Not compared: {printable(', '.join(uncompared))}")
             if unsafe := drill.get("unsafe"):
                 print(f"    {printable(live_files.warning(unsafe))}")
+            if snapshots and snapshots[-1].kind in datasets.ENGINES and (problem := dumps.problem(snapshots[-1].files)):
+                print(f"    {printable(problem)}")
             for loss in series.losses():
                 print(f"    It {loss}.")
 

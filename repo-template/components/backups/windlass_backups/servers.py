@@ -96,8 +96,9 @@ def _dump_into(folder: Path, dataset: Dataset, live: Live) -> Json:
             frozen.copy(live.server.container.id, _data_folder(dataset), private / "data", settings()["reserve"])
         except Failure as error:
             raise Failure(f"the service's environment has no valid superuser password, and {error}") from None
+        copied = time.time()
         with _in_scratch(live, private / "data") as server:
-            return server.dump(folder, Access.FULL)
+            return server.dump(folder, Access.FULL) | {"time": copied}
 
 
 def _identity(dataset: Dataset) -> str:
@@ -123,13 +124,13 @@ def _test(live: Live, dump: Path) -> None:
 def _dump_and_test(dataset: Dataset, folder: Path) -> Path:
     live = _connect(dataset)
     with workspace(folder / ".new") as new:
-        start = time.time()
         facts = _dump_into(new, dataset, live)
         save_json(new / "dump.json", facts | {"cluster": facts.get("cluster") or _identity(dataset)})
-        made = publish(new, stamp(start))
+        # Not by its start: a dump that has yielded to a migration contains that migration.
+        made = publish(new, stamp(facts["time"]))
     last = dumps.tested(folder)[-1:]
     try:
-        is_due = not last or start - parse_time(last[0].name) > TEST_INTERVAL or (folder / dumps.FAILURE).exists()
+        is_due = not last or time.time() - parse_time(last[0].name) > TEST_INTERVAL or (folder / dumps.FAILURE).exists()
         # The test of another schema says little about this dump.
         if is_due or _table_names(last[0]) != _table_names(made):
             _test(live, made)
@@ -190,16 +191,6 @@ def _as_superuser(dataset: Dataset) -> Iterator[Engine]:
     # The application starts next. A server on a shared volume may have moved.
     if len(dataset.nodes) == 1:
         _connect(dataset)
-
-
-@contextmanager
-def replaced(dataset: Dataset, files: Path) -> Iterator[str]:
-    """Undone if the body fails."""
-    prefix = plan.kept_prefix(time.time())
-    with lock(LOCK), _as_superuser(dataset) as server, ExitStack() as undo:
-        server.replace(files, prefix, undo)
-        yield f"The replaced databases are kept as {prefix}*."
-        undo.pop_all()
 
 
 def apply(dataset: Dataset, files: Path) -> str:
