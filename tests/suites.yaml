@@ -1035,7 +1035,7 @@ suites:
       - "windlass-tests::e2e members::registry::"
     inputs:
       - repo-template/components/registry
-      - tests/tests/members/registry.rs
+      - tests/tests/members/registry
 
   - name: icinga
     image: stack
