@@ -8,7 +8,6 @@ import fcntl
 import os
 import stat
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Iterator
@@ -98,7 +97,7 @@ def _recover(folder: Path) -> None:
     user = None if os.getuid() else UNUSED_ID
     for path in [*folder.iterdir(), folder] if user else []:
         os.chown(path, UNUSED_ID, UNUSED_ID)
-    command, groups = [sys.executable, "-I", "-c", RECOVER], list[int]() if user else None
+    command, groups = ["/usr/bin/python3", "-I", "-c", RECOVER], list[int]() if user else None
     subprocess.run(command, cwd=folder, user=user, group=user, extra_groups=groups, input=b"", capture_output=True, check=True)
     if (folder / "copy-wal").exists():
         raise Failure("the log was not merged")

@@ -1,0 +1,85 @@
+"""Which data of a stack is dumped, copied or named as unsafe."""
+
+import sys
+import unittest
+from pathlib import Path
+from unittest.mock import patch
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
+
+from windlass_backups import datasets, live_files
+
+HOME = "/var/lib/postgresql"
+MARIADB = {"engine": "mariadb", "data": "/var/lib/mysql"}
+
+
+def postgres(data: str) -> dict:
+    return {"engine": "postgres", "data": data}
+
+
+def service(*volumes: str, **facts: object) -> list[dict]:
+    common = {"stack": "s", "service": "db", "nodes": ["a"], "device": ""}
+    pairs = [volume.split(":") for volume in volumes]
+    return [
+        common | {"type": "bind" if source[0] == "/" else "volume", "source": source, "target": target} | facts
+        for source, target in pairs
+    ]
+
+
+class DataSets(unittest.TestCase):
+    def derive(self, mounts: list[dict], *excluded: str) -> str:
+        """Each name, the folders that are left out, and `!` for a database that is copied in use."""
+        patterns = [{"pattern": pattern} for pattern in excluded]
+        settings = {"galera": [], "folders": [], "shared_folder": "/shared", "mounts": mounts, "excluded": patterns}
+        datasets.restorable.cache_clear()
+        self.addCleanup(datasets.restorable.cache_clear)
+        with patch.object(datasets, "settings", lambda: settings):
+            return ", ".join(" ".join([found.name, *found.databases]) + "!" * len(found.undumped) for found in datasets.defined())
+
+    def test_only_the_data_folder_of_a_dumped_server_is_left_out(self) -> None:
+        for mounts, expected in (
+            (service("v:/var/lib/mysql/", **MARIADB), "mariadb/s_db"),
+            (service("v:/srv/pg", **postgres("/srv/pg")), "postgres/s_db"),
+            (service("v:/srv/pg", type="shared", nodes=["a", "b"], **postgres("/srv/pg")), "postgres/s_db"),
+            (service("v:/srv/pg2", **postgres("/srv/pg")), "volume/v"),
+            (service(f"v:{HOME}", **postgres(f"{HOME}/18/docker")), "postgres/s_db, volume/v ./18/docker"),
+            (service(f"v:{HOME}/data", f"w:{HOME}/archive", **postgres(f"{HOME}/data")), "postgres/s_db, volume/w"),
+            (service(f"w:{HOME}", f"v:{HOME}/data", **postgres(f"{HOME}/data")), "postgres/s_db, volume/w"),
+            (service("/d/db:/var/lib/mysql", **MARIADB) + service("/d:/d", service="web"), "mariadb/s_db, volume/s_d ./db"),
+            (service("v:/var/lib/mysql", **MARIADB) + service("v:/var/lib/mysql", service="tool"), "mariadb/s_db"),
+            (service("v:/data/db", "w:/dumps", engine="mongo", data="/data/db"), "volume/v!, volume/w"),
+            (service("v:/data", engine="redis", data="/data"), "volume/v"),
+            # Unknown images.
+            (service(f"w:{HOME}/exports", f"v:{HOME}/data"), "postgres/s_db, volume/w"),
+            (service(f"v:{HOME}/odd"), "postgres/s_db, volume/v"),
+            (service(f"v:{HOME}/odd", data=f"{HOME}/odd"), "postgres/s_db"),
+            (service(f"v:{HOME}/data", kind="job"), "volume/v"),
+            (service("v:/var/lib/mysql"), "mysql/s_db"),
+            (service("/etc/app:/a", "/etc/localtime:/b", "/:/c", "/srv/a.sock:/d", "/lib/modules:/e"), "volume/s_etc_app"),
+        ):
+            with self.subTest(mounts):
+                self.assertEqual(self.derive(mounts), expected)
+
+    def test_exclusions_keep_their_meaning(self) -> None:
+        self.assertEqual(self.derive(service("v:/var/lib/mysql", **MARIADB), "mariadb/*"), "volume/v!")
+        self.assertEqual(self.derive(service("v:/var/lib/mysql", **MARIADB), "volume/v"), "")
+        self.assertEqual(self.derive(service(f"v:{HOME}/data"), "volume/*"), "postgres/s_db")
+
+    def test_the_volume_of_a_dumped_server_can_still_be_restored(self) -> None:
+        self.derive(service("v:/var/lib/mysql", **MARIADB))
+        self.assertEqual(datasets.find("volume/v").users, [("s", "db")])
+
+    def test_databases_are_recognised_by_their_files(self) -> None:
+        for path, head, expected in (
+            ("./pg/global/pg_control", b"", "PostgreSQL"),
+            ("./ibdata1", b"", "MariaDB or MySQL"),
+            ("./queue/MANIFEST-000012", b"", "LevelDB or RocksDB"),
+            ("./app.mv.db", b"", "H2"),
+            ("./state", bytes(16) + (0xED0CDAED).to_bytes(4, "little"), "Bolt"),
+            ("./state", b"SQLite format 3\0", "SQLite"),
+            ("./MANIFEST.in", b"", None),
+            ("./about-ibdata1", b"", None),
+            ("./dump.rdb", b"REDIS", None),
+        ):
+            with self.subTest(path):
+                self.assertEqual(live_files.recognise(path, head), expected)
