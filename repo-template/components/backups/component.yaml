@@ -58,8 +58,16 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/errors.py, source: windlass_backups/errors.py }
   - { path: /usr/local/lib/windlass/windlass_backups/frozen.py, source: windlass_backups/frozen.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_backup.py, source: windlass_backups/galera_backup.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_binlog.py, source: windlass_backups/galera_binlog.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_checksums.py, source: windlass_backups/galera_checksums.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_damage.py, source: windlass_backups/galera_damage.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_drill.py, source: windlass_backups/galera_drill.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_export.py, source: windlass_backups/galera_export.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_plan.py, source: windlass_backups/galera_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_replay.py, source: windlass_backups/galera_replay.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_restore.py, source: windlass_backups/galera_restore.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_snapshot.py, source: windlass_backups/galera_snapshot.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_swap.py, source: windlass_backups/galera_swap.py }
   - { path: /usr/local/lib/windlass/windlass_backups/inventory.py, source: windlass_backups/inventory.py }
   - { path: /usr/local/lib/windlass/windlass_backups/live_files.py, source: windlass_backups/live_files.py }
   - { path: /usr/local/lib/windlass/windlass_backups/mariadb.py, source: windlass_backups/mariadb.py }

@@ -1,6 +1,6 @@
 """A chain is a dump of MariaDB and the binary logs that follow it. Its files are written once.
 
-TIME-FIRSTLOG/   dump.sql.gz, dump.json, users.sql, log-NUMBER-CLOSED.gz, checksums-NUMBER-TIME.json
+TIME-FIRSTLOG/   dump.sql.gz, dump.json, users.sql, zones.sql.gz, log-NUMBER-CLOSED.gz, checksums-NUMBER-TIME.json
 
 The names alone say which times it can restore, so the store need not parse dumps or logs.
 """
@@ -11,6 +11,25 @@ from pathlib import Path
 
 from .system import read_json
 from .units import STAMP, parse_time
+
+# The node's settings that a chain records. The first kind gives statements their meaning.
+DEFAULTS = (
+    "character_set_collations",
+    "character_set_server",
+    "collation_server",
+    "innodb_default_row_format",
+    "innodb_page_size",
+    "max_heap_table_size",
+    "old_mode",
+)
+# The second kind can refuse a restore. The values serve for chains that have none.
+RULES = {
+    "innodb_force_primary_key": "OFF",
+    "innodb_read_only_compressed": "OFF",
+    "innodb_strict_mode": "ON",
+    "log_bin_trust_function_creators": "ON",
+    "max_allowed_packet": "16777216",
+}
 
 
 def log_number(name: str) -> int:
@@ -81,6 +100,10 @@ class Chain:
     def checksums(self) -> Path | None:
         name = self._listing().checksums()
         return self.path / name if name else None
+
+    def dump_end(self) -> int:
+        """The first checksums follow the dump."""
+        return min((_time_of(path.name) for path in self.path.glob("checksums-*")), default=self.start)
 
     def checksums_time(self) -> int:
         path = self.checksums()

@@ -34,15 +34,15 @@ def _test(dataset: Dataset, series: Series, snapshot: Snapshot) -> str:
     # A pull may come between a dump and its first log.
     if not (found := [point for point in found if not point.chain or point.chain.checksums()]):
         raise Failure("there is no dump that can be verified")
-    verified = found[-1].end
+    verified, uncompared = found[-1].end, list[str]()
     if dataset.is_dumped:
         result = dumps.verdict(snapshot.files / found[-1].below)
     if chain := found[-1].chain:
         # Later logs are replayed too, but there is nothing to compare their result with.
         verified = min(verified, chain.checksums_time())
-        with sandbox.restored(chain, {}) as (_, line):
-            result = line
-    save_json(series.path / "drill.json", {"snapshot": snapshot.time, "data": verified, "unsafe": unsafe})
+        result, uncompared = sandbox.drill(chain)
+    record = {"snapshot": snapshot.time, "data": verified, "unsafe": unsafe, "uncompared": uncompared}
+    save_json(series.path / "drill.json", record)
     return f"as of {moment(verified)}, {result}"
 
 

@@ -2,24 +2,24 @@
 
 import fcntl
 import gzip
-import itertools
-import re
+import shutil
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from .chains import Chain, chains, log_number
-from .errors import Failure, NotHere
-from .mariadb import DATA, GALERA, compressed
+from . import galera_snapshot, spool
+from .chains import DEFAULTS, RULES, Chain, chains, log_number
+from .errors import Failure, NotHere, printable
+from .galera_checksums import INNODB
+from .mariadb import GALERA, Table, compressed, text
 from .retry import patiently
-from .system import SPOOL, Json, chunks, expire, lock, output, publish, read_json, run, save, save_json, settings, workspace
+from .system import SPOOL, Json, chunks, lock, output, publish, read_json, run, save, save_json, settings, workspace
 from .units import moment, stamp
 
 FOLDER = SPOOL / "galera"
 # Checksums read every row. If that takes longer, it would delay the logs.
 QUICK_SECONDS = 30
-POSITION = re.compile(rb"^-- CHANGE MASTER TO MASTER_LOG_FILE='(.+)', MASTER_LOG_POS=(\d+);", re.MULTILINE)
 
 
 class Gap(Failure):
@@ -113,9 +113,14 @@ def data_size(dump: Path) -> int:
     return total
 
 
+def _settings() -> Json:
+    source = f"information_schema.global_variables WHERE variable_name IN ({', '.join(map(text, [*DEFAULTS, *RULES]))})"
+    return dict(GALERA.select("LOWER(variable_name), variable_value", source))
+
+
 def _record_checksums(folder: Path) -> None:
     began = time.time()
-    found: Json = GALERA.checksums() | {"seconds": time.time() - began}
+    found: Json = galera_snapshot.checksums(GALERA) | {"seconds": time.time() - began, "settings": _settings()}
     save_json(folder / f"checksums-{log_number(found['log']):06}-{stamp(began)}.json", found)
 
 
@@ -124,30 +129,32 @@ def _record_new_tables() -> bool:
     with suppress(BlockingIOError, Failure), lock("dump", fcntl.LOCK_EX | fcntl.LOCK_NB):
         chain = chains(FOLDER)[-1]
         last = read_json(path) if (path := chain.checksums()) else {}
-        if last.get("seconds", QUICK_SECONDS) < QUICK_SECONDS and GALERA.tables_beyond(last["tables"]):
+        if last.get("seconds", QUICK_SECONDS) >= QUICK_SECONDS:
+            return False
+        if {*map(str, GALERA.find("tables", INNODB))} - {*last["tables"], *last.get("unreadable", [])}:
             _record_checksums(chain.path)
             return True
     return False
 
 
+def _expire() -> None:
+    # Another run may be deleting one.
+    with suppress(FileNotFoundError):
+        spool.expire([chain.path for chain in chains(FOLDER)[:-1] if chain.end() < time.time() - settings()["keep"]])
+
+
 def _dump() -> None:
-    old = [chain.path for chain in chains(FOLDER)[:-1] if chain.end() < time.time() - settings()["keep"]]
-    expire("spool", old)
+    _expire()
     with workspace(FOLDER / ".new") as folder:
-        facts = {"run": _server_run(), "lower_case": GALERA.sql("SELECT @@lower_case_table_names")}
+        facts: Json = {"run": _server_run(), "lower_case": GALERA.sql("SELECT @@lower_case_table_names")}
         facts["cluster"] = GALERA.sql("SHOW STATUS LIKE 'wsrep_cluster_state_uuid'").split()[-1]
-        everything = ("--all-databases", "--ignore-database=mysql", "--ignore-database=sys", "--routines", "--events")
-        ignored = [f"--ignore-table={view}" for view in GALERA.broken_views()]
-        content = GALERA.dump(*DATA, "--master-data=2", *everything, *ignored)
-        head = next(content, b"")
+        facts |= {"settings": _settings(), "zone": str(Path("/etc/localtime").resolve()).partition("/zoneinfo/")[2] or "UTC"}
+        facts |= galera_snapshot.dump(GALERA, folder / "dump.sql.gz", settings()["reserve"])
         # Rounded up: the dump must hold nothing that is later than its name says.
-        start = int(time.time()) + 1
-        save(folder / "dump.sql.gz", compressed(itertools.chain([head], content)), settings()["reserve"])
-        if not (position := POSITION.search(head)):
-            raise Failure("the dump names no position in the binary log")
-        first = log_number(position[1].decode())
+        start, first = int(facts.pop("time")) + 1, facts.pop("first")
+        save(folder / "zones.sql.gz", compressed(GALERA.dump("--system=timezones")))
         save(folder / "users.sql", GALERA.dump("--system=users", "--insert-ignore"))
-        save_json(folder / "dump.json", {**facts, "position": int(position[2]), "size": data_size(folder / "dump.sql.gz")})
+        save_json(folder / "dump.json", {**facts, "size": data_size(folder / "dump.sql.gz")})
         save_json(folder / ".next", {"logs": [_identity(_log_path(first))]})
         _record_checksums(folder)
         time.sleep(max(start - time.time(), 0))
@@ -157,6 +164,8 @@ def _dump() -> None:
         publish(folder, f"{stamp(start)}-{first:06}")
     _extend()
     print(f"dumped as of {moment(start)}")
+    for names in facts["unreadable"]:
+        print(printable(f"NOT dumped, because MariaDB cannot read it: {Table(*names)}"))
 
 
 def dump() -> None:
@@ -177,6 +186,7 @@ def _copy_logs() -> None:
 
 
 def logs() -> None:
+    _expire()
     _copy_logs()
     if _record_new_tables():
         _copy_logs()
@@ -193,3 +203,8 @@ def origin() -> str:
     if not (found := chains(FOLDER)):
         raise NotHere("there is no dump yet; run `windlass run backups dump`")
     return str(read_json(found[-1].path / "dump.json")["cluster"])
+
+
+def room() -> int:
+    """The bytes that a restore may use on this member."""
+    return shutil.disk_usage(GALERA.sql("SELECT @@datadir")).free - int(settings()["reserve"])

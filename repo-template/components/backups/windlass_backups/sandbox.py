@@ -2,15 +2,16 @@
 
 import json
 import subprocess
+import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from . import store
+from . import pull, store
 from .chains import Chain
 from .errors import Failure, last_line
 from .scratch import BACKUP, WORK
-from .system import CHUNK, PROGRAM, Json, lock, require_room, settings, workspace
+from .system import CHUNK, PROGRAM, Json, Watchdog, lock, read_json, require_room, settings, workspace
 
 UNIT = "windlass-backups-scratch"
 PROPERTIES = (
@@ -41,12 +42,14 @@ def restored(chain: Chain, request: Json) -> Iterator[tuple[Path, str]]:
     """The folder with the exported files, and the last line. By then no process of the sandbox is left."""
     with lock("scratch"):
         _stop()
+        if "what" in request:
+            # Every member gets the rows, and only the store can query them all.
+            request = request | {"room": {node: pull.room(node) for node in settings()["galera"]}}
         with workspace(store.root() / ".scratch") as folder, (folder / "log").open("w+b") as log:
             work = folder / "work"
             work.mkdir()
             work.chmod(0o777)
             properties = [*PROPERTIES, f"BindPaths={work}:{WORK}", f"BindReadOnlyPaths={chain.path}:{BACKUP / chain.path.name}"]
-            properties.append(f"RuntimeMaxSec={settings('store')['timeout']}")
             command = ["systemd-run", "--quiet", "--pipe", "--wait", "--collect", f"--unit={UNIT}"]
             command += [*(f"--property={it}" for it in properties), PROGRAM, "scratch"]
             (work / "request.json").write_text(json.dumps(request))
@@ -62,9 +65,42 @@ def restored(chain: Chain, request: Json) -> Iterator[tuple[Path, str]]:
             yield work / "out", line
 
 
+def _activity() -> list[str]:
+    """How much the sandbox's processes have read and written. An idle MariaDB does neither."""
+    counters = []
+    for folder in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            if f"/{UNIT}.service" in (folder / "cgroup").read_text():
+                counters.append((folder / "io").read_text())
+    return counters
+
+
 def _supervise(child: "subprocess.Popen[bytes]", folder: Path) -> int:
+    watchdog = Watchdog(settings("store")["timeout"])
     while True:
-        try:
-            return child.wait(0.5)
-        except subprocess.TimeoutExpired:
+        for _ in range(20):
+            with suppress(subprocess.TimeoutExpired):
+                return child.wait(0.5)
             require_room(folder, settings("store")["reserve"])
+        # A kernel that keeps no counters shows no stall either.
+        watchdog.check(_activity() or time.monotonic())
+
+
+def _names(out: Path) -> list[str]:
+    path = out / "names.json"
+    # The dump may have written these.
+    if out.is_symlink() or path.is_symlink() or not path.is_file():
+        raise Failure("the scratch server left no result")
+    return [str(name) for name in read_json(path)["names"]]
+
+
+def drill(chain: Chain) -> tuple[str, list[str]]:
+    """The result, and the tables that were not compared."""
+    with restored(chain, {}) as (out, line):
+        return line, _names(out)
+
+
+def databases(chain: Chain, until: int | None) -> list[str]:
+    """The applications' databases at that time."""
+    with restored(chain, {"list": True, "until": until}) as (out, _):
+        return _names(out)

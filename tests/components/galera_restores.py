@@ -1,0 +1,250 @@
+"""Dump, logs, drill and restore with two real members of Galera. The suite `backups-tables` runs this file."""
+
+import json
+import subprocess
+import tempfile
+import time
+import unittest
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from threading import Event, Thread
+from unittest.mock import patch
+
+from mariadb_fixture import COMPONENT, Backups, Member, wait_until
+from windlass_backups import galera_backup, galera_restore, galera_snapshot
+from windlass_backups.errors import DiskFull, Failure
+from windlass_backups.galera_plan import ZONE_TABLES
+from windlass_backups.galera_restore import Incomplete
+from windlass_backups.mariadb import identifier
+from windlass_backups.system import run
+from windlass_backups.targets import Target
+
+ROOT = COMPONENT.parents[2]
+# Release 0.3.0's own code writes a chain.
+OLD_NODE = """
+import contextlib, pathlib, sys
+from windlass_backups import galera_backup as node, mariadb
+node.FOLDER, node.GALERA = pathlib.Path(sys.argv[2]), mariadb.Server(tuple(sys.argv[3:]))
+node.settings, node._server_run = lambda: {"reserve": 0, "keep": 3600}, lambda: "1"
+node.lock = node.expire = lambda *_: contextlib.nullcontext()
+getattr(node, sys.argv[1])()
+"""
+
+
+def contents(member: Member, database: str) -> list[bytes]:
+    """Without what differs between members."""
+    options = ("--skip-comments", "--skip-extended-insert", "--routines", "--", database)
+    lines = b"".join(member.server.dump_data(*options)).splitlines()
+    return sorted(line if len(line) < 900 else b"%d" % hash(line) for line in lines if b"AUTO_INCREMENT=" not in line)
+
+
+class Restores(unittest.TestCase):
+    maxDiff = 3000
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        stack = cls.enterClassContext(ExitStack())
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        cls.member = Member(stack, folder / "vps1")
+        cls.other = Member(stack, folder / "vps2", cls.member)
+
+    def setUp(self) -> None:
+        stack = self.enterContext(ExitStack())
+        self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        self.backups = Backups(stack, self.folder, self.member.server)
+        self.wipe()
+        self.member.sql("CREATE DATABASE shop", "USE shop", "CREATE TABLE orders (id INT PRIMARY KEY) SELECT 1 AS id")
+
+    def tearDown(self) -> None:
+        self.assertEqual(self.other.sql("SHOW STATUS LIKE 'wsrep_cluster_size'").split()[1], "2")
+        self.assertEqual(self.member.sql("SHOW DATABASES LIKE 'windlass_restore%'", "SELECT @@max_allowed_packet"), "16777216")
+
+    def wipe(self) -> None:
+        drops = (f"DROP DATABASE {identifier(name)}" for name in self.member.server.databases())
+        self.member.sql("SET foreign_key_checks = 0", *drops)
+        for member in (self.member, self.other):
+            member.sql("SET wsrep_on = 0", *(f"DELETE FROM mysql.{name}" for name in ZONE_TABLES))
+
+    def sql(self, *statements: str) -> str:
+        return self.member.sql("USE shop", *statements)
+
+    def old_node(self, task: str) -> None:
+        (archive,) = ROOT.glob("worker/catalog/releases/*-0.3.0.tar.gz")
+        run("tar", "-xf", archive, "-C", self.folder, "backups")
+        command = ["python3", "-Bc", OLD_NODE, task, self.folder / "spool", *self.member.server.login]
+        subprocess.run(command, cwd=self.folder / "backups", check=True, stdout=subprocess.DEVNULL)
+
+    def script(self, name: str) -> None:
+        run(*self.member.server.client, given=(ROOT / "tests/tests/backups" / name).read_bytes())
+
+    def create_awkward(self) -> None:
+        self.member.sql("USE mysql", run("mariadb-tzinfo-to-sql", "/usr/share/zoneinfo/Europe/Berlin", "Europe/Berlin") + "DO 0")
+        self.script("awkward.sql")
+
+    def restore_after_total_loss(self, *databases: str) -> None:
+        expected = {name: contents(self.member, name) for name in databases}
+        self.wipe()
+        for name in databases:
+            self.backups.restore(Target.of_database(name).name)
+        for member in (self.member, self.other):
+            for name in databases:
+                self.assertEqual(contents(member, name), expected[name])
+            event = "SELECT time_zone, starts FROM information_schema.events JOIN mysql.time_zone_name ON name = time_zone"
+            self.assertEqual(member.sql(event), "Europe/Berlin\t2037-01-01 03:00:00")
+
+    @contextmanager
+    def writing(self, *statements: str):
+        done = Event()
+
+        def write() -> None:
+            while not done.is_set():
+                self.sql(*[*statements, "DO SLEEP(0.002)"] * 50)
+
+        thread = Thread(target=write)
+        thread.start()
+        try:
+            yield
+        finally:
+            done.set()
+            thread.join()
+
+    def test_an_awkward_schema_returns_on_every_member(self) -> None:
+        self.create_awkward()
+        galera_backup.dump()
+        self.script("awkward-later.sql")
+        galera_backup.checksums()
+        self.assertRegex(self.backups.scratch(), r"^the checksums match for 12 tables with \d+ rows$")
+        self.backups.scratch(list=True, until=None)
+        self.assertEqual(json.loads((self.folder / "work/out/names.json").read_text())["names"], ["a.b/c", "awkward", "shop"])
+        # Every awkward child needs its foreign key anew, and the logs must replay that too.
+        expected = contents(self.other, "awkward")
+        self.backups.restore("awkward.parents")
+        self.assertEqual(contents(self.other, "awkward"), expected)
+        galera_backup.logs()
+        self.restore_after_total_loss("awkward", "a.b/c")
+
+    def test_a_chain_of_the_last_release_returns(self) -> None:
+        self.create_awkward()
+        self.sql("DROP DATABASE `a.b/c`", "CREATE TABLE visits (id SERIAL) ENGINE = MyISAM")
+        with self.writing("INSERT INTO visits VALUES ()"):
+            self.old_node("dump")
+        self.script("awkward-later.sql")
+        self.old_node("checksums")
+        self.assertRegex(self.backups.scratch(), "match for 11 tables.*NOT compared.*shop.visits")
+        expected = contents(self.member, "shop")
+        self.assertIn("may be wrong or doubled: visits", self.backups.restore("shop"))
+        self.assertEqual(contents(self.member, "shop"), expected)
+        self.restore_after_total_loss("awkward")
+
+    def test_tables_without_transactions_are_exact_although_written_during_the_dump(self) -> None:
+        self.sql("CREATE TABLE visits (id SERIAL) ENGINE = MyISAM", "CREATE TABLE hits (n INT) ENGINE = Aria")
+        with self.writing("INSERT INTO visits VALUES ()", "INSERT INTO hits VALUES (1)"):
+            galera_backup.dump()
+        galera_backup.logs()
+        self.assertRegex(self.backups.scratch(), r"match for 3 tables with \d+ rows$")
+        expected = contents(self.member, "shop")
+        self.assertRegex(self.backups.restore("shop"), "Not InnoDB.*hits, visits")
+        self.assertEqual(contents(self.member, "shop"), expected)
+
+    def test_a_slow_dump_loses_its_lock_and_the_drill_says_so(self) -> None:
+        self.sql("CREATE TABLE visits (id SERIAL) ENGINE = MyISAM")
+        compressed = galera_snapshot.compressed
+
+        def after_a_write(chunk: bytes) -> bytes:
+            self.sql("INSERT INTO visits VALUES ()")
+            return chunk
+
+        with patch.multiple(galera_snapshot, LOCKED_SECONDS=1, compressed=lambda dump: compressed(map(after_a_write, dump))):
+            galera_backup.dump()
+        self.assertRegex(self.backups.scratch(), "match for 1 table.*NOT compared.*shop.visits")
+
+    def test_a_table_that_cannot_be_replayed_blocks_no_other(self) -> None:
+        self.sql("CREATE TABLE floats (f FLOAT)", "INSERT INTO floats VALUES (1.2345678)")
+        self.sql("CREATE TRIGGER cleared AFTER UPDATE ON orders FOR EACH ROW DELETE FROM floats")
+        galera_backup.dump()
+        self.sql(
+            "BEGIN", "INSERT INTO orders VALUES (2)", "UPDATE orders SET id = -id", "INSERT INTO orders VALUES (3)", "COMMIT"
+        )
+        self.sql("RENAME TABLE floats TO ratios")
+        galera_backup.checksums()
+        self.assertRaisesRegex(Failure, r"^shop.ratios cannot be replayed past [^;]*1032[^;]*$", self.backups.scratch)
+        self.assertRaisesRegex(Failure, "`dump` for the dump alone", self.backups.prepare, "shop.ratios")
+        self.sql("DELETE FROM orders", "INSERT INTO ratios VALUES (5)")
+        self.assertIn("NOT restored: shop.ratios", self.backups.prepare("shop"))
+        self.assertRaisesRegex(Incomplete, "shop.ratios", self.backups.apply, "shop")
+        self.backups.restore("shop.floats", dump_only=True)
+        rows = self.sql("SELECT * FROM orders", "SELECT * FROM ratios", "SELECT * FROM floats")
+        self.assertEqual(rows.split(), ["-2", "-1", "3", "5", "1.23457"])
+
+    def test_a_table_that_cannot_be_dumped_or_loaded_blocks_no_other(self) -> None:
+        versions = "s BIGINT UNSIGNED AS ROW START, e BIGINT UNSIGNED AS ROW END, PERIOD FOR SYSTEM_TIME (s, e)"
+        self.sql(
+            f"CREATE TABLE audited (id INT PRIMARY KEY, {versions}) WITH SYSTEM VERSIONING", "INSERT INTO audited SET id = 1"
+        )
+        self.sql("CREATE TABLE close (f FLOAT PRIMARY KEY)", "INSERT INTO close VALUES (1.000001), (1.000002)")
+        self.sql("CREATE TABLE crashed (id INT) ENGINE = MyISAM", "INSERT INTO crashed VALUES (1)", "FLUSH TABLES")
+        (self.member.folder / "data/shop/crashed.MYI").write_bytes(b"")
+        self.sql("CREATE TABLE hollow (id INT PRIMARY KEY)", "ALTER TABLE hollow DISCARD TABLESPACE")
+        galera_backup.dump()
+        self.assertRaisesRegex(Failure, "^shop.close is not usable.*; shop.crashed is.*; shop.hollow is", self.backups.scratch)
+        self.sql("DROP TABLE orders, audited")
+        self.assertRaises(Incomplete, self.backups.restore, "shop")
+        self.assertEqual(self.sql("SELECT COUNT(*) FROM orders, audited, close"), "2")
+
+    def test_the_drill_fails_where_the_live_settings_refuse_the_restore(self) -> None:
+        self.sql("CREATE TABLE keyless (n INT)", "CREATE SEQUENCE numbers NOCACHE")
+        self.sql("CREATE DATABASE blog", "CREATE FUNCTION blog.one() RETURNS INT RETURN 1")
+        settings = "SET GLOBAL innodb_force_primary_key = {}, GLOBAL log_bin_trust_function_creators = {}"
+        for member in (self.member, self.other):
+            member.sql(settings.format("ON", "OFF"))
+            self.addCleanup(member.sql, settings.format("OFF", "ON"))
+        galera_backup.dump()
+        with self.assertRaisesRegex(Failure, "shop would fail: shop.keyless cannot be loaded") as raised:
+            self.backups.scratch()
+        self.assertIn("blog would fail: its routines", str(raised.exception))
+        self.sql("DROP SEQUENCE numbers")
+        self.assertRaisesRegex(Failure, "shop.keyless cannot be loaded", self.backups.restore, "shop")
+        self.assertRaises(Incomplete, self.backups.restore, "blog")
+        self.assertEqual(self.sql("SHOW TABLES", "SELECT blog.one()").split(), ["keyless", "orders", "1"])
+
+    def test_what_has_changed_since_the_backup_is_no_obstacle(self) -> None:
+        self.sql("CREATE TABLE crashed (id INT) ENGINE = MyISAM", "INSERT INTO crashed VALUES (7)")
+        self.other.sql("CREATE DEFINER = app EVENT shop.daily ON SCHEDULE EVERY 1 DAY DO DO 0")
+        galera_backup.dump()
+        self.sql(
+            "RENAME TABLE orders TO newer", "CREATE VIEW orders AS SELECT 5 AS id", "ALTER EVENT daily ENABLE", "FLUSH TABLES"
+        )
+        (self.member.folder / "data/shop/crashed.MYI").write_bytes(b"")
+        self.sql("CREATE DATABASE blog", "CREATE TABLE blog.posts (id INT PRIMARY KEY REFERENCES shop.newer (id))")
+        report = self.backups.restore("shop")
+        for part in ("orders: a view now", "crashed: unreadable now", "blog.posts loses its foreign key", "has lost its FOREIGN"):
+            self.assertIn(part, report)
+        self.other.sql("INSERT INTO blog.posts VALUES (9)")
+        found = self.sql("SHOW TABLES", "SELECT * FROM orders, crashed", "SELECT definer, status FROM information_schema.events")
+        self.assertEqual(found.split(), ["crashed", "orders", "1", "7", "app@%", "ENABLED"])
+
+    def test_a_full_member_or_an_abandoned_staging_leaves_nothing(self) -> None:
+        galera_backup.dump()
+        self.assertRaisesRegex(DiskFull, "but vps2 has 9 B", self.backups.prepare, "shop", room={"vps2": 9})
+        self.assertIn("space of vps2 is unknown", self.backups.prepare("shop", room={"vps2": None}))
+        first = (self.folder / "work/out").rename(self.folder / "first")
+        galera_restore.stage(Target("shop"), first)
+        second = first.rename(self.folder / "second")
+        galera_restore.stage(Target("shop"), second)
+        galera_restore.discard(Target("shop"), second)
+
+    def test_a_time_ends_the_replay_and_old_chains_expire_with_the_logs(self) -> None:
+        galera_backup.dump()
+        old = self.backups.chain
+        galera_backup.dump()
+        self.sql("INSERT INTO orders VALUES (2)", "CREATE TABLE `a\nb` (id INT PRIMARY KEY)", "INSERT INTO `a\nb` VALUES (1)")
+        until = int(time.time()) + 1
+        wait_until(lambda: time.time() > until)
+        self.sql("DROP TABLE orders")
+        self.assertTrue(old.exists())
+        with patch.dict(galera_backup.settings(), keep=0):
+            galera_backup.logs()
+        self.assertFalse(old.exists())
+        self.assertRaisesRegex(Failure, "The logs show: DROP TABLE `orders` at", self.backups.prepare, "shop.orders")
+        self.backups.restore("shop", until=until)
+        self.assertEqual(self.other.sql("SELECT COUNT(*) FROM shop.orders, shop.`a\nb`"), "2")
