@@ -34,6 +34,11 @@ class Mysql(unittest.TestCase):
             with self.subTest(statements):
                 self.assertEqual(totals(statements) == expected, is_same)
 
+    def test_the_zone_of_an_event_is_found_before_and_after_its_delimiter(self) -> None:
+        lines = [b"/*!50003 SET time_zone   = 'Europe/Berlin' */ ;\n", b"DELIMITER ;;\n"]
+        for dump in (lines, lines[::-1]):
+            self.assertEqual(mysql_plan.summarise(dump).zones, {"Europe/Berlin"})
+
     def test_rows_are_never_overlooked(self) -> None:
         self.assertRaises(Failure, totals, "INSERT IGNORE INTO t VALUES (1);")
 

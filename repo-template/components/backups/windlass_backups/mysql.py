@@ -54,7 +54,7 @@ class Mysql(Engine):
         "user=root password=",
         "user=$(setting MARIADB_USER MYSQL_USER || echo root) password=$(setting MARIADB_PASSWORD MYSQL_PASSWORD)",
     )
-    # A copy is recovered without its binary log, so transactions that were being committed are rolled back.
+    # Without its binary log, a copy starts only if unfinished commits are rolled back. MariaDB 11 exits after doing that.
     START = f"""
 set -e
 cd /scratch
@@ -72,10 +72,10 @@ echo "SET sql_log_bin = 0;
 DROP USER IF EXISTS {ACCOUNT}@localhost;
 CREATE USER {ACCOUNT}@localhost IDENTIFIED BY '$(cat password)';
 GRANT ALL ON *.* TO {ACCOUNT}@localhost WITH GRANT OPTION;" >init.sql
+set -- "$server" "$@" --user=root --init-file="$PWD/init.sql" --socket="$PWD/socket" --pid-file="$PWD/pid" --skip-networking \
+    --loose-mysqlx=OFF --loose-skip-slave-start --performance-schema=OFF --event-scheduler=OFF --myisam-recover-options=FORCE
 {{
-    "$server" "$@" --user=root --init-file="$PWD/init.sql" --socket="$PWD/socket" --pid-file="$PWD/pid" --skip-networking \
-        --loose-mysqlx=OFF --loose-skip-slave-start --performance-schema=OFF --event-scheduler=OFF \
-        --myisam-recover-options=FORCE --tc-heuristic-recover=ROLLBACK || true
+    "$@" || "$@" --tc-heuristic-recover=ROLLBACK || "$@" || true
     : >ended
 }} </dev/null >log 2>&1 &
 until grep -qs 'ready for connections' log; do

@@ -50,11 +50,12 @@ def summarise(dump: Iterable[bytes]) -> Content:
     content, database, table = Content(), "", ""
     in_program = in_rows = False
     for line in dump:
-        if line.startswith(b"DELIMITER ;"):
-            in_program = line.startswith(b"DELIMITER ;;")
+        if line.startswith(b"DELIMITER "):
+            in_program = line != b"DELIMITER ;\n"
+        elif found := ZONE.match(line):
+            content.zones |= {found[1].decode()} - {"SYSTEM"}
         elif in_program:
-            if (found := ZONE.match(line)) and found[1] != b"SYSTEM":
-                content.zones.add(found[1].decode())
+            continue
         elif (found := INSERT.match(line)) or in_rows:
             table = _name(found) if found else table
             in_rows = not line.endswith(b";\n")
