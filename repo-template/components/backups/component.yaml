@@ -75,12 +75,15 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/mysql_plan.py, source: windlass_backups/mysql_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/offsite.py, source: windlass_backups/offsite.py }
   - { path: /usr/local/lib/windlass/windlass_backups/order.py, source: windlass_backups/order.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/planner.py, source: windlass_backups/planner.py }
   - { path: /usr/local/lib/windlass/windlass_backups/postgres.py, source: windlass_backups/postgres.py }
   - { path: /usr/local/lib/windlass/windlass_backups/postgres_plan.py, source: windlass_backups/postgres_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/pull.py, source: windlass_backups/pull.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/rebuild.py, source: windlass_backups/rebuild.py }
   - { path: /usr/local/lib/windlass/windlass_backups/recovery.py, source: windlass_backups/recovery.py }
   - { path: /usr/local/lib/windlass/windlass_backups/reports.py, source: windlass_backups/reports.py }
   - { path: /usr/local/lib/windlass/windlass_backups/restore.py, source: windlass_backups/restore.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/restore_plan.py, source: windlass_backups/restore_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/retry.py, source: windlass_backups/retry.py }
   - { path: /usr/local/lib/windlass/windlass_backups/sandbox.py, source: windlass_backups/sandbox.py }
   - { path: /usr/local/lib/windlass/windlass_backups/scratch.py, source: windlass_backups/scratch.py }
@@ -89,13 +92,16 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/servers_plan.py, source: windlass_backups/servers_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/spool.py, source: windlass_backups/spool.py }
   - { path: /usr/local/lib/windlass/windlass_backups/sqlite.py, source: windlass_backups/sqlite.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/steps.py, source: windlass_backups/steps.py }
   - { path: /usr/local/lib/windlass/windlass_backups/store.py, source: windlass_backups/store.py }
   - { path: /usr/local/lib/windlass/windlass_backups/stream.py, source: windlass_backups/stream.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/survivors.py, source: windlass_backups/survivors.py }
   - { path: /usr/local/lib/windlass/windlass_backups/swarm.py, source: windlass_backups/swarm.py }
   - { path: /usr/local/lib/windlass/windlass_backups/system.py, source: windlass_backups/system.py }
   - { path: /usr/local/lib/windlass/windlass_backups/targets.py, source: windlass_backups/targets.py }
   - { path: /usr/local/lib/windlass/windlass_backups/units.py, source: windlass_backups/units.py }
   - { path: /usr/local/lib/windlass/windlass_backups/volumes.py, source: windlass_backups/volumes.py }
+  - { path: /etc/windlass/backups/restore.json, template: restore.json.tera }
   - { path: /etc/windlass/backups/node.json, template: node.json.tera }
   - { path: /etc/systemd/system/windlass-backups-dump.service, source: windlass-backups-dump.service, when: *galera }
   - { path: /etc/ssh/sshd_config.d/70-windlass-backups.conf, source: sshd.conf }

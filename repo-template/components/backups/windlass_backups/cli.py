@@ -5,7 +5,22 @@ import signal
 import sys
 from collections.abc import Callable
 
-from . import datasets, dispatch, drill, galera_backup, offsite, recovery, reports, restore, scratch, serve, servers
+from . import (
+    datasets,
+    dispatch,
+    drill,
+    galera_backup,
+    offsite,
+    planner,
+    rebuild,
+    recovery,
+    reports,
+    restore,
+    scratch,
+    serve,
+    servers,
+    steps,
+)
 from .errors import EXPECTED, Failure, NotHere, printable
 from .retry import despite_upgrades
 from .system import read_json, settings
@@ -35,6 +50,12 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "prepare": restore.prepare,
     "apply": restore.apply,
     "discard": restore.discard,
+    "plan": planner.plan,
+    "plan-rebuild": rebuild.plan,
+    "send": steps.send,
+    "step": steps.of_restore,
+    "rebuild-step": steps.of_rebuild,
+    "resume": steps.resume,
     "pull": lambda pattern="": despite_upgrades(lambda: dispatch.pull_all(pattern)),
     "pull-one": dispatch.pull_one,
     "drill": lambda: despite_upgrades(drill.drill),

@@ -2,35 +2,38 @@
 
 import os
 import sys
+from contextlib import ExitStack
 
-from . import choice, datasets, dumps, sandbox, store, stream
+from . import choice, dumps, sandbox, store, stream
 from .chains import chains
 from .choice import History, Point, Refusal, Request
+from .datasets import ENGINES
 from .errors import EXPECTED, Failure
+from .restore_plan import Step
 from .store import Snapshot
-from .system import reading
-from .targets import Kind, Target, parse_until
+from .system import holding, reading
+from .targets import Keyword, Kind, Target, parse_until
 from .units import moment
 
 
 def points(snapshot: Snapshot) -> list[Point]:
     if snapshot.kind == "galera":
-        return [choice.chain_point(snapshot, chain, chain.end()) for chain in chains(snapshot.files)]
-    if snapshot.kind in datasets.ENGINES:
+        return [choice.chain_point(snapshot, chain, chain.end(), chain.has_gap()) for chain in chains(snapshot.files)]
+    if snapshot.kind in ENGINES:
         return [choice.dump_point(snapshot, dump.name) for dump in dumps.dumps(snapshot.files)]
     return [Point(snapshot, ".", snapshot.time, snapshot.time)]
 
 
-def _choose(request: Request) -> Point:
+def histories(request: Request) -> list[History]:
     found = [series for series in store.all_series() if request.accepts_series(series.name)]
-    snapshots = choice.choose_snapshots(request, [History(series.name, series.snapshots(), series.losses()) for series in found])
+    return [History(series.name, series.snapshots(), series.losses()) for series in found]
+
+
+def candidates(request: Request, found: list[History]) -> list[Point]:
+    snapshots = choice.choose_snapshots(request, found)
     if isinstance(snapshots, Refusal):
         raise Failure(str(snapshots))
-    snapshots = [snapshot for snapshot in snapshots if request.accepts_node(snapshot.facts["node"])]
-    chosen = choice.choose_point(request, [point for snapshot in snapshots for point in points(snapshot)])
-    if isinstance(chosen, Refusal):
-        raise Failure(str(chosen))
-    return chosen
+    return [point for snapshot in snapshots if request.accepts_node(snapshot.facts["node"]) for point in points(snapshot)]
 
 
 def verify(snapshot: Snapshot, below: str = ".") -> None:
@@ -43,18 +46,36 @@ def verify(snapshot: Snapshot, below: str = ".") -> None:
         raise
 
 
+def _send(what: str, point: Point, stop: int | None, dump_only: bool = False) -> None:
+    header = {"node": point.snapshot.facts["node"], "time": point.start if dump_only else point.as_of(stop)}
+    if not point.chain:
+        stream.send(sys.stdout.buffer, header, stream.stored(point.snapshot.path, point.below))
+        return
+    logs = "" if dump_only else " and its logs"
+    print(f"Replaying the dump of {moment(point.start)}{logs} in a scratch server.", file=sys.stderr)
+    verify(point.snapshot, point.below)
+    with sandbox.restored(point.chain, {"what": what, "until": stop, "dump_only": dump_only}) as (folder, _):
+        stream.send(sys.stdout.buffer, header, stream.walk(folder))
+
+
 def extract(what: str, until: str, node: str) -> None:
-    target = Target(what)
-    if target.kind is Kind.GALERA_NODE:
+    request = Request(Target(what), parse_until(until), node)
+    if request.target.kind is Kind.GALERA_NODE:
         raise Failure("name a database or a table of Galera, such as `shop` or `shop.orders`")
-    request = Request(target, parse_until(until), node)
-    with reading("store"):
-        point = _choose(request)
-        header = {"node": point.snapshot.facts["node"], "time": point.as_of(request.limit)}
-        if not point.chain:
-            stream.send(sys.stdout.buffer, header, stream.stored(point.snapshot.path, point.below))
-            return
-        print(f"Replaying the dump of {moment(point.start)} and its logs in a scratch server.", file=sys.stderr)
-        verify(point.snapshot, point.below)
-        with sandbox.restored(point.chain, {"what": what, "until": request.limit}) as (folder, _):
-            stream.send(sys.stdout.buffer, header, stream.walk(folder))
+    with ExitStack() as held:
+        with reading("store"):
+            point = choice.choose_point(request, candidates(request, histories(request)))
+            if isinstance(point, Refusal):
+                raise Failure(str(point))
+            held.enter_context(holding(point.snapshot.path))
+        _send(what, point, request.limit, request.until is Keyword.DUMP)
+
+
+def extract_planned(step: Step) -> None:
+    snapshot = Snapshot(store.root() / step.snapshot)
+    with ExitStack() as held:
+        with reading("store"):
+            if not snapshot.path.exists():
+                raise Failure(f"the snapshot {step.snapshot} has expired meanwhile")
+            held.enter_context(holding(snapshot.path))
+        _send(step.names[0], {point.below: point for point in points(snapshot)}[step.below], step.stop)

@@ -1,81 +1,156 @@
-"""A restore on the node that gets the data: `prepare` receives and describes it, `apply` replaces the live data."""
+"""One part of a restore, on the node that gets its data: it is received and described, staged, and swapped in."""
 
+import hashlib
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
-from . import datasets, galera_restore, servers, stream, volumes
+from . import datasets, galera_restore, servers, stream, survivors, volumes
 from .errors import Failure, NotHere, printable
-from .system import PROGRAM, STATE, lock, read_json, remove, run, save_json, settings
+from .system import PROGRAM, STATE, Json, lock, read_json, remove, run, save_json, settings
 from .targets import Kind, Target
 from .units import moment
 
-# The one restore that waits for its confirmation on this node.
-PENDING = STATE / "restore.json"
+
+def _record(target: Target) -> Path:
+    """Of what was received. A database or data set has one restore at a time."""
+    name = target.database if target.kind is Kind.TABLES else target.name
+    return STATE / f"restore-{hashlib.sha256(name.encode()).hexdigest()[:16]}.json"
 
 
-def _discard() -> None:
-    if PENDING.exists():
-        remove(Path(read_json(PENDING)["folder"]))
-        PENDING.unlink()
+def _is_of(record: Path, run_id: str) -> bool:
+    try:
+        return read_json(record).get("run") == run_id
+    except FileNotFoundError:
+        return False
+
+
+def has_received(what: str, run_id: str) -> bool:
+    return _is_of(_record(Target(what)), run_id)
+
+
+def _discard(record: Path) -> None:
+    if record.exists():
+        pending = read_json(record)
+        if "what" in pending and (target := Target(pending["what"])).kind is Kind.TABLES:
+            galera_restore.discard(target, Path(pending["folder"], "files"))
+        remove(Path(pending["folder"]))
+        record.unlink()
 
 
 def discard(run_id: str) -> None:
-    with lock("restore"):
-        if PENDING.exists() and read_json(PENDING).get("run") == run_id:
-            _discard()
+    for record in (record for record in STATE.glob("restore*.json") if _is_of(record, run_id)):
+        # A swap that has outlived its command still has the lock.
+        with lock(record.stem):
+            if _is_of(record, run_id):
+                _discard(record)
+
+
+@contextmanager
+def _received(target: Target, run_id: str) -> Iterator[tuple[Path, Json]]:
+    record = _record(target)
+    with lock(record.stem):
+        if not _is_of(record, run_id):
+            raise Failure("the received data has expired, or another restore was started since; nothing was changed")
+        pending = read_json(record)
+        yield Path(pending["folder"]), pending
+        save_json(record, pending)
 
 
 def _staging_folder(target: Target) -> Path:
+    if target.kind is Kind.STACK:
+        raise Failure("restoring a stack needs a newer `windlass`, and this release of the component on the store")
     if target.kind in (Kind.TABLES, Kind.GALERA_NODE):
         galera_restore.require_member(target)
-        return STATE / "restore"
+        return _record(target).with_suffix("")
     dataset = datasets.find(target.name)
     if not dataset.is_here:
         raise NotHere(f"{target.name} is on {', '.join(dataset.nodes)}")
-    return STATE / "restore" if dataset.is_dumped else volumes.beside(volumes.locate(dataset, create=True), "restore")
+    if target.kind is Kind.DUMP:
+        servers.require_here(dataset)
+        return _record(target).with_suffix("")
+    return volumes.beside(volumes.locate(dataset, create=True), "restore")
 
 
-def prepare(what: str, run_id: str) -> None:
+def _describe(target: Target, folder: Path) -> list[str]:
+    if target.kind is Kind.TABLES:
+        return galera_restore.describe(target, folder / "files")
+    if target.kind is Kind.DUMP:
+        return servers.describe(datasets.find(target.name), folder / "files")
+    return volumes.describe(datasets.find(target.name), folder)
+
+
+def prepare(what: str, run_id: str, lifetime: str = "6h", only_if_lost: bool = False) -> None:
     target = Target(what)
-    folder = _staging_folder(target)
+    folder, record = _staging_folder(target), _record(target)
     STATE.mkdir(exist_ok=True)
     header = stream.read_line(sys.stdin.buffer)
-    with lock("restore"):
-        _discard()
+    with lock(record.stem):
+        _discard(record)
         # Another node may have prepared a restore of the same shared volume.
         folder = folder.with_name(f"{folder.name}-{run_id}")
-        save_json(PENDING, {"folder": str(folder)})
+        save_json(record, {"folder": str(folder), "run": run_id})
         try:
             folder.mkdir()
-            stream.receive(sys.stdin.buffer, folder, settings()["reserve"])
+            count, _ = stream.receive(sys.stdin.buffer, folder, settings()["reserve"])
             # The input ends only after the store has reported success.
             sys.stdin.buffer.read(1)
-            if target.kind is Kind.TABLES:
-                lines = galera_restore.describe(target, folder / "files")
-            elif target.kind is Kind.DUMP:
-                lines = servers.describe(datasets.find(what), folder / "files")
-            else:
-                lines = volumes.describe(datasets.find(what), folder)
+            is_skipped = only_if_lost and survivors.has_data(target, header["time"], count)
+            lines = ["it has its data already, and is left alone"] if is_skipped else _describe(target, folder)
         except BaseException:
-            _discard()
+            _discard(record)
             raise
-        save_json(PENDING, {"folder": str(folder), "run": run_id})
-    run("systemd-run", "--collect", "--on-active=6h", PROGRAM, "discard", run_id)
+        save_json(record, {"folder": str(folder), "run": run_id, "what": what, "is_skipped": is_skipped})
+    run("systemd-run", "--collect", f"--on-active={lifetime}", PROGRAM, "discard", run_id)
     print(f"{what} as of {moment(header['time'])}, from the backup of {header['node']}:", *map(printable, lines), sep="\n    ")
 
 
-def apply(what: str, run_id: str) -> None:
+def stage(what: str, run_id: str) -> None:
+    """All that is slow or can fail, as far as it leaves the live data alone."""
     target = Target(what)
-    with lock("restore"):
-        if not PENDING.exists() or read_json(PENDING).get("run") != run_id:
-            raise Failure("the received data has expired, or another restore was started since; nothing was changed")
-        folder = Path(read_json(PENDING)["folder"])
+    with _received(target, run_id) as (folder, pending):
+        if pending["is_skipped"]:
+            return
         if target.kind is Kind.TABLES:
-            kept = galera_restore.apply(target, folder / "files")
+            galera_restore.stage(target, folder / "files")
         elif target.kind is Kind.DUMP:
-            kept = servers.apply(datasets.find(what), folder / "files")
+            # Its server must still answer, and have room now that all parts have arrived.
+            _describe(target, folder)
         else:
-            kept = volumes.apply(datasets.find(what), folder)
-        # Not after an interruption: the swap may still need the files.
-        _discard()
-    print(f"Restored {what} on {settings()['name']}. {kept}")
+            volumes.stage(folder)
+
+
+def swap(what: str, run_id: str) -> None:
+    target = Target(what)
+    with _received(target, run_id) as (folder, pending):
+        if pending["is_skipped"]:
+            print(f"Left alone: {what} has its data already. `windlass run backups restore` replaces it.")
+            return
+        try:
+            if target.kind is Kind.TABLES:
+                kept = galera_restore.apply(target, folder / "files")
+            elif target.kind is Kind.DUMP:
+                kept = servers.apply(datasets.find(what), folder / "files")
+            else:
+                kept = volumes.apply(datasets.find(what), folder)
+        except galera_restore.Incomplete as error:
+            kept, pending["omissions"] = "It is INCOMPLETE.", str(error)
+        survivors.note_restore(target)
+    print(f"Restored {what} on {settings()['name']}. {kept}", flush=True)
+
+
+def require_complete(what: str, run_id: str) -> None:
+    """Apart from `swap`, so that an omitted table does not keep the stack down."""
+    with _received(Target(what), run_id) as (_, pending):
+        if "omissions" in pending:
+            raise Failure(pending["omissions"])
+
+
+def apply(what: str, run_id: str) -> None:
+    stage(what, run_id)
+    swap(what, run_id)
+    try:
+        require_complete(what, run_id)
+    finally:
+        discard(run_id)

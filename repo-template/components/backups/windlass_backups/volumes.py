@@ -173,10 +173,13 @@ def swapped(dataset: Dataset, staged: Path, kept: Path | None = None) -> Iterato
         undo.pop_all()
 
 
-def apply(dataset: Dataset, staged: Path) -> str:
-    kept = _kept(dataset)
+def stage(staged: Path) -> None:
     stream.unpack(staged)
     run("sync", "--file-system", staged)
+
+
+def apply(dataset: Dataset, staged: Path) -> str:
+    kept = _kept(dataset)
 
     def swap() -> None:
         stopped = swarm.stopped(lambda user: user in dataset.users) if dataset.users else nullcontext()

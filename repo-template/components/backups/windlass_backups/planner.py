@@ -1,0 +1,169 @@
+"""Plans a restore on the store: finds what a name means, and the backups of a stack's parts."""
+
+import json
+import math
+import sys
+from dataclasses import dataclass, replace
+
+from . import choice, datasets, recovery, restore_plan, sandbox, stream
+from .choice import History, NoLoss, Point, Request
+from .errors import Failure, printable
+from .restore_plan import Part
+from .system import Json, read_json, reading, settings
+from .targets import Keyword, Kind, Target, parse_until
+from .units import moment
+
+# The files of a running database are a last resort, so its dumps must have failed for this long.
+STALE_DUMP = 24 * 3600
+
+
+def tell(line: str) -> None:
+    """Standard output is for the plan."""
+    print(printable(line), file=sys.stderr)
+
+
+def parts_of(stack: str) -> list[Target]:
+    database = datasets.stacks()[stack]
+    has_galera = any(dataset.kind == "galera" for dataset in datasets.defined())
+    tables = [Target.of_database(database)] if database and has_galera else []
+    return [*tables, *(Target(dataset.name) for dataset in datasets.of_stack(stack))]
+
+
+def nodes_of(target: Target) -> list[str]:
+    return list(settings()["galera"] if target.kind is Kind.TABLES else datasets.find(target.name).nodes)
+
+
+def _users(targets: list[Target]) -> list[str]:
+    whole = {Target.of_database(target.database) if target.kind is Kind.TABLES else target for target in targets}
+    return [stack for stack in datasets.stacks() if whole & {*parts_of(stack)}]
+
+
+@dataclass(frozen=True)
+class Search:
+    until: Keyword | int
+    # Only this member's backups of Galera count.
+    node: str = ""
+    # Later snapshots are those of rebuilt machines.
+    before: float = math.inf
+
+    @property
+    def limit(self) -> int | None:
+        return None if isinstance(self.until, Keyword) else self.until
+
+    def _request(self, target: Target) -> Request:
+        return Request(target, self.until, self.node if target.kind is Kind.TABLES else "")
+
+    def _histories(self, target: Target) -> list[History]:
+        return [
+            History(
+                history.name,
+                [snapshot for snapshot in history.snapshots if snapshot.time <= self.before],
+                [loss for loss in history.losses if loss.after.time <= self.before],
+            )
+            for history in recovery.histories(self._request(target))
+        ]
+
+    def has_loss(self, target: Target) -> bool:
+        return any(history.losses for history in self._histories(target))
+
+    def points(self, target: Target) -> list[Point]:
+        request = self._request(target)
+        if self.until is Keyword.BEFORE_LOSS and not self.has_loss(target):
+            request = replace(request, until=Keyword.LATEST)
+        found = recovery.candidates(request, self._histories(target))
+        return [point for point in found if self.limit is None or point.start <= self.limit]
+
+    def backups(self, targets: list[Target]) -> dict[Target, list[Point]]:
+        """A database in a container may have been backed up only as a volume at that time."""
+        found = {target: self.points(target) for target in targets}
+        for target in targets:
+            if target.kind is Kind.DUMP:
+                volume = datasets.volume_of(datasets.find(target.name))
+                files = Target(volume.name)
+                copies = [] if files in found else replace(self, until=self.limit or Keyword.LATEST).points(files)
+                if _newest(copies) > _newest(found[target]) + STALE_DUMP:
+                    tell(f"{target.name} has no recent dump. {volume.name} was copied while the database ran, and may not start.")
+                    del found[target]
+                    found[files] = self.points(files)
+        return found
+
+    def matched(self, backups: dict[Target, list[Point]]) -> list[Part]:
+        """Prints their moments."""
+        parts = []
+        for target, chosen in choice.match(backups, self.limit).items():
+            label = f"database {target.name}" if target.kind is Kind.TABLES else target.name
+            if target.kind is Kind.FILES and not any(stream.manifest(chosen.point.snapshot.path)):
+                tell(f"    {label} did not exist then, and stays as it is")
+                continue
+            newest = max(point.as_of(self.limit) for point in backups[target])
+            tell(f"    {moment(chosen.time)}  {label}" + (f" (backed up until {moment(newest)})" if newest > chosen.time else ""))
+            parts.append(Part(target, nodes_of(target), chosen))
+        return parts
+
+
+def _newest(points: list[Point]) -> int:
+    return max((point.end for point in points), default=0)
+
+
+def galera_databases(points: list[Point], limit: int | None) -> list[str]:
+    """Also those that were created manually."""
+    point = max(points, key=lambda point: (point.as_of(limit), point.start, point.snapshot.time), default=None)
+    if not point or not point.chain:
+        return []
+    tell("Reading the list of Galera's databases in a scratch server.")
+    return sandbox.databases(point.chain, limit)
+
+
+def _was_database(target: Target, search: Search) -> bool:
+    """The checksums also know a database that has been dropped since."""
+    points = search.points(target)
+    for chain in {point.start: point.chain for point in points if point.chain}.values():
+        if (path := chain.checksums()) and any(table.startswith(f"{target.database}.") for table in read_json(path)["tables"]):
+            return True
+    return target.database in galera_databases(points, search.limit)
+
+
+def _stack_named(target: Target, search: Search) -> str | None:
+    """A name that could mean a database of Galera always does, so that no script replaces more than it used to."""
+    name = target.name.removeprefix("stack/")
+    if target.kind is Kind.STACK:
+        if name not in datasets.stacks():
+            raise Failure(f"there is no stack {name}. There are: {', '.join(datasets.stacks()) or 'none'}")
+        return name
+    if name not in datasets.stacks():
+        return None
+    lenient = replace(search, until=Keyword.LATEST) if search.until is Keyword.OMITTED else search
+    if target.database in settings("restore")["databases"] or _was_database(target, lenient):
+        tell(f"This restores only the Galera database {name}. For the whole stack: windlass run backups restore stack/{name}")
+        return None
+    return name
+
+
+def _of_stack(stack: str, search: Search) -> list[Json]:
+    targets, managers = parts_of(stack), settings("restore")["managers"]
+    if search.until is Keyword.DUMP:
+        raise Failure("`dump` is for a single database of Galera; name a time instead")
+    if search.until is Keyword.BEFORE_LOSS and not any(map(search.has_loss, targets)):
+        raise Failure(str(NoLoss(Target(f"stack/{stack}"))))
+    backups = search.backups(targets)
+    if missing := [target.name for target, points in backups.items() if not points]:
+        raise Failure(f"{', '.join(missing)} had no backup at that time; see `windlass run backup-store list`")
+    if backups:
+        tell(f"The stack {stack} returns to these moments:")
+    if not (parts := search.matched(backups)):
+        raise Failure(f"the stack {stack} has no data that is backed up")
+    stacks = _users(targets)
+    tell(f"Stopped while the data is replaced: {', '.join(stacks)}.")
+    start = [*restore_plan.resuming(stacks, managers), *restore_plan.awaiting(stacks, managers)]
+    return restore_plan.together(parts, stacks, managers, start)
+
+
+def plan(what: str, until: str, node: str) -> None:
+    target, search = Target(what), Search(parse_until(until), node)
+    with reading("store"):
+        if stack := _stack_named(target, search):
+            print(json.dumps({"groups": _of_stack(stack, search)}))
+            return
+    # Optional, because the stack may need a further restore before it works.
+    waiting = {"run": restore_plan.awaiting(_users([target]), settings("restore")["managers"]), "optional": True}
+    print(json.dumps({"plain": True, "groups": [waiting]}))

@@ -1,0 +1,141 @@
+"""The store's side of `windlass rebuild`: which data the lost machines had, and which of it is back."""
+
+import json
+import sys
+from contextlib import redirect_stdout
+from dataclasses import dataclass
+from pathlib import Path
+
+from . import datasets, dispatch, offsite, planner, reports, restore_plan, store
+from .datasets import Dataset
+from .errors import Failure
+from .planner import Search, nodes_of, parts_of, tell
+from .restore_plan import Step, Verb
+from .store import Series
+from .system import ETC, STATE, Json, read_json, reading, save_json, settings
+from .targets import Keyword, Target, parse_until
+
+# For each part that is back, when its machine was found empty.
+PROGRESS = STATE / "rebuilt.json"
+ANY_DATABASE = Target("*")
+
+
+@dataclass(frozen=True)
+class Rebuild:
+    # When each machine was found empty.
+    lost: dict[str, int]
+
+    @staticmethod
+    def parse(words: tuple[str, ...]) -> "Rebuild":
+        if not words:
+            raise Failure("this task is a step of `windlass rebuild`")
+        return Rebuild({name: int(since) for name, _, since in (word.partition("=") for word in words)})
+
+    def _since(self, nodes: list[str]) -> int:
+        """Zero if one of them still has its data."""
+        return min((self.lost.get(node, 0) for node in nodes), default=0)
+
+    def datasets(self) -> list[Dataset]:
+        return [dataset for dataset in datasets.defined() if self._since(dataset.nodes)]
+
+    def due(self, targets: list[Target]) -> list[Target]:
+        done = _progress()
+        return [target for target in targets if self._since(nodes_of(target)) not in (0, done.get(target.name))]
+
+    def record(self, names: list[str]) -> None:
+        save_json(PROGRESS, _progress() | {name: self._since(nodes_of(Target(name))) for name in names})
+
+    def accept(self) -> None:
+        """Where much less came back than was lost, the alert stays, and with it the earlier snapshots."""
+        dispatch.pull_all("")
+        for series in (Series(dataset.name) for dataset in self.datasets()):
+            if any(loss.before.facts["size"] > 2 * series.snapshots()[-1].facts["size"] for loss in series.losses()):
+                print(f"{series.name} has under half its earlier size. Check it, then run `windlass run backup-store accept`.")
+            else:
+                reports.accept(series.name)
+
+
+def _progress() -> Json:
+    return read_json(PROGRESS) if PROGRESS.exists() else {}
+
+
+def _require_backups(rebuild: Rebuild, search: Search) -> None:
+    def has_backups() -> bool:
+        return any(snapshot.time <= search.before for series in store.all_series() for snapshot in series.snapshots())
+
+    fetched = STATE / "fetched-for-rebuild"
+    if settings()["name"] in rebuild.lost and (ETC / "offsite.json").exists() and not fetched.exists():
+        tell("The store was lost too. Fetching the off-site copy.")
+        with redirect_stdout(sys.stderr):
+            offsite.fetch("latest")
+        fetched.touch()
+    if rebuild.datasets() and not has_backups():
+        raise Failure(f"{store.root()} has no snapshot from before the loss. Mount its disk, or fetch an off-site copy")
+
+
+def _restoring(stacks: list[str], targets: list[Target], search: Search, absent: set[Target]) -> list[Json]:
+    """A stack starts only after its progress is recorded, so a repetition never replaces what it has written since."""
+    managers = settings("restore")["managers"]
+    backups = search.backups([target for target in targets if target not in absent])
+    if targets:
+        tell(f"Stack {', '.join(stacks)}:" if stacks else "Outside stacks:")
+    parts = search.matched({target: points for target, points in backups.items() if points})
+    for target in targets:
+        if target in absent or backups.get(target) == []:
+            tell(f"    {target.name} has NO BACKUP, and stays empty")
+    record = Step(Verb.RECORD, [target.name for target in targets]).on([settings()["name"]], "The progress was not recorded.")
+    afterwards = [record, *restore_plan.resuming(stacks, managers)]
+    return restore_plan.together(parts, stacks, managers, afterwards) if parts else [{"run": afterwards}]
+
+
+def _folders(rebuild: Rebuild, search: Search) -> list[Json]:
+    """Before the stacks start, which may need a registry's images. `_everything` retries a failure."""
+    shared = settings()["shared_folder"]
+    folders = [dataset for dataset in rebuild.datasets() if dataset.kind == "folder"]
+    local = [Target(folder.name) for folder in folders if not (shared and Path(folder.source).is_relative_to(shared))]
+    return [group | {"optional": True} for target in rebuild.due(local) for group in _restoring([], [target], search, set())]
+
+
+def _everything(rebuild: Rebuild, search: Search) -> list[Json]:
+    points = search.points(ANY_DATABASE) if rebuild.due([ANY_DATABASE]) else []
+    databases = [Target.of_database(name) for name in planner.galera_databases(points, search.limit)]
+    absent = {*map(Target.of_database, settings("restore")["databases"])} - {*databases}
+    of_stacks = {stack: rebuild.due(parts_of(stack)) for stack in datasets.stacks()}
+    others = [*databases, *(Target(dataset.name) for dataset in rebuild.datasets() if dataset.kind == "folder")]
+    groups = []
+    # An empty application must not take orders, or offer its installer, during the transfers.
+    if empty := [stack for stack, targets in of_stacks.items() if targets]:
+        groups.append({"run": [Step(Verb.PAUSE, empty).on(settings("restore")["managers"], "The stacks were not stopped.")]})
+    # First, because a stack may use them without naming them.
+    for target in rebuild.due(others):
+        if not any(target in targets for targets in of_stacks.values()):
+            groups += _restoring([], [target], search, absent)
+    for stacks, targets in restore_plan.applications(of_stacks):
+        groups += _restoring(stacks, targets, search, absent)
+    return groups
+
+
+def _preview(rebuild: Rebuild, search: Search) -> list[Json]:
+    _everything(rebuild, search)
+    for node in settings("restore")["registries"]:
+        if node in rebuild.lost:
+            tell(f"The registry on {node} is lost. Unless a folder above has its images, you must push them again.")
+    return []
+
+
+def _finishing(rebuild: Rebuild, _: Search) -> list[Json]:
+    nodes = sorted({node for dataset in rebuild.datasets() for node in dataset.nodes})
+    failure = "The data is restored, but not backed up again."
+    steps = [Step(Verb.DUMP, []).on(nodes, failure, on_each=True), Step(Verb.ACCEPT, []).on([settings()["name"]], failure)]
+    return [{"run": steps}] if nodes else []
+
+
+def plan(phase: str, until: str, *lost: str) -> None:
+    rebuild = Rebuild.parse(lost)
+    search = Search(parse_until(until), before=min(rebuild.lost.values()))
+    if search.until is Keyword.DUMP:
+        raise Failure("`dump` is for a single database of Galera; name a time instead")
+    _require_backups(rebuild, search)
+    phases = {"plan": _preview, "early": _folders, "late": _everything, "finish": _finishing}
+    with reading("store"):
+        print(json.dumps({"groups": phases[phase](rebuild, search)}))

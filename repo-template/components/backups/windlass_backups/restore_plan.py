@@ -1,0 +1,110 @@
+"""Orders the steps of a restore with several parts, in the form that `windlass run` reads from `input.plan`. No I/O."""
+
+import json
+from dataclasses import asdict, dataclass
+from enum import StrEnum, auto
+
+from .choice import Choice
+from .system import Json
+from .targets import Kind, Target
+
+
+class Verb(StrEnum):
+    RECEIVE = auto()
+    STAGE = auto()
+    PAUSE = auto()
+    SWAP = auto()
+    RESUME = auto()
+    AWAIT = auto()
+    ANNOUNCE = auto()
+    CHECK = auto()
+    DISCARD = auto()
+    # Only in a rebuild.
+    RECORD = auto()
+    DUMP = auto()
+    ACCEPT = auto()
+
+
+@dataclass(frozen=True)
+class Step:
+    """The value of $WINDLASS_STEP."""
+
+    verb: str
+    # Parts or stacks.
+    names: list[str]
+    # For RECEIVE: the snapshot as KIND/NAME/TIME, the dump in it, and where the replay of logs stops.
+    snapshot: str = ""
+    below: str = "."
+    stop: int | None = None
+
+    @staticmethod
+    def parse(text: str) -> "Step":
+        return Step(**json.loads(text))
+
+    def on(self, nodes: list[str], on_failure: str, on_each: bool = False) -> Json:
+        return {"value": json.dumps(asdict(self)), "nodes": nodes, "on_each": on_each, "on_failure": on_failure}
+
+
+@dataclass(frozen=True)
+class Part:
+    target: Target
+    # The first of them that can receive it does.
+    nodes: list[str]
+    choice: Choice
+
+
+def _receive(part: Part) -> Step:
+    point = part.choice.point
+    return Step(Verb.RECEIVE, [part.target.name], "/".join(point.snapshot.path.parts[-3:]), point.below, part.choice.stop)
+
+
+def _still_stopped(stacks: list[str]) -> str:
+    return "".join(f"\n{stack} stays stopped. To start it as it is: windlass run backups resume {stack}" for stack in stacks)
+
+
+def _standing(names: list[str], failed: int) -> str:
+    lists = (("Restored", names[:failed]), ("Unfinished", [names[failed]]), ("Unchanged", names[failed + 1 :]))
+    return " ".join(f"{state}: {', '.join(parts)}." for state, parts in lists if parts) + " Repeat the command to restore all."
+
+
+def awaiting(stacks: list[str], managers: list[str]) -> list[Json]:
+    failure = f"The data is restored, but {' or '.join(stacks)} is not healthy yet; see `windlass status`."
+    steps = [Step(Verb.AWAIT, stacks).on(managers, failure, on_each=True), Step(Verb.ANNOUNCE, stacks).on(managers, failure)]
+    return steps if stacks else []
+
+
+def resuming(stacks: list[str], managers: list[str]) -> list[Json]:
+    return [Step(Verb.RESUME, stacks).on(managers, "The data is restored." + _still_stopped(stacks))] if stacks else []
+
+
+def together(parts: list[Part], stacks: list[str], managers: list[str], afterwards: list[Json]) -> list[Json]:
+    """The groups that replace all parts while the stacks are stopped, and then delete what was received."""
+    # Loading a dump is the likeliest swap to fail, and undoes itself. It also needs its server, which a volume may stop.
+    parts = sorted(parts, key=lambda part: (Kind.DUMP, Kind.TABLES, Kind.FILES).index(part.target.kind))
+    names = [part.target.name for part in parts]
+    untouched = f"Nothing was changed in {', '.join(names)}."
+    run = [Step(Verb.STAGE, [part.target.name]).on(part.nodes, untouched) for part in parts]
+    if stacks:
+        run.append(Step(Verb.PAUSE, stacks).on(managers, untouched + _still_stopped(stacks)))
+    for index, part in enumerate(parts):
+        run.append(Step(Verb.SWAP, [part.target.name]).on(part.nodes, _standing(names, index) + _still_stopped(stacks)))
+    run += afterwards
+    for part in parts:
+        if part.target.kind is Kind.TABLES:
+            run.append(Step(Verb.CHECK, [part.target.name]).on(part.nodes, "Everything else is restored."))
+    nodes = sorted({node for part in parts for node in part.nodes})
+    return [
+        {"prepare": [_receive(part).on(part.nodes, untouched) for part in parts], "run": run},
+        {"run": [Step(Verb.DISCARD, []).on(nodes, "The received files were not deleted.", on_each=True)]},
+    ]
+
+
+def applications(parts_of: dict[str, list[Target]]) -> list[tuple[list[str], list[Target]]]:
+    """Joins the stacks that share a part, so that none starts before all its data is back."""
+    found: list[tuple[list[str], list[Target]]] = []
+    for stack, parts in parts_of.items():
+        related = [entry for entry in found if {*entry[1]} & {*parts}]
+        stacks = [*(name for names, _ in related for name in names), stack]
+        joined = [*(part for _, others in related for part in others), *parts]
+        found = [*(entry for entry in found if entry not in related), (stacks, list(dict.fromkeys(joined)))]
+    return found

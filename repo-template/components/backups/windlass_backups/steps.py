@@ -1,0 +1,89 @@
+"""Carries out one step of a plan from `restore_plan`."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from . import datasets, recovery, restore, survivors, swarm, volumes
+from .errors import Failure
+from .rebuild import Rebuild
+from .restore_plan import Step, Verb
+from .system import PROGRAM, run, settings, uninterrupted
+
+NOT_HERE = 75
+OF_A_PART = {Verb.STAGE: restore.stage, Verb.SWAP: restore.swap, Verb.CHECK: restore.require_complete}
+
+
+def send(value: str) -> None:
+    recovery.extract_planned(Step.parse(value))
+
+
+def _pause(stacks: list[str]) -> None:
+    loading = {dataset.users[0] for dataset in datasets.defined() if dataset.is_dumped}
+    swarm.pause(lambda user: user[0] in stacks and user not in loading)
+
+
+def resume(*stacks: str) -> None:
+    if unknown := {*stacks} - {*datasets.stacks()}:
+        raise Failure(f"there is no stack {min(unknown)}")
+    uninterrupted(lambda: swarm.resume(lambda user: user[0] in stacks))
+
+
+def of_restore(value: str, run_id: str) -> int:
+    step = Step.parse(value)
+    match verb := Verb(step.verb):
+        case Verb.RECEIVE:
+            # The other parts may take days to arrive.
+            restore.prepare(step.names[0], run_id, "7d")
+        case Verb.PAUSE:
+            _pause(step.names)
+        case Verb.RESUME:
+            resume(*step.names)
+        case Verb.AWAIT:
+            for stack in step.names:
+                swarm.await_stack(stack)
+        case Verb.ANNOUNCE:
+            swarm.await_edges()
+            print(*(f"The stack {stack} is healthy." for stack in step.names), sep="\n")
+        case Verb.DISCARD:
+            restore.discard(run_id)
+        case _:
+            if not restore.has_received(step.names[0], run_id):
+                return NOT_HERE
+            OF_A_PART[verb](step.names[0], run_id)
+    return 0
+
+
+@contextmanager
+def _keeping_owner(name: str) -> Iterator[None]:
+    """A package's user, such as the registry's, may have another number on the new machine."""
+    path = volumes.locate(datasets.find(name))
+    new = path.stat() if path.exists() else None
+    yield
+    if new and path.exists():
+        old = path.stat()
+        for prefix, before, now in (("", old.st_uid, new.st_uid), (":", old.st_gid, new.st_gid)):
+            if before and now and before != now:
+                run("chown", "--recursive", "--no-dereference", f"--from={prefix}{before}", f"{prefix}{now}", path)
+
+
+def of_rebuild(value: str, run_id: str, *lost: str) -> int:
+    step = Step.parse(value)
+    if step.verb in (Verb.RECEIVE, Verb.PAUSE):
+        survivors.require_rebuild()
+    match Verb(step.verb):
+        case Verb.RECEIVE:
+            restore.prepare(step.names[0], run_id, "7d", only_if_lost=True)
+        case Verb.SWAP if step.names[0].startswith("folder/"):
+            with _keeping_owner(step.names[0]):
+                restore.swap(step.names[0], run_id)
+        case Verb.RECORD:
+            Rebuild.parse(lost).record(step.names)
+        case Verb.DUMP:
+            if settings()["name"] in settings()["galera"]:
+                run(PROGRAM, "dump")
+            run(PROGRAM, "dump-postgres")
+        case Verb.ACCEPT:
+            Rebuild.parse(lost).accept()
+        case _:
+            return of_restore(value, run_id)
+    return 0

@@ -1,0 +1,43 @@
+"""Recognises data that a rebuild must not replace: its disk has outlived the system, or it was restored already."""
+
+from pathlib import Path
+
+from . import datasets, volumes
+from .errors import Failure
+from .mariadb import GALERA, text
+from .system import STATE, Json, read_json, run, save_json, settings
+from .targets import Kind, Target
+
+# `windlass rebuild` keeps it on the machines that it found empty, until it has finished.
+MARK = Path("/var/lib/windlass-rebuild")
+RESTORED = STATE / "replaced-in-rebuild.json"
+
+
+def require_rebuild() -> None:
+    if not MARK.exists():
+        raise Failure(f"{settings()['name']} is not being rebuilt; this task is a step of `windlass rebuild`")
+
+
+def _restored() -> Json:
+    return read_json(RESTORED) if RESTORED.exists() else {}
+
+
+def note_restore(target: Target) -> None:
+    if MARK.exists():
+        save_json(RESTORED, _restored() | {target.name: True})
+
+
+def has_data(target: Target, backed_up: int, files_in_backup: int) -> bool:
+    """Whatever is older than its backup was not created on the rebuilt machine."""
+    if target.name in _restored():
+        return True
+    if target.kind is Kind.TABLES:
+        where = f"table_schema = {text(target.database)} AND create_time < FROM_UNIXTIME({int(backed_up)})"
+        return bool(GALERA.select("table_name", f"information_schema.tables WHERE {where} LIMIT 1"))
+    dataset = datasets.find(target.name)
+    volume = datasets.volume_of(dataset) if target.kind is Kind.DUMP else dataset
+    if not (path := volumes.locate(volume)).exists():
+        return False
+    older = len(run("find", path, "-ignore_readdir_race", "-type", "f", "!", "-newerct", f"@{int(backed_up)}", "-printf", "."))
+    # A provider's system image brings old files to folders such as /root.
+    return older > (files_in_backup / 2 if dataset.kind == "folder" else 0)
