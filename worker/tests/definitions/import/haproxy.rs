@@ -95,3 +95,85 @@ fn a_certificate_is_ordered_only_for_a_host_that_can_be_validated() {
     assert!(site("new-example-net").contains("tls: true"));
     assert!(site("old-example-org").contains("tls: { certificate: old-example-org }"));
 }
+
+const LISTEN: &str = "listen web\nmode http\nbind :443 ssl crt a.pem\nserver a 10.8.0.5:80\n";
+
+#[test]
+fn a_rewrite_becomes_strip_path_only_if_it_strips_a_prefix() {
+    let rewrites = [
+        (r"http-request replace-path /APP/(.*) /\1", true),
+        (r"http-request replace-path ^/APP(/)?(.*) /\2", true),
+        (
+            r"http-request replace-path ^/APP(/.*)$ \1 if { path_beg /APP/ }",
+            true,
+        ),
+        (r"http-request replace-uri ^/APP/?(.*) /\1", true),
+        ("http-request set-path %[path,regsub(^/APP/?,/)]", true),
+        (
+            "http-request set-path \"%[path,regsub('^/APP','',g)]\"",
+            true,
+        ),
+        (r"reqrep ^([^\ :]*)\ /APP/(.*) \1\ /\2", true),
+        (r"reqirep ^([^\ ]*\ /)APP[/]?(.*) \1\2", true),
+        (r"http-request replace-path /APP/(.*) /v2/\1", false),
+        ("http-request replace-path /APP/.* /", false),
+        ("http-request set-path /APP%[path]", false),
+    ];
+    let (mut frontend, mut backends) = (LISTEN.to_owned(), String::new());
+    for (number, (line, _)) in rewrites.iter().enumerate() {
+        let line = line.replace("APP", &format!("p{number}"));
+        frontend += &format!("use_backend b{number} if {{ path_beg /p{number}/ }}\n");
+        backends += &format!("backend b{number}\nmode http\n{line}\nserver a 10.8.0.6:80\n");
+    }
+    let checkout = Checkout::new();
+    let config = checkout.input("cfg", frontend + &backends);
+    let summary = checkout.import("haproxy --host example.net", &[config]);
+    let repository = checkout.repository();
+    for (number, (line, strips)) in rewrites.iter().enumerate() {
+        let site = repository.text(&format!("sites/example-net-p{number}.yaml"));
+        assert_eq!(site.contains("strip_path: true"), *strips, "{line}");
+    }
+    assert_eq!(
+        summary["notes"].to_string().matches("strip_path").count(),
+        3
+    );
+}
+
+#[test]
+fn an_access_rule_that_changes_is_reported() {
+    let checkout = Checkout::new();
+    for (rule, message) in [
+        (
+            "http-request deny if { path_beg /a%20b }",
+            "`/a%20b.php` become PUBLIC",
+        ),
+        (
+            "http-request auth if { path_beg /login } !{ http_auth(team) }",
+            "`/login.php`, which now get 403",
+        ),
+        (
+            "http-request allow unless { path_end .sql }\nhttp-request deny",
+            "ACCESS RULE",
+        ),
+        (
+            "http-request return status 403 if { path /secret }",
+            "ACCESS RULE",
+        ),
+        ("reqideny ^GET./secret", "ACCESS RULE"),
+    ] {
+        let config = format!("{LISTEN}{rule}\n");
+        checkout.writes_nothing("haproxy --strict --host example.net", &config, 1, message);
+    }
+}
+
+#[test]
+fn a_path_for_fewer_users_gets_passwords_of_its_own() {
+    let checkout = Checkout::new();
+    let rules = "http-request auth unless { http_auth(team) }
+        http-request auth if { path_beg /admin } !{ http_auth_group(team) admins }\n";
+    let config = checkout.input("cfg", format!("{LISTEN}{rules}"));
+    checkout.import("haproxy --host example.net", &[config]);
+    let site = |name: &str| checkout.repository().text(&format!("sites/{name}.yaml"));
+    assert!(site("example-net-admin").contains("users: users_example_net_admin"));
+    assert!(site("example-net").contains("'http-request deny if { path -i -m beg /admin }'"));
+}

@@ -19,7 +19,8 @@ pub(super) enum AclTest {
     Source(Vec<IpNet>),
     Port(Vec<u16>),
     Tls,
-    Password,
+    /// With the words that select the users.
+    Password(String),
     Constant(bool),
     Unsupported {
         reason: String,
@@ -64,7 +65,7 @@ impl Acl {
             }),
             AclTest::Port(ports) => request.port.is_some_and(|port| ports.contains(&port)),
             AclTest::Tls => request.is_tls,
-            AclTest::Password => request.has_password,
+            AclTest::Password(_) => request.has_password,
             AclTest::Constant(result)
             | AclTest::Unsupported {
                 assumed: result, ..
@@ -83,7 +84,7 @@ fn test(words: &[&str], at: &InputLine, context: &mut RuleContext<'_>) -> Result
             AclTest::Tls
         }
         [fetch, ..] if fetch.starts_with("http_auth(") || fetch.starts_with("http_auth_group(") => {
-            AclTest::Password
+            AclTest::Password(words.join(" "))
         }
         ["dst_port", ports @ ..] => {
             let ports: Result<Vec<u16>, _> = ports

@@ -7,6 +7,7 @@ use super::backend::{account_for, node_at, site_keys};
 use super::endpoint::ProxyEndpoint;
 use super::host::{HostAnalysis, HostRoutes, PathRoute};
 use super::proxy::ProxySection;
+use super::rewrite::strip_line;
 use super::router::{HostRouter, ProxyIndex, RequestFate};
 use super::rule::RulePhase;
 use crate::import::draft::{DraftItem, scalar, sequence};
@@ -88,7 +89,7 @@ impl<'a> DefinitionWriter<'a> {
                 text += &self.holder_keys(&name, routes.has_tls, item);
             }
             text += &allow(route);
-            if route.has_password {
+            if !route.logins.is_empty() {
                 let secret = format!("users_{}", name.replace('-', "_"));
                 _ = writeln!(text, "auth: {{ users: {secret} }}");
                 let reason = format!(
@@ -100,6 +101,15 @@ impl<'a> DefinitionWriter<'a> {
                 code.filter(|code| *code != 302)
                     .map(|code| format!("redirect_code: {code}")),
             );
+            let mut lines = routes.guards.get(path).cloned().unwrap_or_default();
+            match route.stripped.as_str() {
+                "" => {}
+                prefix if prefix == path => text.push_str("strip_path: true\n"),
+                prefix => lines.push(strip_line(prefix)),
+            }
+            if !lines.is_empty() {
+                vars.push(format!("backend: {}", sequence(lines)));
+            }
             if !vars.is_empty() {
                 _ = writeln!(text, "vars: {{ haproxy: {{ {} }} }}", vars.join(", "));
             }

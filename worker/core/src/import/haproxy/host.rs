@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ipnet::IpNet;
 
+use super::guards::{PrefixRoutes, guard_lines};
 use super::router::{HostRouter, ProxyBind, RequestFate};
 use super::sample::SimulatedRequest;
 
@@ -15,13 +16,16 @@ const DEFAULT_REDIRECT_CODE: u16 = 302;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct PathRoute {
     pub(super) fate: RequestFate,
-    pub(super) has_password: bool,
+    /// The sets of users that a visitor must be in. Empty: no password is needed.
+    pub(super) logins: BTreeSet<String>,
+    /// What is removed from the beginning of the path.
+    pub(super) stripped: String,
     /// Empty: everyone.
     pub(super) allow: Vec<IpNet>,
 }
 
 impl PathRoute {
-    fn is_served(&self) -> bool {
+    pub(super) fn is_served(&self) -> bool {
         matches!(
             self.fate,
             RequestFate::Backend(_) | RequestFate::Redirect { .. }
@@ -30,7 +34,7 @@ impl PathRoute {
 }
 
 /// By path; the empty path is the whole host.
-type Routes = BTreeMap<String, PathRoute>;
+pub(super) type Routes = BTreeMap<String, PathRoute>;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct HostRoutes {
@@ -38,12 +42,15 @@ pub(super) struct HostRoutes {
     /// The status of the redirect from HTTP, if there is one.
     pub(super) to_https: Option<u16>,
     pub(super) routes: Routes,
+    /// Further access rules of each route, as HAProxy lines.
+    pub(super) guards: BTreeMap<String, Vec<String>>,
 }
 
 struct Observation {
     is_tls: bool,
     is_named: bool,
     routes: Routes,
+    prefixes: PrefixRoutes,
 }
 
 pub(super) struct HostAnalysis<'a> {
@@ -93,10 +100,12 @@ impl<'a> HostAnalysis<'a> {
             }
             to_https = to_https.or(Some(DEFAULT_REDIRECT_CODE));
         }
+        let routes = self.distinct(&main.routes)?;
         Ok(HostRoutes {
             has_tls: main.is_tls,
             to_https,
-            routes: self.distinct(&main.routes)?,
+            guards: guard_lines(&routes, &main.prefixes, &mut self.router.lost),
+            routes,
         })
     }
 
@@ -115,14 +124,25 @@ impl<'a> HostAnalysis<'a> {
                 let is_http = self.router.index.proxies[section].section.is_http();
                 let is_tls = bind.has("ssl") || bind.port() == Some(443) && !is_http;
                 self.router.is_named = false;
-                let mut routes = Routes::new();
-                for path in &paths {
-                    routes.insert(path.clone(), self.route((section, bind), is_tls, path)?);
+                let (mut routes, mut prefixes) = (Routes::new(), PrefixRoutes::new());
+                for named in &paths {
+                    self.router.refused_by = None;
+                    let mut route = self.route((section, bind), is_tls, &named.prefix)?;
+                    let is_covered = named.site_path.is_some() && named.prefix.ends_with('/');
+                    let rule = self.router.refused_by.filter(|_| !is_covered).cloned();
+                    prefixes.insert(named.prefix.clone(), (route.clone(), rule));
+                    if let Some(path) = &named.site_path {
+                        if !is_covered {
+                            route = self.route((section, bind), is_tls, &format!("{path}/"))?;
+                        }
+                        routes.insert(path.clone(), route);
+                    }
                 }
                 seen.push(Observation {
                     is_tls,
                     is_named: self.router.is_named,
                     routes,
+                    prefixes,
                 });
             }
             if (paths.len(), networks) == (self.router.paths.len(), self.router.networks.len()) {
@@ -135,12 +155,13 @@ impl<'a> HostAnalysis<'a> {
         &mut self,
         entry: ProxyBind<'a>,
         is_tls: bool,
-        path: &str,
+        prefix: &str,
     ) -> Result<PathRoute, String> {
-        let below = format!("{path}/*");
+        let below = format!("{prefix}*");
         let mut request = SimulatedRequest {
             host: self.host,
             path: &below,
+            stripped: 0,
             is_tls,
             port: entry.1.port(),
             client: None,
@@ -190,14 +211,19 @@ impl<'a> HostAnalysis<'a> {
     }
 
     fn request(&mut self, entry: ProxyBind<'a>, mut request: SimulatedRequest<'_>) -> PathRoute {
-        let mut fate = self.router.route(entry, &request);
+        let mut fate = self.router.route(entry, &mut request);
         if fate == RequestFate::NeedsPassword {
-            request.has_password = true;
-            fate = self.router.route(entry, &request);
+            (request.has_password, request.stripped) = (true, 0);
+            fate = self.router.route(entry, &mut request);
         }
+        let stripped = match fate {
+            RequestFate::Backend(_) => &request.path[..request.stripped],
+            _ => "",
+        };
         PathRoute {
             fate,
-            has_password: request.has_password,
+            logins: std::mem::take(&mut self.router.logins),
+            stripped: stripped.to_owned(),
             allow: Vec::new(),
         }
     }

@@ -9,6 +9,7 @@ use crate::import::sources::{ImportSources, InputLine};
 use crate::model::names::{CertName, PathPrefix};
 
 const MAX_ENTRIES: usize = 5000;
+pub(super) const ACME_PATH: &str = "/.well-known/acme-challenge";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum MatchMethod {
@@ -46,6 +47,7 @@ pub(super) struct AclPattern {
     pub(super) at: InputLine,
     pub(super) text: String,
     pub(super) method: MatchMethod,
+    ignores_case: bool,
     regex: Option<Regex>,
 }
 
@@ -76,6 +78,7 @@ impl AclPattern {
             at,
             text,
             method,
+            ignores_case,
             regex,
         })
     }
@@ -84,6 +87,9 @@ impl AclPattern {
         let text = self.text.as_str();
         match self.method {
             MatchMethod::Exact => value == text,
+            MatchMethod::Prefix if self.ignores_case => value
+                .get(..text.len())
+                .is_some_and(|start| start.eq_ignore_ascii_case(text)),
             MatchMethod::Prefix => value.starts_with(text),
             MatchMethod::Suffix => value.ends_with(text),
             MatchMethod::Substring => value.contains(text),
@@ -177,7 +183,7 @@ impl RuleContext<'_> {
 
     /// A prefix as the `path` of a site.
     pub(super) fn site_path(&mut self, text: &str, at: &InputLine) -> Option<String> {
-        if text.starts_with("/.well-known/acme-challenge") {
+        if text.starts_with(ACME_PATH) {
             self.notes.push(at.not_imported(
                 "Windlass routes ACME challenges itself: `windlass help certificates`",
             ));
@@ -187,9 +193,8 @@ impl RuleContext<'_> {
             .ok()
             .filter(|_| !text.contains('*'));
         if path.is_none() {
-            self.notes.push(at.not_imported(format!(
-                "a site cannot have the path `{text}`, so no rule is enforced for it"
-            )));
+            self.notes
+                .push(at.not_imported(format!("a site cannot have the path `{text}`")));
         } else if !text.ends_with('/') {
             self.notes.push(
                 at.review("a site's path matches whole segments: `/api` no longer matches `/api2`"),

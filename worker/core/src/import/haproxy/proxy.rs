@@ -60,9 +60,7 @@ impl<'a> ProxySection<'a> {
                 Some(rule) => rules.push(rule),
                 None if is_among(CARRIED) => {}
                 None if is_among(REPLACED) => context.notes.push(line.at.replaced()),
-                None => context.notes.push(line.at.not_imported(
-                    "a site has no key for this; if you need it, add it under `vars.haproxy`: `windlass help sites`",
-                )),
+                None => context.notes.push(line.at.not_imported(why_lost(line))),
             }
         }
         rules.sort_by_key(|rule| rule.phase);
@@ -81,6 +79,25 @@ impl<'a> ProxySection<'a> {
             hosts: context.hosts,
         }
     }
+}
+
+fn why_lost(line: &CfgLine) -> String {
+    let keyword = match line.word(0) {
+        "http-request" | "http-response" => line.word(1),
+        keyword => keyword,
+    };
+    let reason = match keyword {
+        "reqdeny" | "reqideny" | "reqtarpit" | "reqitarpit" | "rspdeny" | "rspideny" | "deny" => {
+            "this ACCESS RULE is not enforced"
+        }
+        "replace-path" | "replace-pathq" | "replace-uri" | "set-path" | "set-pathq" | "set-uri"
+        | "reqrep" | "reqirep" => {
+            "a site's only rewrite is `strip_path: true`, which removes its own path"
+        }
+        _ if keyword.starts_with("lua.") => "if this script is an ACCESS RULE, it is not enforced",
+        _ => "a site has no key for this",
+    };
+    format!("{reason}; if you need the line, add it under `vars.haproxy`: `windlass help sites`")
 }
 
 /// Those that are set once, without a condition.

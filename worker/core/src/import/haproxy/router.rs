@@ -10,7 +10,7 @@ use super::acl::AclTest;
 use super::endpoint::ProxyEndpoint;
 use super::proxy::ProxySection;
 use super::rule::{ProxyRule, RuleAction, RulePhase};
-use super::sample::SimulatedRequest;
+use super::sample::{NamedPath, SimulatedRequest};
 use crate::import::notes::ImportNote;
 use crate::import::sources::InputLine;
 
@@ -68,7 +68,7 @@ pub(super) struct HostRouter<'a> {
     /// By section and TLS: the rules that the host does not rule out.
     rules: BTreeMap<(usize, bool), Rc<[&'a ProxyRule]>>,
     /// What these rules distinguish.
-    pub(super) paths: BTreeSet<String>,
+    pub(super) paths: BTreeSet<NamedPath>,
     pub(super) networks: BTreeMap<IpNet, Vec<&'a InputLine>>,
     /// The rules about these networks that no site can express.
     pub(super) lost: BTreeSet<ImportNote>,
@@ -78,6 +78,10 @@ pub(super) struct HostRouter<'a> {
     pub(super) is_named: bool,
     /// Whether the latest request fell through to `default_backend`.
     pub(super) took_default: bool,
+    /// The latest rule that kept a request from its server.
+    pub(super) refused_by: Option<&'a InputLine>,
+    /// The sets of users whose password has made a difference.
+    pub(super) logins: BTreeSet<String>,
 }
 
 impl<'a> HostRouter<'a> {
@@ -86,19 +90,21 @@ impl<'a> HostRouter<'a> {
             index,
             host,
             rules: BTreeMap::new(),
-            paths: BTreeSet::from([String::new()]),
+            paths: BTreeSet::from([whole_path("")]),
             networks: BTreeMap::new(),
             lost: BTreeSet::new(),
             lines: BTreeSet::new(),
             is_named: false,
             took_default: false,
+            refused_by: None,
+            logins: BTreeSet::new(),
         }
     }
 
     pub(super) fn route(
         &mut self,
         mut entry: ProxyBind<'a>,
-        request: &SimulatedRequest<'_>,
+        request: &mut SimulatedRequest<'_>,
     ) -> RequestFate {
         let index = self.index;
         let unsupported = |reason: &str| RequestFate::Unsupported(reason.to_owned());
@@ -139,7 +145,7 @@ impl<'a> HostRouter<'a> {
     }
 
     /// Through one frontend and its backend.
-    fn pass(&mut self, frontend: usize, request: &SimulatedRequest<'_>) -> RequestFate {
+    fn pass(&mut self, frontend: usize, request: &mut SimulatedRequest<'_>) -> RequestFate {
         let index = self.index;
         let proxy = &index.proxies[frontend];
         self.took_default = false;
@@ -169,14 +175,13 @@ impl<'a> HostRouter<'a> {
     fn decide(
         &mut self,
         section: usize,
-        request: &SimulatedRequest<'_>,
+        request: &mut SimulatedRequest<'_>,
         last: RulePhase,
     ) -> Decision {
         let mut accepted = None;
         let rules = self.rules_of(section, request);
         for &rule in rules.iter() {
-            if rule.phase > last || accepted == Some(rule.phase) || !rule.condition.matches(request)
-            {
+            if rule.phase > last || accepted == Some(rule.phase) || !self.test(rule, request) {
                 continue;
             }
             self.lines.insert(&rule.at);
@@ -188,6 +193,13 @@ impl<'a> HostRouter<'a> {
             let fate = match &rule.action {
                 RuleAction::Accept => {
                     accepted = Some(rule.phase);
+                    continue;
+                }
+                RuleAction::StripPrefix(prefix) => {
+                    let rest = request.path[request.stripped..].strip_prefix(prefix.as_str());
+                    if rest.is_some_and(|rest| rest.starts_with('/')) {
+                        request.stripped += prefix.len();
+                    }
                     continue;
                 }
                 RuleAction::Deny => RequestFate::Refused,
@@ -207,9 +219,38 @@ impl<'a> HostRouter<'a> {
                     }
                 }
             };
+            if !matches!(rule.action, RuleAction::Redirect { .. }) {
+                self.refused_by = Some(&rule.at);
+            }
             return Decision::Final(fate);
         }
         Decision::Continue
+    }
+
+    /// Whether the rule applies. Records what else it would distinguish.
+    fn test(&mut self, rule: &ProxyRule, request: &SimulatedRequest<'_>) -> bool {
+        let applies = rule.condition.matches(request);
+        let anonymous = SimulatedRequest {
+            has_password: false,
+            ..*request
+        };
+        if request.has_password && rule.condition.matches(&anonymous) != applies {
+            for acl in rule.condition.acls() {
+                if let AclTest::Password(users) = &acl.test {
+                    self.logins.insert(users.clone());
+                }
+            }
+        }
+        // After `/app` was stripped, a rule about `/admin` is about the visitor's `/app/admin`.
+        let stripped = &request.path[..request.stripped];
+        if !stripped.is_empty() {
+            let paths = named_paths(rule, self.host).into_iter();
+            self.paths.extend(paths.map(|path| NamedPath {
+                prefix: format!("{stripped}{}", path.prefix),
+                site_path: path.site_path.map(|path| format!("{stripped}{path}")),
+            }));
+        }
+        applies
     }
 
     fn rules_of(&mut self, section: usize, request: &SimulatedRequest<'_>) -> Rc<[&'a ProxyRule]> {
@@ -228,25 +269,41 @@ impl<'a> HostRouter<'a> {
             .collect();
         for &rule in rules.iter() {
             for acl in rule.condition.acls() {
-                match &acl.test {
-                    AclTest::Text(sample, _) => self.paths.extend(sample.paths_of(self.host)),
-                    AclTest::Source(networks) => {
-                        for network in networks {
-                            self.networks.entry(*network).or_default().push(&rule.at);
-                        }
+                if let AclTest::Source(networks) = &acl.test {
+                    for network in networks {
+                        self.networks.entry(*network).or_default().push(&rule.at);
                     }
-                    _ => {}
                 }
             }
-            if let RuleAction::UseBackend(to) | RuleAction::Redirect { to, .. } = &rule.action
-                && let Some(sample) = &to.sample
-            {
-                self.paths.extend(sample.paths_of(self.host));
-            }
+            self.paths.extend(named_paths(rule, self.host));
         }
         self.rules.insert(key, Rc::clone(&rules));
         rules
     }
+}
+
+fn whole_path(path: &str) -> NamedPath {
+    NamedPath {
+        prefix: format!("{path}/"),
+        site_path: Some(path.to_owned()),
+    }
+}
+
+fn named_paths(rule: &ProxyRule, host: &str) -> Vec<NamedPath> {
+    let mut paths = Vec::new();
+    for acl in rule.condition.acls() {
+        if let AclTest::Text(sample, _) = &acl.test {
+            paths.extend(sample.paths_of(host));
+        }
+    }
+    match &rule.action {
+        RuleAction::UseBackend(to) | RuleAction::Redirect { to, .. } => {
+            paths.extend(to.sample.iter().flat_map(|sample| sample.paths_of(host)));
+        }
+        RuleAction::StripPrefix(prefix) => paths.push(whole_path(prefix)),
+        _ => {}
+    }
+    paths
 }
 
 fn missing(backend: &str) -> RequestFate {

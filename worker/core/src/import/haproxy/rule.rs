@@ -3,6 +3,7 @@
 use super::acl::{AclCondition, AclTest, NamedAcls};
 use super::config::CfgLine;
 use super::pattern::RuleContext;
+use super::rewrite::stripped_prefix;
 use super::sample::SampleFormat;
 use crate::import::sources::InputLine;
 
@@ -13,6 +14,8 @@ pub(super) enum RulePhase {
     Session,
     Content,
     HttpRequest,
+    /// `reqrep`, before HAProxy 2.1.
+    RequestLine,
     Redirect,
     UseBackend,
 }
@@ -22,6 +25,7 @@ pub(super) enum RuleAction {
     Accept,
     Deny,
     AskPassword,
+    StripPrefix(String),
     Redirect {
         to: SampleFormat,
         keeps_path: bool,
@@ -56,6 +60,7 @@ impl ProxyRule {
             ["tcp-request", "content", rest @ ..] => (RulePhase::Content, rest),
             ["http-request", rest @ ..] => (RulePhase::HttpRequest, rest),
             ["block"] => (RulePhase::HttpRequest, words),
+            ["reqrep" | "reqirep", ..] => (RulePhase::RequestLine, words),
             ["redirect", ..] => (RulePhase::Redirect, words),
             ["use_backend", _] => (RulePhase::UseBackend, words),
             _ => return None,
@@ -69,7 +74,7 @@ impl ProxyRule {
                 SampleFormat::parse(name, at, context).map(RuleAction::UseBackend)
             }
             ["return" | "use-service", ..] => Err("HAProxy itself answers the request".to_owned()),
-            _ => return None,
+            _ => Ok(RuleAction::StripPrefix(stripped_prefix(words)?)),
         };
         let action = action.unwrap_or_else(|reason| {
             context.notes.push(at.not_imported(reason.as_str()));
@@ -79,10 +84,10 @@ impl ProxyRule {
         for acl in condition.acls() {
             if let AclTest::Unsupported { reason, .. } = &acl.test {
                 let effect = match action {
-                    RuleAction::Deny | RuleAction::AskPassword => {
-                        "this ACCESS RULE is not fully enforced"
-                    }
-                    _ => "the rule's condition is lost",
+                    RuleAction::Redirect { .. }
+                    | RuleAction::UseBackend(_)
+                    | RuleAction::StripPrefix(_) => "the rule's condition is lost",
+                    _ => "this ACCESS RULE is not fully enforced",
                 };
                 context
                     .notes

@@ -5,13 +5,15 @@ use std::borrow::Cow;
 use ipnet::IpNet;
 use regex::Regex;
 
-use super::pattern::{AclPattern, MatchMethod, RuleContext};
+use super::pattern::{ACME_PATH, AclPattern, MatchMethod, RuleContext};
 use crate::import::sources::InputLine;
 
 #[derive(Clone, Copy)]
 pub(super) struct SimulatedRequest<'a> {
     pub(super) host: &'a str,
     pub(super) path: &'a str,
+    /// The length of the prefix that rules have stripped from the path.
+    pub(super) stripped: usize,
     pub(super) is_tls: bool,
     pub(super) port: Option<u16>,
     /// `None`: from an address that no rule names.
@@ -27,7 +29,16 @@ enum Fetch {
     Base,
 }
 
+/// The beginning of the paths that a rule matches.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct NamedPath {
+    pub(super) prefix: String,
+    /// The closest `path` that a site can have.
+    pub(super) site_path: Option<String>,
+}
+
 enum Converter {
+    Lower,
     Map(Vec<(AclPattern, String)>, Option<String>),
     Replace(Regex, String),
 }
@@ -38,7 +49,9 @@ pub(super) struct SampleExpression {
     /// The one that the keyword implies.
     pub(super) method: MatchMethod,
     /// The prefixes that it is matched with, each with its host if it has one.
-    paths: Vec<(Option<String>, String)>,
+    paths: Vec<(Option<String>, NamedPath)>,
+    /// A variable is taken to hold the path from before any rewrite.
+    is_variable: bool,
 }
 
 impl SampleExpression {
@@ -67,11 +80,13 @@ impl SampleExpression {
             converters: Vec::new(),
             method,
             paths: Vec::new(),
+            is_variable: expanded.is_some(),
         };
         for (keyword, arguments) in calls {
             let unsupported = || format!("the converter `{keyword}` is not supported");
             let arguments: Vec<&str> = arguments.split(',').collect();
             let converter = match (MatchMethod::of_keyword(keyword), arguments.as_slice()) {
+                (("lower", _), _) if !sample.is_of_host() => Converter::Lower,
                 // Simulated hosts are in lower case and have no port.
                 (("lower" | "host_only", _), _) | (("field" | "word", _), ["1", ":"]) => continue,
                 (("regsub", _), [from, to] | [from, to, "i"])
@@ -125,22 +140,24 @@ impl SampleExpression {
             _ if pattern.method != MatchMethod::Prefix => {
                 return Err("a site matches paths only by prefix".to_owned());
             }
-            Fetch::Path => self
-                .paths
-                .extend(context.site_path(text, at).map(|path| (None, path))),
+            Fetch::Path => self.add_path(None, text, context.site_path(text, at)),
             Fetch::Base => {
                 let (host, path) = text
                     .find('/')
                     .map_or((text, "/"), |slash| text.split_at(slash));
                 context.add_host(host, MatchMethod::Exact, at);
-                self.paths.extend(
-                    context
-                        .site_path(path, at)
-                        .map(|path| (Some(host.to_owned()), path)),
-                );
+                self.add_path(Some(host), path, context.site_path(path, at));
             }
         }
         Ok(())
+    }
+
+    fn add_path(&mut self, host: Option<&str>, prefix: &str, site_path: Option<String>) {
+        if !prefix.starts_with(ACME_PATH) {
+            let prefix = prefix.to_owned();
+            self.paths
+                .push((host.map(str::to_owned), NamedPath { prefix, site_path }));
+        }
     }
 
     pub(super) fn is_of_host(&self) -> bool {
@@ -153,7 +170,7 @@ impl SampleExpression {
             .any(|converter| matches!(converter, Converter::Map(..)))
     }
 
-    pub(super) fn paths_of(&self, host: &str) -> Vec<String> {
+    pub(super) fn paths_of(&self, host: &str) -> Vec<NamedPath> {
         self.paths
             .iter()
             .filter(|(only, _)| only.as_ref().is_none_or(|only| only == host))
@@ -162,14 +179,21 @@ impl SampleExpression {
     }
 
     pub(super) fn value<'a>(&'a self, request: &SimulatedRequest<'a>) -> Option<Cow<'a, str>> {
+        let stripped = if self.is_variable {
+            0
+        } else {
+            request.stripped
+        };
+        let path = request.path.get(stripped..)?;
         let mut value: Cow<'a, str> = match self.fetch {
             Fetch::Sni if !request.is_tls => return None,
             Fetch::Host | Fetch::Sni => request.host.into(),
-            Fetch::Path => request.path.into(),
-            Fetch::Base => [request.host, request.path].concat().into(),
+            Fetch::Path => path.into(),
+            Fetch::Base => [request.host, path].concat().into(),
         };
         for converter in &self.converters {
             let converted: Cow<'a, str> = match converter {
+                Converter::Lower => Cow::Owned(value.to_ascii_lowercase()),
                 Converter::Replace(regex, to) => {
                     Cow::Owned(regex.replace(&value, to.as_str()).into_owned())
                 }
