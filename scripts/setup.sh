@@ -20,7 +20,7 @@ cargo_tool() {
     "$cargo" install --locked --debug "cargo-$1${2:+@$2}"
 }
 
-everything="build check lab outside authority broker secrets clock mail page monitoring package scripts python newer-pebble rabbitmq4"
+everything="build check lab outside authority broker mariadb secrets clock mail page monitoring package scripts python newer-pebble rabbitmq4"
 wanted=${1:-all}
 case $wanted in
 all) groups=$everything ;;
@@ -34,7 +34,7 @@ test)
     ;;
 demo) groups="build libraries check lab outside authority" ;;
 lab) groups="build lab" ;;
-bench) groups="build check secrets lab outside authority broker python" ;;
+bench) groups="build check secrets lab outside authority broker mariadb python" ;;
 image) groups="$everything image" ;;
 package) groups="build lab package" ;;
 packers) cargo_tool deb 3.8.0; cargo_tool cyclonedx 0.5.10; exit ;;
@@ -66,6 +66,7 @@ group check "to check configurations as the worker does" \
 group secrets "to decrypt the secrets of a repository" age
 group lab "to boot the lab's machines" mmdebstrap systemd-container iproute2 nftables util-linux openssh-client
 group broker "to test against a message broker" rabbitmq-server
+group mariadb "to test backups against Galera" mariadb-server-core mariadb-client galera-4 tzdata
 group authority "to test against a certificate authority" pebble
 group outside "to look at the lab from outside" curl bind9-dnsutils socat openssl jq
 group clock "to let clocks jump" faketime
