@@ -70,6 +70,12 @@ class Preparation(unittest.TestCase):
         (create,) = plan.stage(NAMES, replace(EMPTY, collation="a'b\\"))
         self.assertEqual(create, r"CREATE DATABASE IF NOT EXISTS `new` COLLATE 'a''b\\'")
 
+    def test_current_rows_stay_current_in_another_version(self) -> None:
+        begin, end = b"/*M!101100 SET system_versioning_insert_history=1 */;", b"/*M!101100 SET a=@old */;"
+        old, new = b"(1,'2038-01-19 03:14:07.999999')", b"(1,'2106-02-07 06:28:15.999999')"
+        for is_new, row in ((True, new), (False, old)):
+            self.assertEqual(list(plan.adapted([begin, old, new, end, old, new], is_new)), [begin, row, row, end, old, new])
+
     def test_a_second_restore_within_a_second_gets_other_names(self) -> None:
         first, second = (plan.databases(Target("shop"), time) for time in (NOW, NOW + 1))
         for existing in (first.staging, first.kept):

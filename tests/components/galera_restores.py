@@ -187,9 +187,15 @@ class Restores(unittest.TestCase):
         self.sql("CREATE TABLE hollow (id INT PRIMARY KEY)", "ALTER TABLE hollow DISCARD TABLESPACE")
         galera_backup.dump()
         self.assertRaisesRegex(Failure, "^shop.close is not usable.*; shop.crashed is.*; shop.hollow is", self.backups.scratch)
+        for member in (self.member, self.other):
+            member.sql("SET wsrep_on = 0, sql_log_bin = 0", "CREATE TABLE shop.unlogged (id INT PRIMARY KEY)")
+        self.sql(
+            "BEGIN", "INSERT INTO orders VALUES (2)", "INSERT INTO unlogged VALUES (1)", "INSERT INTO orders VALUES (3)", "COMMIT"
+        )
+        galera_backup.logs()
         self.sql("DROP TABLE orders, audited")
         self.assertRaises(Incomplete, self.backups.restore, "shop")
-        self.assertEqual(self.sql("SELECT COUNT(*) FROM orders, audited, close"), "2")
+        self.assertEqual(self.sql("SELECT COUNT(*) FROM orders, audited, close, unlogged"), "6")
 
     def test_the_drill_fails_where_the_live_settings_refuse_the_restore(self) -> None:
         self.sql("CREATE TABLE keyless (n INT)", "CREATE SEQUENCE numbers NOCACHE")

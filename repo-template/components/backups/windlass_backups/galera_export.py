@@ -65,6 +65,8 @@ def _facts(replay: Replay, target: Target) -> Export:
         raise Failure(f"{target.name} does not exist at that time. {hint}")
     unusable = {*faults, *(view.name for view in server.broken_views(database))}
     tables = {name: kind for name, kind in found.items() if kind != "VIEW" and name not in unusable}
+    checksums, other_checksums = (_checksums(server, database, tables, engines) for engines in (INNODB, WITHOUT_SNAPSHOT))
+    rows |= {name: int(count) for name, (count, _) in (checksums | other_checksums).items()}
     undeclared = "routine_type = 'FUNCTION' AND is_deterministic = 'NO' AND sql_data_access NOT IN ('NO SQL', 'READS SQL DATA')"
     functions = server.select("1", f"information_schema.routines WHERE routine_schema = {text(database)} AND {undeclared}")
     return Export(
@@ -73,9 +75,9 @@ def _facts(replay: Replay, target: Target) -> Export:
         views=[name for name, kind in found.items() if kind == "VIEW" and name not in unusable],
         rows={name: rows[name] or 0 for name in tables},
         size=_size(server, database, list(tables)),
-        checksums=_checksums(server, database, tables, INNODB),
+        checksums=checksums,
         drops=list(replay.drops),
-        other_checksums=_checksums(server, database, tables, WITHOUT_SNAPSHOT),
+        other_checksums=other_checksums,
         left_out={} if target.table else faults,
         notes=_notes(replay, target) + ([faults[""]] if target.table and "" in faults else []),
         needs_trust=bool(functions) and not target.table,

@@ -1,6 +1,6 @@
 """Decides what a restore does to Galera, and in which order. `galera_swap` queries the server and runs the steps."""
 
-from collections.abc import Container
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from itertools import count
@@ -15,6 +15,8 @@ NO_KEY_CHECKS = "SET foreign_key_checks = 0"
 WORK_PREFIXES = ("windlass_restore_", "windlass_replaced_")
 # The other members ignore a session's setting. They would lack a table with wide rows, and leave at its first row.
 NOT_STRICT = "SET STATEMENT innodb_strict_mode = 0 FOR "
+# How versioned tables mark their current rows: MariaDB 10, and MariaDB 11.8.
+OLD_ROW_END, NEW_ROW_END = b"'2038-01-19 03:14:07.999999'", b"'2106-02-07 06:28:15.999999'"
 ZONE_TABLES = ("time_zone", "time_zone_leap_second", "time_zone_name", "time_zone_transition", "time_zone_transition_type")
 
 
@@ -171,9 +173,16 @@ def stage(names: Databases, export: Export) -> list[str]:
     ]
 
 
-def without_strict_mode(lines: bytes) -> bytes:
-    """For a dump of tables, in which no value contains a line break."""
-    return (b"\n" + lines).replace(b"\nCREATE TABLE `", f"\n{NOT_STRICT}CREATE TABLE `".encode())[1:]
+def adapted(dump: Iterable[bytes], has_new_row_end: bool) -> Iterator[bytes]:
+    """Fits the lines of exported tables to the server that loads them. No value contains a line break."""
+    foreign, native = (OLD_ROW_END, NEW_ROW_END) if has_new_row_end else (NEW_ROW_END, OLD_ROW_END)
+    is_history = False
+    for line in dump:
+        if line.startswith(b"CREATE TABLE `"):
+            yield NOT_STRICT.encode()
+        elif line.startswith(b"/*M!"):
+            is_history = b"system_versioning_insert_history=1" in line
+        yield line.replace(foreign, native) if is_history else line
 
 
 def after_failed_staging(names: Databases, placeholders: list[Table]) -> list[str]:

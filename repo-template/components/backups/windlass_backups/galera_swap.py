@@ -9,7 +9,7 @@ from . import galera_plan as plan
 from .errors import Failure
 from .galera_damage import in_dump
 from .galera_plan import Databases, Evidence, Export, ForeignKey, KeyFate, Load, Sql, Step, Trigger
-from .mariadb import Server, Table, compare, compressed, identifier, text, unpacked
+from .mariadb import Server, Table, compare, compressed, identifier, text
 from .retry import patiently
 from .system import read_json, save
 from .targets import Target
@@ -44,8 +44,9 @@ class Restore:
     def stage(self) -> None:
         staging, dump = self.names.staging, self.files / "tables.sql.gz"
         self.server.sql(*plan.stage(self.names, self.export))
-        errors = self.server.errors_of(map(plan.without_strict_mode, unpacked(dump)), f"--database={staging}")
-        with gzip.open(dump) as lines:
+        has_new_row_end = self.server.sql("SELECT FROM_UNIXTIME(1 << 31) IS NOT NULL") == "1"
+        with gzip.open(dump) as script, gzip.open(dump) as lines:
+            errors = self.server.errors_of(plan.adapted(script, has_new_row_end), f"--database={staging}")
             for table, error in in_dump(lines, errors, self.names.live):
                 raise Failure(f"{table} cannot be loaded: {error}")
         expected = self.export.checksums | self.export.other_checksums

@@ -47,10 +47,8 @@ def compressed(content: Iterable[bytes]) -> Iterator[bytes]:
 
 
 def unpacked(path: Path) -> Iterator[bytes]:
-    """In chunks of whole lines."""
     with gzip.open(path) as file:
-        for chunk in chunks(file):
-            yield chunk + file.readline()
+        yield from chunks(file)
 
 
 class Table(NamedTuple):
