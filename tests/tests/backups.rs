@@ -3,5 +3,6 @@
 pub mod fixture;
 mod galera;
 mod nat;
+mod rebuild;
 mod stacks;
 mod store;

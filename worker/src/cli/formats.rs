@@ -27,7 +27,10 @@ pub(super) fn accept(cli: CommandLine) -> Result<CommandLine, clap::Error> {
         AnyCommand::Public(command) => prints(command),
         AnyCommand::Drill(_) | AnyCommand::Import(_) => Prints::Value,
         AnyCommand::Component(ComponentCommand::List) | AnyCommand::Resync(_) => Prints::Value,
-        AnyCommand::Component(_) | AnyCommand::Node(_) | AnyCommand::Run(_) => Prints::Words,
+        AnyCommand::Component(_)
+        | AnyCommand::Node(_)
+        | AnyCommand::Rebuild(_)
+        | AnyCommand::Run(_) => Prints::Words,
     };
     let why = match (prints, format) {
         (_, Format::Text)

@@ -39,6 +39,7 @@ mod owner_line;
 mod plan;
 mod program;
 mod progress;
+mod rebuild;
 mod recovery;
 mod recovery_text;
 mod remote_worker;
@@ -142,6 +143,7 @@ fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Resu
         AnyCommand::Node(command) => node::run(session, command),
         AnyCommand::Drill(args) => drill::run(session, args),
         AnyCommand::Import(args) => import::run(session, args),
+        AnyCommand::Rebuild(args) => rebuild::run(session, files, args),
         AnyCommand::Resync(args) => recovery::resync(session, args),
         AnyCommand::Component(command) => component::run(output, files, &cli.global.repo, command),
         AnyCommand::Run(args) => return task::run(session, args),

@@ -14,6 +14,7 @@ use super::import::ImportArgs;
 use super::init::InitArgs;
 use super::node::NodeCommand;
 use super::options::{Global, ResyncArgs};
+use super::rebuild::RebuildArgs;
 use super::remote_worker::args::WorkerCommand;
 use super::task::RunArgs;
 use super::worker_checkout::MirrorUse;
@@ -70,6 +71,11 @@ pub(super) enum AnyCommand {
     /// It shows each member's state and asks first. It is refused if NODE is healthy, or no other member is.
     #[command(display_order = 8)]
     Resync(ResyncArgs),
+    /// Rebuilds a lost cluster on empty machines, and restores its data; see `windlass help restore`.
+    ///
+    /// It shows its plan and asks first. After an interruption or a failure, the same command continues.
+    #[command(display_order = 8)]
+    Rebuild(RebuildArgs),
     /// Runs a task of a component on its nodes, or lists the tasks.
     ///
     /// The task's text is that of the release which the node has confirmed. The exit code is the task's.

@@ -43,6 +43,8 @@ pub(super) struct Checkout<'a> {
     global: &'a Global,
     /// Set where the worker's mirror stands in for a checkout.
     worker: Option<&'a WorkerCheckout>,
+    /// Where a command in a checkout finds ordered certificates.
+    ordered: Option<&'a Path>,
     pub(super) output: &'a Output,
     cache: PipelineCache,
     pub(super) cancel: CancellationToken,
@@ -53,6 +55,7 @@ impl<'a> Checkout<'a> {
         Self {
             global,
             worker: None,
+            ordered: None,
             output,
             cache: PipelineCache::default(),
             cancel: CancellationToken::new(),
@@ -63,6 +66,14 @@ impl<'a> Checkout<'a> {
         Self {
             worker: Some(worker),
             ..Self::new(&worker.global, output)
+        }
+    }
+
+    /// Renders as a worker does: certificates that the folder lacks are pending, not missing.
+    pub(super) fn with_ordered(&self, folder: &'a Path) -> Self {
+        Self {
+            ordered: Some(folder),
+            ..Self::new(self.global, self.output)
         }
     }
 
@@ -128,8 +139,12 @@ impl<'a> Checkout<'a> {
 
     /// The newest commit whose definitions have no errors, so that its nodes are known.
     pub(super) fn last_sound(&self) -> Option<(Arc<Model>, Arc<Snapshot>)> {
+        self.last_sound_from("HEAD")
+    }
+
+    pub(super) fn last_sound_from(&self, rev: &str) -> Option<(Arc<Model>, Arc<Snapshot>)> {
         (0..COMMITS_BACK).find_map(|back| {
-            let snapshot = self.snapshot(Some(&format!("HEAD~{back}"))).ok()?;
+            let snapshot = self.snapshot(Some(&format!("{rev}~{back}"))).ok()?;
             Some((model::load(&snapshot).model?, snapshot))
         })
     }
@@ -213,7 +228,10 @@ impl<'a> Checkout<'a> {
     pub(super) fn directories(&self) -> Directories {
         match self.worker {
             Some(worker) => worker.directories.clone(),
-            None => self.global.access.directories(),
+            None => Directories {
+                ordered: self.ordered.map(Path::to_owned),
+                ..self.global.access.directories()
+            },
         }
     }
 

@@ -39,7 +39,7 @@ pub(crate) struct StartedTask {
 impl TaskCall<'_> {
     /// Its standard output is data for another task: never shown, and so not scrubbed of secrets.
     fn is_input(&self) -> bool {
-        self.task.stage == Some(TaskStage::Input)
+        matches!(self.task.stage, Some(TaskStage::Input | TaskStage::Plan))
     }
 
     fn files(&self) -> Vec<(String, String)> {

@@ -70,6 +70,8 @@ pub(crate) struct TaskInput {
     pub(crate) run: At<String>,
     /// A condition. The command runs on the component's first reachable node where it is true.
     pub(crate) when: Option<At<String>>,
+    /// A command (template) on the same node, which prints JSON that divides the task into steps.
+    pub(crate) plan: Option<At<String>>,
 }
 
 #[derive(Debug, Default, JsonSchema)]

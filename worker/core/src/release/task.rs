@@ -23,6 +23,7 @@ const LABEL: &str = "windlass run ";
 pub enum TaskStage {
     Input,
     Prepare,
+    Plan,
 }
 
 /// A task, rendered for one node.
@@ -37,6 +38,9 @@ pub struct ReleaseTask {
     /// It needs the stage `Input`, which another node may have.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_input: bool,
+    /// Its commands understand the steps of the stage `Plan`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_plan: bool,
     pub description: String,
     /// Text for `sh -eu`, with the scripts that it runs.
     pub run: String,
@@ -95,6 +99,7 @@ impl ReleaseTask {
             None => "",
             Some(TaskStage::Input) => " (input)",
             Some(TaskStage::Prepare) => " (prepare)",
+            Some(TaskStage::Plan) => " (plan)",
         };
         format!("{LABEL}{} {}{stage}", self.component, self.name)
     }

@@ -24,6 +24,7 @@ pub(super) fn step_texts(folder: &Folder) -> Vec<Entry<'_>> {
         let keys = [
             ("input.run", input.map(|input| &input.run)),
             ("input.when", input.and_then(|input| input.when.as_ref())),
+            ("input.plan", input.and_then(|input| input.plan.as_ref())),
             ("prepare", entry.prepare.as_ref()),
             ("run", Some(&entry.run)),
             ("when", entry.when.as_ref()),

@@ -24,10 +24,12 @@ pub(super) fn of_component<'a>(
     context: &Context,
 ) -> Result<Vec<RenderedTask<'a>>, Findings> {
     let render = |name: &String, entry: &'a TaskEntry, stage| -> Result<_, Finding> {
+        let has_plan = (entry.input.as_ref()).is_some_and(|input| input.plan.is_some());
         let (is_written, when, run) = match stage {
             None => (true, "when", "run"),
             Some(TaskStage::Input) => (entry.input.is_some(), "input.when", "input.run"),
             Some(TaskStage::Prepare) => (entry.prepare.is_some(), "when", "prepare"),
+            Some(TaskStage::Plan) => (has_plan, "input.when", "input.plan"),
         };
         if !is_written || !engine.holds(&task_template(name, when), context)? {
             return Ok(None);
@@ -43,6 +45,7 @@ pub(super) fn of_component<'a>(
             name: name.clone(),
             stage,
             has_input: entry.input.is_some(),
+            has_plan,
             description: entry.description.trim().to_owned(),
             run: scripts::brought(folder, text(run)?),
             args: entry.args.clone(),
@@ -61,8 +64,9 @@ pub(super) fn of_component<'a>(
     };
     let (mut tasks, mut findings) = (Vec::new(), Findings::default());
     for (name, entry) in &folder.tasks.entries {
-        let stages = [None, Some(TaskStage::Input), Some(TaskStage::Prepare)];
-        let rendered = stages.into_iter().map(|stage| render(name, entry, stage));
+        let stages = [TaskStage::Input, TaskStage::Prepare, TaskStage::Plan].map(Some);
+        let stages = [None].into_iter().chain(stages);
+        let rendered = stages.map(|stage| render(name, entry, stage));
         match rendered.collect::<Result<Vec<_>, _>>() {
             Ok(stages) => tasks.extend(stages.into_iter().flatten()),
             Err(finding) => findings.push(finding.in_component(folder.name())),

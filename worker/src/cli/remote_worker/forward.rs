@@ -52,7 +52,7 @@ pub(in crate::cli) fn forward(
 }
 
 /// False on the worker's machine, whose mirror has no working tree.
-fn has_worker(session: &Checkout<'_>) -> bool {
+pub(in crate::cli) fn has_worker(session: &Checkout<'_>) -> bool {
     session.repo().join("components").join(ROLE).is_dir()
         && workers::usable_model(session)
             .is_ok_and(|model| !workers::defined(&model).is_ok_and(|hosts| hosts.is_empty()))

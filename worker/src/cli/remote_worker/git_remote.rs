@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result};
 use git2::{ConfigLevel, Repository};
 
 use crate::cli::session::Checkout;
+use crate::cli::setup::git;
 use crate::cli::typed::quoted;
 use crate::git::checkout;
 
@@ -44,6 +45,14 @@ pub(super) fn transport(session: &Checkout<'_>) -> Result<String> {
     let escape = |word: &String| word.replace('%', "%%").replace(' ', "% ");
     let words: Vec<String> = words.iter().map(escape).collect();
     Ok(format!("ext::{}{TRANSPORT_END}", words.join(" ")))
+}
+
+/// Pushes to the worker's own repository if `connect` has added it, and otherwise to `origin`.
+pub(in crate::cli) fn push(dir: &Path) -> Result<()> {
+    let url = git::run(dir, &["config", "remote.windlass.url"]);
+    let is_added = url.is_ok_and(|url| url.ends_with(TRANSPORT_END));
+    let remote = if is_added { "windlass" } else { "origin" };
+    git::run(dir, &["push", remote, "HEAD"]).map(drop)
 }
 
 /// Returns the command that deploys. The owner's `origin` and upstream stay as they are.

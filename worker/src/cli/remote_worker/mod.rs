@@ -16,7 +16,8 @@ use std::process::ExitCode;
 use super::BuiltInFiles;
 use super::session::Checkout;
 use args::WorkerCommand;
-pub(super) use forward::forward;
+pub(super) use forward::{forward, has_worker};
+pub(super) use git_remote::push;
 use link::WorkerLink;
 
 pub(super) fn run(

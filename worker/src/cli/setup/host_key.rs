@@ -22,7 +22,7 @@ pub(in crate::cli) struct TrustArgs {
 }
 
 /// `known`: the keys that the owner's known_hosts has for the machine.
-pub(super) fn confirm(
+pub(in crate::cli) fn confirm(
     output: &Output,
     host: &str,
     key: &str,

@@ -59,6 +59,12 @@ pub(super) fn give_way() {
     }
 }
 
+/// For a step that handles signals itself: they end the command only once it has stopped.
+pub(in crate::cli) fn after<T>(step: impl FnOnce() -> T) -> T {
+    let _held = CHANGED.lock();
+    step()
+}
+
 /// Signals wait until `write` has succeeded, or has failed and cleaned up.
 pub(super) fn deferred(write: impl FnOnce() -> anyhow::Result<()>) -> anyhow::Result<()> {
     let mut changed = CHANGED.lock();

@@ -207,7 +207,7 @@ impl Login {
     }
 
     /// Connects without offering any credential.
-    fn shown_host_key(&self) -> Result<String> {
+    pub(in crate::cli) fn shown_host_key(&self) -> Result<String> {
         let dir = tempfile::tempdir()?;
         let mut ssh = self.ssh(dir.path())?;
         ssh.args(["-o", "StrictHostKeyChecking=accept-new"]);

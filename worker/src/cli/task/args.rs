@@ -6,19 +6,19 @@ use windlass_core::ids::{ComponentName, NodeName};
 #[derive(Debug, Args)]
 pub(in crate::cli) struct RunArgs {
     /// The component; without one, all tasks are listed.
-    pub(super) component: Option<ComponentName>,
+    pub(in crate::cli) component: Option<ComponentName>,
     /// Its task; without one, the component's tasks are listed.
-    pub(super) task: Option<String>,
+    pub(in crate::cli) task: Option<String>,
     /// The task's arguments: values in their order, or NAME=VALUE.
     #[arg(value_name = "ARG")]
-    pub(super) arguments: Vec<String>,
+    pub(in crate::cli) arguments: Vec<String>,
     /// Only this node (default: the first that has the task, or each for a task with `on_each`).
     #[arg(long)]
-    pub(super) node: Option<NodeName>,
+    pub(in crate::cli) node: Option<NodeName>,
     /// Do not ask before a task with `confirm`.
     #[arg(short, long)]
-    pub(super) yes: bool,
+    pub(in crate::cli) yes: bool,
     /// Passed to the task unchanged, as "$@".
     #[arg(last = true, value_name = "WORD", requires = "task")]
-    pub(super) words: Vec<String>,
+    pub(in crate::cli) words: Vec<String>,
 }

@@ -5,6 +5,7 @@ mod args;
 mod calls;
 mod catalog;
 mod input;
+mod planned;
 mod rolling;
 mod runner;
 mod staged;
@@ -68,7 +69,10 @@ pub(super) async fn run(session: &Checkout<'_>, args: &RunArgs) -> anyhow::Resul
     }
     cancel_on_signals(session)?;
     if found.iter().any(|it| staged::has_stages(&catalog, it)) {
-        return Box::pin(staged::run(session, &nodes, &model, &catalog, &found, args)).await;
+        return Box::pin(planned::run(
+            session, &nodes, &model, &catalog, &found, args,
+        ))
+        .await;
     }
     if !args.yes && !is_confirmed(session, &calls, on_each).await {
         session.output.error("Nothing was run.");

@@ -11,7 +11,7 @@ use crate::node::{Nodes, TaskCall};
 /// A task's way to say "not on this node".
 const NOT_HERE: u8 = 75;
 const TIMED_OUT: u8 = 124;
-const INTERRUPTED: u8 = 130;
+pub(super) const INTERRUPTED: u8 = 130;
 /// As `ssh` reports it.
 const CONNECTION_LOST: u8 = 255;
 
@@ -52,7 +52,7 @@ pub(super) async fn run(
             input.can_replay(),
             "standard input is too large to be repeated for {node}: run the task with --node"
         );
-        if calls.len() > 1 {
+        if calls.len() > 1 && !call.task.has_plan {
             output.note(&clean(&format!("{node}: {}", call.task.name)));
         }
         match run_on_node(session, nodes, call, &mut input).await? {

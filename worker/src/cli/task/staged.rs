@@ -7,8 +7,6 @@ use anyhow::{Context as _, bail, ensure};
 use tokio::io::AsyncReadExt as _;
 use tokio::process::ChildStdout;
 use tokio::sync::mpsc::Sender;
-use windlass_core::members::Machines;
-use windlass_core::model::Model;
 use windlass_core::release::TaskStage;
 
 use super::args::RunArgs;
@@ -23,9 +21,9 @@ use crate::node::{Nodes, TaskCall};
 /// The command of `input` has failed, and has printed why.
 #[derive(Debug, thiserror::Error)]
 #[error("the input from {node} ended with status {status}")]
-struct SourceFailed {
+pub(super) struct SourceFailed {
     node: String,
-    status: u8,
+    pub(super) status: u8,
 }
 
 pub(super) fn has_stages(catalog: &TaskCatalog, found: &NodeTask) -> bool {
@@ -35,20 +33,12 @@ pub(super) fn has_stages(catalog: &TaskCatalog, found: &NodeTask) -> bool {
 pub(super) async fn run(
     session: &Checkout<'_>,
     nodes: &Nodes,
-    model: &Model,
     catalog: &TaskCatalog,
+    sources: &TaskCatalog,
     found: &[&NodeTask],
     args: &RunArgs,
 ) -> anyhow::Result<ExitCode> {
     let task = &found.first().context("no node has the task")?.task;
-    // `--node` chooses where the task runs, not where its input comes from.
-    let whole;
-    let sources = if task.has_input && args.node.is_some() {
-        whole = TaskCatalog::read(nodes, &Machines::from_model(model)).await;
-        &whole
-    } else {
-        catalog
-    };
     let id = uuid::Uuid::new_v4().simple().to_string();
     let sources = bind(&sources.stage(task, TaskStage::Input), args, &id)?;
     let source = sources.first().filter(|_| task.has_input);
@@ -74,7 +64,7 @@ pub(super) async fn run(
     Ok(status.into())
 }
 
-fn bind<'a>(
+pub(super) fn bind<'a>(
     tasks: &[&'a NodeTask],
     args: &'a RunArgs,
     id: &str,
@@ -89,7 +79,7 @@ fn bind<'a>(
 }
 
 /// Without a source the input is empty: standard input is kept for the question.
-async fn run_fed(
+pub(super) async fn run_fed(
     session: &Checkout<'_>,
     nodes: &Nodes,
     calls: &[TaskCall<'_>],
@@ -124,7 +114,11 @@ async fn run_fed(
     Ok((status, index))
 }
 
-async fn send(nodes: &Nodes, source: &TaskCall<'_>, sender: &Sender<Chunk>) -> anyhow::Result<()> {
+pub(super) async fn send(
+    nodes: &Nodes,
+    source: &TaskCall<'_>,
+    sender: &Sender<Chunk>,
+) -> anyhow::Result<()> {
     let node = source.node;
     let mut started = nodes.start_task(source).await?;
     let output = started.ssh.stdout.take();

@@ -1,0 +1,77 @@
+//! A whole application is restored, and a lost cluster rebuilt. The owner's steps are the functions
+//! of `rebuild.sh`.
+
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+use windlass_tests::cluster::{Authority, Cluster, DOMAIN};
+use windlass_tests::lab::{Lab, Node};
+
+use super::fixture::file;
+use crate::members::fixture::{connect, stack_lab};
+
+struct Scene {
+    cluster: Cluster,
+    lab: Lab,
+}
+
+impl Scene {
+    fn new(names: &[&str]) -> Result<Self> {
+        let lab = stack_lab(names)?;
+        let mut cluster = Cluster::make(&lab)?;
+        connect(&mut cluster, &lab)?;
+        Ok(Self { cluster, lab })
+    }
+
+    fn play(&self, step: &str) -> Result<()> {
+        let windlass = self.cluster.windlass(&[]);
+        let keys = windlass.get_envs();
+        let nodes = self.lab.nodes().iter();
+        let status = Command::new("bash")
+            .args([&file("rebuild.sh"), step])
+            .current_dir(self.cluster.checkout())
+            .envs(keys.filter_map(|(name, value)| Some((name, value?))))
+            .envs(nodes.map(|node| (node.name(), node.ip().to_string())))
+            .env("PROGRAM", windlass.get_program())
+            .env("DOMAIN", DOMAIN)
+            .status()?;
+        ensure!(status.success(), "{step} failed");
+        Ok(())
+    }
+}
+
+fn allow_worker(node: &Node) -> Result<()> {
+    node.offer_packages(&["age", "bubblewrap", "git"])?;
+    // nspawn covers this file, which keeps the checks' sandbox from starting.
+    node.sh("umount /proc/kmsg").map(drop)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_stack_on_two_nodes_is_restored_as_a_whole() -> Result<()> {
+    Scene::new(&["vps1", "vps2"])?.play("restore_a_stack")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_site_returns_with_its_data_images_worker_and_certificate() -> Result<()> {
+    let mut scene = Scene::new(&["vps1", "homelab"])?;
+    let authority = Authority::start(&scene.lab, "vps1")?;
+    scene.cluster.order_from(&authority, &scene.lab)?;
+    allow_worker(scene.lab.node("vps1"))?;
+    scene.play("run_a_site")?;
+    scene.lab.reinstall("vps1")?;
+    allow_worker(scene.lab.node("vps1"))?;
+    scene.play("rebuild_the_site")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn galera_is_rebuilt_only_when_all_members_are_lost() -> Result<()> {
+    let mut scene = Scene::new(&["vps1", "vps2", "homelab"])?;
+    scene.play("run_galera")?;
+    scene.lab.reinstall("vps1")?;
+    scene.play("refuse_while_a_member_is_left")?;
+    scene.lab.reinstall("vps2")?;
+    scene.play("rebuild_galera")
+}
