@@ -939,12 +939,32 @@ suites:
       - repo-template/components/galera/galera.cnf.tera
       - tests/tests/backups
 
+  - name: backups-restore
+    image: stack
+    tests:
+      - "windlass-tests::e2e backups::rebuild::a_stack"
+    inputs:
+      - repo-template/components/backup
+      - repo-template/components/stacks/windlass_stacks/services.py
+      - worker/src/cli/task/
+      - tests/tests/backups
+
   - name: backups-rebuild
     image: stack
     tests:
-      - "windlass-tests::e2e backups::galera::three_lost"
+      - "windlass-tests::e2e backups::rebuild::a_site"
     inputs:
       - repo-template/components/backup
+      - worker/src/cli/rebuild/
+      - tests/tests/backups
+
+  - name: backups-rebuild-galera
+    image: stack
+    tests:
+      - "windlass-tests::e2e backups::rebuild::galera"
+    inputs:
+      - repo-template/components/backup
+      - worker/src/cli/rebuild/
       - tests/tests/backups
 
   - name: backups-store

@@ -176,20 +176,48 @@ tasks:
     on_each: true
     run: windlass-backups dump-postgres
   restore:
-    description: Restore a table, a database, a volume or a folder. It shows what it will replace, and keeps that.
+    description: Restore a stack, a table, a database, a volume or a folder. It shows what it will replace, and keeps that.
     args:
       what:
-        description: DATABASE, DATABASE.TABLE, or a name from `windlass run backup-store list`.
+        description: stack/NAME, DATABASE, DATABASE.TABLE, or a name from `windlass run backup-store list`.
         type: text
         pattern: '[^./-](.*[^./])?'
         example: shop.orders
         required: true
-      until: { description: "A time in UTC, `latest` or `before-loss`.", type: text, example: "2026-03-01 14:30:00" }
+      until: &until { description: "A time in UTC, `latest`, `before-loss` or `dump`.", type: text, example: "2026-03-01 14:30:00" }
       from: { description: Use only backups of this node., type: text, example: vps2 }
-    input: { when: *store, run: 'exec windlass-backups extract "$what" "$until" "$from"' }
-    prepare: exec windlass-backups prepare "$what" "$WINDLASS_RUN"
-    confirm: This replaces the live data. The replaced data is kept.
-    run: exec windlass-backups apply "$what" "$WINDLASS_RUN"
+    # Only a stack's parts are restored in steps.
+    input:
+      when: *store
+      plan: exec windlass-backups plan "$what" "$until" "$from"
+      run: |
+        [ -z "${WINDLASS_STEP-}" ] || exec windlass-backups send "$WINDLASS_STEP"
+        exec windlass-backups extract "$what" "$until" "$from"
+    prepare: |
+      [ -z "${WINDLASS_STEP-}" ] || exec windlass-backups step "$WINDLASS_STEP" "$WINDLASS_RUN"
+      exec windlass-backups prepare "$what" "$WINDLASS_RUN"
+    confirm: &replaces This replaces the live data. The replaced data is kept.
+    run: |
+      [ -z "${WINDLASS_STEP-}" ] || exec windlass-backups step "$WINDLASS_STEP" "$WINDLASS_RUN"
+      exec windlass-backups apply "$what" "$WINDLASS_RUN"
+  resume:
+    description: Start a stack that an unfinished restore has left stopped.
+    when: '"swarm" in node.roles'
+    args: { stack: { type: text, example: shop, required: true } }
+    confirm: The stack starts with its data as it is, which may be restored only in part.
+    run: exec windlass-backups resume "$stack"
+  restore-lost:
+    description: Restore the data of lost machines, as a step of `windlass rebuild`.
+    args:
+      phase: { type: text, pattern: plan|early|late|finish, example: plan, required: true }
+      until: *until
+    input:
+      when: *store
+      plan: exec windlass-backups plan-rebuild "$phase" "$until" "$@"
+      run: exec windlass-backups send "$WINDLASS_STEP"
+    prepare: &step exec windlass-backups rebuild-step "$WINDLASS_STEP" "$WINDLASS_RUN" "$@"
+    confirm: *replaces
+    run: *step
 
 # Dumps and snapshots stay.
 remove:
