@@ -188,6 +188,7 @@ class Replaying(unittest.TestCase):
             ("TRUNCATE event", "shop.event"),
             ("TRUNCATE TABLE user", "shop.user"),
             ("CREATE DEFINER=`a`@`%` EVENT blog.e ON SCHEDULE EVERY 1 DAY DO TRUNCATE TABLE a", "blog"),
+            ("DROP EVENT past", ""),
             ("CREATE USER a IDENTIFIED BY 'b'", ""),
             ("SET PASSWORD FOR a = 'b'", ""),
             ("GRANT SELECT ON TABLE a TO b", ""),

@@ -216,6 +216,7 @@ class Restores(unittest.TestCase):
     def test_what_has_changed_since_the_backup_is_no_obstacle(self) -> None:
         self.sql("CREATE TABLE crashed (id INT) ENGINE = MyISAM", "INSERT INTO crashed VALUES (7)")
         self.other.sql("CREATE DEFINER = app EVENT shop.daily ON SCHEDULE EVERY 1 DAY DO DO 0")
+        self.sql("CREATE DEFINER = gone VIEW ownerless AS SELECT 1")
         galera_backup.dump()
         self.sql(
             "RENAME TABLE orders TO newer", "CREATE VIEW orders AS SELECT 5 AS id", "ALTER EVENT daily ENABLE", "FLUSH TABLES"
@@ -227,7 +228,7 @@ class Restores(unittest.TestCase):
             self.assertIn(part, report)
         self.other.sql("INSERT INTO blog.posts VALUES (9)")
         found = self.sql("SHOW TABLES", "SELECT * FROM orders, crashed", "SELECT definer, status FROM information_schema.events")
-        self.assertEqual(found.split(), ["crashed", "orders", "1", "7", "app@%", "ENABLED"])
+        self.assertEqual(found.split(), ["crashed", "orders", "ownerless", "1", "7", "app@%", "ENABLED"])
 
     def test_a_full_member_or_an_abandoned_staging_leaves_nothing(self) -> None:
         galera_backup.dump()

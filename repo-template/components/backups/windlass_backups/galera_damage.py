@@ -132,6 +132,9 @@ class Damage:
             self.faults = {table: fault for table, fault in self.faults.items() if Table(table.database, "") not in subjects}
         elif dropped == "TABLE" and (not error or error.code == UNKNOWN_TABLE):
             self.faults = {table: fault for table, fault in self.faults.items() if table not in subjects}
+        elif dropped == "EVENT":
+            # An event whose time has passed is not even loaded.
+            return
         elif error and error.code not in HARMLESS_ERRORS:
             for table in subjects:
                 self.add(table, Fault(error, time))

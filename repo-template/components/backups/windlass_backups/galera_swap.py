@@ -154,8 +154,9 @@ class Restore:
             )
         else:
             self._run([Load("routines", live)])
-        # Views may call routines.
-        self._run([Load("views", live)])
+        # Views may call routines. Their dump begins with DROP TABLE, which Galera refuses for a view without its definer.
+        drops = [f"DROP VIEW IF EXISTS {identifier(live, name)}" for name in self.export.views]
+        self._run([Sql(drops), Load("views", live)] if drops else [])
         # Galera disables an event on all members but one, and so in their backups.
         idle = self._events("SLAVESIDE_DISABLED")
         self._run([plan.enable_event(live, name, definer) for name, definer in idle.items() if name in running])
