@@ -5,6 +5,7 @@ trap 'echo "line $LINENO failed: $BASH_COMMAND" >&2' ERR
 
 images=$(dirname "$(readlink -f "$0")")/../../lab/images
 said=$PWD/../said
+export WINDLASS_WORKER_PROGRAM=$PWD/../worker-program
 export GIT_{AUTHOR,COMMITTER}_NAME=Owner GIT_{AUTHOR,COMMITTER}_EMAIL=owner@example.org
 
 windlass() {
@@ -65,7 +66,7 @@ services:
     depends_on: { migrate: { condition: service_completed_successfully } }
   index: { <<: *app, x-node: vps1, volumes: ["pages:/pages"] }
   agent: { <<: *app, deploy: { mode: global } }
-  report: { <<: *app, command: echo reported, x-schedule: "2099-01-01" }
+  report: { <<: *app, command: echo reported, x-schedule: "0 3 29 2 *" }
   pg:
     image: $(registry)/postgres:15
     x-node: $1
@@ -175,6 +176,8 @@ run_a_site() {
     define_shop vps1 true
     commit 'Open the shop'
     git remote remove origin
+    # Most of a debug build is symbols.
+    strip -o "$WINDLASS_WORKER_PROGRAM" "$PROGRAM"
     windlass worker install vps1 --yes --acme-resolver "$vps1:53"
     git push
     eventually visit vps1 /

@@ -152,7 +152,9 @@ def choose_snapshots(request: Request, histories: list[History]) -> list[Snapsho
         for history in histories:
             if len(history.losses) > 1:
                 return SeveralLosses(history.name, history.losses)
-        return [loss.before for _, loss in losses] if losses else NoLoss(request.target)
+        lost = [history for history in histories if history.losses]
+        earlier = [old for history in lost for old in history.snapshots if old.time <= history.losses[0].before.time]
+        return earlier or NoLoss(request.target)
     return [snapshot for history in histories for snapshot in history.snapshots]
 
 
@@ -172,10 +174,7 @@ def choose_point(request: Request, points: list[Point]) -> Point | Refusal:
     return max(covering, key=lambda point: (point.start, point.snapshot.time))
 
 
-def match(parts: dict[Target, list[Point]], limit: int | None) -> dict[Target, Choice]:
-    """Brings all parts as close as possible to the last moment that each of them reaches. No point starts after `limit`."""
-    goal = min((max(point.as_of(limit) for point in points) for points in parts.values()), default=0)
-
+def _around(goal: int, parts: dict[Target, list[Point]], limit: int | None) -> dict[Target, Choice]:
     def nearest(point: Point) -> Choice:
         time = min(max(goal, point.start), point.end)
         return Choice(point, time, time if time < point.end or time == limit else None)
@@ -184,3 +183,17 @@ def match(parts: dict[Target, list[Point]], limit: int | None) -> dict[Target, C
         return -abs(choice.time - goal), choice.point.start, choice.point.snapshot.time
 
     return {part: max(map(nearest, points), key=rank) for part, points in parts.items()}
+
+
+def _spread(choices: dict[Target, Choice]) -> int:
+    times = [choice.time for choice in choices.values()]
+    return max(times, default=0) - min(times, default=0)
+
+
+def match(parts: dict[Target, list[Point]], limit: int | None) -> dict[Target, Choice]:
+    """Brings all parts as close as possible to the last moment that each of them reaches. No point starts after `limit`."""
+    goal = min((max(point.as_of(limit) for point in points) for points in parts.values()), default=0)
+    late = _around(goal, parts, limit)
+    # If a part has nothing near that moment, the others may be able to follow it back.
+    early = _around(min((choice.time for choice in late.values()), default=0), parts, limit)
+    return min(late, early, key=_spread)

@@ -155,7 +155,10 @@ def _of_stack(stack: str, search: Search) -> list[Json]:
     stacks = _users(targets)
     tell(f"Stopped while the data is replaced: {', '.join(stacks)}.")
     start = [*restore_plan.resuming(stacks, managers), *restore_plan.awaiting(stacks, managers)]
-    return restore_plan.together(parts, stacks, managers, start)
+    # With a time, because newer backups may have the half-restored data.
+    time = moment(max(part.choice.time for part in parts))
+    again = f'\nTo restore all: windlass run backups restore stack/{stack} "{time}"'
+    return restore_plan.together(parts, stacks, managers, start, again)
 
 
 def plan(what: str, until: str, node: str) -> None:

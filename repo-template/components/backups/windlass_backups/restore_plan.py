@@ -64,7 +64,7 @@ def _still_stopped(stacks: list[str]) -> str:
 
 def _standing(names: list[str], failed: int) -> str:
     lists = (("Restored", names[:failed]), ("Unfinished", [names[failed]]), ("Unchanged", names[failed + 1 :]))
-    return " ".join(f"{state}: {', '.join(parts)}." for state, parts in lists if parts) + " Repeat the command to restore all."
+    return " ".join(f"{state}: {', '.join(parts)}." for state, parts in lists if parts)
 
 
 def awaiting(stacks: list[str], managers: list[str]) -> list[Json]:
@@ -77,7 +77,7 @@ def resuming(stacks: list[str], managers: list[str]) -> list[Json]:
     return [Step(Verb.RESUME, stacks).on(managers, "The data is restored." + _still_stopped(stacks))] if stacks else []
 
 
-def together(parts: list[Part], stacks: list[str], managers: list[str], afterwards: list[Json]) -> list[Json]:
+def together(parts: list[Part], stacks: list[str], managers: list[str], afterwards: list[Json], again: str = "") -> list[Json]:
     """The groups that replace all parts while the stacks are stopped, and then delete what was received."""
     # Loading a dump is the likeliest swap to fail, and undoes itself. It also needs its server, which a volume may stop.
     parts = sorted(parts, key=lambda part: (Kind.DUMP, Kind.TABLES, Kind.FILES).index(part.target.kind))
@@ -87,7 +87,8 @@ def together(parts: list[Part], stacks: list[str], managers: list[str], afterwar
     if stacks:
         run.append(Step(Verb.PAUSE, stacks).on(managers, untouched + _still_stopped(stacks)))
     for index, part in enumerate(parts):
-        run.append(Step(Verb.SWAP, [part.target.name]).on(part.nodes, _standing(names, index) + _still_stopped(stacks)))
+        standing = _standing(names, index) + again + _still_stopped(stacks)
+        run.append(Step(Verb.SWAP, [part.target.name]).on(part.nodes, standing))
     run += afterwards
     for part in parts:
         if part.target.kind is Kind.TABLES:

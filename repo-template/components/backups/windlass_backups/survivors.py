@@ -1,7 +1,5 @@
 """Recognises data that a rebuild must not replace: its disk has outlived the system, or it was restored already."""
 
-from pathlib import Path
-
 from . import datasets, volumes
 from .errors import Failure
 from .mariadb import GALERA, text
@@ -9,7 +7,7 @@ from .system import STATE, Json, read_json, run, save_json, settings
 from .targets import Kind, Target
 
 # `windlass rebuild` keeps it on the machines that it found empty, until it has finished.
-MARK = Path("/var/lib/windlass-rebuild")
+MARK = STATE.with_name("windlass-rebuild")
 RESTORED = STATE / "replaced-in-rebuild.json"
 
 
