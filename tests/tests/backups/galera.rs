@@ -1,15 +1,21 @@
-//! Three members under write load, and a store.
+//! Members of Galera under write load, and a store.
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::process::Command;
 
 use anyhow::Result;
+use windlass_tests::cluster::Said;
 
 use super::fixture::{BackedUp, eventually, file};
 use crate::members::fixture::THREE;
 
 const CHAINS: &str = "ls /var/backups/windlass/galera | wc -l";
 const NODES: [&str; 4] = ["vps1", "vps2", "vps3", "homelab"];
+const NEW_SHOP: &str = "CREATE DATABASE shop; CREATE USER shop; GRANT ALL ON shop.* TO shop";
+const ODD_VALUES: &str = "USE shop; SELECT id, HEX(bytes), fraction, ST_AsText(place), address, old, twice FROM `odd ``näme`; \
+    SELECT name, doubled(2), total FROM customers, totals; SELECT cents FROM prices FOR SYSTEM_TIME ALL; \
+    USE awkward; SELECT MD5(content) FROM attachments; SELECT * FROM wide, a_total, `a.b/c`.`d.e/f`";
 
 fn open_shop(it: &BackedUp) -> Result<()> {
     it.sql("vps1", &fs::read_to_string(file("shop.sql"))?)?;
@@ -45,10 +51,7 @@ fn orders(it: &BackedUp, node: &str) -> Result<BTreeSet<String>> {
 fn a_dropped_table_comes_back_as_of_the_second_before() -> Result<()> {
     let it = BackedUp::without_backups(&NODES, "galera", &[])?;
     it.roll()?;
-    it.sql(
-        "vps1",
-        "CREATE DATABASE shop; CREATE USER shop; GRANT ALL ON shop.* TO shop",
-    )?;
+    it.sql("vps1", NEW_SHOP)?;
     open_shop(&it)?;
     it.add_backups()?;
     it.roll()?;
@@ -178,51 +181,62 @@ fn a_live_table_is_kept(it: &BackedUp, until: &str) -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn three_lost_machines_are_rebuilt_from_git_and_the_store() -> Result<()> {
-    let mut it = BackedUp::new(&NODES, "galera", &["databases"])?;
-    fs::remove_dir_all(it.cluster.checkout().join("components/db-proxy"))?;
-    it.cluster
-        .write("databases/shop.yaml", "password: shop_db\n")?;
+fn awkward_tables_return_on_every_member_that_has_room() -> Result<()> {
+    let members = ["vps1", "vps2"];
+    let it = BackedUp::new(&["vps1", "vps2", "homelab"], "galera", &[])?;
     it.roll()?;
-    open_shop(&it)?;
-    let saved = acknowledged(&it, "1")?;
-    let others = "USE shop; SELECT id, HEX(bytes), fraction, ST_AsText(place), address, old, twice FROM `odd ``näme`; \
-                  SELECT name, doubled(2), total > 9 FROM customers, totals; SELECT cents FROM prices FOR SYSTEM_TIME ALL";
-    let expected = it.sql("vps1", others)?;
+    let script = |name| it.sql("vps1", &fs::read_to_string(file(name))?);
+    it.lab.node("vps1").sh(
+        "mariadb-tzinfo-to-sql /usr/share/zoneinfo/Europe/Berlin Europe/Berlin | mariadb mysql",
+    )?;
+    it.sql("vps1", NEW_SHOP)?;
+    script("shop.sql")?;
+    script("awkward.sql")?;
+    it.ok("backups dump")?;
+    script("awkward-later.sql")?;
+    let expected = it.sql("vps1", ODD_VALUES)?;
     it.ok("backups logs")?;
     it.ok("backup-store pull")?;
-    for name in THREE {
-        it.lab.node(name).kill()?;
-    }
-    it.run("backup-store list")?
-        .ended(0)
-        .names(&["galera/vps3: 1 snapshot,"]);
-    for name in THREE {
-        it.replace(name)?;
-    }
-    it.cluster.commit("Replace all VPSs")?;
-    it.windlass("roll --yes")?;
-    it.windlass("bootstrap galera vps1 --confirm galera")?
-        .ended(0);
 
-    // The store has pulled the empty cluster before anybody restores.
-    it.ok("backups logs")?;
-    it.ok("backup-store pull")?;
-    it.ok("backups restore shop before-loss --yes")?;
-    for node in THREE {
-        assert!(orders(&it, node)?.is_superset(&saved), "{node}");
-        assert_eq!(it.sql(node, others)?, expected);
+    let full = it.lab.node("vps2");
+    let settings = "/etc/windlass/backups/node.json";
+    full.sh(&format!(
+        r#"sed -i.old 's/"reserve": /&9999999/' {settings}"#
+    ))?;
+    it.run("backups restore shop --node vps1 --yes")?
+        .ended(1)
+        .names(&["but vps2 has 0 B"]);
+    full.sh(&format!("mv {settings}.old {settings}"))?;
+
+    it.sql("vps1", "DROP DATABASE shop; TRUNCATE awkward.attachments")?;
+    it.ok("backups restore awkward.attachments dump --yes")?
+        .names(&["0 rows now, 1 row in the backup"]);
+    for what in ["shop", "awkward", "`a.b/c`.d.e/f"] {
+        it.ok(&format!("backups restore {what} from=vps2 --yes"))?;
     }
-    it.lab.node("vps3").sh("windlass-databases login shop")?;
-    it.ok("backup-store accept galera/* --yes")?;
-    it.lab.node("homelab").sh("windlass-backups losses")?;
+    for node in members {
+        assert_eq!(it.sql(node, ODD_VALUES)?, expected);
+    }
 
     // Replaced tables do not depend on the live database, so later dumps can be loaded without it.
-    it.ok("backups logs --node vps1")?;
-    it.ok("backup-store pull")?;
-    it.ok("backups restore shop from=vps1 --yes")?;
-    it.sql("vps1", "DROP DATABASE shop")?;
+    // vps2's logs have the restores.
+    it.sql("vps1", "DROP DATABASE `a.b/c`; DROP DATABASE awkward")?;
     it.ok("backups dump --node vps1")?;
+    it.ok("backups checksums --node vps2")?;
     it.ok("backup-store pull")?;
-    it.ok("backup-store drill").map(drop)
+    it.ok("backup-store drill")?.hides("NOT compared");
+    Ok(())
+}
+
+/// Without machines, the cases of this Python file take seconds each.
+#[test]
+#[ignore = "lab: needs root"]
+fn awkward_cases_pass_with_real_servers() -> Result<()> {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/components");
+    let mut unittest = Command::new("/usr/bin/python3");
+    unittest.args(["-B", "-m", "unittest", "--buffer", "galera_restores"]);
+    Said::of(unittest.current_dir(folder))?
+        .ended(0)
+        .hides("Ran 0 tests");
+    Ok(())
 }

@@ -1,140 +1,106 @@
-//! Volumes and a real PostgreSQL, on one node that is lost at the end.
+//! Volumes and real databases in containers. The stacks, and the steps on the node, are in `stacks/`.
 
 use std::fs;
 use std::process::Command;
 
 use anyhow::Result;
 use windlass_tests::cluster::Said;
-use windlass_tests::lab::Node;
 
-use super::fixture::{BackedUp, eventually, file};
+use super::fixture::{BackedUp, file};
 
-const WIKI: &str = "x-secrets: [wiki_db]
-services:
-  db:
-    image: 127.0.0.1:5001/postgres:15
-    command: /start
-    user: postgres
-    environment: { POSTGRES_USER: wiki, POSTGRES_PASSWORD: '${wiki_db}' }
-    volumes: ['data:/var/lib/postgresql/data']
-  web:
-    image: 127.0.0.1:5001/postgres:15
-    command: sleep 9999
-    stop_grace_period: 1s
-    volumes: ['pages:/pages', 'uploads:/uploads', './state:/state', '/usr/share:/share:ro']
-volumes: { data: {}, pages: {}, uploads: { x-shared: true } }
-";
-const REGISTRY: &str = "echo '{ version: 0.1, storage: { filesystem: { rootdirectory: /root/images } }, http: { addr: \"127.0.0.1:5001\" } }' >/root/registry.yml
-    systemd-run docker-registry serve /root/registry.yml";
-const PSQL: &str = r#"windlass-stacks exec wiki db sh -c 'PGPASSWORD=$POSTGRES_PASSWORD psql -qAt -v ON_ERROR_STOP=1 -U wiki postgres'"#;
-const WEB: &str = "windlass-stacks exec wiki web";
+fn step(cluster: &BackedUp, name: &str) -> Result<()> {
+    let script = format!("cd /root && bash -c '. ./common.sh; . ./steps.sh; set -x; {name}'");
+    let script = format!("{script} </dev/null >log 2>&1 || {{ tail -n 40 log >&2; false; }}");
+    cluster.lab.node("vps1").sh(&script)?;
+    Ok(())
+}
 
-fn psql(node: &Node, script: &str) -> Result<String> {
-    node.sh(&format!("{PSQL} <<'SQL'\n{script}\nSQL"))
+/// Rolls the stack out with the engine's image, and gives it data.
+fn deploy(cluster: &BackedUp, engine: &str, stack: &str) -> Result<()> {
+    let recipe = file(&format!("../../lab/images/{engine}.sh"));
+    let image = Said::of(&mut Command::new(recipe))?.ended(0);
+    cluster.roll()?;
+    let home = cluster.lab.node("vps1").root().join("root");
+    fs::copy(image.out.trim(), home.join("image.tar"))?;
+    fs::copy(file(&format!("stacks/{engine}.sh")), home.join("steps.sh"))?;
+    for name in ["common.sh", "awkward.sql"] {
+        fs::copy(file(&format!("stacks/{name}")), home.join(name))?;
+    }
+    step(cluster, "images")?;
+    let compose = fs::read_to_string(file(&format!("stacks/{stack}.yaml")))?;
+    let path = format!("stacks/{stack}/compose.yaml");
+    cluster.cluster.write(&path, &compose)?;
+    cluster.roll()?;
+    step(cluster, "fill")
+}
+
+/// Returns what the drill reported.
+fn back_up(cluster: &BackedUp) -> Result<Said> {
+    let dumped = cluster.ok("backups dump-postgres")?;
+    dumped.names(&["restored in a scratch container"]);
+    step(cluster, "migrate")?;
+    cluster.ok("backup-store pull")?;
+    cluster.ok("backup-store drill")
+}
+
+fn restore(cluster: &BackedUp, what: &str) -> Result<Said> {
+    cluster.ok(&format!("backups restore {what} --yes"))
 }
 
 #[test]
 #[ignore = "lab: needs root"]
 fn volumes_and_postgres_are_restored() -> Result<()> {
-    let image = Said::of(&mut Command::new(file("../../lab/images/postgres.sh")))?.ended(0);
-    let mut it = BackedUp::new(
-        &["vps1", "homelab"],
-        "swarm, gluster",
-        &["stacks", "gluster"],
-    )?;
-    let node = it.lab.node("vps1");
-    it.roll()?;
-    fs::copy(image.out.trim(), node.root().join("root/postgres.tar"))?;
-    node.sh(REGISTRY)?;
-    node.sh("docker import /root/postgres.tar 127.0.0.1:5001/postgres:15")?;
-    eventually(node, "docker push 127.0.0.1:5001/postgres:15")?;
-    it.cluster.write("stacks/wiki/compose.yaml", WIKI)?;
-    it.roll()?;
-    eventually(node, &format!("{PSQL} </dev/null"))?;
-    let write = |word| {
-        node.sh(&format!(
-            "{WEB} sh -c 'for d in pages uploads state; do echo {word} >/$d/file; done'"
-        ))
-    };
-    write("good")?;
-    let schema = "CREATE ROLE reader; CREATE DATABASE \"Other one\" OWNER reader;
-        CREATE TABLE debit (id serial); CREATE TABLE credit (id serial); GRANT SELECT ON debit TO reader";
-    psql(node, schema)?;
-    let load = r"WITH d AS (INSERT INTO debit DEFAULT VALUES) INSERT INTO credit DEFAULT VALUES \watch 0.02";
-    fs::write(
-        node.root().join("root/load.sh"),
-        format!("{PSQL} <<'SQL'\n{load}\nSQL"),
-    )?;
-    node.sh("systemd-run sh /root/load.sh")?;
-    eventually(
-        node,
-        &format!("echo 'SELECT 1 / count(*) FROM debit' | {PSQL}"),
-    )?;
-    it.ok("backups dump-postgres")?
-        .names(&["restored in a scratch container"]);
-    it.ok("backup-store pull")?
+    let components = ["stacks", "gluster"];
+    let cluster = BackedUp::new(&["vps1", "homelab"], "swarm, gluster", &components)?;
+    deploy(&cluster, "postgres", "wiki")?;
+    back_up(&cluster)?
+        .names(&["postgres/wiki_db", "volume/wiki_exports"])
         .hides("wiki_data")
-        .hides("usr_share");
-    it.ok("backup-store drill")?.names(&["postgres/wiki_db"]);
+        .hides("usr_share")
+        .hides("UNSAFE");
 
-    write("bad")?;
-    for volume in ["pages", "uploads", "state"] {
-        it.ok(&format!("backups restore volume/wiki_{volume} --yes"))?
-            .names(&["1 modified since: file"]);
-        eventually(node, &format!("{WEB} cat /{volume}/file | grep good"))?;
+    step(&cluster, "damage")?;
+    for volume in ["pages", "uploads", "state", "index"] {
+        restore(&cluster, &format!("volume/wiki_{volume}"))?.names(&["1 modified since: file"]);
     }
-    assert_eq!(
-        node.sh("cat /srv/shared/wiki/.windlass-replaced-*/file")?,
-        "bad"
-    );
-    restores_postgres(&it, node)?;
-    rebuilds_the_node(&mut it)
+    step(&cluster, "files_are_restored")?;
+    restore(&cluster, "postgres/wiki_db")?.names(&["Other one: missing now", "database newer"]);
+    for service in ["search", "stats"] {
+        restore(&cluster, &format!("postgres/wiki_{service}"))?.names(&["is restarted"]);
+    }
+    step(&cluster, "databases_are_restored")
 }
 
-/// As the manual describes it.
-fn rebuilds_the_node(it: &mut BackedUp) -> Result<()> {
-    // The registry stands for one outside the cluster, so its images survive.
-    it.lab
-        .node("vps1")
-        .sh("tar -C /root -cf /root/images.tar images")?;
-    let images = fs::read(it.lab.node("vps1").root().join("root/images.tar"))?;
-    it.replace("vps1")?;
-    let node = it.lab.node("vps1");
-    fs::write(node.root().join("root/images.tar"), images)?;
-    node.sh("tar -C /root -xf /root/images.tar")?;
-    node.sh(REGISTRY)?;
-    it.cluster.commit("Replace the VPS")?;
-    it.windlass("roll --yes")?;
-    for service in ["gluster", "swarm"] {
-        it.windlass(&format!("bootstrap {service} vps1 --confirm {service}"))?;
+#[test]
+#[ignore = "lab: needs root"]
+fn mariadb_and_sqlite_are_restored() -> Result<()> {
+    let cluster = BackedUp::new(&["vps1"], "swarm", &["stacks"])?;
+    deploy(&cluster, "mariadb", "blog")?;
+    back_up(&cluster)?
+        .names(&["blog.broken", "blog.ages", "the application's"])
+        .hides("blog_data")
+        .hides("UNSAFE");
+
+    step(&cluster, "damage")?;
+    restore(&cluster, "volume/blog_etc_blog")?;
+    step(&cluster, "files_are_restored")?;
+    restore(&cluster, "mariadb/blog_db")?.hides("is restarted");
+    for service in ["limited", "locked"] {
+        restore(&cluster, &format!("mariadb/blog_{service}"))?.names(&["is restarted"]);
     }
-    it.windlass("roll --yes")?.ended(0);
-    eventually(node, &format!("{PSQL} </dev/null"))?;
-    it.ok("backups dump-postgres")?;
-    it.ok("backup-store pull")?;
-    it.ok("backups restore volume/wiki_uploads before-loss --yes")?;
-    eventually(node, &format!("{WEB} cat /uploads/file | grep good"))?;
-    it.ok("backups restore postgres/wiki_db before-loss --yes")?;
-    assert_eq!(psql(node, "SELECT count(*) > 0 FROM debit")?, "t");
-    Ok(())
+    step(&cluster, "databases_are_restored")?;
+    what_cannot_be_dumped_is_copied_and_named(&cluster)
 }
 
-fn restores_postgres(it: &BackedUp, node: &Node) -> Result<()> {
-    psql(
-        node,
-        "DROP TABLE debit; DROP DATABASE \"Other one\"; DROP ROLE reader; INSERT INTO credit VALUES (-1)",
-    )?;
-    it.ok("backups restore postgres/wiki_db --yes")?
-        .names(&["Other one: missing now"]);
-    let is_consistent = "SELECT count(*) > 0, count(*) = (SELECT count(*) FROM credit), has_table_privilege('reader', 'debit', 'SELECT') FROM debit";
-    assert_eq!(psql(node, is_consistent)?, "t|t|t");
-    let kept = psql(
-        node,
-        "SELECT datname FROM pg_database WHERE datname ~ 'replaced'",
-    )?;
-    assert_eq!(
-        psql(node, &format!("\\c {kept}\nSELECT min(id) FROM credit"))?,
-        "-1"
-    );
-    eventually(node, "windlass-stacks status wiki")
+fn what_cannot_be_dumped_is_copied_and_named(cluster: &BackedUp) -> Result<()> {
+    step(cluster, "break_dumps")?;
+    cluster.run("backups dump-postgres")?.names(&["not found"]);
+    let pulled = cluster.ok("backup-store pull")?;
+    pulled.names(&["volume/blog_data was copied in use"]);
+    for task in ["backup-store drill", "backup-store list"] {
+        cluster.run(task)?.names(&["the dump fails", "LevelDB"]);
+    }
+    step(cluster, "drop_words")?;
+    restore(cluster, "volume/blog_data")?;
+    step(cluster, "words_are_restored")
 }

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 use windlass_tests::lab::wait_until;
 
-use super::fixture::{BackedUp, eventually};
+use super::fixture::{BackedUp, eventually, file};
 use crate::members::fixture::{PATIENCE, add};
 
 const MAIL: &str = "/srv/backups/folder/vps1_mail";
@@ -61,7 +61,26 @@ fn the_store_outlasts_its_node() -> Result<()> {
         home,
         "zcat /srv/backups/galera/vps1/*/files/*/log-* | grep -a by_timer >/dev/null",
     )?;
+    a_slow_folder_delays_nothing(&it)?;
     the_age_is_reported(&it)
+}
+
+fn a_slow_folder_delays_nothing(it: &BackedUp) -> Result<()> {
+    let (vps, home) = (it.lab.node("vps1"), it.lab.node("homelab"));
+    let script = std::fs::read_to_string(file("slow-line.sh"))?;
+    home.sh(&format!("cat >/run/slow-line <<'SCRIPT'\n{script}SCRIPT"))?;
+    home.sh("bash /run/slow-line begin")?;
+    vps.sh("head -c 12M /dev/urandom >/srv/huge; mv /srv/huge /srv/mail")?;
+    home.sh("bash /run/slow-line scheduled")?;
+    it.ok("backup-store pull galera/*")?.hides("mail");
+    it.ok("backup-store list folder/*")?
+        .names(&["being pulled"]);
+    home.sh("bash /run/slow-line manual")?;
+    assert_eq!(
+        home.sh(&format!("sha256sum <$(ls {MAIL}/*/files/huge | head -n 1)"))?,
+        vps.sh("sha256sum </srv/mail/huge")?
+    );
+    Ok(())
 }
 
 fn snapshots_are_independent(it: &BackedUp) -> Result<()> {
@@ -198,6 +217,11 @@ fn an_emptied_folder_returns_from_off_site(it: &BackedUp) -> Result<()> {
         .ended(1)
         .names(&["folder/vps1_mail shrank"]);
     it.ok("backup-offsite copy")?;
+    home.sh("mv /srv/restic /srv/unplugged")?;
+    it.run("backup-offsite copy")?
+        .ended(1)
+        .names(&["cannot be opened"]);
+    home.sh("test ! -e /srv/restic && mv /srv/unplugged /srv/restic")?;
     home.sh("umount /srv/backups")?;
     it.run("backup-store pull")?
         .ended(1)

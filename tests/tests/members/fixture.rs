@@ -143,6 +143,15 @@ pub fn logs(worker: &Worker, skipped: usize, words: &str) -> Result<()> {
         .with_context(|| format!("the worker never logs {words:?}:\n{}", worker.log_tail(30)))
 }
 
+/// Runs a command on the node, with the functions of `steps.sh`.
+pub fn step(node: &Node, command: &str) -> Result<String> {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/members/steps.sh");
+    let functions = std::fs::read_to_string(path)?;
+    eprintln!("{}: {command}", node.name());
+    node.sh(&format!("cat >/run/steps.sh <<'END'\n{functions}END"))?;
+    node.sh(&format!(". /run/steps.sh; {command}"))
+}
+
 /// Changes whenever the unit is started anew.
 pub fn runs(lab: &Lab, unit: &str) -> Result<Vec<String>> {
     let ask = format!("systemctl show --property=InvocationID --value {unit}");

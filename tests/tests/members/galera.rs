@@ -1,13 +1,14 @@
 //! MariaDB with Galera over the mesh: no transaction that was acknowledged is ever missing.
 
 use std::collections::BTreeSet;
+use std::process::Command;
 
 use anyhow::{Context, Result};
-use windlass_tests::cluster::{Cluster, Worker};
+use windlass_tests::cluster::{Cluster, Said, Worker};
 use windlass_tests::lab::{Base, Disk, Lab, LabSpec, Node, wait_until};
 
 use super::fixture::{
-    PATIENCE, THREE, bare, connect, give, lab, logs, roll, runs, status_says, take,
+    PATIENCE, THREE, bare, connect, give, lab, logs, roll, runs, status_says, step, take,
 };
 use super::lifecycle::{self, Setting, System};
 
@@ -153,6 +154,33 @@ fn founded_on_a_database_in_use(lab: &Lab) -> Result<Cluster> {
     Ok(cluster)
 }
 
+/// No worker runs, and the binary log makes MariaDB wait for room.
+fn full_disks_stop_one_member_at_most(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let [vps1, vps2, vps3] = THREE.map(|name| lab.node(name));
+    step(vps1, "write_many")?;
+    vps2.fill_disk()?;
+    step(vps1, "write_many")?;
+    status_says(cluster, "galera is degraded")?
+        .names(&["vps2: the disk / is 100% full"])
+        .hides("ERASES");
+    vps2.free_disk()?;
+    step(vps2, "synced")?;
+    assert_eq!(sql(vps2, "SELECT COUNT(*) FROM shop.notes")?, "400");
+
+    let on_both = |command| {
+        [vps2, vps3]
+            .iter()
+            .try_for_each(|node| step(node, command).map(drop))
+    };
+    on_both("use_up_temporary_inodes")?;
+    step(vps1, "eventually wsrep_is cluster_size 2")?;
+    on_both("guard_has_looked")?;
+    step(vps1, "wsrep_is cluster_size 2; wsrep_is cluster_weight 2")?;
+    eprintln!("{}", cluster.says(&["status"])?.names(&["/tmp is"]));
+    on_both("umount --lazy /tmp")?;
+    on_both("synced")
+}
+
 #[test]
 #[ignore = "lab: needs root"]
 fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
@@ -170,7 +198,14 @@ fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
         "SELECT @@max_connections, @@sort_buffer_size, @@max_allowed_packet, @@lc_messages",
     )?;
     assert_eq!(live, "77\t1048576\t67108864\tde_DE");
+    cluster.replace(GALERA, " max_allowed_packet: 64m,", "")?;
+    roll(&cluster, "Return to the component's value")?.ended(0);
+    assert_eq!(
+        sql(lab.node("vps3"), "SELECT @@max_allowed_packet >> 20")?,
+        "1024"
+    );
     assert_eq!(runs(&lab, "mariadb")?, before);
+    full_disks_stop_one_member_at_most(&lab, &cluster)?;
 
     let worker = watching(&cluster)?;
     write_on_all(&lab, 300)?;
@@ -289,14 +324,85 @@ fn lifecycle() -> Result<()> {
     lifecycle::run(&mut lab, &cluster, &system)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn the_only_member_starts_unaided_until_another_joins() -> Result<()> {
-    let lab = Lab::boot(&LabSpec {
+fn two_machines() -> Result<Lab> {
+    Lab::boot(&LabSpec {
         base: Base::Members,
         disk: Disk::Memory { mib: 2048 },
         ..LabSpec::only(&["vps1", "vps2"])
-    })?;
+    })
+}
+
+/// Two members that 0.3.0's component has set up, and a roll has updated.
+fn updated(lab: &Lab) -> Result<Cluster> {
+    let (cluster, vps1) = (defined_on(lab, &["vps1", "vps2"])?, lab.node("vps1"));
+    cluster.replace(GALERA, "stall_timeout: 15m", "stall_timeout: 20s")?;
+    cluster.commit("Define a database")?;
+    let earlier = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../worker/catalog/releases/05-0.3.0.tar.gz"
+    );
+    let components = cluster.checkout().join("components");
+    Said::of(
+        Command::new("tar")
+            .args(["-xf", earlier, "galera"])
+            .current_dir(components),
+    )?
+    .ended(0);
+    cluster.replace(GALERA, "settle: 60s", "settle: 10s")?;
+    roll(&cluster, "Use the earlier component")?.ended(0);
+    step(vps1, "create_shop; create_routines 2>&1 | grep 1419")?;
+
+    cluster.git(&["checkout", "HEAD~", "--", "components"])?;
+    roll(&cluster, "Update the component")?
+        .ended(0)
+        .names(&["Add a primary key", "shop.log"]);
+    cluster
+        .says(&["status"])?
+        .ended(0)
+        .names(&["tables without a primary key: shop.log\n"]);
+    step(vps1, "create_routines")?;
+    Ok(cluster)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn transfers_end_only_when_they_stall_and_work_between_releases() -> Result<()> {
+    let lab = two_machines()?;
+    let (cluster, vps1, vps2) = (updated(&lab)?, lab.node("vps1"), lab.node("vps2"));
+    let checksum = |node| sql(node, "CHECKSUM TABLE shop.orders");
+    let original = checksum(vps1)?;
+    step(vps2, "stop_and_invalidate")?;
+    step(vps1, "halt_next_transfer")?;
+    let resync = ["resync", "galera", "vps2", "--confirm", "vps2"];
+    cluster.says(&resync)?.names(&["made no progress"]);
+    step(vps1, "end_halted_transfer")?;
+
+    // At this rate, 12 MB take longer than twice `stall_timeout`.
+    vps2.limit_network(Some(2300))?;
+    let before: u64 = step(vps2, "received_bytes")?.parse()?;
+    cluster
+        .says(&["roll", "--yes"])?
+        .ended(0)
+        .names(&["vps2 joined"]);
+    let megabytes = (step(vps2, "received_bytes")?.parse::<u64>()? - before) / 1_000_000;
+    eprintln!("{megabytes} MB were transferred");
+    assert!((12..30).contains(&megabytes));
+    assert_eq!(checksum(vps2)?, original);
+    vps2.limit_network(None)?;
+
+    cluster.says(&["rollback", "--yes", "vps2"])?.ended(0);
+    vps2.sh("! my_print_defaults sst | grep . && ! systemctl is-active windlass-galera-guard")?;
+    for joiner in [vps2, vps1] {
+        step(joiner, "copy_from_donor")?;
+        assert_eq!(checksum(joiner)?, original);
+    }
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn the_only_member_starts_unaided_until_another_joins() -> Result<()> {
+    let lab = two_machines()?;
     let (cluster, only) = (defined_on(&lab, &["vps1"])?, lab.node("vps1"));
     roll(&cluster, "Add a database")?.ended(0);
     let id = || sql(only, r#"SHOW STATUS LIKE "wsrep_cluster_state_uuid""#);
@@ -323,11 +429,22 @@ fn the_only_member_starts_unaided_until_another_joins() -> Result<()> {
 
     let run = || only.sh("systemctl show --property=InvocationID mariadb");
     let first = run()?;
+    step(
+        only,
+        "use_up_temporary_inodes; guard_has_looked; umount --lazy /tmp",
+    )?;
     give(&cluster, "galera", &["vps2"])?;
     roll(&cluster, "Add a member")?
         .ended(0)
         .names(&["vps2 joined"]);
     assert_eq!(run()?, first);
     assert!(!only.sh("systemctl show mariadb")?.contains("only-member"));
-    Ok(())
+
+    // Of two members, the other one keeps the quorum.
+    step(only, "use_up_temporary_inodes")?;
+    step(
+        lab.node("vps2"),
+        "eventually wsrep_is cluster_size 1; sql 'CREATE DATABASE shop'",
+    )?;
+    step(only, "umount --lazy /tmp; synced").map(drop)
 }

@@ -7,7 +7,7 @@ use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::Lab;
 
 use super::fixture::{
-    THREE, add, bare, connect, give, private, roll, runs, stack_lab, status_says, take,
+    THREE, add, bare, connect, give, private, roll, runs, stack_lab, status_says, step, take,
 };
 use super::lifecycle::{self, Setting, System};
 use super::swarm::{IMAGE, eventually};
@@ -89,6 +89,36 @@ fn one_node_grows_restarts_without_its_clients_and_shrinks() -> Result<()> {
     shrunk.names(&["forgot vps1", "gluster is up on vps2 and vps3."]);
     vps1.sh("grep 1 /srv/brick/shared/first && ! pgrep gluster && test ! -e /srv/shared")?;
     vps3.sh("echo 2 >>/srv/shared/first").map(drop)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_restart_waits_while_healing_makes_progress() -> Result<()> {
+    let lab = stack_lab(&["vps1", "vps2"])?;
+    let (vps1, vps2) = (lab.node("vps1"), lab.node("vps2"));
+    let cluster = defined(&lab, &["vps1"])?;
+    add(&cluster, &["upgrades"])?;
+    cluster.replace(
+        "components/gluster/member.sh",
+        "patience=420",
+        "patience=12",
+    )?;
+    roll(&cluster, "Add a volume")?.ended(0);
+    step(vps1, "write_files")?;
+    vps2.limit_network(Some(2500))?;
+    give(&cluster, "gluster", &["vps2"])?;
+    roll(&cluster, "Grow")?.names(&["vps2 joined"]);
+    vps1.sh("! windlass-gluster healed")?;
+    cluster.replace(COMPONENT, "log_level: INFO", "log_level: ERROR")?;
+    eprintln!("{}", roll(&cluster, "Restart the bricks")?.ended(0));
+    let sums = "cd /srv/brick/shared && cat large small/* | sha256sum";
+    assert_eq!(vps1.sh(sums)?, vps2.sh(sums)?);
+
+    step(vps1, "release_upgrade_is_refused; stall_healing")?;
+    cluster.replace(COMPONENT, "log_level: ERROR", "log_level: WARNING")?;
+    roll(&cluster, "Restart them again")?
+        .names(&["wait until the volume is healed: exit status 1"]);
+    Ok(())
 }
 
 #[test]

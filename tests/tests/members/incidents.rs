@@ -286,7 +286,7 @@ const OF_MEMBERS: &[Incident] = &[Incident {
     recovery: "galera is up again, with all members.",
 }];
 
-/// A member can survive a small write on a full disk.
+/// It fails on a full disk, so Galera invalidates that member's data.
 const LARGE_WRITE: &str = "mariadb -e 'CREATE DATABASE shop; USE shop;
     CREATE TABLE orders (id INT PRIMARY KEY, body LONGTEXT);
     INSERT INTO orders SELECT seq, SPACE(1000000) FROM seq_1_to_10'";
@@ -298,15 +298,7 @@ const OF_DATA: &[Incident] = &[
             lab.node("vps2").fill_disk()?;
             lab.node("vps1").sh(LARGE_WRITE).map(drop)
         }),
-        repair: With(|lab, cluster| {
-            lab.node("vps2").free_disk()?;
-            let resync = ["resync", "galera", "vps2", "--confirm", "vps2"];
-            cluster
-                .says(&["status"])?
-                .names(&["ERASES", "windlass resync galera vps2"]);
-            eprintln!("{}", cluster.says(&resync)?.ended(0));
-            Ok(())
-        }),
+        repair: With(|lab, _| lab.node("vps2").free_disk()),
         urgent: true,
         alert: &[
             "vps2: the disk / is 100% full.",

@@ -275,6 +275,10 @@ fn garbage_collection_keeps_what_a_rollback_needs() -> Result<()> {
     let client = Client::logged_in(&lab)?;
     strangers_are_refused(&lab, &client)?;
     garbage_is_collected(&cluster, &client)?;
+    let artifacts = include_str!("registry_artifacts.py");
+    client.home.sh(&format!(
+        "python3 - /usr/local/sbin/windlass-registry-gc <<'END'\n{artifacts}END"
+    ))?;
     a_killed_collection_leaves_it_writable(&client)
 }
 

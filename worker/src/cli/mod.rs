@@ -53,6 +53,7 @@ mod secret;
 mod session;
 mod setup;
 mod silent_ports;
+mod stack_warnings;
 mod status;
 mod stop;
 mod taken_commit;

@@ -26,7 +26,7 @@ use crate::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWrite
 
 /// For calls that change nothing.
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
-/// The agent itself waits up to a minute for its lock; a turn's steps have their own timeouts.
+/// The agent itself waits up to a minute for its lock.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 /// Staging may download packages.
 const STAGE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
@@ -86,6 +86,22 @@ impl Nodes {
     ) -> Result<AgentResponse, NodeError> {
         self.run_verb(node, &Call::changing(verb, fence, arguments))
             .await
+    }
+
+    /// Only the caller knows how long a turn's actions may take. The agent enforces their timeouts,
+    /// and SSH notices a dead link.
+    async fn run_actions(
+        &self,
+        node: &NodeName,
+        fence: &Fence,
+        verb: &str,
+        arguments: &[&str],
+    ) -> Result<(), NodeError> {
+        let call = Call {
+            limit: Duration::MAX,
+            ..Call::changing(verb, fence, arguments)
+        };
+        self.run_verb(node, &call).await.map(drop)
     }
 
     pub(super) async fn read(
@@ -415,13 +431,11 @@ impl NodeWriter for Nodes {
     }
 
     async fn drain(&self, fence: &Fence, token: &str, node: &NodeName) -> Result<(), NodeError> {
-        self.change(node, fence, "drain", &[token]).await.map(drop)
+        self.run_actions(node, fence, "drain", &[token]).await
     }
 
     async fn undrain(&self, fence: &Fence, token: &str, node: &NodeName) -> Result<(), NodeError> {
-        self.change(node, fence, "undrain", &[token])
-            .await
-            .map(drop)
+        self.run_actions(node, fence, "undrain", &[token]).await
     }
 
     async fn activate(
@@ -433,11 +447,11 @@ impl NodeWriter for Nodes {
     ) -> Result<(), NodeError> {
         let seconds = seconds.to_string();
         let answer = self
-            .change(node, fence, "activate", &[token, &seconds])
+            .run_actions(node, fence, "activate", &[token, &seconds])
             .await;
         // The next call must prove that the node accepts new connections.
         self.pool.retire(node).await;
-        answer.map(drop)
+        answer
     }
 
     async fn extend(
@@ -473,9 +487,8 @@ impl NodeWriter for Nodes {
             .filter(|c| !c.is_control())
             .take(500)
             .collect();
-        self.change(node, fence, "rollback", &[token, &reason])
+        self.run_actions(node, fence, "rollback", &[token, &reason])
             .await
-            .map(drop)
     }
 
     async fn run(

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use windlass_core::check::{self, ProgramExit};
 use windlass_core::codes::nodes::{HOST_KEY, NODE_REFUSED, STEP_FAILED, STUCK, UNREACHABLE};
@@ -18,6 +19,9 @@ use windlass_core::roll::{AttemptStatus, Hold, RollEvent, RollStep, TurnAction, 
 use super::clock::Clock;
 use super::observer::Observer;
 use crate::ports::{CheckOutput, Fence, NodeError, NodeWriter, Prober};
+
+/// For what the agent does around a turn's actions.
+const AGENT_SECONDS: u64 = 15 * 60;
 
 pub(super) struct StepExecutor<N, P> {
     pub(super) nodes: Arc<N>,
@@ -37,12 +41,14 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             RollStep::Stage { node } => self.stage(node).await,
             RollStep::Check { node } => self.check(node).await,
             RollStep::Drain { node } => {
-                let result = nodes.drain(fence, self.token(&node), &node).await;
+                let call = nodes.drain(fence, self.token(&node), &node);
+                let result = self.within_timeouts(&node, call).await;
                 self.event_of(node, TurnAction::Drain, result).await
             }
             RollStep::Activate { node, seconds } => {
                 let token = self.token(&node);
-                let result = nodes.activate(fence, token, &node, seconds).await;
+                let call = nodes.activate(fence, token, &node, seconds);
+                let result = self.within_timeouts(&node, call).await;
                 self.event_of(node, TurnAction::Activate, result).await
             }
             RollStep::Extend { node, seconds } => {
@@ -51,7 +57,8 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                 self.event_of(node, TurnAction::Extend, result).await
             }
             RollStep::Undrain { node } => {
-                let result = nodes.undrain(fence, self.token(&node), &node).await;
+                let call = nodes.undrain(fence, self.token(&node), &node);
+                let result = self.within_timeouts(&node, call).await;
                 self.event_of(node, TurnAction::Undrain, result).await
             }
             RollStep::Confirm { node } => {
@@ -88,8 +95,29 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             return RollEvent::Stuck { node, message };
         }
         let token = self.token(&node);
-        let result = self.nodes.rollback(&self.fence, token, &node, reason).await;
+        let call = self.nodes.rollback(&self.fence, token, &node, reason);
+        let result = self.within_timeouts(&node, call).await;
         self.event_of(node, TurnAction::Rollback, result).await
+    }
+
+    /// Gives up on an agent that hangs although all actions of its turn must have ended.
+    async fn within_timeouts(
+        &self,
+        node: &NodeName,
+        call: impl Future<Output = Result<(), NodeError>>,
+    ) -> Result<(), NodeError> {
+        let mut seconds = AGENT_SECONDS;
+        if let Some(turn) = self.plan.turns.get(node) {
+            let actions = [&turn.drain, &turn.forward, &turn.backward, &turn.undrain];
+            for action in actions.into_iter().flatten() {
+                seconds += u64::from(action.timeout);
+            }
+        }
+        let answer = tokio::time::timeout(Duration::from_secs(seconds), call).await;
+        answer.map_err(|_| NodeError::Unreachable {
+            node: node.clone(),
+            why: format!("no answer within {seconds} seconds"),
+        })?
     }
 
     fn token(&self, node: &NodeName) -> &str {
@@ -186,11 +214,23 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                 node,
                 fate: AttemptStatus::Fenced { message: why },
             },
+            Err(NodeError::Refused { .. }) if self.is_busy(&node).await => RollEvent::Learned {
+                node,
+                fate: AttemptStatus::Busy,
+            },
             Err(error) => RollEvent::NoAnswer {
                 node,
                 message: error.to_string(),
             },
         }
+    }
+
+    /// A node that runs actions cannot be claimed, but it can be read.
+    async fn is_busy(&self, node: &NodeName) -> bool {
+        let (fence, token) = (&self.fence, self.token(node));
+        self.nodes.glance(node).await.is_ok_and(|state| {
+            attempt_status(&state, fence.number, &fence.holder, token) == AttemptStatus::Busy
+        })
     }
 }
 

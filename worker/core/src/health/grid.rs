@@ -1,6 +1,6 @@
 //! The table of nodes and services, for `windlass status` and the web UI.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -309,9 +309,22 @@ impl HealthGrid {
                 String::new(),
             ]);
         }
+        let table = layout.grid(&lines) + self.remarks().as_str();
         if rows.is_empty() {
-            return layout.grid(&lines);
+            return table;
         }
-        layout.grid(&lines) + "\n" + &layout.table(["SITE", "STATE"], &rows)
+        table + "\n" + &layout.table(["SITE", "STATE"], &rows)
+    }
+
+    /// What the failing values stand for. A value without an alert is explained nowhere else.
+    fn remarks(&self) -> String {
+        let mut lines = BTreeSet::new();
+        for (name, row) in &self.values {
+            let failing = row
+                .values()
+                .filter(|cell| cell.state.is_failing() && !cell.note.is_empty());
+            lines.extend(failing.map(|cell| format!("(!) {}: {}\n", clean(name), cell.note)));
+        }
+        lines.into_iter().collect()
     }
 }

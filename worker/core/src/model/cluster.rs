@@ -138,7 +138,8 @@ pub struct Policy {
     pub min_healthy_time: At<Seconds>,
     /// How long a node may take to become healthy.
     pub healthy_deadline: At<Seconds>,
-    /// How long the roll may continue without any node becoming healthy.
+    /// How long the roll may continue without any node becoming healthy. It starts anew after a
+    /// node's actions, which have their own timeouts.
     pub progress_deadline: At<Seconds>,
     /// The rollback timer: how long a changed node waits for a new SSH connection before it rolls
     /// back automatically.
@@ -171,7 +172,8 @@ struct WrittenPolicy {
     min_healthy_time: At<Seconds>,
     /// How long a node may take to become healthy.
     healthy_deadline: At<Seconds>,
-    /// How long the roll may continue without any node becoming healthy.
+    /// How long the roll may continue without any node becoming healthy. It starts anew after a
+    /// node's actions, which have their own timeouts.
     progress_deadline: At<Seconds>,
     /// The rollback timer: how long a changed node waits for a new SSH connection before it rolls
     /// back automatically.

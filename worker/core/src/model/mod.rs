@@ -63,6 +63,9 @@ pub use cluster::{
     Cluster, Drift, OnDivergence, OnFailure, OnNewerCommit, Policy, Unreachable, Wave,
 };
 #[doc(hidden)]
+pub use compose::changes::stack_changes;
+pub(crate) use compose::is_confidential_line;
+#[doc(hidden)]
 pub use crosscheck::caa_exclusions;
 #[doc(hidden)]
 pub use definition_secrets::SecretRecipe;
@@ -71,6 +74,8 @@ pub use files::{brought_folders, is_read};
 pub(crate) use files::{brought_kinds, is_taken as is_taken_kind};
 pub use holders::SitesByHost;
 pub use load::{Loaded, cluster_name, load, load_cached};
+#[doc(hidden)]
+pub use load::{ignored_inputs, load_partly};
 pub use named_secrets::SECRET_KEYS;
 pub use recipient::Recipient;
 pub use retired::Retired;
@@ -111,8 +116,10 @@ pub(crate) struct FurtherKeys {
     pub(crate) roles: Vec<At<Label>>,
     /// Of a node: its jump nodes after the first.
     jumps: Vec<At<NodeName>>,
-    /// Of a site: the stack in `on`.
+    /// Of a site: the stack in `on`. Of a forward: the stack in `to`.
     pub(crate) stack: Option<String>,
+    /// Of a forward to a stack: the nodes that publish the port. `to.node` is the first.
+    pub(crate) instances: Vec<NodeName>,
     /// Of a forward.
     pub(crate) by: Option<At<ComponentName>>,
 }
@@ -160,6 +167,21 @@ impl Defined<Node> {
     #[doc(hidden)]
     pub fn jumps(&self) -> impl Iterator<Item = &At<NodeName>> + Clone {
         self.ssh.jump.iter().chain(&self.further.jumps)
+    }
+}
+
+impl Defined<Forward> {
+    /// Whether the target stack has these very ports on the node. The firewall then opens them, and
+    /// no carrier listens.
+    pub(crate) fn is_direct(&self, listen: ports::PortRange, node: &NodeName) -> bool {
+        let is_same = |port: At<scalars::Port>| [listen.first, listen.last] == [port.get(); 2];
+        self.further.instances.contains(node) && self.to.port.is_none_or(is_same)
+    }
+
+    /// The node to which `listener` forwards: itself if it runs the target stack.
+    pub(crate) fn target_of(&self, listener: &NodeName) -> Option<&NodeName> {
+        let local = self.further.instances.iter().find(|node| *node == listener);
+        local.or(self.to.node.as_deref())
     }
 }
 

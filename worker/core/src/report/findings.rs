@@ -13,6 +13,7 @@ use super::message::Text;
 use crate::codes::checks::{CHECK_KILLED, CHECK_REFUSED, CHECK_TIMED_OUT};
 use crate::finding::{Excerpt, Finding, Findings, Location, Severity};
 use crate::ids::NodeName;
+use crate::model::is_confidential_line;
 use crate::release::Bundle;
 use crate::snapshot::Snapshot;
 use crate::yaml::may_have_password;
@@ -203,6 +204,11 @@ fn quoted_line(at: &Location, snapshot: &Snapshot) -> Option<(String, Range<usiz
     let text = std::str::from_utf8(snapshot.file(&at.file)?).ok()?;
     let line = text.lines().nth(usize::try_from(at.line).ok()? - 1)?;
     if !at.file.starts_with("components/") && may_have_password(line) {
+        return None;
+    }
+    // An env file may have any name, and a password on any line.
+    let is_yaml = at.file.ends_with(".yaml") || at.file.ends_with(".yml");
+    if at.file.starts_with("stacks/") && (!is_yaml || is_confidential_line(line)) {
         return None;
     }
     let column = usize::try_from(at.column).ok()?.saturating_sub(1);

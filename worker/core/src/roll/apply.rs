@@ -106,10 +106,9 @@ impl RollState {
                 self.change(&name, |node| node.begun = None);
                 Ok(())
             }
-            RollEvent::Lost { act, message, .. } => self.ended(&name, *act).map(|()| {
-                self.doubt(&name, message, entry.at);
-                self.in_vain(&name, message);
-            }),
+            RollEvent::Lost { act, message, .. } => self
+                .ended(&name, *act)
+                .map(|()| self.lost(&name, *act, message, entry.at)),
             RollEvent::Learned { fate, .. } => self
                 .in_doubt(&name)
                 .map(|()| self.learned(plan, &name, fate, entry.at)),
@@ -183,11 +182,13 @@ impl RollState {
         }
     }
 
-    /// A member may be filled from the others for longer than the progress deadline.
+    /// Actions have their own timeouts: a migration or a transfer may outlast the progress deadline.
     fn advanced(&mut self, plan: &Plan, name: &NodeName, act: TurnAction, at: Timestamp) {
         self.record_done(name, act, at);
-        let turn = plan.turns.get(name);
-        if act == TurnAction::Activate && turn.is_some_and(|turn| !turn.company.is_empty()) {
+        if matches!(
+            act,
+            TurnAction::Drain | TurnAction::Activate | TurnAction::Undrain
+        ) {
             self.progress_at = at;
         }
         if act == TurnAction::Rollback {
@@ -270,12 +271,27 @@ impl RollState {
         self.failure.get_or_insert(failure);
     }
 
+    fn lost(&mut self, name: &NodeName, act: TurnAction, message: &str, at: Timestamp) {
+        // Until now the node was running its actions, and it goes on without the connection.
+        let is_first_loss = self
+            .nodes
+            .get(name)
+            .is_some_and(|node| node.doubt.is_none());
+        if act == TurnAction::Activate && is_first_loss {
+            self.progress_at = at;
+        }
+        self.doubt(name, message, at);
+        self.in_vain(name, message);
+    }
+
     fn doubt(&mut self, name: &NodeName, message: &str, at: Timestamp) {
         self.change(name, |node| {
             let before = node.doubt.take();
             let since = before.as_ref().map_or(at, |doubt| doubt.since);
+            let busy_at = before.as_ref().and_then(|doubt| doubt.busy_at);
             let attempts = before.map_or_else(Vec::new, |doubt| doubt.attempts);
             node.doubt = Some(Doubt {
+                busy_at,
                 attempts,
                 ..Doubt::new(since, message)
             });
@@ -301,7 +317,12 @@ impl RollState {
 
     fn learned(&mut self, plan: &Plan, name: &NodeName, fate: &AttemptStatus, at: Timestamp) {
         if *fate == AttemptStatus::Busy {
-            return self.record_question(name, at);
+            self.progress_at = at;
+            return self.change(name, |node| {
+                if let Some(doubt) = &mut node.doubt {
+                    (doubt.queried, doubt.busy_at) = (Some(at), Some(at));
+                }
+            });
         }
         self.change(name, |node| {
             if let Some(doubt) = &mut node.doubt {

@@ -20,6 +20,9 @@ use crate::release::RemoteProbe;
 const TOLERANCE_SECONDS: u32 = 5;
 /// Between two questions to a node that does not answer.
 const ASK_EVERY: SignedDuration = SignedDuration::from_secs(2);
+/// An action that watches its own progress has a timeout of days. A dead node must not hold up the
+/// roll for that long.
+const SILENT_ACTION_SECONDS: u32 = 40 * 60;
 
 pub fn next(plan: &Plan, state: &RollState, now: Timestamp) -> Vec<RollStep> {
     if state.fenced.is_some() {
@@ -193,12 +196,17 @@ fn in_doubt(
 ) -> Option<RollStep> {
     let doubt = node.doubt.as_ref().filter(|doubt| doubt.open)?;
     let reached = node.phase >= TurnPhase::Reached;
-    let deadline = if doubt.is_last_try {
-        plan.timing.reconnect_deadline
+    let has_passed =
+        |since: Timestamp, seconds: u32| now.duration_since(since).as_secs() >= i64::from(seconds);
+    let deadline = |longest| turn_deadline(turn, &plan.timing, reached, longest);
+    let is_overdue = if doubt.is_last_try {
+        has_passed(doubt.since, plan.timing.reconnect_deadline)
     } else {
-        turn_deadline(turn, &plan.timing, reached)
+        let last_heard = doubt.busy_at.unwrap_or(doubt.since);
+        has_passed(last_heard, deadline(SILENT_ACTION_SECONDS))
+            || has_passed(doubt.since, deadline(u32::MAX))
     };
-    if now.duration_since(doubt.since).as_secs() >= i64::from(deadline) {
+    if is_overdue {
         let node = name.clone();
         return Some(RollStep::Record(RollEvent::GivenUp { node }));
     }

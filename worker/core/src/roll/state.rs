@@ -47,6 +47,8 @@ pub enum TurnPhase {
 pub(super) struct Doubt {
     pub(super) since: Timestamp,
     pub(super) queried: Option<Timestamp>,
+    /// When the node last reported that its actions still run.
+    pub(super) busy_at: Option<Timestamp>,
     /// The node has not answered yet.
     pub(super) open: bool,
     pub(super) message: String,
@@ -63,6 +65,7 @@ impl Doubt {
         Self {
             since,
             queried: None,
+            busy_at: None,
             open: true,
             message: message.to_owned(),
             attempts: Vec::new(),

@@ -138,14 +138,14 @@ pub fn extend_seconds(turn: &Turn, timing: &Timing) -> u32 {
 }
 
 /// How long a node's status may stay unknown before an operator must act: until its dead-man must
-/// have fired, and the node may have booted.
-pub(super) fn turn_deadline(turn: &Turn, timing: &Timing, reached: bool) -> u32 {
+/// have fired, and the node may have booted. Each action counts with at most `longest` seconds.
+pub(super) fn turn_deadline(turn: &Turn, timing: &Timing, reached: bool, longest: u32) -> u32 {
     let commands = turn.forward.iter().chain(&turn.backward);
-    let work: u32 = commands.map(|command| command.timeout).sum();
+    let work = commands.map(|command| command.timeout.min(longest));
     let alone = if reached {
         extend_seconds(turn, timing)
     } else {
         timing.reconnect_deadline
     };
-    alone + work + BOOT_SECONDS
+    work.fold(alone + BOOT_SECONDS, u32::saturating_add)
 }

@@ -4,6 +4,7 @@
 mod behind;
 mod blamed;
 mod exhaustive;
+mod long_actions;
 mod message;
 mod node;
 mod random;

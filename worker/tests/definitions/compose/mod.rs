@@ -1,9 +1,12 @@
 //! Compose files as stacks: what templates get, and what is refused.
 
 use serde_json::Value;
+use windlass_core::codes::plan::PORT_CLOSED;
 
 use crate::definitions::fixture::{Repository, lines};
 
+mod data;
+mod meaning;
 mod refusals;
 mod translation;
 
@@ -38,8 +41,11 @@ fn rendered(repository: &Repository) -> Value {
     stacks["shop"].clone()
 }
 
+/// Without those about closed ports: most stacks here have no site.
 fn findings(repository: &Repository) -> String {
-    lines(&windlass_core::model::load(&repository.snapshot).findings)
+    let all = windlass_core::model::load(&repository.snapshot).findings;
+    let others = all.into_iter().filter(|found| found.code != PORT_CLOSED);
+    lines(&others.collect())
 }
 
 /// The only finding begins and goes on like this.

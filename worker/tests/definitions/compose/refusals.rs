@@ -32,6 +32,9 @@ const KEYS: &[(&str, &str, &str)] = &[
         "error WL184",
         "x-secrets: [db_password]",
     ),
+    ("build: .", "warning WL183", "builds nothing"),
+    ("volumes: ['$PWD/a:/a']", "error WL184", "write `.`"),
+    ("volumes: ['/etc/hostname:/a']", "error WL187", "`:ro`"),
     ("user: '${A'", "error WL184", "malformed"),
     ("command: a && b", "error WL10", "needs a shell"),
     ("env_file: ../other/.env", "error WL186", "outside"),
@@ -159,6 +162,26 @@ fn rules_of_the_whole_stack_are_checked() {
         ),
     ] {
         assert_only(&shop(compose), start, words);
+    }
+}
+
+#[test]
+fn what_a_file_assumes_of_its_machines_is_reported() {
+    for (compose, words) in [
+        (
+            "services: { a: { image: 'caddy:2', network_mode: host } }",
+            "port 80",
+        ),
+        (
+            "services: { a: { image: 'a:1' } }\nvolumes: { v: { driver: rexray } }",
+            "a plugin",
+        ),
+        (
+            "x-node: vps1\nservices: { a: { image: 'a:1', deploy: { mode: global } } }",
+            "move `x-node`",
+        ),
+    ] {
+        assert_only(&shop(compose), "warning", words);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::databases::is_server;
 use super::keys;
 use super::networks::alias;
 use super::reader::StackReader;
@@ -11,6 +12,7 @@ use crate::codes::definitions as codes;
 use crate::yaml::{At, Written};
 
 type Services = BTreeMap<String, Service>;
+type Graph = BTreeMap<String, BTreeSet<String>>;
 
 const CONDITION: Unit<Condition> = Unit {
     parse: |text| match text {
@@ -56,8 +58,15 @@ pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut S
     }
 }
 
-/// Gives each service its kind, and returns the order in which they start.
-pub(super) fn settle(reader: &mut StackReader<'_>, services: &mut Services) -> Vec<String> {
+pub(super) struct StartPlan {
+    pub(super) order: Vec<String>,
+    /// What each service depends on directly, if anything.
+    pub(super) dependencies: Graph,
+    pub(super) late_jobs: Vec<String>,
+}
+
+/// Gives each service its kind, and decides in which order they start.
+pub(super) fn settle(reader: &mut StackReader<'_>, services: &mut Services) -> StartPlan {
     let names: Vec<String> = services.keys().cloned().collect();
     let known: Vec<&str> = names.iter().map(String::as_str).collect();
     let (mut awaited, mut links) = (BTreeMap::<String, Vec<Condition>>::new(), Vec::new());
@@ -83,13 +92,35 @@ pub(super) fn settle(reader: &mut StackReader<'_>, services: &mut Services) -> V
             network.aliases.insert(name.clone());
         }
     }
+    let names_restarts = services.values().any(|service| {
+        let restart = service.wishes.restart;
+        restart.is_written() && matches!(restart.value, Restart::Always | Restart::OnFailure)
+    });
     for (name, service) in services.iter_mut() {
         let conditions = awaited.remove(name).unwrap_or_default();
         service.wait_healthy = conditions.contains(&Condition::Healthy);
         service.kind = kind(reader, service, &conditions);
         check_count(reader, service);
+        if names_restarts && conditions.is_empty() {
+            check_one_shot(reader, service);
+        }
     }
-    order(reader, services)
+    plan(reader, services)
+}
+
+/// In a file that restarts its servers, a service without `restart` is often a set-up step.
+fn check_one_shot(reader: &mut StackReader<'_>, service: &Service) {
+    let is_explicit = service.wishes.restart.is_written()
+        || service.replicas.is_written()
+        || service.global.value;
+    if service.kind == ServiceKind::Internal && !is_explicit && !is_server(service) {
+        let message = format!(
+            "`{}` has no `restart`, but will be restarted whenever it exits",
+            service.name
+        );
+        let hint = "add `restart: \"no\"` to run it once as a job, or `restart: always` if it keeps running";
+        reader.warn(codes::STACK_IGNORED, &service.name, &message, hint);
+    }
 }
 
 /// `conditions`: what the services that depend on this one wait for.
@@ -137,7 +168,13 @@ fn kind(reader: &mut StackReader<'_>, service: &Service, conditions: &[Condition
             "`{}` is restarted whenever it exits, even after a success",
             service.name
         );
-        let hint = "write `restart: always`; for a job, depend on it with `condition: service_completed_successfully`";
+        let hint = if is_published {
+            "remove this key"
+        } else if conditions.is_empty() {
+            "write `always` here if it keeps running, or `\"no\"` to run it once as a job; `restart_policy` calls these `any` and `none`"
+        } else {
+            "remove this key; for a job, depend on it with `condition: service_completed_successfully`"
+        };
         reader.warn(codes::STACK_IGNORED, &restart, &message, hint);
     }
     if is_published {
@@ -192,39 +229,114 @@ fn check_count(reader: &mut StackReader<'_>, service: &Service) {
     }
 }
 
-/// Dependencies first; jobs and what they need as early as possible.
-fn order(reader: &mut StackReader<'_>, services: &Services) -> Vec<String> {
+fn plan(reader: &mut StackReader<'_>, services: &Services) -> StartPlan {
+    let mut dependencies = Graph::new();
+    for (name, service) in services {
+        for dependency in &service.wishes.dependencies {
+            dependencies
+                .entry(name.clone())
+                .or_default()
+                .insert(dependency.service.clone());
+        }
+    }
+    let late = late_jobs(reader, services);
+    // Jobs and what they need start as early as possible.
+    let (early, others): (Vec<_>, Vec<_>) = services.values().partition(|service| {
+        service.kind == ServiceKind::Job && !late.contains(service.name.as_str())
+    });
+    let Walk { order, cycles, .. } = sorted(services, early.into_iter().chain(others));
+    for (name, dependency) in cycles {
+        let message = format!("`{name}` and `{}` wait for each other", dependency.service);
+        reader.error(
+            codes::STACK_REFERENCE,
+            dependency,
+            &message,
+            "remove this entry",
+        );
+    }
+    let late_jobs = order
+        .iter()
+        .filter(|name| late.contains(name.as_str()))
+        .cloned()
+        .collect();
+    StartPlan {
+        order,
+        dependencies,
+        late_jobs,
+    }
+}
+
+/// The jobs that need a published service, directly or through others.
+fn late_jobs<'s>(reader: &mut StackReader<'_>, services: &'s Services) -> BTreeSet<&'s str> {
+    let mut late = BTreeSet::new();
+    // For each service, a published service that it is or needs; and a late job, with the reason.
+    let mut needs_published = BTreeMap::<&str, &str>::new();
+    let mut needs_late = BTreeMap::<&str, (&str, &str)>::new();
+    let order = sorted(services, services.values()).order;
+    for service in order.iter().filter_map(|name| services.get(name)) {
+        let name = service.name.as_str();
+        for dependency in &service.wishes.dependencies {
+            let Some(&published) = needs_published.get(dependency.service.as_str()) else {
+                continue;
+            };
+            needs_published.insert(name, published);
+            match (
+                service.kind,
+                needs_late.get(dependency.service.as_str()).copied(),
+            ) {
+                (ServiceKind::Job, _) => {
+                    needs_late.insert(name, (name, published));
+                    if late.insert(name) && !reader.runs_late_jobs {
+                        let message = format!(
+                            "the job `{name}` needs `{published}`, but this copy of the component runs all jobs before published services"
+                        );
+                        let hint = "run `windlass component update stacks`";
+                        reader.error(codes::STACK_JOB, dependency, &message, hint);
+                    }
+                }
+                (ServiceKind::Published, Some((job, published))) => {
+                    let message = format!(
+                        "`{name}` cannot wait for the job `{job}`, which needs `{published}` and so runs after all published services"
+                    );
+                    let hint = format!(
+                        "remove `ports` from `{published}` if only this stack uses it, or remove this entry if `{name}` can start first"
+                    );
+                    reader.error(codes::STACK_JOB, dependency, &message, &hint);
+                }
+                (_, reason) => needs_late.extend(reason.map(|reason| (name, reason))),
+            }
+        }
+        if service.kind == ServiceKind::Published {
+            needs_published.insert(name, name);
+        }
+    }
+    late
+}
+
+/// The services in the `preferred` order, but each after its dependencies.
+fn sorted<'s>(services: &'s Services, preferred: impl Iterator<Item = &'s Service>) -> Walk<'s> {
     let mut walk = Walk {
         services,
         open: BTreeSet::new(),
         order: Vec::new(),
+        cycles: Vec::new(),
     };
-    let (jobs, others): (Vec<_>, Vec<_>) = services
-        .values()
-        .partition(|it| it.kind == ServiceKind::Job);
-    for job in jobs {
-        walk.visit(reader, job, Some(&job.name));
+    for service in preferred {
+        walk.visit(service);
     }
-    for service in others {
-        walk.visit(reader, service, None);
-    }
-    walk.order
+    walk
 }
 
 struct Walk<'s> {
     services: &'s Services,
     open: BTreeSet<&'s str>,
     order: Vec<String>,
+    /// The entries that close a cycle, each with its service.
+    cycles: Vec<(&'s str, &'s At<Dependency>)>,
 }
 
 impl<'s> Walk<'s> {
-    /// `job`: the job that needs this service.
-    fn visit(
-        &mut self,
-        reader: &mut StackReader<'_>,
-        service: &'s Service,
-        job: Option<&At<String>>,
-    ) {
+    fn visit(&mut self, service: &'s Service) {
         if self.order.contains(&service.name.value) {
             return;
         }
@@ -233,27 +345,11 @@ impl<'s> Walk<'s> {
             let Some(other) = self.services.get(&dependency.service) else {
                 continue;
             };
-            let name = &other.name;
-            if self.open.contains(name.as_str()) {
-                let message = format!("`{}` and `{name}` wait for each other", service.name);
-                reader.error(
-                    codes::STACK_REFERENCE,
-                    dependency,
-                    &message,
-                    "remove this entry",
-                );
-                continue;
+            if self.open.contains(other.name.as_str()) {
+                self.cycles.push((service.name.as_str(), dependency));
+            } else {
+                self.visit(other);
             }
-            if let Some(job) = job.filter(|_| other.kind == ServiceKind::Published) {
-                let message = format!(
-                    "the job `{job}` needs `{name}`, but jobs run before published services start"
-                );
-                let hint = format!(
-                    "remove `ports` from `{name}` if only this stack uses it, or remove this entry"
-                );
-                reader.error(codes::STACK_JOB, dependency, &message, &hint);
-            }
-            self.visit(reader, other, job);
         }
         self.open.remove(service.name.as_str());
         self.order.push(service.name.value.clone());

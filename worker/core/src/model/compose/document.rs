@@ -1,15 +1,18 @@
 //! Reads a stack's Compose file from top to bottom.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::mounted_files::{self, FileSources};
 use super::networks::{self, Networks};
 use super::reader::{StackReader, short};
 use super::stack::{Constraint, Service, ServiceKind, Stack};
 use super::text::{Interpolated, PRIVATE};
-use super::units::{Unit, is_name};
+use super::units::{Unit, is_name, name_and_tag};
 use super::volumes::{self, Volumes};
-use super::{dependencies, deploy, environment, extends, keys, mounts, placement, ports, process};
+use super::{
+    addresses, data_folders, databases, dependencies, deploy, environment, extends, keys, mounts,
+    placement, ports, process,
+};
 use crate::codes::definitions as codes;
 use crate::encrypted_secrets;
 use crate::finding::{Finding, Location};
@@ -54,7 +57,7 @@ pub(super) fn read(
     }
     environment::read_dotenv(reader);
     let mut services = services(reader, &document)?;
-    let order = dependencies::settle(reader, &mut services);
+    let start = dependencies::settle(reader, &mut services);
     placement::place(reader, model, nodes, &mut services);
     let mut stack = Stack {
         name: reader.stack.to_owned(),
@@ -62,7 +65,11 @@ pub(super) fn read(
         database: database(reader, &document, model, &services),
         version: version(&services),
         images: services.values().map(|it| it.image.clone()).collect(),
-        order,
+        order: start.order,
+        dependencies: start.dependencies,
+        late_jobs: start.late_jobs,
+        servers: databases::servers(&services),
+        service_labels: service_labels(&services),
         ..Stack::default()
     };
     let texts = services.values().flat_map(Service::texts);
@@ -74,7 +81,17 @@ pub(super) fn read(
         }
     }
     stack.services = services;
+    databases::check(reader, &stack);
+    data_folders::check(reader, &stack);
+    addresses::check(reader, &document);
     Some(stack)
+}
+
+fn service_labels(services: &BTreeMap<String, Service>) -> BTreeMap<String, BTreeSet<String>> {
+    let labels = services
+        .iter()
+        .map(|(name, service)| (name.clone(), service.wishes.service_labels.clone()));
+    labels.filter(|(_, keys)| !keys.is_empty()).collect()
 }
 
 fn parse(reader: &StackReader<'_>) -> Result<Written, Box<Finding>> {
@@ -214,6 +231,12 @@ fn service(
         .iter()
         .any(|it| matches!(it.value, Constraint::On(_)))
     {
+        if service.global.value && declared.node.is_some() {
+            let message =
+                format!("`{name}` is global, but the top-level `x-node` keeps it on one node");
+            let hint = "move `x-node` to the services that are to run only there";
+            reader.warn(codes::STACK_PLACEMENT, &service.global, &message, hint);
+        }
         let pin = declared.node.iter();
         constraints.extend(pin.map(|node| node.with(Constraint::On(node.value.clone()))));
     }
@@ -270,7 +293,7 @@ fn version(services: &BTreeMap<String, Service>) -> String {
     let digest = image
         .split_once("@sha256:")
         .and_then(|(_, digest)| digest.get(..12));
-    process::name_and_tag(image)
+    name_and_tag(image)
         .1
         .or(digest)
         .unwrap_or_default()

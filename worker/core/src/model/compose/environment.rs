@@ -36,10 +36,15 @@ pub(super) fn read_dotenv(reader: &mut StackReader<'_>) {
             let hint = format!("merge the files into {}, and remove this line", reader.file);
             reader.report(finding.at(at.clone()).hint(hint));
         }
-        let value = value.and_then(|value| reader.expand(&value, &at, &Values::new()));
-        if let Some(value) = value {
+        let Some(value) = value else { continue };
+        if let Some(value) = reader.expand(&value, &at, &Values::new()) {
+            if name == "COMPOSE_PROJECT_NAME" && !value.0.is_empty() {
+                reader.state.project = Some((value.0.clone(), at.clone()));
+            }
             let value = reader.guarded(DOTENV_SCOPE, &name, value, &at);
             reader.state.variables.insert(name, value);
+        } else {
+            reader.state.unset.insert(name);
         }
     }
 }
@@ -188,6 +193,11 @@ pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut S
     }
     service.labels = from_files(reader, items(node, "label_file"), scope);
     let deployed = node.get("deploy").map(|it| pairs(reader, it, "labels"));
+    service.wishes.service_labels = deployed
+        .iter()
+        .flatten()
+        .map(|(name, _)| name.value.clone())
+        .collect();
     let labels = [deployed.unwrap_or_default(), pairs(reader, node, "labels")].concat();
     if let Some((name, _)) = labels.iter().find(|(name, _)| name.starts_with("traefik.")) {
         let hint = format!(

@@ -22,6 +22,15 @@ pub(super) fn reader(snapshot: &Snapshot, schema: &str) -> Option<Value> {
     schema.get("reader").cloned()
 }
 
+/// Whether the schema lists this in `features`. An owner's copy of the component may predate it.
+pub(super) fn has_feature(snapshot: &Snapshot, schema: &str, feature: &str) -> bool {
+    let bytes = snapshot.file(schema).unwrap_or_default();
+    let schema: Value = serde_json::from_slice(bytes).unwrap_or_default();
+    schema["features"]
+        .as_array()
+        .is_some_and(|features| features.iter().any(|listed| listed == feature))
+}
+
 /// Whether the definitions of the kind with this schema are Compose files.
 pub(in crate::model) fn is_compose(snapshot: &Snapshot, schema: &str) -> bool {
     reader(snapshot, schema).is_some_and(|reader| reader == "compose")

@@ -17,8 +17,15 @@ use crate::finding::{Finding, Findings, Location, Severity};
 use crate::snapshot::Snapshot;
 use reader::{Collected, StackReader};
 use stack::Stack;
+pub(crate) use text::is_confidential_line;
 
+mod addresses;
+mod backups;
+pub(super) mod changes;
+mod closed_ports;
 mod collisions;
+mod data_folders;
+mod databases;
 mod dependencies;
 mod deploy;
 mod document;
@@ -26,6 +33,9 @@ mod dotenv;
 mod environment;
 mod extends;
 pub(super) mod folder;
+mod forwards;
+mod host_names;
+pub(super) mod ignored;
 mod keys;
 mod mounted_files;
 mod mounts;
@@ -35,10 +45,12 @@ mod ports;
 mod process;
 mod reader;
 mod schedule;
+mod servers;
 mod sites;
 mod stack;
 mod text;
 mod units;
+mod unset;
 mod variables;
 mod volumes;
 
@@ -50,6 +62,8 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
     if let Some((kind, schema)) = compose_kind(snapshot, findings) {
         let known = known_secrets(snapshot, &model.definitions);
         let nodes = placement::component_nodes(model, snapshot, schema);
+        let backed_up = placement::component_nodes(model, snapshot, backups::COMPONENT);
+        let runs_late_jobs = folder::has_feature(snapshot, schema, "late_jobs");
         findings.extend(folder::strays(snapshot, kind));
         for name in names(snapshot, kind, findings) {
             let folder = format!("{kind}/{name}");
@@ -63,6 +77,7 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
                 folder: &folder,
                 file: &file,
                 known_secrets: &known,
+                runs_late_jobs,
                 state: Collected::default(),
             };
             if nodes.is_empty() {
@@ -71,6 +86,9 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
                 reader.report(finding.at(Location::file(&file)).hint(hint));
             }
             let stack = document::read(&mut reader, model, &nodes);
+            if let Some(stack) = &stack {
+                backups::check(&mut reader, stack, &backed_up);
+            }
             let mut state = reader.state;
             if state
                 .findings
@@ -86,8 +104,12 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
             stacks.extend(stack);
         }
     }
+    databases::check_exclusive(&stacks, findings);
+    host_names::check(&stacks, findings);
+    forwards::resolve(model, &stacks, &broken, findings);
     collisions::check(model, &stacks, findings);
     sites::resolve(snapshot, model, &stacks, &broken, findings);
+    closed_ports::check(snapshot, model, &stacks, findings);
 }
 
 /// The kind of the stacks, and the path of its schema.

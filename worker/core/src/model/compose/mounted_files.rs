@@ -11,6 +11,7 @@ use super::reader::{StackReader, items, short};
 use super::stack::{MountedFile, Service};
 use super::text::Interpolated;
 use super::units::{COUNT, MODE, OBJECT_NAME, TARGET};
+use super::unset::Usage;
 use super::variables::Unresolved;
 use crate::codes::definitions as codes;
 use crate::finding::Location;
@@ -179,7 +180,11 @@ fn content(
         ([None, None, Some(variable)], None) => {
             let (at, variable) = (reader.at(variable), reader.text(variable)?.value);
             let Some(value) = reader.variable(&variable) else {
-                reader.unresolved(Unresolved::Unset(variable, String::new()), &at);
+                reader.unresolved(
+                    Unresolved::Unset(variable, String::new()),
+                    &at,
+                    &Usage::default(),
+                );
                 return None;
             };
             let value = reader.accept(value, &at)?;
@@ -215,7 +220,11 @@ fn hidden(
     if text.references().next().is_none() {
         let literal = text.0.replace("$$", "$");
         let key = format!("_secrets/{}", reader.parse(name, &OBJECT_NAME)?);
-        file.text = Some(reader.hide(&key, literal, at));
+        let hint = format!(
+            "store it with `windlass secret set {}`, and replace this key with `external: true`",
+            secret_name(name)
+        );
+        file.text = Some(reader.hide(&key, literal, at, &hint));
     }
     Some(file)
 }

@@ -1,17 +1,18 @@
 //! A service's `volumes`, `tmpfs` and `shm_size`.
 
+use super::data_folders::file_hint;
 use super::folder::{self, COMPOSE_FILES};
 use super::keys;
 use super::mounted_files::{add, from_git};
 use super::reader::{StackReader, items, short};
 use super::stack::{Constraint, LocalData, Mount, Service, Storage};
-use super::units::{BYTES, MODE, SWITCH, TARGET, normalized};
+use super::units::{BYTES, MODE, SWITCH, TARGET, is_within, normalized};
 use super::volumes::Volumes;
 use crate::codes::definitions as codes;
 use crate::yaml::{At, Written};
 
 /// Where relative paths that are not in Git are on a node.
-const DATA: &str = "/var/lib/windlass-stacks/data";
+pub(super) const DATA: &str = "/var/lib/windlass-stacks/data";
 /// What belongs to the node itself, so that no service expects its data there.
 const SYSTEM: &str =
     "/dev /proc /sys /run /var/run /tmp /lib/modules /var/lib/docker /etc/localtime /etc/timezone";
@@ -53,27 +54,38 @@ pub(super) fn read(
         } else {
             short_form(reader, item)
         };
-        match request {
+        let mounted = match request {
             Some(request) if !request.is_bind => volume(reader, &request, volumes, service),
             Some(request) if request.source.starts_with('/') => absolute(reader, &request, service),
             Some(request) => relative(reader, &request, service),
             None => None,
         };
+        let is_tmpfs = item.get("type").and_then(|kind| kind.text()) == Some("tmpfs");
+        service.wishes.has_unread_mount |= mounted.is_none() && !is_tmpfs;
     }
     for entry in reader.list(node, "tmpfs") {
         tmpfs(reader, &entry, service);
     }
     if let size @ Some(_) = reader.value(node, "shm_size", &BYTES) {
-        mount(service, "/dev/shm", Storage::Tmpfs { size, mode: None });
+        mount(
+            service,
+            &node.with(String::new()),
+            "/dev/shm",
+            Storage::Tmpfs { size, mode: None },
+        );
     }
 }
 
 /// Of two mounts at one path the later one counts, as in Compose.
-fn mount(service: &mut Service, target: &str, storage: Storage) {
+fn mount(service: &mut Service, written: &At<String>, target: &str, storage: Storage) {
     service.mounts.retain(|other| other.target != target);
     service.files.retain(|other| other.target != target);
     let target = target.to_owned();
-    service.mounts.push(Mount { target, storage });
+    service.mounts.push(Mount {
+        target,
+        storage,
+        written: written.clone(),
+    });
 }
 
 fn short_form(reader: &mut StackReader<'_>, item: &Written) -> Option<Request> {
@@ -138,7 +150,7 @@ fn long_form(
         "tmpfs" => {
             let size = memory.and_then(|it| reader.value(it, "size", &BYTES));
             let mode = memory.and_then(|it| reader.value(it, "mode", &MODE));
-            mount(service, &target, Storage::Tmpfs { size, mode });
+            mount(service, &kind, &target, Storage::Tmpfs { size, mode });
             return None;
         }
         _ => {
@@ -180,7 +192,7 @@ fn tmpfs(reader: &mut StackReader<'_>, entry: &At<String>, service: &mut Service
         }
     }
     let target = reader.parse(&entry.with(target.to_owned()), &TARGET)?;
-    mount(service, &target, Storage::Tmpfs { size, mode });
+    mount(service, entry, &target, Storage::Tmpfs { size, mode });
     Some(())
 }
 
@@ -204,7 +216,11 @@ fn volume(
     let declared = volumes.get(name.as_str());
     if name.is_empty() {
         let message = "a volume without a name is empty again whenever the container is replaced";
-        let hint = format!("write `NAME:{}` to keep its data", short(&request.target));
+        let hint = format!(
+            "to keep its data, write `NAME:{}`, and add `NAME:` below the top-level `volumes`; \
+             if the data is disposable, write `# accept: WL183` on this line",
+            short(&request.target)
+        );
         reader.warn(codes::STACK_IGNORED, name, message, &hint);
     } else if declared.is_none() {
         let known: Vec<&str> = volumes.keys().map(String::as_str).collect();
@@ -238,7 +254,7 @@ fn volume(
             options: declared.map(|it| it.options.clone()).unwrap_or_default(),
         }
     };
-    mount(service, &request.target, storage);
+    mount(service, name, &request.target, storage);
     Some(())
 }
 
@@ -272,12 +288,7 @@ fn absolute(reader: &mut StackReader<'_>, request: &Request, service: &mut Servi
             "remove this entry, and set `TZ` in `environment`",
         );
     }
-    let is_below = |folder: &str| {
-        source
-            .strip_prefix(folder)
-            .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-    };
-    let is_system = source == "/" || source.ends_with(".sock") || SYSTEM.split(' ').any(is_below);
+    let is_system = is_system_path(&source);
     if !is_system {
         note_local(service, request, &source);
     }
@@ -287,8 +298,14 @@ fn absolute(reader: &mut StackReader<'_>, request: &Request, service: &mut Servi
         read_only: request.read_only,
         create: request.create.unwrap_or(is_data),
     };
-    mount(service, &request.target, storage);
+    mount(service, at, &request.target, storage);
     Some(())
+}
+
+pub(super) fn is_system_path(path: &str) -> bool {
+    path == "/"
+        || path.ends_with(".sock")
+        || SYSTEM.split(' ').any(|folder| is_within(path, folder))
 }
 
 fn looks_like_file(path: &str) -> bool {
@@ -302,24 +319,7 @@ fn relative(reader: &mut StackReader<'_>, request: &Request, service: &mut Servi
     let (at, within) = (&request.source, reader.relative(&request.source)?);
     let paths = in_git(reader, &within)?;
     if paths.is_empty() {
-        if looks_like_file(&within) && !at.ends_with('/') {
-            reader.missing_file(&within, at);
-            return None;
-        }
-        let source = format!("{DATA}/{}/{within}", reader.stack);
-        let source = source.trim_end_matches('/').to_owned();
-        note_local(service, request, &source);
-        let read_only = request.read_only;
-        mount(
-            service,
-            &request.target,
-            Storage::Bind {
-                source,
-                read_only,
-                create: true,
-            },
-        );
-        return Some(());
+        return data_folder(reader, request, &within, service);
     }
     if !request.read_only {
         let message = format!(
@@ -330,12 +330,13 @@ fn relative(reader: &mut StackReader<'_>, request: &Request, service: &mut Servi
             codes::STACK_IGNORED,
             at,
             &message,
-            "mount it read-only with `:ro`; data belongs in a volume",
+            "mount it read-only with `:ro`; a folder for data may have only `.gitkeep` in Git",
         );
     }
     if paths != [""] {
         mount(
             service,
+            at,
             &request.target,
             Storage::Tmpfs {
                 size: None,
@@ -349,6 +350,48 @@ fn relative(reader: &mut StackReader<'_>, request: &Request, service: &mut Servi
         file.target = format!("{}{below}", request.target);
         add(reader, service, file, at)?;
     }
+    Some(())
+}
+
+fn data_folder(
+    reader: &mut StackReader<'_>,
+    request: &Request,
+    within: &str,
+    service: &mut Service,
+) -> Option<()> {
+    let at = &request.source;
+    if looks_like_file(within) && !at.ends_with('/') {
+        if request.read_only {
+            reader.missing_file(within, at);
+        } else {
+            let message = format!(
+                "{}/{} is not in the repository",
+                reader.folder,
+                short(within)
+            );
+            reader.error(
+                codes::STACK_FILE,
+                at,
+                &message,
+                &file_hint(reader.folder, &short(at)),
+            );
+        }
+        return None;
+    }
+    let source = format!("{DATA}/{}/{within}", reader.stack);
+    let source = source.trim_end_matches('/').to_owned();
+    note_local(service, request, &source);
+    let read_only = request.read_only;
+    mount(
+        service,
+        at,
+        &request.target,
+        Storage::Bind {
+            source,
+            read_only,
+            create: true,
+        },
+    );
     Some(())
 }
 

@@ -3,25 +3,26 @@
 use std::collections::BTreeMap;
 
 use super::keys;
-use super::process::name_and_tag;
 use super::reader::{StackReader, items, short};
+use super::servers::known_image;
 use super::stack::{Constraint, Service, ServiceKind};
+use super::units::name_and_tag;
 use crate::codes::definitions as codes;
 use crate::ids::NodeName;
 use crate::model::Model;
+use crate::model::crosscheck::well_known;
 use crate::model::selector::Selector;
 use crate::snapshot::Snapshot;
 use crate::yaml::as_tree;
 
 /// Images of which two instances are two different databases, or corrupt one.
-const DATABASES: &str = "postgres postgresql postgis pgvector pgvecto-rs pgautoupgrade timescaledb mysql mysql-server \
-                         mariadb percona percona-server mongo mongodb couchdb influxdb clickhouse-server";
-/// The same, but often used without lasting data.
-const CACHES: &str = "redis redis-stack-server valkey keydb";
+const SINGLE: &str = "postgres postgresql postgis pgvector pgvecto-rs pgautoupgrade timescaledb mysql mysql-server \
+                      mariadb percona percona-server mongo mongodb couchdb influxdb clickhouse-server \
+                      redis redis-stack-server valkey keydb";
 /// Docker's limit for the name of a service.
 const LONGEST_NAME: usize = 63;
 
-/// The nodes that have the component with this schema. Components are loaded after the model and
+/// The nodes that have the component with this folder or schema. Components are loaded after the model and
 /// report their mistakes themselves.
 pub(super) fn component_nodes(model: &Model, snapshot: &Snapshot, schema: &str) -> Vec<NodeName> {
     let folder = schema
@@ -77,6 +78,7 @@ pub(super) fn place(
         keep_with_data(reader, &writers, service);
         check_database(reader, service);
         check_shared(reader, model, service);
+        check_host_network(reader, model, service);
     }
     for service in services.values() {
         check_name(reader, nodes, services, service);
@@ -121,6 +123,17 @@ fn pin_hint(service: &Service, node: &NodeName) -> String {
     )
 }
 
+/// How a service with this local data could run more than once.
+fn alternative(service: &Service, source: &str) -> &'static str {
+    if known_image(&service.image).is_some() {
+        ""
+    } else if source.starts_with('/') && !source.contains("/windlass-stacks/") {
+        "; if the service only reads this path, mount it with `:ro` instead"
+    } else {
+        "; a named volume that all nodes need takes `x-shared: true`"
+    }
+}
+
 fn keep_with_data(
     reader: &mut StackReader<'_>,
     writers: &BTreeMap<String, (String, Vec<NodeName>)>,
@@ -138,8 +151,7 @@ fn keep_with_data(
                     "`{name}` keeps data in `{source}`, of which each node has a different one"
                 );
                 let node = if let [node] = theirs { node } else { first };
-                let hint = pin_hint(service, node)
-                    + "; a volume that all nodes need takes `x-shared: true`";
+                let hint = pin_hint(service, node) + alternative(service, &data.source);
                 reader.error(codes::STACK_PLACEMENT, data, &message, &hint);
             }
             ([node], [other])
@@ -167,15 +179,15 @@ fn keep_with_data(
     {
         let (name, source) = (&service.name, short(&data.source));
         let message = format!("several replicas of `{name}` would write to `{source}`");
-        let hint = "write `replicas: 1`, or give the volume `x-shared: true`";
-        reader.error(codes::STACK_PLACEMENT, &service.replicas, &message, hint);
+        let hint = format!("write `replicas: 1`{}", alternative(service, &data.source));
+        reader.error(codes::STACK_PLACEMENT, &service.replicas, &message, &hint);
     }
 }
 
 fn check_database(reader: &mut StackReader<'_>, service: &Service) {
     let (image, _) = name_and_tag(&service.image);
     let is_server = matches!(service.kind, ServiceKind::Internal | ServiceKind::Published);
-    if !is_server || !keys::has(DATABASES, image) && !keys::has(CACHES, image) {
+    if !is_server || !keys::has(SINGLE, image) {
         return;
     }
     let name = &service.name;
@@ -197,20 +209,6 @@ fn check_database(reader: &mut StackReader<'_>, service: &Service) {
                 &service.replicas,
                 &message,
                 "write `replicas: 1`",
-            );
-        }
-        _ if keys::has(DATABASES, image)
-            && service.mounts.is_empty()
-            && service.entrypoint.is_none() =>
-        {
-            let message = format!(
-                "the database `{name}` has no volume, so it loses its data whenever it restarts"
-            );
-            reader.warn(
-                codes::STACK_PLACEMENT,
-                name,
-                &message,
-                "mount a named volume at its data folder",
             );
         }
         _ => {}
@@ -238,6 +236,34 @@ fn check_shared(reader: &mut StackReader<'_>, model: &Model, service: &Service) 
         );
         let hint = "run `windlass component add gluster`, and give these nodes the role `gluster`";
         reader.error(codes::STACK_PLACEMENT, volume, &message, hint);
+    }
+}
+
+/// In the node's network the file names no ports, but some images are known for theirs.
+fn check_host_network(reader: &mut StackReader<'_>, model: &Model, service: &Service) {
+    let port = match name_and_tag(&service.image).0 {
+        _ if !service.has_host_network() => return,
+        "caddy"
+        | "traefik"
+        | "nginx"
+        | "nginx-proxy"
+        | "nginx-proxy-manager"
+        | "httpd"
+        | "swag" => 80,
+        "pihole" | "adguardhome" | "unbound" | "coredns" | "bind9" => 53,
+        _ => return,
+    };
+    let mut held = well_known(model).into_iter();
+    if let Some(((node, _), (holder, _))) =
+        held.find(|((node, taken), _)| *taken == port && service.nodes.contains(node))
+    {
+        let message = format!(
+            "`{}` usually listens on port {port}, which on {node} is taken by {holder}",
+            service.name
+        );
+        let hint = "if it is only the stack's proxy, replace it with a site; otherwise replace `network_mode` with `ports`, \
+                    or configure another port and write `# accept: WL187` on this line";
+        reader.warn(codes::STACK_PLACEMENT, &service.name, &message, hint);
     }
 }
 

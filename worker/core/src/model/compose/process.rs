@@ -10,7 +10,9 @@ use super::keys;
 use super::reader::{StackReader, items, short};
 use super::stack::{ExtraHost, Healthcheck, Logging, Service, Ulimit};
 use super::text::{Interpolated, PRIVATE};
-use super::units::{COUNT, LIMIT, MILLISECONDS, SWITCH, Unit, Unsplittable, is_name, words};
+use super::units::{
+    COUNT, LIMIT, MILLISECONDS, SWITCH, Unit, Unsplittable, is_name, name_and_tag, words,
+};
 use crate::codes::definitions as codes;
 use crate::yaml::{At, Written};
 
@@ -48,14 +50,6 @@ const WORD: Unit<String> = Unit {
     parse: |text| is_name(text, "_-.:+").then(|| text.to_owned()),
     hint: "write one name, without spaces",
 };
-
-/// An image's name without registry and owner, and its tag.
-pub(super) fn name_and_tag(image: &str) -> (&str, Option<&str>) {
-    let named = image.split('@').next().unwrap_or(image);
-    let last = named.rsplit('/').next().unwrap_or(named);
-    last.split_once(':')
-        .map_or((last, None), |(name, tag)| (name, Some(tag)))
-}
 
 pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut Service) {
     service.image = image(reader, node, &service.name).unwrap_or_default();
@@ -116,6 +110,13 @@ fn image(reader: &mut StackReader<'_>, node: &Written, service: &At<String>) -> 
         return None;
     };
     let mut image = reader.value(node, "image", &IMAGE)?;
+    if node.get("build").is_some() && !image.contains('/') {
+        let message = format!(
+            "Windlass builds nothing, so `{image}` would come from Docker Hub's official images"
+        );
+        let hint = "push the image from CI and write `REGISTRY/NAME:TAG`; if the official image is meant, remove `build`";
+        reader.warn(codes::STACK_IGNORED, written, &message, hint);
+    }
     let (_, tag) = name_and_tag(&image);
     if !image.contains('@') && tag.is_none_or(|tag| tag == "latest") {
         if tag.is_none() {

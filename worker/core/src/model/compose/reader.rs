@@ -3,14 +3,16 @@
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use super::keys::{self, Keys};
-use super::text::{Interpolated, PRIVATE, Piece, is_password, is_sensitive};
-use super::units::{Unit, normalized};
+use super::text::{Interpolated, PRIVATE, Piece, is_confidential_line, is_password};
+use super::units::{Unit, addresses_in, normalized};
+use super::unset::{QUOTE, Usage};
 use super::variables::{LONGEST_VALUE, Unresolved, interpolate};
 use crate::codes::{Code, definitions as codes};
 use crate::finding::{Finding, Location, Severity};
-use crate::snapshot::Snapshot;
+use crate::snapshot::{Snapshot, as_text};
 use crate::yaml::{At, Written, YamlContent, nearest};
 
 const MOST_FINDINGS: usize = 200;
@@ -29,6 +31,8 @@ pub(super) struct StackReader<'a> {
     pub(super) file: &'a str,
     /// The secrets that exist, or that other definitions name.
     pub(super) known_secrets: &'a BTreeSet<String>,
+    /// Whether the component can run a job after the published services.
+    pub(super) runs_late_jobs: bool,
     pub(super) state: Collected,
 }
 
@@ -45,7 +49,14 @@ pub(super) struct Collected {
     pub(super) inputs: BTreeSet<String>,
     pub(super) ports: usize,
     pub(super) told_of_address: bool,
-    unset: BTreeSet<String>,
+    /// `COMPOSE_PROJECT_NAME` of `.env`.
+    pub(super) project: Option<(String, Location)>,
+    /// The IP addresses in all values.
+    pub(super) addresses: BTreeSet<(Location, IpAddr)>,
+    /// The variables that lack a value and have a finding already.
+    pub(super) unset: BTreeSet<String>,
+    /// For each line of a file with an unresolved variable, whether it may have a password.
+    confidential: BTreeMap<String, Vec<bool>>,
     size: usize,
 }
 
@@ -130,13 +141,12 @@ impl<'a> StackReader<'a> {
         })
     }
 
-    /// `earlier`: the lines above in the same `env_file`.
-    pub(super) fn expand(
+    /// Interpolates within the stack's size limit.
+    fn substitute(
         &mut self,
         text: &str,
-        at: &Location,
         earlier: &BTreeMap<String, Interpolated>,
-    ) -> Option<Interpolated> {
+    ) -> Option<Result<Interpolated, Vec<Unresolved>>> {
         self.charge(text.len())?;
         // `${A:+b}` reads all of A and yields little, so the result's size alone limits nothing.
         let read = Cell::new(0);
@@ -156,15 +166,57 @@ impl<'a> StackReader<'a> {
         if self.state.size + kept > LARGEST_STACK {
             self.charge(kept)?;
         }
-        let problems = match expanded {
+        Some(expanded)
+    }
+
+    /// The text of a key without effect, whose mistakes are therefore not reported.
+    pub(super) fn ignored(&mut self, map: &Written, key: &str) -> Option<At<String>> {
+        let node = map.get(key)?;
+        let value = self.substitute(node.text()?, &BTreeMap::new())?.ok()?;
+        self.charge(value.0.len())?;
+        Some(node.with(value.0))
+    }
+
+    /// `earlier`: the lines above in the same `env_file`.
+    pub(super) fn expand(
+        &mut self,
+        text: &str,
+        at: &Location,
+        earlier: &BTreeMap<String, Interpolated>,
+    ) -> Option<Interpolated> {
+        let problems = match self.substitute(text, earlier)? {
             Ok(value) if value.0.contains('\0') => vec![Unresolved::Malformed],
-            Ok(value) => return self.accept(value, at),
+            Ok(value) => {
+                let addresses = addresses_in(&value.0).map(|address| (at.clone(), address));
+                self.state.addresses.extend(addresses);
+                return self.accept(value, at);
+            }
             Err(problems) => problems,
         };
-        for problem in problems {
-            self.unresolved(problem, at);
+        let usage = Usage {
+            text,
+            in_env_file: at.file != self.file,
+            is_confidential: is_confidential_line(text) || self.is_confidential(at),
+        };
+        for problem in problems.into_iter().take(MOST_FINDINGS) {
+            self.unresolved(problem, at, &usage);
         }
         None
+    }
+
+    fn is_confidential(&mut self, at: &Location) -> bool {
+        let bytes = self.snapshot.file(&at.file).unwrap_or_default();
+        let lines = self
+            .state
+            .confidential
+            .entry(at.file.clone())
+            .or_insert_with(|| {
+                String::from_utf8_lossy(&as_text(bytes))
+                    .lines()
+                    .map(is_confidential_line)
+                    .collect()
+            });
+        lines.get(at.line.saturating_sub(1) as usize) == Some(&true)
     }
 
     /// Notes the secrets and the size of a value that the stack uses.
@@ -180,10 +232,18 @@ impl<'a> StackReader<'a> {
         Some(value)
     }
 
-    pub(super) fn unresolved(&mut self, problem: Unresolved, at: &Location) {
+    pub(super) fn unresolved(&mut self, problem: Unresolved, at: &Location, usage: &Usage<'_>) {
         let finding = match problem {
+            Unresolved::Unset(name, _) if usage.may_be_literal(&name) => usage.literal_dollar(),
             Unresolved::Unset(name, _) if !self.state.unset.insert(name.clone()) => return,
-            Unresolved::Unset(name, why) => self.unset(&short(&name), &short(&why)),
+            Unresolved::Unset(name, why) => {
+                let is_empty = self.state.variables.contains_key(&name);
+                usage.unset(&short(&name), &short(&why), self.folder, is_empty)
+            }
+            Unresolved::Malformed if usage.in_env_file => {
+                Finding::error(codes::STACK_VARIABLE, "this value is malformed")
+                    .hint(format!("{QUOTE}; write a variable as `${{NAME}}`"))
+            }
             Unresolved::Malformed => Finding::error(
                 codes::STACK_VARIABLE,
                 "this value is malformed",
@@ -198,33 +258,16 @@ impl<'a> StackReader<'a> {
         self.report(finding.at(at.clone()));
     }
 
-    fn unset(&self, name: &str, why: &str) -> Finding {
-        let colon = if why.is_empty() { "" } else { ": " };
-        let message = format!("the variable `{name}` has no value{colon}{why}");
-        let (lower, folder) = (name.to_ascii_lowercase(), self.folder);
-        let hint = if self.state.variables.contains_key(name) {
-            format!(
-                "give `{name}` a value in {folder}/.env, or remove it there to use the secret `{lower}`"
-            )
-        } else if is_sensitive(name) {
-            format!(
-                "list `{lower}` in `x-secrets: [{lower}]` at the top of the file and run `windlass secret make`, \
-                 or run `windlass secret set {lower}`"
-            )
-        } else {
-            format!(
-                "add the line `{name}=VALUE` to {folder}/.env, which Git must not ignore; \
-                 write `$${name}` if the container is to expand it"
-            )
-        };
-        Finding::error(codes::STACK_VARIABLE, message).hint(hint)
-    }
-
     /// Moves a literal out of the texts that previews show.
-    pub(super) fn hide(&mut self, key: &str, literal: String, at: &Location) -> Interpolated {
+    pub(super) fn hide(
+        &mut self,
+        key: &str,
+        literal: String,
+        at: &Location,
+        hint: &str,
+    ) -> Interpolated {
         let name = key.rsplit('/').next().unwrap_or(key);
         let message = format!("`{name}` looks like a password, and is in Git unencrypted");
-        let hint = "store it with `windlass secret set NAME`, and write `${NAME}` in its place";
         let finding = Finding::warning(codes::STACK_EXPOSURE, message);
         self.report(finding.at(at.clone()).hint(hint));
         let key = format!("{PRIVATE}{key}");
@@ -250,7 +293,9 @@ impl<'a> StackReader<'a> {
                 if self.state.private.contains_key(&format!("{PRIVATE}{key}")) {
                     key = format!("{}/{key}", self.state.private.len());
                 }
-                self.hide(&key, literal, at)
+                let hint =
+                    "store it with `windlass secret set NAME`, and write `${NAME}` in its place";
+                self.hide(&key, literal, at, hint)
             }
             None => value,
         }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
+use super::servers::DatabaseServer;
 use super::text::Interpolated;
 use crate::ids::NodeName;
 use crate::yaml::At;
@@ -19,6 +20,22 @@ pub(super) struct Stack {
     pub(super) order: Vec<String>,
     pub(super) services: BTreeMap<String, Service>,
     pub(super) images: BTreeSet<String>,
+    // Components write a whole `Service` to the nodes, where a new field would be a change. So these
+    // are here, by the service's name.
+    pub(super) servers: BTreeMap<String, DatabaseServer>,
+    pub(super) dependencies: BTreeMap<String, BTreeSet<String>>,
+    /// Which of a service's `labels` come from `deploy.labels`.
+    pub(super) service_labels: BTreeMap<String, BTreeSet<String>>,
+    /// The jobs that run after the published services.
+    pub(super) late_jobs: Vec<String>,
+}
+
+impl Stack {
+    pub(super) fn databases(&self) -> impl Iterator<Item = (&Service, &DatabaseServer)> {
+        self.servers
+            .iter()
+            .filter_map(|(name, server)| Some((self.services.get(name)?, server)))
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
@@ -87,6 +104,9 @@ pub(super) struct Wishes {
     pub(super) constraints: Vec<At<Constraint>>,
     pub(super) local_data: Vec<At<LocalData>>,
     pub(super) shared_volume: Option<At<()>>,
+    pub(super) service_labels: BTreeSet<String>,
+    /// An entry of `volumes` has an error, so `mounts` is incomplete.
+    pub(super) has_unread_mount: bool,
 }
 
 #[derive(Debug)]
@@ -127,6 +147,11 @@ pub(super) struct LocalData {
 }
 
 impl Service {
+    /// The node that a hint proposes.
+    pub(super) fn first_node(&self) -> &str {
+        self.nodes.first().map_or("NODE", NodeName::as_str)
+    }
+
     pub(super) fn has_host_network(&self) -> bool {
         self.networks.iter().any(|network| network.name == "host")
     }
@@ -199,6 +224,43 @@ pub(super) struct Mount {
     pub(super) target: String,
     #[serde(flatten)]
     pub(super) storage: Storage,
+    /// The source as the file has it.
+    #[serde(skip)]
+    pub(super) written: At<String>,
+}
+
+pub(super) const NETWORK_FILE_SYSTEMS: [&str; 6] =
+    ["nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs"];
+
+impl Mount {
+    /// Whether the next container finds what this one wrote.
+    pub(super) fn keeps_writes(&self) -> bool {
+        match &self.storage {
+            Storage::Volume {
+                source, read_only, ..
+            } => !read_only && !source.is_empty() && !self.has_type(&["tmpfs"]),
+            Storage::Shared { read_only, .. } | Storage::Bind { read_only, .. } => !read_only,
+            Storage::Tmpfs { .. } => false,
+        }
+    }
+
+    /// Whether all nodes see the same files.
+    pub(super) fn is_remote(&self) -> bool {
+        matches!(self.storage, Storage::Shared { .. }) || self.has_type(&NETWORK_FILE_SYSTEMS)
+    }
+
+    fn has_type(&self, types: &[&str]) -> bool {
+        let Storage::Volume {
+            driver, options, ..
+        } = &self.storage
+        else {
+            return false;
+        };
+        driver
+            .iter()
+            .chain(options.get("type"))
+            .any(|kind| types.contains(&kind.as_str()))
+    }
 }
 
 #[derive(Debug, Serialize)]

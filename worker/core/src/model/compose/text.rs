@@ -76,3 +76,21 @@ pub(super) fn is_password(name: &str, value: &str) -> bool {
     password.is_some_and(|(_, password)| !password.is_empty())
         || is_sensitive(name) && !is_switch && !value.starts_with("/run/secrets/")
 }
+
+/// Whether a line of a stack may contain a password or its hash, and must not be shown.
+pub(crate) fn is_confidential_line(line: &str) -> bool {
+    const HASHES: [&str; 8] = [
+        "$2a$", "$2b$", "$2y$", "$5$", "$6$", "$apr1$", "$argon2", "$pbkdf2",
+    ];
+    let is_separator = |c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c);
+    let words = line.split_inclusive(is_separator);
+    let mut names = words.filter(|word| word.ends_with(['=', ':']) || word.starts_with("--"));
+    let has_name = names.any(|word| {
+        let name = word.trim_end_matches(is_separator).to_ascii_uppercase();
+        is_sensitive(&name)
+            || ["PASS", "HASH", "AUTH"]
+                .iter()
+                .any(|end| name.ends_with(end))
+    });
+    has_name || is_password("", line) || HASHES.iter().any(|start| line.contains(start))
+}

@@ -1,5 +1,7 @@
 //! Compose's spellings of numbers, durations, sizes, names and command lines.
 
+use std::net::IpAddr;
+
 /// A kind of single value: how it is parsed, and what to write instead of one that is not.
 pub(super) struct Unit<T> {
     pub(super) parse: fn(&str) -> Option<T>,
@@ -85,6 +87,27 @@ pub(super) fn normalized(path: &str) -> Option<String> {
         }
     }
     Some(parts.join("/"))
+}
+
+/// An image's name without registry and owner, and its tag.
+pub(super) fn name_and_tag(image: &str) -> (&str, Option<&str>) {
+    let named = image.split('@').next().unwrap_or(image);
+    let last = named.rsplit('/').next().unwrap_or(named);
+    last.split_once(':')
+        .map_or((last, None), |(name, tag)| (name, Some(tag)))
+}
+
+/// Whether the path is this folder or below it.
+pub(super) fn is_within(path: &str, folder: &str) -> bool {
+    path.strip_prefix(folder)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// The IP addresses anywhere in a text.
+pub(super) fn addresses_in(text: &str) -> impl Iterator<Item = IpAddr> {
+    let ipv4 = text.split(|c: char| !is_numeral(c));
+    let ipv6 = text.split(|c: char| !c.is_ascii_hexdigit() && c != ':');
+    ipv4.chain(ipv6).filter_map(|word| word.parse().ok())
 }
 
 fn is_numeral(c: char) -> bool {

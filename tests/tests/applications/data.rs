@@ -1,0 +1,55 @@
+//! Rolls keep a stack's data, and its services connected. The owner's steps are scripts in `data/`.
+
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+
+use crate::members::fixture::{add, bare, connect, give, stack_lab};
+
+const COMPONENTS: [&str; 6] = [
+    "base",
+    "firewall",
+    "haproxy",
+    "netfilter",
+    "sshd",
+    "wireguard",
+];
+
+#[test]
+#[ignore = "lab: needs root"]
+fn storage_is_left_only_with_consent() -> Result<()> {
+    run("storage", &["vps1"])
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn proxies_and_slow_services_recover() -> Result<()> {
+    run("recovery", &["vps1"])
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn databases_on_another_node_get_folders_and_passwords() -> Result<()> {
+    run("databases", &["vps1", "vps2"])
+}
+
+/// The script runs in the checkout. Nothing is rolled yet.
+fn run(script: &str, names: &[&str]) -> Result<()> {
+    let lab = stack_lab(names)?;
+    let mut cluster = bare(&lab, &COMPONENTS)?;
+    connect(&mut cluster, &lab)?;
+    add(&cluster, &["stacks"])?;
+    give(&cluster, "swarm", names)?;
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/applications/data");
+    let mut bash = Command::new("bash");
+    bash.arg(format!("{folder}/{script}.sh"))
+        .current_dir(cluster.checkout())
+        .env("PROGRAM", format!("{:?}", cluster.windlass(&[])))
+        .env("NODES", names.join(" "));
+    for node in lab.nodes() {
+        let ssh = node.ssh_command("root");
+        bash.env(format!("SSH_{}", node.name()), format!("{ssh:?}"));
+    }
+    ensure!(bash.status()?.success(), "{script}.sh failed");
+    Ok(())
+}

@@ -1,0 +1,91 @@
+#!/bin/bash
+# The first node prepares databases that run on the second.
+# shellcheck source=tests/tests/applications/data/owner.sh
+. "$(dirname "$0")/owner.sh"
+
+set_password() { printf %s "$1" | windlass secret set password; }
+
+# logins PASSWORD: prints the accounts that have it.
+logins() {
+    on vps2 'windlass-stacks exec shop pg sh /login' <<<"$1"
+    on vps2 'windlass-stacks exec shop maria sh /login' <<<"$1"
+}
+all=$'shop\nshop@%\nroot@%\nroot@localhost'
+awkward=$'it\'s "a" \\n $HOME `id` {{ x }}; -- \xc3\xa4\\'
+
+set_up 'deadline: 60s'
+image postgres postgres:15 'USER postgres' 'CMD ["/start"]' 'VOLUME /var/lib/postgresql/data'
+image mariadb mariadb:10 'ENTRYPOINT ["docker-entrypoint.sh"]' 'CMD ["mariadbd"]' 'VOLUME /var/lib/mysql'
+on vps1 'tar c images' | on vps2 'tar x'
+
+step "a folder belongs to the image's user, and a job runs after the instances"
+set_password first-password
+stack shop <<'END'
+x-client: &client
+  image: REGISTRY/postgres:15
+  stop_signal: SIGKILL
+  environment: { PGHOST: pg, PGUSER: shop, PGDATABASE: postgres, PGPASSWORD: "${password}" }
+services:
+  pg:
+    image: REGISTRY/postgres:15
+    x-node: vps2
+    environment: { POSTGRES_USER: shop, POSTGRES_PASSWORD: "${password}" }
+    healthcheck: { test: 'PGPASSWORD="$$POSTGRES_PASSWORD" psql -h pg -U shop -l', interval: 2s }
+    volumes: ["./pg:/var/lib/postgresql/data", "./pg.sh:/login:ro"]
+  maria:
+    image: REGISTRY/mariadb:10
+    x-node: vps2
+    environment: { MYSQL_USER: shop, MYSQL_PASSWORD: "${password}", MARIADB_ROOT_PASSWORD_FILE: /run/secrets/password }
+    secrets: [password]
+    healthcheck: { test: mariadb-admin -h 127.0.0.1 ping, interval: 2s }
+    volumes: ["maria:/var/lib/mysql", "./maria.sh:/login:ro"]
+  web:
+    <<: *client
+    entrypoint: sh -c 'psql -l && echo up >/tmp/index.html && exec busybox httpd -f -p 8000 -h /tmp'
+    ports: ["9001:8000"]
+  warm:
+    <<: *client
+    entrypoint: busybox wget -O- http://web:8000/
+    restart: "no"
+    depends_on: [pg, maria, web]
+volumes: { maria: {} }
+secrets: { password: { external: true } }
+END
+cat >stacks/shop/pg.sh <<'END'
+PGPASSWORD=$(cat) psql -At -h pg -U shop postgres -c 'SELECT user' || true
+END
+cat >stacks/shop/maria.sh <<'END'
+export MYSQL_PWD="$(cat)"
+for login in '-u shop -h maria' '-u root -h maria' '-u root'; do mariadb $login -NBe 'SELECT CURRENT_USER' || true; done
+END
+roll
+is "$all" logins first-password
+is '' on vps1 "docker images -q $registry/mariadb"
+
+step "a roll changes the passwords"
+set_password "$awkward"
+roll
+is "$all" logins "$awkward"
+is '' logins first-password
+
+step "a rollback changes them back"
+set_password third-password
+edit shop 's/psql -l &&/false \&\&/'
+fails roll
+names 'web (postgres:15) exited with status 1'
+is "$all" logins "$awkward"
+git checkout HEAD~ -- .
+before=$(containers vps2)
+
+step "an account that does not exist, a moved volume and another PGDATA are refused"
+edit shop 's|POSTGRES_USER: shop|POSTGRES_USER: other, PGDATA: /var/lib/postgresql/data/15|; /^  maria:/,/x-node/s/vps2/vps1/'
+fails roll
+names 'PGDATA: /var/lib/postgresql/data`' 'Windlass cannot change them' 'would be missing on vps1'
+git checkout HEAD~ -- .
+
+step "a database keeps running while its node cannot pull the new image"
+image nginx mariadb:10.1 'VOLUME /var/lib/mysql'
+edit shop s/mariadb:10/mariadb:10.1/
+fails roll
+names 'cannot be provided on vps2'
+is "$before" containers vps2

@@ -1,0 +1,139 @@
+//! What would silently mean something else than in Compose.
+
+use serde_json::json;
+use windlass_core::model;
+use windlass_core::report::findings::{Style, text};
+
+use super::{FILE, assert_only, findings, rendered, shop, web};
+use crate::definitions::fixture::Repository;
+
+const SET_UP: &str = "services:
+  store: { image: 'a:1', restart: always, ports: ['9001:80'], deploy: { labels: [seen=yes] } }
+  proxy: { image: 'a:1', depends_on: [store] }
+  buckets: { image: 'a:1', restart: 'no', depends_on: [proxy] }
+  migrate: { image: 'a:1', restart: 'no' }
+";
+
+fn with_late_jobs(compose: &str) -> Repository {
+    let schema = r#"{ "reader": "compose", "features": ["late_jobs"] }"#;
+    shop(compose).with(&[("components/apps/kinds/stacks.json", schema)])
+}
+
+#[test]
+fn a_job_runs_after_the_published_service_that_it_needs() {
+    let stack = rendered(&with_late_jobs(SET_UP));
+    assert_eq!(stack["late_jobs"], json!(["buckets"]));
+    assert_eq!(
+        stack["order"],
+        json!(["migrate", "store", "proxy", "buckets"])
+    );
+    assert_eq!(
+        stack["dependencies"],
+        json!({ "buckets": ["proxy"], "proxy": ["store"] })
+    );
+    assert_eq!(stack["service_labels"], json!({ "store": ["seen"] }));
+    assert_only(&shop(SET_UP), "error WL188", "component update stacks");
+    let waiting = "  web: { image: 'a:1', ports: ['9002:80'], depends_on: { buckets: { condition: service_completed_successfully } } }";
+    assert_only(
+        &with_late_jobs(&format!("{SET_UP}{waiting}")),
+        "error WL188",
+        "remove `ports` from `store`",
+    );
+    let unmarked = with_late_jobs(&SET_UP.replace("restart: 'no', ", ""));
+    assert_only(&unmarked, "warning WL183", "`buckets` has no `restart`");
+}
+
+#[test]
+fn a_name_that_two_stacks_have_on_one_network_is_reported() {
+    let compose = "services:
+  web: { image: 'a:1', environment: [URL=http://cache:80], networks: [default, both] }
+  cache: { image: 'a:1', networks: [both] }
+networks: { both: { external: true } }";
+    let apart = compose.replace("[both]", "[default]");
+    let pair = |ours: &str, theirs: &str| shop(ours).with(&[("stacks/blog/compose.yaml", theirs)]);
+    assert_only(&pair(compose, compose), "warning WL189", "rename `cache`");
+    assert_only(&pair(&apart, compose), "warning WL189", "`shop-cache`");
+    assert_eq!(findings(&pair(&apart, &apart)), "");
+    assert_eq!(
+        findings(&pair(compose, &compose.replace("cache", "blog-cache"))),
+        ""
+    );
+}
+
+#[test]
+fn each_use_of_a_fixed_address_is_reported() {
+    let compose = "services:
+  dns: { image: 'a:1', networks: { default: { ipv4_address: 172.29.0.53 } } }
+  web: { image: 'a:1', environment: ['UP=${NET:-172.29.0}.53#53;172.29.1.1'] }
+networks: { default: { ipam: { config: [{ subnet: 172.29.0.0/24 }] } } }";
+    let uses = |repository: Repository| -> Vec<String> {
+        let found = findings(&repository);
+        found
+            .lines()
+            .filter(|line| line.contains("the address 1"))
+            .map(str::to_owned)
+            .collect()
+    };
+    let before = uses(shop(compose));
+    assert!(
+        matches!(&before[..], [only] if only.contains(":3 ") && only.contains("write `dns` instead")),
+        "{before:?}"
+    );
+    let edited = shop(compose)
+        .edited(
+            FILE,
+            "networks: { default: { ipv4_address: 172.29.0.53 } }",
+            "volumes: ['./a.conf:/a.conf:ro']",
+        )
+        .with(&[(
+            "stacks/shop/a.conf",
+            "# 172.29.0.8\nserver 172.29.0.9:80;\n",
+        )]);
+    let after = uses(edited);
+    assert!(
+        after.len() == 2 && after[0].contains("a.conf:2 "),
+        "{after:?}"
+    );
+}
+
+#[test]
+fn no_part_of_a_password_is_shown() {
+    let assert_hidden = |repository: &Repository| {
+        let snapshot = &repository.snapshot;
+        let shown = text(&model::load(snapshot).findings, snapshot, Style::Plain);
+        assert!(!shown.to_lowercase().contains("zebra"), "{shown}");
+    };
+    for (name, value) in [
+        ("ADMIN", "$2y$10$Zebra.0"),
+        ("DB_PASSWORD", "a!$ZEBRA-1"),
+        ("TOKEN", "$zebra"),
+        ("KEY", "a${zebra"),
+    ] {
+        for file in [".env", "settings"] {
+            let with = |line: String| {
+                web(&format!("env_file: {file}")).with(&[(&format!("stacks/shop/{file}"), &line)])
+            };
+            let (bare, quoted) = (
+                with(format!("{name}={value}")),
+                with(format!("{name}='{value}'")),
+            );
+            assert_only(&bare, "error WL184", "| put the value in single quotes");
+            assert!(!findings(&quoted).contains("error"));
+            assert_hidden(&bare);
+            assert_hidden(&quoted);
+        }
+        for entry in [
+            format!("['{name}={value}']"),
+            format!("{{ {name}: '{value}' }}"),
+        ] {
+            let inline = web(&format!("environment: {entry}"));
+            assert_only(&inline, "error WL184", "`$$`");
+            assert_hidden(&inline);
+        }
+    }
+    assert_only(
+        &web("environment: [PASSWORD=$DB_PASSWORD]"),
+        "error WL184",
+        "x-secrets: [db_password]",
+    );
+}
