@@ -104,15 +104,14 @@ class Streams(unittest.TestCase):
     def test_memory_does_not_grow_with_the_files(self) -> None:
         self.assertLess(self.peak_memory(2500), 1.25 * self.peak_memory(500))
 
-    def test_a_failure_after_a_swap_undoes_it(self) -> None:
+    def test_a_failure_at_the_end_of_a_swap_undoes_it(self) -> None:
         self.enterContext(patch.object(volumes, "settings", lambda: {"shared_folder": "", "reserve": 0}))
         (self.root / "folder").mkdir()
         for source, file, name in (("folder", "folder/a", "a"), ("file", "file", stream.SINGLE_FILE)):
             (self.root / file).write_text("live")
             dataset = datasets.Dataset("volume/a", [], str(self.root / source))
-            with self.assertRaises(Failure), volumes.swapped(dataset, self.receive(packed(item(f"./{name}")))):
-                self.assertEqual((self.root / file).read_text(), "content")
-                raise Failure
+            with self.assertRaises(Failure), patch.object(stream, "set_attributes", side_effect=[Failure, None]):
+                volumes.replace(dataset, self.receive(packed(item(f"./{name}"))), self.root / f"kept-{source}")
             self.assertEqual((self.root / file).read_text(), "live")
 
     def test_a_swap_spares_a_dumped_database(self) -> None:
@@ -121,12 +120,12 @@ class Streams(unittest.TestCase):
         table.touch()
         dataset = datasets.Dataset("volume/a", [], str(self.root / "live"), databases={"./18/docker": "postgres/a"})
         stream.unpack(staged := self.receive(packed(item("./18", "link", link=str(self.root)))))
-        with self.assertRaisesRegex(Failure, "symbolic link"), volumes.swapped(dataset, staged, self.root / "kept"):
-            pass
+        with self.assertRaisesRegex(Failure, "symbolic link"):
+            volumes.replace(dataset, staged, self.root / "refused")
         staged = self.receive(packed(item("./a")))
         self.assertEqual(volumes.describe(dataset, staged)[1:], ["1 brought back: a"])
-        with volumes.swapped(dataset, staged):
-            self.assertTrue(table.exists())
+        volumes.replace(dataset, staged, self.root / "kept")
+        self.assertTrue(table.exists())
 
 
 class Retention(unittest.TestCase):

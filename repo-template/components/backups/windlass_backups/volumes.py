@@ -6,7 +6,7 @@ import re
 import shutil
 import time
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, contextmanager, nullcontext
+from contextlib import ExitStack, nullcontext
 from dataclasses import dataclass, field
 from itertools import groupby, islice
 from pathlib import Path
@@ -137,14 +137,9 @@ def _top(entries: Iterable[Json]) -> Json:
     return first[-1] if is_file else first[0]
 
 
-def _kept(dataset: Dataset) -> Path:
-    return beside(locate(dataset), f"replaced-{stamp(time.time())}")
-
-
-@contextmanager
-def swapped(dataset: Dataset, staged: Path, kept: Path | None = None) -> Iterator[str]:
+def replace(dataset: Dataset, staged: Path, kept: Path) -> None:
     """Puts unpacked data in place, and undoes that after a failure. The inode stays, because it may be mounted elsewhere."""
-    path, kept, top = locate(dataset), kept or _kept(dataset), _top(stream.manifest(staged))
+    path, top = locate(dataset), _top(stream.manifest(staged))
     restored = staged / "files" / top["path"]
     kept.mkdir()
     with ExitStack() as undo:
@@ -169,7 +164,6 @@ def swapped(dataset: Dataset, staged: Path, kept: Path | None = None) -> Iterato
                 undo.callback(_overwrite, path, kept / path.name)
                 _overwrite(path, restored)
         stream.set_attributes(path, top)
-        yield f"The replaced files are in {kept}."
         undo.pop_all()
 
 
@@ -179,12 +173,11 @@ def stage(staged: Path) -> None:
 
 
 def apply(dataset: Dataset, staged: Path) -> str:
-    kept = _kept(dataset)
+    kept = beside(locate(dataset), f"replaced-{stamp(time.time())}")
 
     def swap() -> None:
-        stopped = swarm.stopped(lambda user: user in dataset.users) if dataset.users else nullcontext()
-        with stopped, swapped(dataset, staged, kept):
-            pass
+        with swarm.stopped(lambda user: user in dataset.users) if dataset.users else nullcontext():
+            replace(dataset, staged, kept)
 
     uninterrupted(swap)
     return f"The replaced files are in {kept}."
