@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -9,6 +10,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
+from .errors import Failure
 from .system import Json, process, run
 from .units import parse_time
 
@@ -68,8 +70,12 @@ class Container:
         return any(script.endswith(("docker-entrypoint.sh", "/setup.sh")) for script in scripts)
 
 
+def _filters(stack: str, service: str) -> list[str]:
+    return [f"--filter=label=windlass.stack={stack}", f"--filter=label=windlass.service={service}"]
+
+
 def running(stack: str, service: str, data: str) -> Container | None:
-    found = run("docker", "ps", "--quiet", f"--filter=label=windlass.stack={stack}", f"--filter=label=windlass.service={service}")
+    found = run("docker", "ps", "--quiet", *_filters(stack, service))
     return Container(found.split()[0], data) if found else None
 
 
@@ -88,7 +94,7 @@ def scratch(image: str, environment: list[str], data: Path | None) -> Iterator[C
     options = [f"--name={SCRATCH}", "--interactive", "--network=none", "--no-healthcheck", "--user=0", "--entrypoint=sh"]
     # If memory runs out, the live servers must survive.
     options += ["--oom-score-adj=1000", *(f"--env={entry}" for entry in environment)]
-    options += [f"--volume={data}:{SCRATCH_DATA}"] if data else []
+    options += [f"--volume={data}:{SCRATCH_DATA}"] if data else ["--env=WINDLASS_IS_EMPTY=1"]
     _discard_scratch()
     try:
         with process("docker", "run", *options, image, "-c", IDLE, "sh", owner, name="the scratch container") as (_, printed):
@@ -97,3 +103,29 @@ def scratch(image: str, environment: list[str], data: Path | None) -> Iterator[C
             yield Container(SCRATCH, SCRATCH_DATA, owner)
     finally:
         _discard_scratch()
+
+
+@contextmanager
+def in_place_of(stack: str, service: str) -> Iterator[None]:
+    """Ends the scratch container if the stopped service returns. PostgreSQL's lock file does not work across containers."""
+    has_returned = threading.Event()
+    command = ["docker", "events", f"--since={time.time():f}", "--filter=event=create", *_filters(stack, service)]
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as events:
+
+        def watch() -> None:
+            if events.stdout and events.stdout.readline():
+                has_returned.set()
+                while events.poll() is None:
+                    _discard_scratch()
+
+        watcher = threading.Thread(target=watch)
+        watcher.start()
+        try:
+            if running(stack, service, ""):
+                raise Failure(f"{service} did not stop")
+            yield
+        finally:
+            events.kill()
+            watcher.join()
+            if has_returned.is_set():
+                raise Failure(f"{service} was started meanwhile, so the restore is incomplete; run it again")

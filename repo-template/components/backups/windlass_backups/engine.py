@@ -45,7 +45,7 @@ class Setup:
 class Engine(ABC):
     # Shell code that sets `user` and `password`, for each convention of the images.
     LOGINS: ClassVar[tuple[str, ...]]
-    # Runs in the scratch container with the setup's options. It initialises an empty data folder.
+    # Runs in the scratch container with the setup's options. It initialises the data folder only if WINDLASS_IS_EMPTY is set.
     START: ClassVar[str]
 
     container: Container

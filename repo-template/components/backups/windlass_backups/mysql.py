@@ -60,13 +60,14 @@ set -e
 cd /scratch
 {SERVER}
 set -- --no-defaults "$@" --datadir="$PWD/data" --tmpdir="$PWD" --skip-log-bin
-if [ ! -d data/mysql ]; then
+if [ -n "$WINDLASS_IS_EMPTY" ]; then
     set -- "$@" --innodb-flush-log-at-trx-commit=0
     case $("$server" --no-defaults --version) in
     *MariaDB*) "$(command -v mariadb-install-db || echo mysql_install_db)" "$@" --rpm --skip-test-db ;;
     *) "$server" "$@" --initialize-insecure ;;
     esac
 fi
+[ -d data/mysql ] || {{ echo "the volume does not have the data folder" >&2; exit 1; }}
 echo "Aa1-$(cat /proc/sys/kernel/random/uuid)" >password
 echo "SET sql_log_bin = 0;
 DROP USER IF EXISTS {ACCOUNT}@localhost;

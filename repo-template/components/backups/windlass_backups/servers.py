@@ -103,7 +103,8 @@ def _dump_into(folder: Path, dataset: Dataset, live: Live) -> Json:
 
 def _identity(dataset: Dataset) -> str:
     """For MariaDB, which has no id for its data."""
-    created = run("stat", "--format=%W", _data_folder(dataset) / "mysql")
+    system = _data_folder(dataset) / "mysql"
+    created = run("stat", "--format=%W", system) if system.exists() else ""
     return f"{volumes.origin(datasets.volume_of(dataset))} {created}"
 
 
@@ -178,9 +179,7 @@ def _as_superuser(dataset: Dataset) -> Iterator[Engine]:
         yield live.server
         return
     folder = _data_folder(dataset)
-    with swarm.stopped(lambda user: user == dataset.users[0]):
-        if _container(dataset):
-            raise Failure(f"{dataset.users[0][1]} did not stop")
+    with swarm.stopped(lambda user: user == dataset.users[0]), container.in_place_of(*dataset.users[0]):
         if folder.resolve() != folder:
             raise Failure(f"{folder} is behind a symbolic link")
         with _in_scratch(live, folder) as server:
