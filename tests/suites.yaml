@@ -949,6 +949,18 @@ suites:
       - worker/src/cli/task/
       - tests/tests/backups
 
+  - name: backups-tables
+    image: stack
+    needs: [mariadb]
+    tests:
+      - "windlass-tests::e2e backups::galera::awkward_"
+    inputs:
+      - repo-template/components/backup
+      - repo-template/components/galera/galera.cnf.tera
+      - tests/components/galera_restores.py
+      - tests/components/mariadb_fixture.py
+      - tests/tests/backups
+
   - name: backups-rebuild
     image: stack
     tests:
