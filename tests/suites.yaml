@@ -920,6 +920,17 @@ suites:
       - tests/src/applications/
       - tests/tests/applications
 
+  - name: applications-forwards
+    image: stack
+    needs: [authority]
+    tests:
+      - "windlass-tests::e2e applications::forwards::"
+    inputs:
+      - repo-template/components/firewall/rules.tera
+      - repo-template/components/nat/
+      - tests/tests/applications/forwards.rs
+      - worker/core/src/model/compose/forwards.rs
+
   - name: applications-one-node
     image: stack
     needs: [authority]

@@ -1,6 +1,8 @@
 //! Compose stacks on real machines, deployed by a worker while visitors write.
 
+mod data;
 mod fixture;
+mod forwards;
 mod main_job;
 mod one_node;
 mod recovery;

@@ -16,7 +16,7 @@ use windlass_core::report::site_health::SiteHealth;
 use super::members::{self, Kept};
 use super::outlook::Outlook;
 use super::session::Checkout;
-use super::silent_ports;
+use super::{silent_ports, stack_warnings};
 use crate::deploy::{moved_nodes, renamed_cluster};
 use crate::git::checkout;
 use crate::members::Wanted;
@@ -41,7 +41,8 @@ pub(super) struct Candidate {
     base: Option<Arc<Model>>,
     /// The newest commit on the nodes.
     rolled: Option<Arc<Model>>,
-    silent_ports: Findings,
+    /// From the comparison with `rolled`.
+    warnings: Findings,
     /// Whether it is the newest commit, and not an older one that was named.
     is_head: bool,
     /// A plan that is made so must not be rolled if it has a turn.
@@ -56,7 +57,12 @@ pub(super) enum Looked {
 }
 
 pub(super) fn candidate(session: &Checkout<'_>, rev: &str) -> anyhow::Result<Looked> {
-    let prepared = session.render(Some(rev))?;
+    let mut prepared = session.render(Some(rev))?;
+    if rev == HEAD {
+        prepared
+            .findings
+            .extend(stack_warnings::ignored(session, &prepared.snapshot));
+    }
     let sound = prepared.rendered.clone();
     let Some(rendered) = sound.filter(|_| !prepared.findings.has_errors()) else {
         return Ok(Looked::Broken(prepared));
@@ -71,7 +77,7 @@ pub(super) fn candidate(session: &Checkout<'_>, rev: &str) -> anyhow::Result<Loo
         base: None,
         rolled: None,
         skips_checks: false,
-        silent_ports: Findings::default(),
+        warnings: Findings::default(),
         is_head: rev == HEAD,
     }))
 }
@@ -102,8 +108,18 @@ impl Candidate {
             commit => commit.and_then(|commit| self.defined(session, commit)),
         };
         if let Some(rolled) = &self.rolled {
-            self.silent_ports =
+            self.warnings =
                 silent_ports::find(&self.nodes, rolled, &self.rendered, &observed).await;
+        }
+        if let Some(commit) = session
+            .rolled_before(&observed)
+            .filter(|commit| *commit != self.prepared.snapshot.commit)
+        {
+            self.warnings.extend(stack_warnings::changed_since(
+                session,
+                commit,
+                &self.prepared,
+            ));
         }
         Ok(Some(observed))
     }
@@ -175,7 +191,7 @@ impl Candidate {
             &context,
             base,
         );
-        plan.findings.extend(self.silent_ports.clone());
+        plan.findings.extend(self.warnings.clone());
         plan
     }
 

@@ -4,7 +4,7 @@
 use windlass_core::report::check;
 
 use super::session::{Checkout, bundle_of};
-use super::{BuiltInFiles, Exit, outdated};
+use super::{BuiltInFiles, Exit, outdated, stack_warnings};
 
 pub(super) async fn run(
     session: &Checkout<'_>,
@@ -12,6 +12,12 @@ pub(super) async fn run(
     rev: Option<&str>,
 ) -> anyhow::Result<Exit> {
     let mut prepared = session.check(rev).await?;
+    let base = rev.map_or_else(|| "HEAD".to_owned(), |rev| format!("{rev}~1"));
+    let mut warnings = stack_warnings::changed_since(session, &base, &prepared);
+    if rev.is_none() {
+        warnings.extend(stack_warnings::ignored(session, &prepared.snapshot));
+    }
+    prepared.findings.extend(warnings);
     let outdated = outdated::advise(files, &prepared.snapshot, &mut prepared.findings)?;
     let findings = &prepared.findings;
     let mut message = check::message(bundle_of(&prepared), findings);

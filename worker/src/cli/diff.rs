@@ -20,7 +20,7 @@ use windlass_core::report::terminal::Layout;
 use windlass_core::report::{alike, commands};
 
 use super::session::Checkout;
-use super::{BuiltInFiles, Exit, outdated};
+use super::{BuiltInFiles, Exit, outdated, stack_warnings};
 use crate::git::merge::Merged;
 use crate::pipeline::offline_plan;
 use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
@@ -48,17 +48,24 @@ pub(super) async fn run(
     };
     let mut new = session.render_snapshot(merged.into())?;
     session.examine(&mut new, Some(base)).await?;
+    if head.is_none() {
+        new.findings
+            .extend(stack_warnings::ignored(session, &new.snapshot));
+    }
     let Some(rendered) = new.sound().cloned() else {
         return refused(session, preview, &new);
     };
     // A merge that repairs a broken base is accepted, although there is nothing to compare it with.
     let before = old.sound().unwrap_or(&rendered);
     let plan = offline_plan::plan(before, &rendered, &new.snapshot.subject);
+    let of_data = stack_warnings::changed_since(session, base, &new);
+    new.findings.extend(of_data.clone());
     new.findings.extend(plan.findings.clone());
     new.findings = std::mem::take(&mut new.findings).sorted();
     if new.findings.has_errors() {
         return refused(session, preview, &new);
     }
+    assemble::findings(&mut preview, &of_data, &new.snapshot);
     let diffs = compared(&mut preview, before, &rendered, &plan);
     let mut message = Message {
         options: Vec::new(),

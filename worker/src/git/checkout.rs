@@ -1,7 +1,7 @@
 //! Reads snapshots of a checkout: of its files, committed or not, or of any revision. A working
 //! tree is read as if it were hostile: links are not followed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::{self, DirEntry, File};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -32,6 +32,60 @@ pub fn snapshot_worktree(dir: &Path) -> Result<Snapshot, GitError> {
     worktree.read(&dir, "", 1, &mut builder)?;
     let above = tree::attributes_above(&worktree.prefix, |path| worktree.small_file(path));
     Ok(builder.snapshot.with_plain_text(&above))
+}
+
+/// The files that Git ignores in the subfolders of `folder`. Only `.env` and YAML files have their
+/// content, because they may name further files.
+pub(crate) fn ignored_files(dir: &Path, folder: &str) -> BTreeMap<String, SnapshotEntry> {
+    libgit2::apply();
+    let mut files = BTreeMap::new();
+    let Ok(dir) = canonical(dir) else {
+        return files;
+    };
+    let worktree = Worktree::open(&dir);
+    for (subfolder, _) in children(&dir, folder).filter(|(_, kind)| kind.is_dir()) {
+        for path in nearest_files(&dir, subfolder) {
+            if worktree.ignores(&path, false) {
+                let names_files = ["/.env", ".yaml", ".yml"]
+                    .iter()
+                    .any(|end| path.ends_with(end));
+                let bytes = names_files.then(|| read_small(&dir.join(&path))).flatten();
+                files.insert(path, SnapshotEntry::File(bytes.unwrap_or_default().into()));
+            }
+        }
+    }
+    files
+}
+
+/// Breadth first and bounded, because an ignored folder may hold a whole database.
+fn nearest_files(root: &Path, folder: String) -> Vec<String> {
+    const MOST_FOLDERS: usize = 200;
+    let (mut files, mut folders) = (Vec::new(), VecDeque::from([folder]));
+    for _ in 0..MOST_FOLDERS {
+        let Some(folder) = folders.pop_front() else {
+            break;
+        };
+        for (path, kind) in children(root, &folder) {
+            if kind.is_dir() {
+                folders.push_back(path);
+            } else {
+                files.push(path);
+            }
+        }
+    }
+    files
+}
+
+fn children(root: &Path, folder: &str) -> impl Iterator<Item = (String, fs::FileType)> {
+    const MOST_ENTRIES: usize = 250;
+    let entries = fs::read_dir(root.join(folder))
+        .into_iter()
+        .flatten()
+        .flatten();
+    entries.take(MOST_ENTRIES).filter_map(move |entry| {
+        let path = format!("{folder}/{}", entry.file_name().to_str()?);
+        Some((path, entry.file_type().ok()?))
+    })
 }
 
 /// Whether a repository would take the files of this folder.

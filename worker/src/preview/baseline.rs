@@ -1,16 +1,18 @@
 //! What requests are compared with: the watched branch, and the state of its nodes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tokio::task::JoinSet;
 use windlass_core::effects::{PublicChange, shown_between};
+use windlass_core::encrypted_secrets::path_of;
 use windlass_core::finding::{Findings, Severity};
-use windlass_core::ids::NodeName;
-use windlass_core::model::Model;
+use windlass_core::ids::{Digest, NodeName};
+use windlass_core::model::{Model, stack_changes};
 use windlass_core::observed::{NodeObservation, Observed};
 use windlass_core::preview::counted;
 use windlass_core::release::{Bundle, Remarks};
+use windlass_core::snapshot::Snapshot;
 
 use super::stand_ins::StandIns;
 
@@ -28,9 +30,23 @@ pub(super) struct Baseline {
     pub(super) broken: Option<String>,
     /// The branch's own findings.
     pub(super) findings: Findings,
+    /// Of the branch's encrypted secrets, by name.
+    pub(super) secrets: BTreeMap<String, Digest>,
 }
 
 impl Baseline {
+    /// Nothing is decrypted: a pull request could test guesses of a secret that way.
+    pub(super) fn data_warnings(&self, result: &Model, snapshot: &Snapshot) -> Findings {
+        let is_replaced = |name: &str| {
+            let both = self.secrets.get(name).zip(snapshot.file(&path_of(name)));
+            both.is_some_and(|(old, new)| *old != Digest::of(new))
+        };
+        let before = self.model.as_ref();
+        before.map_or_else(Findings::default, |before| {
+            stack_changes(before, result, snapshot, &is_replaced)
+        })
+    }
+
     /// What a base that does not render shows is unknown, so nothing is called new then.
     pub(super) fn shown_in(&self, result: &Remarks) -> Vec<PublicChange> {
         match self.bundle {

@@ -2,11 +2,13 @@
 //! queries begin while a request is still being fetched and rendered, which saves time; if the
 //! branch has moved by then, their answers are dropped.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tokio::task::JoinSet;
+use windlass_core::encrypted_secrets;
 use windlass_core::finding::Findings;
-use windlass_core::ids::is_full_commit;
+use windlass_core::ids::{Digest, is_full_commit};
 use windlass_core::model::Model;
 use windlass_core::release::{Bundle, Remarks};
 
@@ -24,6 +26,7 @@ struct Read {
     remarks: Remarks,
     broken: Option<String>,
     findings: Findings,
+    secrets: BTreeMap<String, Digest>,
     /// The sandbox failed, not the commit. So the result must not be cached.
     passes: bool,
 }
@@ -95,6 +98,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             remarks: read.remarks,
             broken: read.broken,
             findings: read.findings,
+            secrets: read.secrets,
         });
         if !read.passes {
             *known() = Some(Arc::clone(&base));
@@ -121,6 +125,9 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             remarks: answer.remarks,
             broken,
             findings: answer.findings,
+            secrets: encrypted_secrets::all(&snapshot)
+                .map(|secret| (secret.name.to_owned(), Digest::of(secret.armored)))
+                .collect(),
             passes,
         })
     }

@@ -233,6 +233,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         assemble::own_reasons(&mut plan, base.bundle.as_ref(), head);
         plan.add_cautions(rendered.remarks);
         findings.extend(plan.findings.clone());
+        findings.extend(base.data_warnings(&model, snapshot));
         let before = Before {
             base,
             model: old,

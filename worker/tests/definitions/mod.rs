@@ -42,6 +42,8 @@ mod recipes;
 #[cfg(test)]
 mod repeated_steps;
 #[cfg(test)]
+mod stack_changes;
+#[cfg(test)]
 mod tasks;
 #[cfg(test)]
 mod together;

@@ -292,3 +292,29 @@ async fn a_file_that_another_request_changed_is_no_reason() {
         assert_eq!(turn.because, ["sites/www.yaml changed"]);
     }
 }
+
+#[tokio::test]
+async fn a_comment_names_the_volume_that_a_service_leaves() {
+    const FILE: &str = "stacks/wiki/compose.yaml";
+    let world = SandboxFixture::new();
+    let component = "name: apps\ndescription: Shows its stacks.\non: { nodes: [vps1] }\nfiles:\n  \
+        - { path: /etc/apps.json, content: '{{ definitions.stacks | json }}' }\n";
+    world.write("components/apps/component.yaml", component);
+    world.write(
+        "components/apps/kinds/stacks.json",
+        r#"{ "reader": "compose" }"#,
+    );
+    let compose =
+        "services: { web: { image: 'wiki:1', volumes: ['pages:/srv'] } }\nvolumes: { pages: }\n";
+    world.write(FILE, compose);
+    world.commit("Add the wiki");
+    world.roll();
+    let asked = world.request(1, |world| {
+        world.write(FILE, &compose.replace("pages", "texts"))
+    });
+    let preview = world.look_unhurried(&asked).await;
+    let text = comment(&preview, &CommentLimits::for_forge(ForgeKind::GitHub));
+    for words in ["A service leaves its data behind.", "name: wiki_pages"] {
+        assert!(text.contains(words), "{text}");
+    }
+}

@@ -67,4 +67,16 @@ super::codes! {
         "A gate with `from` is probed from another node. While that node is unreachable the roll continues, and the gate neither passes nor fails. It is probed again in the next turn of its own node. With `unreachable: refuse` in the policy, nothing is rolled instead.";
     NOT_LISTENING = "WL440", "nothing listens on a site's port",
         "The site is new on this node or has a new port, no program listens there, and no component offers the port. Unless the roll starts the application, the site's gate fails and the roll is rolled back. Start the application or correct `port`. If a component of yours starts it, list the port under that component's `offers.ports`.";
+    #[doc(hidden)]
+    STORAGE_LEFT = "WL441", "a service leaves its storage",
+        "After this change a service has other storage at a path, or none. The old data stays on disk, but the application starts without it, and usually passes its health checks. The help names the edit that keeps the storage. `windlass help storage` has the steps for an intended change.";
+    #[doc(hidden)]
+    DATABASE_VERSION = "WL442", "a database gets another major version on the same files",
+        "PostgreSQL cannot read the files of another major version. Most other databases convert them at their first start, after which a rollback's older image may not read them. For MariaDB, MySQL and MongoDB the first two numbers are the major version. `windlass help storage` has the steps: dump, new volume, restore.";
+    #[doc(hidden)]
+    FIRST_START_ONLY = "WL443", "a database reads a changed variable only at its first start",
+        "Images use variables such as `POSTGRES_PASSWORD` only to initialise an empty data folder. Unless the database is changed too, an application with the new value cannot log in. `windlass help storage` has the steps. A preview, or a command without a key, also reports a secret that was only re-encrypted.";
+    #[doc(hidden)]
+    PORT_CLOSED = "WL444", "a published port is closed to the outside",
+        "Unlike under Compose, `ports` opens a port only to the cluster's nodes. A site lets HTTP clients in, and a forward any others. Services of one stack reach each other by name, and need no `ports` for that.";
 }

@@ -89,10 +89,11 @@ pub(super) fn add(snapshot: &Snapshot, model: &mut Model, findings: &mut Finding
         }
     }
     for forward in model.forwards.values_mut() {
-        let Some(WrittenForward { on, by, .. }) = reading.parse(&forward.file) else {
+        let Some(WrittenForward { on, by, to, .. }) = reading.parse(&forward.file) else {
             continue;
         };
         forward.further.by = by;
+        forward.further.stack = to.stack.as_ref().map(ToString::to_string);
         if let PlacementForm::Roles(roles) = on {
             let nodes = reading.nodes_with(roles, forward);
             forward.make_mut().on = Placement::Nodes(nodes);

@@ -63,6 +63,31 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
     Loaded { model, findings }
 }
 
+/// The definitions that can be read, whatever errors others have. They are not cross-checked.
+#[doc(hidden)]
+pub fn load_partly(snapshot: &Snapshot) -> Option<Model> {
+    let mut findings = Findings::default();
+    let mut model = model(snapshot, &ModelCache::default(), &mut findings)?;
+    further_keys::add(snapshot, &mut model, &mut findings);
+    compose::load(snapshot, &mut model, &mut findings);
+    Some(model)
+}
+
+/// Warns of the `ignored` files that a stack would read if they were in the snapshot.
+#[doc(hidden)]
+pub fn ignored_inputs(
+    snapshot: &Snapshot,
+    mut ignored: BTreeMap<String, SnapshotEntry>,
+) -> Findings {
+    if ignored.is_empty() {
+        return Findings::default();
+    }
+    let mut whole = snapshot.clone();
+    whole.entries.append(&mut ignored);
+    let findings = load_partly(&whole).map(|model| compose::ignored::findings(&model, snapshot));
+    accepted::remove(findings.unwrap_or_default(), snapshot)
+}
+
 /// The name of a snapshot's cluster, even if the rest of the snapshot has errors.
 pub fn cluster_name(snapshot: &Snapshot) -> Option<ClusterName> {
     #[derive(Deserialize, JsonSchema)]

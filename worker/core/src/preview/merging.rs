@@ -5,6 +5,8 @@ use super::limits::CommentLimits;
 use super::refusal::{advice, first_error, reason, settled_by};
 use super::words::{MOST, nodes, of_nodes, sentence, verb};
 use super::{Blocked, Preview, Roll, Verdict, by_hand, changed_commands};
+use crate::codes::Code;
+use crate::codes::plan::{DATABASE_VERSION, FIRST_START_ONLY, STORAGE_LEFT};
 use crate::effects::SitePort;
 use crate::finding::Severity;
 use crate::ids::short_commit;
@@ -126,6 +128,18 @@ fn plainly(preview: &Preview) -> Option<Text> {
     let Verdict::WouldChange { files, .. } = preview.verdict else {
         return None;
     };
+    if let Some(words) = preview
+        .findings
+        .iter()
+        .find_map(|shown| risk_to_data(shown.finding.code))
+    {
+        let opens = if effects::opens(&preview.effects) {
+            "Anyone on the internet may connect then. "
+        } else {
+            ""
+        };
+        return Some(Text::from(opens).words(words));
+    }
     let words = match (preview.effects.is_empty(), files) {
         (true, 0) if !preview.commands.is_empty() => {
             return changed_commands::due(preview).or_else(|| Some("No file changes.".into()));
@@ -140,6 +154,17 @@ fn plainly(preview: &Preview) -> Option<Text> {
         _ => return None,
     };
     Some(words.into())
+}
+
+fn risk_to_data(code: Code) -> Option<&'static str> {
+    match code {
+        STORAGE_LEFT => Some("A service leaves its data behind."),
+        DATABASE_VERSION => Some("A database's files may not fit its new image."),
+        FIRST_START_ONLY => {
+            Some("A setting changes that a database reads only at its first start.")
+        }
+        _ => None,
+    }
 }
 
 fn refused(preview: &Preview, limits: &CommentLimits) -> Message {
@@ -190,7 +215,9 @@ fn before(preview: &Preview) -> Vec<Step> {
     steps.extend(changed_commands::to_read(preview).map(Step::new));
     let warnings = preview.findings.iter().map(|shown| &shown.finding);
     let warnings = warnings.filter(|found| found.severity == Severity::Warning);
-    let warnings = warnings.take(MOST).map(reason);
+    let mut warnings: Vec<_> = warnings.collect();
+    warnings.sort_by_key(|found| risk_to_data(found.code).is_none());
+    let warnings = warnings.into_iter().take(MOST).map(reason);
     steps.extend(warnings.map(|why| Step::new(Text::from("Warning: ").join(why))));
     steps
 }

@@ -81,6 +81,13 @@ impl<'a> Carriers<'a> {
                 findings.extend(self.idle(&listening, forward.place(ports)));
                 continue;
             };
+            let mut relaying = listening.clone();
+            relaying.retain(|node| {
+                let mut listen = forward.listen.iter();
+                listen.any(|ports| {
+                    ports.protocol == protocol && !forward.is_direct(ports.value, node)
+                })
+            });
             findings.extend(self.of(&Newer {
                 list: "forwards",
                 key: key.value,
@@ -90,7 +97,7 @@ impl<'a> Carriers<'a> {
                     key
                 }),
                 protocol: carried,
-                listening: &listening,
+                listening: &relaying,
                 serving: Vec::new(),
             }));
         }

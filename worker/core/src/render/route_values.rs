@@ -18,7 +18,10 @@ use crate::model::definitions::{Client, Redirect};
 use crate::model::names::{Host, HostPattern, Label};
 use crate::model::ports::{PortRange, Protocol};
 use crate::model::scalars::Several;
-use crate::model::{Backend, Defined, Forward, Maintenance, Model, Site, address_of, peer_address};
+use crate::model::{
+    Backend, Defined, Forward, Maintenance, Model, Site, address_of, held_address, peer_address,
+    peer_network, published_address,
+};
 use crate::yaml::At;
 
 /// What all nodes share of a list.
@@ -69,9 +72,16 @@ struct Carriage<'a> {
 }
 
 impl<'a> Carriage<'a> {
-    fn new(inputs: &Inputs<'a>, forward: &'a Defined<Forward>, protocol: Protocol) -> Self {
+    fn new(inputs: &Inputs<'a>, forward: &'a Defined<Forward>, ports: PortRange) -> Self {
+        let protocol = ports.protocol;
         let listening = inputs.model.nodes_of(&forward.on).into_iter();
-        let carriers = listening.map(|node| (node, chosen(inputs, forward, protocol, node)));
+        let carriers = listening.map(|node| {
+            if forward.is_direct(ports, node) {
+                (node, Vec::new())
+            } else {
+                (node, chosen(inputs, forward, protocol, node))
+            }
+        });
         Self {
             protocol,
             carriers: carriers.collect(),
@@ -100,9 +110,9 @@ impl Entry<'_> {
 enum Servers<'a> {
     None,
     OfSite(&'a Site),
-    OfForward(&'a Forward),
+    OfForward(&'a Defined<Forward>),
     /// The only one, as `target_address`.
-    Target(&'a Forward),
+    Target(&'a Defined<Forward>),
 }
 
 impl<'a> RouteValues<'a> {
@@ -178,7 +188,7 @@ impl<'a> RouteValues<'a> {
                 files: Arc::from([Arc::clone(&forward.file)]),
                 on: model.nodes_of(&forward.on),
                 servers: Servers::Target(forward),
-                carriage: Some(Carriage::new(inputs, forward, Protocol::Tcp)),
+                carriage: Some(Carriage::new(inputs, forward, PortRange::tcp(listen))),
             })
         });
         Self::new(model, entries.collect())
@@ -294,12 +304,12 @@ impl<'a> RouteValues<'a> {
         route(Some(node), servers)
     }
 
-    fn target(&self, forward: &Forward, node: &NodeName) -> Option<Map> {
+    fn target(&self, forward: &Defined<Forward>, node: &NodeName) -> Option<Map> {
         let to = &forward.to;
         let mut server = match &to.address {
             Some(address) => machine(address),
             None => object([
-                ("node", text(to.node.as_ref()?)),
+                ("node", text(forward.target_of(node)?)),
                 ("local", Value::from(false)),
                 ("address", text(self.target_address(forward, node)?)),
             ]),
@@ -308,7 +318,15 @@ impl<'a> RouteValues<'a> {
         Some(server)
     }
 
-    fn target_address(&self, forward: &Forward, node: &NodeName) -> Option<IpAddr> {
+    fn target_address(&self, forward: &Defined<Forward>, node: &NodeName) -> Option<IpAddr> {
+        if forward.further.instances.contains(node) {
+            // Not the loopback address, to which the kernel forwards nothing, nor one before NAT.
+            let (machine, published) = (
+                self.model.nodes.get(node)?,
+                published_address(self.model, node)?,
+            );
+            return held_address(machine, peer_network(self.model, machine, published)?);
+        }
         let to = &forward.to;
         match (&to.address, &to.node, &to.network) {
             (Some(address), ..) => address.ip(),
@@ -403,6 +421,7 @@ pub(super) fn beyond_forwards(forward: &Defined<Forward>) -> Option<At<&'static 
         unusual.map(|(_, at)| at.with("listen")),
         name.map(|at| at.with("address")),
         forward.further.by.as_ref().map(|at| at.with("by")),
+        forward.further.stack.as_ref().map(|_| to.with("stack")),
     ];
     keys.into_iter().flatten().next()
 }
@@ -638,7 +657,7 @@ fn forward_route<'a>(
     value.extend(by.map(|name| ("by".into(), text(name))));
     let on = model.nodes_of(&forward.on);
     value.insert("on_nodes".into(), texts(&on));
-    let carriage = Carriage::new(inputs, forward, ports.protocol);
+    let carriage = Carriage::new(inputs, forward, ports);
     let carriers = carriage.carriers.iter();
     let carriers = carriers.filter_map(|(node, chosen)| Some((node, text(chosen.first()?))));
     value.insert("carriers".into(), named(carriers));

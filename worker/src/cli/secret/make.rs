@@ -89,6 +89,7 @@ pub(super) fn renew(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> 
     let message = message(&[name], half.iter().len(), checkout.recipients.len());
     let output = session.output;
     output.text(&output.layout().message(&message));
+    checkout.warn_of_databases(name);
     Ok(Exit::Done)
 }
 

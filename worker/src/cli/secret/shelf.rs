@@ -16,6 +16,7 @@ use windlass_core::snapshot::Snapshot;
 use windlass_core::yaml;
 
 use crate::cli::session::Checkout;
+use crate::cli::stack_warnings;
 use crate::secrets::{age, generate};
 
 /// The secrets of a checkout, and their recipients.
@@ -85,7 +86,19 @@ impl<'a> CheckoutSecrets<'a> {
         let message = Message::new(Level::Fine, headline).about(commit);
         let output = self.session.output;
         output.text(&output.layout().message(&message));
+        self.warn_of_databases(name);
         Ok(())
+    }
+
+    /// After a secret was written. No database can have one that did not exist before.
+    pub(super) fn warn_of_databases(&self, name: &str) {
+        if self.find(name).is_none() {
+            return;
+        }
+        for warning in stack_warnings::of_secret(&self.snapshot, name) {
+            let text = findings::one(&warning, &self.snapshot, self.session.style());
+            self.session.output.error(text.trim_end());
+        }
     }
 
     /// If a component declares the secret as a key that has one.

@@ -52,8 +52,11 @@ impl SinglePoint {
             ));
         }
         for (name, forward) in &model.forwards {
-            let target = Vec::from_iter(forward.to.node.iter().map(|it| &it.value));
-            let listeners = loss.takes(&model.nodes_of(&forward.on));
+            let listening = model.nodes_of(&forward.on);
+            let mut target =
+                Vec::from_iter(listening.iter().filter_map(|node| forward.target_of(node)));
+            target.dedup();
+            let listeners = loss.takes(&listening);
             let reason = loss
                 .takes(&target)
                 .or_else(|| listeners.and(Some(SoleDependency::Edge)));

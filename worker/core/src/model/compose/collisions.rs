@@ -6,8 +6,8 @@ use super::stack::{PublishedPort, Service, Stack};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::NodeName;
-use crate::model::Model;
 use crate::model::crosscheck::well_known;
+use crate::model::{Model, Placement};
 
 struct Holder {
     who: String,
@@ -21,16 +21,13 @@ pub(super) fn check(model: &Model, stacks: &[Stack], findings: &mut Findings) {
             .iter()
             .flat_map(|stack| stack.services.values().map(move |it| (stack, it)))
     };
-    let mut used: BTreeSet<u16> = services()
-        .flat_map(|(_, it)| &it.ports)
-        .map(|it| it.published)
-        .collect();
+    let mut advisor = PortAdvisor::new(model, stacks);
     for (stack, service) in services() {
         let mut reported = None;
         for port in &service.ports {
             let at = port.location(&stack.file);
             let key = |node| (node, port.published, port.protocol);
-            let forward = forwarded(model, service, port);
+            let forward = forwarded(model, stack, service, port);
             let taken = service
                 .nodes
                 .iter()
@@ -59,7 +56,7 @@ pub(super) fn check(model: &Model, stacks: &[Stack], findings: &mut Findings) {
                     "port {} of `{node}` is taken by {}",
                     port.published, holder.who
                 );
-                let mut hint = hint(&stack.name, node, port, &mut used);
+                let mut hint = advisor.instead_of(stack, service, port);
                 if holder.at.as_ref() == Some(&at) {
                     hint = format!(
                         "both inherit this entry: give `{}` its own `ports`, and there {hint}",
@@ -92,6 +89,7 @@ fn held_by_nodes(model: &Model) -> BTreeMap<(&NodeName, u16, &'static str), Hold
 
 fn forwarded<'m>(
     model: &'m Model,
+    stack: &Stack,
     service: &Service,
     port: &PublishedPort,
 ) -> Option<(&'m NodeName, Holder)> {
@@ -104,30 +102,134 @@ fn forwarded<'m>(
             who: format!("the forward `{name}`"),
             at: Some(forward.place(listen)),
         };
-        Some((nodes.find(|node| service.nodes.contains(node))?, holder))
+        let is_its_own = forward.further.stack.as_ref() == Some(&stack.name);
+        let collides = |node: &&NodeName| {
+            service.nodes.contains(node) && !(is_its_own && forward.is_direct(listen.value, node))
+        };
+        Some((nodes.find(collides)?, holder))
     })
 }
 
-fn hint(stack: &str, node: &NodeName, port: &PublishedPort, used: &mut BTreeSet<u16>) -> String {
-    let free = (9000 + port.published % 1000..u16::MAX).find(|it| used.insert(*it));
-    let (free, target) = (free.unwrap_or_default(), port.target);
-    let udp = if port.protocol == "udp" { "/udp" } else { "" };
-    let edit = format!("publish `\"{free}:{target}{udp}\"` instead");
-    match port.published {
-        80 | 443 => {
-            let scheme = if port.published == 443 {
-                ", `scheme: https`"
-            } else {
-                ""
-            };
-            format!(
-                "{edit}, and write sites/{stack}.yaml with `hosts: [HOST]`, `on: {{ stack: {stack} }}`{scheme} and `port: {free}`"
-            )
+/// Suggests ports and forwards that collide with nothing, nor with each other.
+pub(super) struct PortAdvisor<'m> {
+    model: &'m Model,
+    edges: Vec<&'m NodeName>,
+    /// How many services, forwards and sites use each port number, on whatever node.
+    used: BTreeMap<u16, usize>,
+}
+
+impl<'m> PortAdvisor<'m> {
+    pub(super) fn new(model: &'m Model, stacks: &[Stack]) -> Self {
+        let services = stacks.iter().flat_map(|stack| stack.services.values());
+        let published = services
+            .flat_map(|service| &service.ports)
+            .map(|port| port.published);
+        let listen = model
+            .forwards
+            .values()
+            .flat_map(|forward| forward.listen.iter());
+        let ranges: BTreeSet<_> = listen.map(|ports| (ports.first, ports.last)).collect();
+        let mut unseen = 0;
+        let forwarded = ranges.into_iter().flat_map(|(first, last)| {
+            let start = first.max(unseen);
+            unseen = unseen.max(last);
+            start..=last
+        });
+        let of_sites = model
+            .sites
+            .values()
+            .filter_map(|site| Some(site.port?.get()));
+        let of_nodes = well_known(model).into_keys().map(|(_, port)| port);
+        let mut used = BTreeMap::new();
+        for port in published.chain(forwarded).chain(of_sites).chain(of_nodes) {
+            *used.entry(port).or_default() += 1;
         }
-        22 | 53 => format!(
-            "{edit}; for clients outside, write forwards/{stack}.yaml with `listen: PORT{udp}`, \
-             `on: {{ role: edge }}` and `to: {{ node: {node}, port: {free} }}`"
-        ),
-        _ => edit,
+        let edges = model.nodes_of(&Placement::Role(model.cluster.edge.role.clone()));
+        Self { model, edges, used }
     }
+
+    fn free(&mut self, from: u16) -> u16 {
+        let free = (from..u16::MAX).find(|port| !self.used.contains_key(port));
+        let free = free.unwrap_or_default();
+        self.used.insert(free, 1);
+        free
+    }
+
+    /// The forward that opens the published ports from `port` to `last` under their own numbers.
+    pub(super) fn forward(
+        &self,
+        stack: &Stack,
+        service: &Service,
+        port: &PublishedPort,
+        last: u16,
+    ) -> String {
+        let first = port.published;
+        let is_unique = self.used.range(first..=last).all(|(_, users)| *users == 1);
+        // The service's own nodes need no carrier, and nothing else has the port there.
+        let on = if is_unique && port.protocol == "tcp" && !self.edges.is_empty() {
+            format!("role: {}", self.model.cluster.edge.role)
+        } else {
+            let nodes: Vec<&str> = service.nodes.iter().map(NodeName::as_str).collect();
+            format!("nodes: [{}]", nodes.join(", "))
+        };
+        let (name, udp) = (&stack.name, udp_suffix(port));
+        let ports: usize = stack
+            .services
+            .values()
+            .map(|service| service.ports.len())
+            .sum();
+        let file = if ports == 1 && !self.model.forwards.contains_key(name.as_str()) {
+            name.clone()
+        } else {
+            format!("{name}-{first}{}", udp.replace('/', "-"))
+        };
+        let end = if first == last {
+            String::new()
+        } else {
+            format!("-{last}")
+        };
+        format!(
+            "write forwards/{file}.yaml with `listen: {first}{end}{udp}`, `on: {{ {on} }}` and `to: {{ stack: {name} }}`"
+        )
+    }
+
+    fn instead_of(&mut self, stack: &Stack, service: &Service, port: &PublishedPort) -> String {
+        let free = self.free(9000 + port.published % 1000);
+        let edit = format!(
+            "publish `\"{free}:{}{}\"` instead",
+            port.target,
+            udp_suffix(port)
+        );
+        let name = &stack.name;
+        match port.published {
+            80 | 443 => {
+                let scheme = if port.published == 443 {
+                    ", `scheme: https`"
+                } else {
+                    ""
+                };
+                format!(
+                    "{edit}, and write sites/{name}.yaml with `hosts: [HOST]`, `on: {{ stack: {name} }}`{scheme} and `port: {free}`"
+                )
+            }
+            22 | 53 => {
+                let moved = PublishedPort {
+                    published: free,
+                    ..*port
+                };
+                format!(
+                    "{edit}; for clients outside, {}",
+                    self.forward(stack, service, &moved, free)
+                )
+            }
+            _ if forwarded(self.model, stack, service, port).is_some() => format!(
+                "{edit}, or if the forward is for this service, give it `to: {{ stack: {name} }}`"
+            ),
+            _ => edit,
+        }
+    }
+}
+
+fn udp_suffix(port: &PublishedPort) -> &'static str {
+    if port.protocol == "udp" { "/udp" } else { "" }
 }

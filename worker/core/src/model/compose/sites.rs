@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::stack::{Service, ServiceKind, Stack};
-use crate::codes::definitions as codes;
+use crate::codes::{Code, definitions as codes};
 use crate::finding::{Finding, Findings};
 use crate::model::definitions::Upstream;
 use crate::model::scalars::Port;
@@ -58,14 +58,8 @@ fn instances<'s>(
     stacks: &'s [Stack],
 ) -> Result<(&'s Service, u16), Box<Finding>> {
     let Some(stack) = stacks.iter().find(|stack| stack.name == name.value) else {
-        let hint = match nearest(name, stacks.iter().map(|stack| stack.name.as_str())) {
-            Some(other) => format!("did you mean `{other}`?"),
-            None => format!(
-                "write stacks/{name}/compose.yaml, or remove this site together with its stack"
-            ),
-        };
-        let finding = Finding::error(codes::SITE_STACK, format!("there is no stack `{name}`"));
-        return Err(Box::new(finding.at(site.place(name)).hint(hint)));
+        let finding = unknown_stack(codes::SITE_STACK, "site", name, stacks);
+        return Err(Box::new(finding.at(site.place(name))));
     };
     let wanted = site.port.map(|port| port.get());
     let found = match (wanted, &tcp_ports(stack)[..]) {
@@ -92,6 +86,16 @@ fn instances<'s>(
     ))
 }
 
+pub(super) fn unknown_stack(code: Code, kind: &str, name: &str, stacks: &[Stack]) -> Finding {
+    let hint = match nearest(name, stacks.iter().map(|stack| stack.name.as_str())) {
+        Some(other) => format!("did you mean `{other}`?"),
+        None => format!(
+            "write stacks/{name}/compose.yaml, or remove this {kind} together with its stack"
+        ),
+    };
+    Finding::error(code, format!("there is no stack `{name}`")).hint(hint)
+}
+
 fn tcp_ports(stack: &Stack) -> Vec<(&Service, u16)> {
     let ports = stack.services.values().flat_map(|service| {
         let tcp = service.ports.iter().filter(|port| port.protocol == "tcp");
@@ -100,7 +104,7 @@ fn tcp_ports(stack: &Stack) -> Vec<(&Service, u16)> {
     ports.collect()
 }
 
-fn on_host(stack: &Stack) -> Option<&Service> {
+pub(super) fn on_host(stack: &Stack) -> Option<&Service> {
     let mut services = stack.services.values();
     services.find(|it| it.kind == ServiceKind::Published && it.has_host_network())
 }

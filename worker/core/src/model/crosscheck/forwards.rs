@@ -56,10 +56,11 @@ pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
             (None, None, Some(address)) => {
                 findings.extend(unresolvable(address).map(|own| own.at(forward.place(address))));
             }
-            (Some(node), None, None) if is_internal(view.model, node) => {}
-            (Some(_), None, None) => findings.push(wrong(
+            (Some(node), None, None)
+                if forward.further.stack.is_some() || is_internal(view.model, node) => {}
+            (Some(node), None, None) => findings.push(wrong(
                 "the forward does not say in which network it reaches the node".to_owned(),
-                "add `network:`",
+                &network_hint(view.model, node),
             )),
             _ => findings.push(wrong(
                 "a forward points either to a node in a network or to an address".to_owned(),
@@ -67,6 +68,19 @@ pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
             )),
         }
     }
+}
+
+fn network_hint(model: &Model, node: &NodeName) -> String {
+    let networks = model
+        .nodes
+        .get(node)
+        .into_iter()
+        .flat_map(|node| node.addresses.keys());
+    let choices: Vec<String> = networks.map(|name| format!("`network: {name}`")).collect();
+    if choices.is_empty() {
+        return "add `network:`".to_owned();
+    }
+    format!("add {}", choices.join(" or "))
 }
 
 /// Whether the node is in an internal network. One that does not exist has its own finding.

@@ -10,7 +10,11 @@ use crate::model::{Forward, Model, Site};
 
 pub(super) fn targets_lead_away(view: &View<'_>, findings: &mut Findings) {
     let model = view.model;
-    for forward in model.forwards.values().filter(|own| is_circle(model, own)) {
+    let to_machines = model
+        .forwards
+        .values()
+        .filter(|forward| forward.further.stack.is_none());
+    for forward in to_machines.filter(|own| is_circle(model, own)) {
         let finding = Finding::warning(codes::UPSTREAM, "the forward points to its own port");
         let hint = "write another `port` below `to`, or leave the target out of `on`";
         findings.push(finding.at(forward.place(&forward.to)).hint(hint));

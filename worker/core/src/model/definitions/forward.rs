@@ -41,7 +41,7 @@ pub(in crate::model) struct WrittenForward {
     /// The nodes that listen.
     pub(in crate::model) on: PlacementForm,
     /// The target.
-    to: At<Target>,
+    pub(in crate::model) to: At<WrittenTarget>,
     /// The addresses, CIDR ranges and network names that may connect. The carrier enforces this,
     /// not the firewall. Default: everyone.
     #[serde(
@@ -60,14 +60,57 @@ pub(in crate::model) struct WrittenForward {
 
 impl From<WrittenForward> for Forward {
     fn from(written: WrittenForward) -> Self {
+        let to = written.to.with(());
+        let WrittenTarget {
+            node,
+            network,
+            address,
+            port,
+            proxy_protocol,
+            ..
+        } = written.to.value;
         Self {
             listen: written.listen,
             on: written.on.into(),
-            to: written.to,
+            to: to.with(Target {
+                node,
+                network,
+                address,
+                port,
+                proxy_protocol,
+            }),
             allow: written.allow,
             vars: written.vars,
         }
     }
+}
+
+/// The target of a forward. Set one of `stack`, `node` and `address`.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename = "Target", deny_unknown_fields)]
+pub(in crate::model) struct WrittenTarget {
+    /// A stack that publishes the port.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::model) stack: Option<At<Label>>,
+    /// A node of the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    node: Option<At<NodeName>>,
+    /// The network of the node's address. It is optional if the node is in an `internal` network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    network: Option<At<Label>>,
+    /// An address, or a name that is resolved at run time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    address: Option<At<Host>>,
+    /// The target's port. Default: the port that the client used, or the stack's only port.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    port: Option<At<Port>>,
+    /// Sends the client's address with the PROXY protocol, which the target must expect.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "not_empty"
+    )]
+    proxy_protocol: Option<At<ProxyProtocol>>,
 }
 
 /// The target of a forward. Set either `node` or `address`.

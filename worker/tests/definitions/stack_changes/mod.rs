@@ -1,0 +1,35 @@
+//! What owners are told before a change harms a stack's data or leaves it unreachable.
+
+use windlass_core::model;
+
+use crate::definitions::fixture::{Repository, lines};
+
+mod commands;
+mod data;
+mod forwards;
+
+const FILE: &str = "stacks/wiki/compose.yaml";
+
+/// The starter, in which these nodes have further roles.
+fn cluster(nodes: &[&str], roles: &str) -> Repository {
+    nodes
+        .iter()
+        .fold(Repository::starter(), |repository, node| {
+            repository.edited(
+                &format!("nodes/{node}.yaml"),
+                "roles: [",
+                &format!("roles: [{roles}, "),
+            )
+        })
+}
+
+fn findings(repository: &Repository) -> String {
+    lines(&model::load(&repository.snapshot).findings)
+}
+
+#[track_caller]
+fn assert_names(text: &str, words: &[&str]) {
+    for word in words {
+        assert!(text.contains(word), "{word:?} is not in:\n{text}");
+    }
+}
