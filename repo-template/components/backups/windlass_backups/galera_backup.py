@@ -11,6 +11,7 @@ from pathlib import Path
 from . import galera_snapshot, spool
 from .chains import DEFAULTS, RULES, Chain, chains, log_number
 from .errors import Failure, NotHere, printable
+from .galera_binlog import DECODER
 from .galera_checksums import INNODB
 from .mariadb import GALERA, Table, compressed, text
 from .retry import patiently
@@ -71,7 +72,8 @@ def _copy_next(chain: Chain) -> None:
     if chain.has_gap() or identity not in read_json(chain.path / ".next")["logs"]:
         raise Gap(f"{log.name} does not continue the copied logs")
     try:
-        for _ in output("mariadb-binlog", "--no-defaults", "--verify-binlog-checksum", "--skip-gtid-strict-mode", log):
+        # Without the rows, which it would collect in memory for each statement.
+        for _ in output(*DECODER, "--base64-output=decode-rows", log):
             pass
     except Failure as error:
         raise Gap(f"{log.name} is damaged: {error}") from error

@@ -15,6 +15,7 @@ from .errors import Failure
 from .mariadb import Table
 from .system import Readable
 
+DECODER = ("mariadb-binlog", "--no-defaults", "--verify-binlog-checksum", "--skip-gtid-strict-mode")
 MAGIC = b"\xfebin"
 # Time, type, server, length, next position, flags.
 HEADER = struct.Struct("<IBIIIH")

@@ -10,14 +10,13 @@ from pathlib import Path
 from . import galera_binlog as binlog
 from .chains import Chain
 from .errors import Failure
-from .galera_binlog import Event, Position
+from .galera_binlog import DECODER, Event, Position
 from .galera_checksums import WITHOUT_SNAPSHOT
 from .galera_damage import Damage, Fault, Statement, Unreadable, in_dump
 from .mariadb import Server, SqlError, Table, unpacked
 from .system import output, process, read_json
 from .units import moment
 
-DECODER = ("mariadb-binlog", "--no-defaults", "--verify-binlog-checksum", "--skip-gtid-strict-mode")
 DESTRUCTIVE = re.compile(r"^(DROP (TABLE|DATABASE|SCHEMA)|TRUNCATE) [^/\n]{1,80}", re.IGNORECASE | re.MULTILINE)
 MAP_COMMENT = re.compile(rb"#\d{6} [^\t]+\tTable_map: `")
 
