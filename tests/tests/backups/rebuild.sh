@@ -18,6 +18,7 @@ same() { [ "$1" = "$2" ] || { echo "expected '$2', found '$1'" >&2 && return 1; 
 on() { ssh -F none -qi "$WINDLASS_IDENTITY" -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null "root@${!1}" "$2"; }
 sql() { on "$1" 'mariadb -NB' <<<"SET wsrep_sync_wait = 1; $2"; }
 psql() { on "$1" "windlass-stacks exec shop pg sh -c 'PGPASSWORD=\$POSTGRES_PASSWORD psql -qAt -v ON_ERROR_STOP=1 -U shop postgres'" <<<"$2"; }
+is_after() { [ "$(date +%s)" -gt "$1" ]; }
 roles() { sed -i "s/^roles: .*/roles: [wireguard, $2]/" "nodes/$1.yaml"; }
 commit() { "$PROGRAM" secret make >/dev/null && git add --all && git commit -qm "$1"; }
 registry() { echo "10.8.0.${vps1:?}" | cut -d . -f 1-3,7 | sed 's/$/:5000/'; }
@@ -35,7 +36,7 @@ visit() { # visit EDGE PATH [OPTION…]
 }
 
 define() { # define COMPONENT…
-    rm -r sites/* components/hello
+    rm -rf sites/* components/{hello,fail2ban}
     "$PROGRAM" component add backups databases "$@" >/dev/null
     mkdir -p databases
     echo 'password: shop_db' >databases/shop.yaml
@@ -48,9 +49,9 @@ components:
 YAML
 }
 
-define_shop() { # define_shop NODE_OF_POSTGRESQL TLS
+define_shop() { # define_shop NODE_OF_POSTGRESQL
     mkdir -p stacks/shop
-    echo "{ hosts: [shop.$DOMAIN], on: { stack: shop }, health: { path: /health }, tls: $2 }" >sites/shop.yaml
+    echo "{ hosts: [shop.$DOMAIN], on: { stack: shop }, health: { path: /health }, tls: { certificate: wildcard } }" >sites/shop.yaml
     cat >stacks/shop/compose.yaml <<YAML
 x-database: shop
 x-secrets: [shop_pg]
@@ -85,12 +86,22 @@ push_images() {
     on vps1 "docker push -q $(registry)/shop:1 && docker push -q $(registry)/postgres:15"
 }
 
+open_shop() {
+    commit 'Open the shop'
+    fails windlass roll --yes
+    says 'cannot be pulled'
+    push_images
+    windlass roll --yes
+}
+
 pages=/var/lib/docker/volumes/shop_pages/_data
 
 order() { # order NODE_OF_POSTGRESQL WORD: writes to all four parts
     visit vps1 "/$2" -X POST >/dev/null
     psql "$1" "CREATE TABLE IF NOT EXISTS orders (name text); INSERT INTO orders VALUES ('$2')"
     on vps1 "echo $2 >$pages/$2"
+    # A restore to this second would omit it.
+    eventually is_after "$(date +%s)"
 }
 
 has_orders() { # has_orders NODE_OF_POSTGRESQL WORDS
@@ -110,12 +121,8 @@ restore_a_stack() {
     rm -r zones
     roles vps1 'edge, swarm, gluster, galera, registry'
     roles vps2 'edge, swarm, gluster, backup-store'
-    define_shop vps2 '{ certificate: wildcard }'
-    commit 'Open the shop'
-    fails windlass roll --yes
-    says 'cannot be pulled'
-    push_images
-    windlass roll --yes
+    define_shop vps2
+    open_shop
     order vps2 a
     windlass run backups dump-postgres
     back_up
@@ -165,25 +172,25 @@ a_failed_swap_keeps_the_stack_stopped() {
 
 run_a_site() {
     define stacks db-proxy gluster registry
-    rm -r certificates
     sed -i /^secondaries/d zones/*.yaml
     roles vps1 'edge, dns-primary, swarm, gluster, galera, registry'
     roles homelab backup-store
     echo 'vars: { backups: { folders: { registry: /var/lib/docker-registry } } }' >>nodes/vps1.yaml
-    commit 'Set up the machines'
-    windlass roll --yes
-    push_images
-    define_shop vps1 true
-    commit 'Open the shop'
+    define_shop vps1
+    sed -i '/^  agent:/d; /^  report:/d' stacks/shop/compose.yaml
+    open_shop
+    order vps1 a
+    windlass run backups dump-postgres
+    back_up
+
+    # The worker and its certificate are lost anyway, so it need not order one first.
+    rm -r certificates
+    sed -i 's/{ certificate: wildcard }/true/' sites/shop.yaml
+    commit 'Order the certificate'
     git remote remove origin
     # Most of a debug build is symbols.
     strip -o "$WINDLASS_WORKER_PROGRAM" "$PROGRAM"
-    windlass worker install vps1 --yes --acme-resolver "$vps1:53"
-    git push
-    eventually visit vps1 /
-    order vps1 a
-    eventually windlass run backups dump-postgres
-    back_up
+    windlass worker install vps1 --yes
 }
 
 rebuild_the_site() {

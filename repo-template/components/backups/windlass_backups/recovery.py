@@ -53,7 +53,10 @@ def _send(what: str, point: Point, stop: int | None, dump_only: bool = False) ->
         return
     logs = "" if dump_only else " and its logs"
     print(f"Replaying the dump of {moment(point.start)}{logs} in a scratch server.", file=sys.stderr)
-    verify(point.snapshot, point.below)
+    # A damaged log is one reason to want the dump alone.
+    without_logs = [f"{point.below}/{path.name}" for path in point.chain.path.iterdir() if not path.name.startswith("log-")]
+    for below in without_logs if dump_only else [point.below]:
+        verify(point.snapshot, below)
     with sandbox.restored(point.chain, {"what": what, "until": stop, "dump_only": dump_only}) as (folder, _):
         stream.send(sys.stdout.buffer, header, stream.walk(folder))
 
