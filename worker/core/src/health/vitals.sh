@@ -2,6 +2,8 @@
 # Prints the node's disks, its memory, and the state of each unit in "$@". It writes no file: the disk may be full.
 disks() { df --block-size=1M --output=pcent,ipcent,avail,target "$@" 2>/dev/null | sed '1d; s/%//; s/%//; s/^/disk /'; }
 disks /
+# As in Debian 13. A database cannot commit without it.
+disks -t tmpfs /tmp
 # Only local file systems, because a dead network mount would hang; and only writable ones.
 disks -t ext2 -t ext3 -t ext4 -t xfs -t btrfs -t zfs -t f2fs -t vfat | while read -r line; do
 	[ ! -w "/${line#*/}" ] || printf '%s\n' "$line"
