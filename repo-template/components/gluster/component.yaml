@@ -64,8 +64,9 @@ members:
   settle: 60s
   parallel: true
 
+# This and the restart fail when healing stalls, long before their timeouts.
 drain:
-  - { label: wait until the volume is healed, run: sh member.sh drain, timeout: 8m }
+  - { label: wait until the volume is healed, run: sh member.sh drain, timeout: 7d }
 
 apply:
   # The client is not restarted, because running containers would lose their files. Its unit takes effect at the next boot.
@@ -80,7 +81,7 @@ apply:
     timeout: 3m
   - label: restart glusterd and the brick
     run: sh member.sh restart
-    timeout: 10m
+    timeout: 7d
 
 gates:
   - closed: { tcp: 24007 }

@@ -5,6 +5,7 @@ brick=/srv/brick/shared
 config=/var/lib/glusterd
 # While it exists, state.sh reports no member, so an interrupted join is repeated.
 joining=$config/windlass-joining
+patience=420
 
 volume() { gluster --mode=script volume "$@"; }
 bricks() { sed -n 's/^brick-[0-9]*=\([^:]*\):.*/\1/p' "$config/vols/shared/info" 2>/dev/null || true; }
@@ -79,10 +80,39 @@ clients_are_back() {
     [ "$(volume status shared clients | sed -n 's/^Clients connected *: *//p' | sort -u | wc -l)" = 1 ]
 }
 
+# The entries that wait for healing, each with its brick. Fails while a brick is offline, because they cannot be healed then.
+unhealed() {
+    listed=$(volume heal shared info) || return
+    ! printf '%s\n' "$listed" | grep '^Status:' | grep -qv ': Connected' || return
+    printf '%s\n' "$listed" | awk '$1 == "Brick" { name = $2 } /^[\/<]/ { print name, $0 }' | sort -u
+}
+
+# Without the files that are listed for a moment while they are written.
+backlog() {
+    first=$(unhealed) && sleep 2 && second=$(unhealed) || return
+    printf '%s\n' "$first" "$second" | sort | uniq -d
+}
+
+# has_progress BEFORE AFTER: an entry has left the backlog, or a large file is being copied.
+has_progress() {
+    case $2 in *'Possibly undergoing heal'*) return ;; esac
+    printf '%s\n' "$1" "$2" "$2" | sort | uniq -u | grep -q .
+}
+
+# while_healing COMMAND...: retries it until healing has made no progress for $patience seconds.
+while_healing() {
+    ! retry 10 "$@" 2>/dev/null || return 0
+    before=$(backlog) || true
+    until retry "$patience" "$@"; do
+        after=$(backlog) && has_progress "$before" "$after" || return
+        before=$after
+    done
+}
+
 # This brick may have the only good copy of a file. One that does not run has nothing to give.
 drain() {
     if [ "$(count)" -le 1 ] || ! brick_runs; then return; fi
-    retry 420 is_healed
+    while_healing is_healed
     retry 20 clients_are_back || true
     try_granular_healing
 }
@@ -166,7 +196,8 @@ detach() { ! grep -qsxF "hostname1=$1" "$config"/peers/* || gluster --mode=scrip
 forget() {
     # Its join may have ended while healing was paused.
     set_options
-    if has_brick "$1"; then retry 420 is_dispensable "$1"; fi
+    # If this fails, healing goes on and Windlass repeats the step.
+    if has_brick "$1"; then retry "$patience" is_dispensable "$1"; fi
     # A lock that nobody releases expires after three minutes.
     retry 200 remove_brick "$1"
     retry 60 detach "$1"

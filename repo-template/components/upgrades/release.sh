@@ -14,6 +14,12 @@ refuse_other_release() {
     [ "$versions" -le 1 ] || die "apt's sources offer another release than $(codename): correct them, or run the task release"
 }
 
+# GlusterFS 11 computes another checksum for a volume of version 10, so its peers reject it and its brick stays down.
+refuse_gluster_pool() {
+    [ -z "$(ls -A /var/lib/glusterd/peers 2>/dev/null)" ] ||
+        die "nothing was changed, because its GlusterFS peers would reject the upgraded node: see \`windlass help node-upgrades\`"
+}
+
 switch_sources() { # FROM TO
     local files
     files=$(find /etc/apt/sources.list* -xtype f \( -name '*.list' -o -name '*.sources' \))
@@ -59,6 +65,7 @@ upgrade_release() { # FROM TO
         [ "$(codename)" != "$2" ] || { echo "it runs $2 already" && return; }
         [ "$(codename)" = "$1" ] || die "the node runs $(codename), not $1"
         [ -z "$(apt-mark showhold)" ] || die "packages are on hold: $(apt-mark showhold | xargs)"
+        refuse_gluster_pool
         switch_sources "$1" "$2"
         if ! download_release "${further[@]}"; then
             tar -xPf "$state/sources.tar"
