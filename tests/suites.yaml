@@ -834,6 +834,16 @@ suites:
       - worker/src/members/
       - tests/tests/members/fixture.rs
 
+  - name: galera-transfers
+    image: members
+    debian_13: true
+    tests:
+      - "windlass-tests::e2e members::galera::transfers_"
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera.rs
+      - tests/tests/members/steps.sh
+
   - name: galera-only-member
     image: members
     tests:
@@ -1059,6 +1069,16 @@ suites:
       - tests/tests/members/fixture.rs
       - worker/core/src/members/
       - worker/src/members/
+
+  - name: gluster-healing
+    image: stack
+    tests:
+      - "windlass-tests::e2e members::gluster::a_restart_waits_"
+    inputs:
+      - repo-template/components/gluster/
+      - repo-template/components/upgrades/release.sh
+      - tests/tests/members/gluster.rs
+      - tests/tests/members/steps.sh
 
   - name: gluster-faults
     image: stack

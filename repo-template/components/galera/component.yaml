@@ -8,12 +8,18 @@ vars:
   memory: 256M
   settings: {}
   live: { max_connections: 151 }
+  stall_timeout: 15m
 
 var_types:
   network:
     description: The private network in which the nodes replicate and applications connect; only IPv4. Galera encrypts nothing there.
     type: network_name
   memory: { description: InnoDB's buffer pool., type: size, min: 5M }
+  stall_timeout:
+    description: How long a member's start or state transfer may make no progress before it is ended.
+    type: duration
+    unit: s
+    min: 20s
   settings:
     description: MariaDB settings that need a restart. `wsrep_provider_options` are joined with those of the component.
     example: { innodb_log_file_size: 256M }
@@ -76,7 +82,7 @@ offers:
                 exit v["cluster_status"] != "Primary" || v["ready"] != "ON" ? 2 : v["local_state"] != 4 || v["cluster_size"] < all
             }'
 
-packages: [mariadb-server, mariadb-backup, galera-4]
+packages: [mariadb-server, mariadb-backup, galera-4, python3]
 units: [mariadb]
 
 files:
@@ -93,6 +99,24 @@ files:
       {% for name, value in vars.live -%}
       {{ name }} = {{ "ON" if value | str | lower == "yes" else "OFF" if value | str | lower == "no" else value }}
       {% endfor -%}
+  # Read early, so that a compressor of the machine's own wins. With --force, gzip passes on what is not compressed.
+  - path: /etc/mysql/mariadb.conf.d/10-windlass-transfer.cnf
+    content: |
+      [sst]
+      compressor = ${WINDLASS_COMPRESSOR:-cat}
+      decompressor = gzip --decompress --stdout --force
+  - { path: /usr/local/sbin/wsrep_sst_mariabackup, source: transfer.sh, mode: "0755" }
+  - { path: /usr/local/lib/windlass/galera/guard.py, source: guard.py }
+  - path: /etc/windlass/galera/guard.json
+    content: |
+      { "members": {{ members | length }}, "stall_timeout": {{ vars.stall_timeout }} }
+  - { path: /etc/systemd/system/windlass-galera-guard.service, source: windlass-galera-guard.service }
+  - path: /etc/systemd/system/mariadb.service.d/windlass-guard.conf
+    content: |
+      [Unit]
+      Wants=windlass-galera-guard.service
+      [Service]
+      TimeoutStartSec=infinity
   - when: &only members | length == 1
     path: /etc/systemd/system/mariadb.service.d/windlass-only-member.conf
     content: |
@@ -117,6 +141,10 @@ takeover:
     run: |
       data=$(sh datadir.sh 2>&1) || { echo "blocks: $data"; exit 0; }
       sh unreplicated.sh "$data"
+  - label: tables without a primary key
+    # Also once in a cluster that an earlier release has set up.
+    when: /etc/windlass/galera/guard.json
+    run: timeout 25 sh keyless.sh | sed 's/^[0-9]*/Add a primary key to these tables, because changing many of their rows stalls all members/'
 
 members:
   state: data=$(sh datadir.sh) && sh state.sh "$data"
@@ -124,7 +152,7 @@ members:
   bootstrap:
     - label: bootstrap the cluster
       run: data=$(sh datadir.sh) && sh start.sh first "$data"
-      timeout: 15m
+      timeout: 7d
   settle: 60s
   parallel: true
 
@@ -133,14 +161,17 @@ apply:
       - /etc/mysql/mariadb.conf.d/92-windlass-peers.cnf
       - /etc/mysql/mariadb.conf.d/93-windlass-live.cnf
       - /etc/systemd/system/mariadb.service.d/windlass-only-member.conf
+      - /etc/systemd/system/windlass-galera-guard.service
+      - /etc/windlass/galera/guard.json
       - /usr/local/lib/windlass/galera/*
+      - /usr/local/sbin/wsrep_sst_mariabackup
     alone: true
     label: set the live settings
     run: sh live.sh
-  # A new member is filled from the others meanwhile.
+  # A new member is filled from the others meanwhile. The limit that counts is `stall_timeout`.
   - label: restart mariadb
     run: data=$(sh datadir.sh) && sh start.sh again "$data"
-    timeout: 40m
+    timeout: 7d
 
 watch:
   - label: all tables are replicated
@@ -148,8 +179,17 @@ watch:
     advice: windlass status
     command: |
       data=$(sh datadir.sh) && ! sh unreplicated.sh "$data" | grep .
+  - value: tables without a primary key
+    alert: false
+    command: |
+      if sh keyless.sh | grep .; then exit 1; else exit 75; fi
+  - label: MariaDB has room on its disks
+    impact: The member stops until there is room. If the cluster cannot spare it, writes hang or fail.
+    advice: windlass status
+    command: '! cat /run/windlass-galera-guard/shortage 2>/dev/null'
 
 # The data stays.
 remove:
+  - { label: stop the guard, run: systemctl stop windlass-galera-guard || true }
   - stop: mariadb
     timeout: 5m

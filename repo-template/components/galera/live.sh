@@ -1,7 +1,8 @@
 #!/bin/sh
-# Gives the running server the settings of the live file, and the defaults of those that were taken out.
+# Gives the running server the settings of the live file, and for those that were taken out what a restart would.
 set -eu
 [ "$(systemctl show --property=NeedDaemonReload --value mariadb)" != yes ] || systemctl daemon-reload
+systemctl restart windlass-galera-guard
 file=/etc/mysql/mariadb.conf.d/93-windlass-live.cnf
 before=/var/lib/windlass-galera.live
 
@@ -18,10 +19,16 @@ literal() {
     fi
 }
 
+# The value of the setting $1 in the other option files, or its default.
+fallback() {
+    value=$(HOME=/nonexistent my_print_defaults --mysqld | sed -n "s/^--$(echo "$1" | sed 's/[-_]/[-_]/g')=//Ip" | tail -n 1)
+    if [ -n "$value" ]; then literal "$value"; else echo DEFAULT; fi
+}
+
 statements() {
     touch "$before"
     while read -r name; do
-        grep -q "^$name *=" "$file" || echo "SET GLOBAL $(echo "$name" | tr - _) = DEFAULT;"
+        grep -q "^$name *=" "$file" || printf 'SET GLOBAL %s = %s;\n' "$(echo "$name" | tr - _)" "$(fallback "$name")"
     done <"$before"
     grep '=' "$file" | while read -r name _ value; do
         printf 'SET GLOBAL %s = %s;\n' "$(echo "$name" | tr - _)" "$(literal "$value")"

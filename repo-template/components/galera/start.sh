@@ -6,10 +6,32 @@ set -eu
 data=${2:?}
 saved=$data/grastate.dat
 
+# Prints the last write that it has applied, or fails unless it is joining (1) or working off its queue (3).
+catching_up() {
+    timeout 20 mariadb -NBe "SHOW GLOBAL STATUS LIKE 'wsrep%'" | awk '
+        { status[$1] = $2 }
+        END { print status["wsrep_last_committed"]; exit status["wsrep_local_state"] !~ /^[13]$/ }'
+}
+
+# The guard ends a start that stalls. The writes that the member has missed are applied after the start.
+join_the_others() {
+    systemctl start mariadb || { cat /run/windlass-galera-guard/* 2>/dev/null; exit 1; }
+    patience=$(sed 's/.*"stall_timeout": \([0-9]*\).*/\1/' /etc/windlass/galera/guard.json)
+    before='' idle=0
+    while applied=$(catching_up); do
+        if [ "$applied" = "$before" ]; then idle=$((idle + 1)); else before=$applied idle=0; fi
+        [ "$idle" -lt "$patience" ] || { echo "MariaDB has applied no write for $patience seconds"; exit 1; }
+        sleep 1
+    done
+    exit 0
+}
+
 # While it waits for the others it has changed nothing, and heeds only SIGKILL.
 if [ "$(systemctl is-active mariadb)" = activating ]; then systemctl kill --signal=KILL mariadb || true; fi
 [ "$(systemctl show --property=NeedDaemonReload --value mariadb)" != yes ] || systemctl daemon-reload
 systemctl stop mariadb
+# It starts again with MariaDB, from this release's files.
+systemctl stop windlass-galera-guard
 # Here Windlass decides whether it bootstraps, not only-member.sh.
 rm -f /run/windlass-galera.clean-stop
 systemctl reset-failed mariadb 2>/dev/null || true
@@ -26,9 +48,9 @@ elif [ "$1" = first ]; then
 elif [ "${WINDLASS_STEP:-}" = join ]; then
     # What is here does not count, even under the cluster's id.
     rm -f "$saved"
-    exec systemctl start mariadb
+    join_the_others
 elif [ "${WINDLASS_STEP:-apply}" != apply ] || ! grep -qs '^safe_to_bootstrap: 1' "$saved"; then
-    exec systemctl start mariadb
+    join_the_others
 fi
 # A unit of its own goes on to take back what it sets in systemd's environment, whatever becomes of this shell.
 systemd-run --quiet --wait --collect --unit=windlass-galera-first galera_new_cluster

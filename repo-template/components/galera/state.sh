@@ -59,6 +59,8 @@ stopped() {
 }
 
 active=$(unit ActiveState)
+# The guard starts it again.
+if [ "$active" != active ] && why=$(cat /run/windlass-galera-guard/stopped 2>/dev/null); then silent "$why"; fi
 if [ ! -e "$data/grastate.dat" ]; then
     [ "$active" != activating ] || silent "mariadb starts"
     # A database that somebody filled before is a cluster of its own: it may begin, and is never written over.

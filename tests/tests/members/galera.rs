@@ -175,8 +175,8 @@ fn full_disks_stop_one_member_at_most(lab: &Lab, cluster: &Cluster) -> Result<()
     on_both("use_up_temporary_inodes")?;
     step(vps1, "eventually wsrep_is cluster_size 2")?;
     on_both("guard_has_looked")?;
-    step(vps1, "wsrep_is cluster_size 2; wsrep_is cluster_weight 2")?;
-    eprintln!("{}", cluster.says(&["status"])?.names(&["/tmp is"]));
+    step(vps1, "two_have_the_quorum")?;
+    eprintln!("{}", cluster.says(&["status"])?.names(&["the disk /tmp"]));
     on_both("umount --lazy /tmp")?;
     on_both("synced")
 }
@@ -353,9 +353,10 @@ fn updated(lab: &Lab) -> Result<Cluster> {
     step(vps1, "create_shop; create_routines 2>&1 | grep 1419")?;
 
     cluster.git(&["checkout", "HEAD~", "--", "components"])?;
-    roll(&cluster, "Update the component")?
-        .ended(0)
-        .names(&["Add a primary key", "shop.log"]);
+    cluster.commit("Update the component")?;
+    let plan = cluster.says(&["plan"])?;
+    plan.names(&["Add a primary key", "shop.log"]);
+    cluster.says(&["roll", "--yes"])?.ended(0);
     cluster
         .says(&["status"])?
         .ended(0)

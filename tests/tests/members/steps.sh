@@ -15,6 +15,7 @@ eventually() {
 }
 
 synced() { eventually wsrep_is local_state_comment Synced; }
+two_have_the_quorum() { wsrep_is cluster_size 2 && wsrep_is cluster_weight 2 && return; fail "no quorum of two"; }
 
 # Far more than flow control lets a member fall behind.
 write_many() {
