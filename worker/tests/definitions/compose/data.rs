@@ -98,6 +98,11 @@ fn a_database_beside_its_volume_is_told_the_path() {
 #[test]
 fn a_database_on_glusterfs_or_with_a_blank_password_is_reported() {
     let with = |keys| database("mariadb:11", "'v:/var/lib/mysql'", keys);
+    assert_only(
+        &with("environment: [MYSQL_PASSWORD=]"),
+        "warning WL184",
+        "is empty",
+    );
     let shared = with("").edited(FILE, "v: {}", "v: { x-shared: true }");
     assert!(findings(&shared).contains("`db` is on GlusterFS"));
     assert_only(

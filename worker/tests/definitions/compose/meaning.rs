@@ -61,6 +61,21 @@ networks: { both: { external: true } }";
 }
 
 #[test]
+fn swarms_name_of_a_published_service_is_reported() {
+    let with = |keys| {
+        shop(&format!(
+            "services:\n  a: {{ image: 'a:1', command: 'shop_b:80' }}\n  b: {{ image: 'a:1', {keys} }}"
+        ))
+    };
+    assert_only(&with("ports: ['9001:80']"), "warning WL189", "write `b`");
+    assert_eq!(
+        findings(&with("ports: ['9001:80'], container_name: shop_b")),
+        ""
+    );
+    assert_eq!(findings(&with("")), "");
+}
+
+#[test]
 fn each_use_of_a_fixed_address_is_reported() {
     let compose = "services:
   dns: { image: 'a:1', networks: { default: { ipv4_address: 172.29.0.53 } } }

@@ -111,16 +111,19 @@ fn has_scheduled_dump(stack: &Stack, database: &str) -> bool {
 
 fn dump_hint(service: &Service, engine: Engine) -> String {
     let (name, image, node) = (&service.name, &service.image, service.first_node());
-    let command = match engine {
-        Engine::Mongo => {
-            format!("mongodump --host={name} --archive=/dumps/new && mv /dumps/new /dumps/archive")
-        }
-        _ => "EXPORT_COMMAND /dumps".to_owned(),
+    let dump = match engine {
+        Engine::Mongo => format!(
+            "add this service, with the database's login and networks: `{name}-dump: {{ image: \"{image}\", \
+             x-schedule: \"@hourly\", x-node: {node}, depends_on: [{name}], volumes: [\"./{name}-dumps:/dumps\"], \
+             entrypoint: [sh, -c, \"mongodump --host={name} --archive=/dumps/new && mv /dumps/new /dumps/archive\"] }}`"
+        ),
+        _ => format!(
+            "add a service with the same `image`, `x-schedule: \"@hourly\"`, `depends_on: [{name}]` and \
+             `volumes: [\"./{name}-dumps:/dumps\"]`, whose `entrypoint` exports the data to /dumps"
+        ),
     };
     format!(
-        "add a service that dumps it, with the database's login and networks: `{name}-dump: {{ image: \"{image}\", \
-         x-schedule: \"@hourly\", x-node: {node}, depends_on: [{name}], user: root, volumes: [\"./{name}-dumps:/dumps\"], \
-         entrypoint: [sh, -c, \"{command}\"] }}`; if the data can be rebuilt, write `# accept: {}` on this line",
+        "{dump}; if the data can be rebuilt, write `# accept: {}` on this line",
         codes::STACK_BACKUP
     )
 }

@@ -251,7 +251,8 @@ fn report_loss(reader: &mut StackReader<'_>, service: &Service, server: &Databas
 
 /// Published examples leave the password for the reader to fill in.
 fn check_password(reader: &mut StackReader<'_>, service: &Service) {
-    const REQUIRED: &str = "POSTGRES_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_ROOT_PASSWORD";
+    const OF_USER: &str = "MYSQL_PASSWORD MARIADB_PASSWORD";
+    const OF_ROOT: &str = "POSTGRES_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_ROOT_PASSWORD";
     const SUBSTITUTES: [&str; 4] = [
         "ROOT_PASSWORD",
         "ALLOW_EMPTY",
@@ -265,11 +266,11 @@ fn check_password(reader: &mut StackReader<'_>, service: &Service) {
     let has_substitute = set
         .iter()
         .any(|(name, _)| SUBSTITUTES.iter().any(|part| name.contains(part)));
-    if let Some((variable, _)) = empty.iter().find(|(name, _)| keys::has(REQUIRED, name))
-        && !has_substitute
-    {
+    let is_needed =
+        |name: &str| keys::has(OF_USER, name) || keys::has(OF_ROOT, name) && !has_substitute;
+    for (variable, _) in empty.iter().filter(|(name, _)| is_needed(name)) {
         let message = format!(
-            "`{}` cannot create its database while `{variable}` is empty",
+            "`{}` cannot create its user while `{variable}` is empty",
             service.name
         );
         let secret = format!(
@@ -278,7 +279,7 @@ fn check_password(reader: &mut StackReader<'_>, service: &Service) {
             reader.stack.replace('-', "_")
         );
         let hint = format!(
-            "set it to `${{{secret}}}`, list that in `x-secrets: [{secret}]` at the top of the file, and run `windlass secret make`"
+            "set it to `${{{secret}}}` for the server and its clients, list that in `x-secrets: [{secret}]` at the top of the file, and run `windlass secret make`"
         );
         reader.warn(codes::STACK_VARIABLE, &service.name, &message, &hint);
     }

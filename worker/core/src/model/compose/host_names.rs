@@ -1,8 +1,8 @@
-//! Finds host names that resolve to services of several stacks, which then share each other's clients.
+//! Finds host names that resolve to services of several stacks, or to none.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::stack::{Service, Stack};
+use super::stack::{Service, ServiceKind, Stack};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
 
@@ -14,6 +14,13 @@ struct Bearer<'s> {
 }
 
 pub(super) fn check(stacks: &[Stack], findings: &mut Findings) {
+    check_shared_names(stacks, findings);
+    for stack in stacks {
+        check_swarm_names(stack, findings);
+    }
+}
+
+fn check_shared_names(stacks: &[Stack], findings: &mut Findings) {
     let services = || {
         stacks
             .iter()
@@ -64,6 +71,43 @@ pub(super) fn check(stacks: &[Stack], findings: &mut Findings) {
                 ))
             {
                 findings.push(ambiguity(name, client, *meant, *other));
+            }
+        }
+    }
+}
+
+/// Files written for `docker stack deploy` use `STACK_SERVICE`, but a published service has one
+/// Swarm service on each node, with the node in its name.
+fn check_swarm_names(stack: &Stack, findings: &mut Findings) {
+    let prefix = format!("{}_", stack.name);
+    for client in stack.services.values() {
+        let names = used_names(stack, client).map(|name| name.trim_start_matches("tasks."));
+        let names: BTreeSet<_> = names
+            .filter_map(|name| name.strip_prefix(&prefix))
+            .collect();
+        for service in names
+            .into_iter()
+            .filter_map(|name| stack.services.get(name))
+        {
+            let (name, full) = (&service.name, format!("{prefix}{}", service.name));
+            let is_alias = service
+                .networks
+                .iter()
+                .any(|network| network.aliases.contains(&full));
+            // A database that is called like its server, `shop_db`, is named in that server too.
+            let is_other_name = used_names(stack, service).any(|used| used == full);
+            if service.kind == ServiceKind::Published && !is_alias && !is_other_name {
+                let message = format!(
+                    "`{}` mentions `{full}`, which is no host name because `{name}` is published",
+                    client.name
+                );
+                let hint = format!("write `{name}`, or give that service `container_name: {full}`");
+                let at = client.name.location(&stack.file);
+                findings.push(
+                    Finding::warning(codes::STACK_NAME, message)
+                        .at(at)
+                        .hint(hint),
+                );
             }
         }
     }

@@ -110,12 +110,14 @@ fn image(reader: &mut StackReader<'_>, node: &Written, service: &At<String>) -> 
         return None;
     };
     let mut image = reader.value(node, "image", &IMAGE)?;
-    if node.get("build").is_some() && !image.contains('/') {
+    if let Some(build) = node.get("build")
+        && !image.contains('/')
+    {
         let message = format!(
             "Windlass builds nothing, so `{image}` would come from Docker Hub's official images"
         );
         let hint = "push the image from CI and write `REGISTRY/NAME:TAG`; if the official image is meant, remove `build`";
-        reader.warn(codes::STACK_IGNORED, written, &message, hint);
+        reader.warn(codes::STACK_IGNORED, build, &message, hint);
     }
     let (_, tag) = name_and_tag(&image);
     if !image.contains('@') && tag.is_none_or(|tag| tag == "latest") {
