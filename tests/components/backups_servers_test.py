@@ -75,9 +75,10 @@ class Restore(unittest.TestCase):
         )
 
     def test_only_the_other_services_of_the_stack_are_stopped(self) -> None:
-        for service, expected in ((("wiki", "web"), True), (("wiki", "db"), False), (("shop", "web"), False)):
+        servers = [("wiki", "db"), ("wiki", "search")]
+        for service, expected in ((("wiki", "web"), True), (servers[0], False), (servers[1], False), (("shop", "web"), False)):
             with self.subTest(service):
-                self.assertEqual(servers_plan.is_stopped(("wiki", "db"), service), expected)
+                self.assertEqual(servers_plan.is_stopped(servers[0], service, servers), expected)
 
 
 class Files(unittest.TestCase):

@@ -164,7 +164,7 @@ done
 
         with (
             yielding(attempt, self._command(CLIENT), COUNT_DELAYED if locks else COUNT_WAITING, interrupt),
-            process(*self._dump_command(names, broken, *options, first="echo $$; "), name="the dump") as (given, printed),
+            process(*self._dump_command(names, broken, *options, first="echo $$; "), name="the dump program") as (given, printed),
         ):
             given.close()
             started.append(printed.readline().decode().strip())
@@ -249,7 +249,7 @@ done
 
     def _verify(self, facts: Json, databases: list[str]) -> None:
         command = self._dump_command(databases, self._views(databases), "--skip-triggers")
-        with process(*command, name="the dump") as (given, printed):
+        with process(*command, name="the dump program") as (given, printed):
             given.close()
             found = plan.summarise(printed).databases
         # Another version may print the same values differently, so only the number of rows is comparable.

@@ -194,11 +194,12 @@ def _as_superuser(dataset: Dataset) -> Iterator[Engine]:
 
 def apply(dataset: Dataset, files: Path) -> str:
     prefix = plan.kept_prefix(time.time())
+    servers = [other.users[0] for other in datasets.defined() if other.is_dumped]
 
     def swap() -> None:
         with (
             lock(LOCK),
-            swarm.stopped(lambda user: plan.is_stopped(dataset.users[0], user)),
+            swarm.stopped(lambda user: plan.is_stopped(dataset.users[0], user, servers)),
             _as_superuser(dataset) as server,
             ExitStack() as undo,
         ):

@@ -8,9 +8,9 @@ def kept_prefix(now: float) -> str:
     return f"{KEPT}{stamp(now).lower()}_"
 
 
-def is_stopped(server: tuple[str, str], other: tuple[str, str]) -> bool:
-    """Both are a stack and a service."""
-    return other[0] == server[0] and other[1] != server[1]
+def is_stopped(server: tuple[str, str], other: tuple[str, str], servers: list[tuple[str, str]]) -> bool:
+    """Each is a stack and a service. Other database servers are no clients, and keep running."""
+    return other[0] == server[0] and other not in servers
 
 
 def _summary(rows: list[int]) -> str:
