@@ -105,18 +105,19 @@ files:
       [sst]
       compressor = ${WINDLASS_COMPRESSOR:-cat}
       decompressor = gzip --decompress --stdout --force
-  - { path: /usr/local/sbin/wsrep_sst_mariabackup, source: transfer.sh, mode: "0755" }
+  - { path: /usr/local/lib/windlass/galera/transfer.sh, source: transfer.sh }
   - { path: /usr/local/lib/windlass/galera/guard.py, source: guard.py }
   - path: /etc/windlass/galera/guard.json
     content: |
       { "members": {{ members | length }}, "stall_timeout": {{ vars.stall_timeout }} }
   - { path: /etc/systemd/system/windlass-galera-guard.service, source: windlass-galera-guard.service }
-  - path: /etc/systemd/system/mariadb.service.d/windlass-guard.conf
+  - path: /etc/systemd/system/mariadb.service.d/windlass.conf
     content: |
       [Unit]
       Wants=windlass-galera-guard.service
       [Service]
       TimeoutStartSec=infinity
+      Environment=BASH_ENV=/usr/local/lib/windlass/galera/transfer.sh
   - when: &only members | length == 1
     path: /etc/systemd/system/mariadb.service.d/windlass-only-member.conf
     content: |
@@ -164,7 +165,6 @@ apply:
       - /etc/systemd/system/windlass-galera-guard.service
       - /etc/windlass/galera/guard.json
       - /usr/local/lib/windlass/galera/*
-      - /usr/local/sbin/wsrep_sst_mariabackup
     alone: true
     label: set the live settings
     run: sh live.sh

@@ -1,7 +1,8 @@
-#!/bin/sh
-# Written by Windlass (component galera). It comes before MariaDB's script in the PATH, and negotiates compression.
-# The joiner asks for it in the path of its address. A donor without this file ignores that, and a joiner without it
-# could not decompress.
+# shellcheck shell=bash
+# Negotiates the compression of a state transfer. Bash reads this file ($BASH_ENV) before MariaDB's own script,
+# because no setting reaches the other member, and MariaDB 11 would pass over a wrapper in the PATH.
+# The joiner asks in the path of its address. A donor without this file ignores that, and a joiner without it could
+# not decompress.
 role='' option=''
 for word; do
     shift
@@ -14,4 +15,4 @@ for word; do
     set -- "$@" "$word"
     option=$word
 done
-exec /usr/bin/wsrep_sst_mariabackup "$@"
+unset role option word
