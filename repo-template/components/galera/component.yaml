@@ -111,7 +111,7 @@ files:
     content: |
       { "members": {{ members | length }}, "stall_timeout": {{ vars.stall_timeout }} }
   - { path: /etc/systemd/system/windlass-galera-guard.service, source: windlass-galera-guard.service }
-  - path: /etc/systemd/system/mariadb.service.d/windlass.conf
+  - path: /etc/systemd/system/mariadb.service.d/windlass-galera.conf
     content: |
       [Unit]
       Wants=windlass-galera-guard.service
