@@ -18,7 +18,7 @@ services:
   smtp:
     image: REGISTRY/shop:1
     command: /usr/bin/python3 /server.py
-    ports: ['25:25', '9022:25', '9023:25', '4000:25/udp', '9040:25/udp']
+    ports: ['25:25', '9022:26', '9023:27', '4000:25/udp', '9040:26/udp']
     volumes: ['./server.py:/server.py:ro', 'spool:/srv']
 volumes:
   spool:
@@ -30,8 +30,10 @@ def stream(connection, client, _):
     connection.recv(99)
 def datagram(request, client, _):
     request[1].sendto(f'from {client[0]}'.encode(), client)
-threading.Thread(target=socketserver.UDPServer(('', 25), datagram).serve_forever).start()
-socketserver.ThreadingTCPServer(('', 25), stream).serve_forever()
+for port in 25, 26, 27:
+    for server in socketserver.UDPServer(('', port), datagram), socketserver.ThreadingTCPServer(('', port), stream):
+        threading.Thread(target=server.serve_forever).start()
+threading.Event().wait()
 ";
 
 fn answer(platform: &Platform, node: &str, port: &str) -> Result<String> {

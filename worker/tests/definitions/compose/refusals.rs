@@ -66,10 +66,11 @@ const KEYS: &[(&str, &str, &str)] = &[
         "error WL1",
         "the edge (http) | publish `\"9080:80\"`",
     ),
+    ("ports: ['25:25', '587:25']", "warning WL183", "twice"),
     ("ports: ['22:22']", "error WL1", "forwards/shop.yaml"),
     ("ports: ['1-65535:1-65535']", "error WL190", "256 ports"),
     (
-        "ports: ['127.0.0.1:9001:80', '[::1]:9002:80']",
+        "ports: ['127.0.0.1:9001:80', '[::1]:9002:81']",
         "warning WL183",
         "firewall",
     ),

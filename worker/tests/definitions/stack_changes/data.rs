@@ -89,3 +89,19 @@ fn the_file_that_ends_a_data_folder_is_named() {
         ],
     );
 }
+
+#[test]
+fn a_forward_to_the_port_of_a_deleted_stack_is_named() {
+    let forward =
+        "listen: 2200\non: { role: edge }\nto: { node: vps1, network: public, port: 9022 }\n";
+    let after = cluster(&["vps1"], "swarm").with(&[("forwards/git.yaml", forward)]);
+    let before = after.clone().with(&[(
+        FILE,
+        "services: { git: { image: 'git:1', ports: ['9022:22'] } }",
+    )]);
+    assert_eq!(warnings(&before, &before), "");
+    assert_names(
+        &warnings(&before, &after),
+        &["forwards/git.yaml:3", "no longer publishes port 9022"],
+    );
+}

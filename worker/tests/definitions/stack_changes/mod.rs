@@ -12,15 +12,15 @@ const FILE: &str = "stacks/wiki/compose.yaml";
 
 /// The starter, in which these nodes have further roles.
 fn cluster(nodes: &[&str], roles: &str) -> Repository {
-    nodes
-        .iter()
-        .fold(Repository::starter(), |repository, node| {
-            repository.edited(
-                &format!("nodes/{node}.yaml"),
-                "roles: [",
-                &format!("roles: [{roles}, "),
-            )
-        })
+    let others = ["backups", "backup-store", "backup-offsite"].into_iter();
+    let starter = others.fold(Repository::starter(), Repository::without_component);
+    nodes.iter().fold(starter, |repository, node| {
+        repository.edited(
+            &format!("nodes/{node}.yaml"),
+            "roles: [",
+            &format!("roles: [{roles}, "),
+        )
+    })
 }
 
 fn findings(repository: &Repository) -> String {

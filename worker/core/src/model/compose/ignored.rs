@@ -48,13 +48,16 @@ fn finding(entry: &str, paths: &BTreeSet<&str>) -> Finding {
         "Git ignores {}{more}, which the stack would otherwise read",
         named.join(", ")
     );
-    let caution = if paths.contains(entry) {
-        "first move any passwords into secrets (`windlass help compose`)"
+    let hint = if paths.contains(entry) {
+        format!(
+            "move any passwords into secrets (`windlass help compose`), and run `git add -f {arguments}`"
+        )
     } else {
-        "data that the container writes must stay out of Git: for that, add the comment `# accept: WL186`"
+        format!(
+            "for configuration, run `git add -f {arguments}`. A data folder must stay out of Git: add the comment `# accept: WL186` here"
+        )
     };
-    Finding::warning(codes::STACK_FILE, message)
-        .hint(format!("run `git add -f {arguments}`; {caution}"))
+    Finding::warning(codes::STACK_FILE, message).hint(hint)
 }
 
 fn shell_word(path: &str) -> String {

@@ -1,5 +1,6 @@
 //! A service's `ports`.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
@@ -104,6 +105,19 @@ pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut S
             if !service.ports.contains(&port) {
                 service.ports.push(port);
             }
+        }
+    }
+    check_repeated(reader, service);
+}
+
+/// In host mode, Docker keeps one binding for each port of a task's container.
+fn check_repeated(reader: &mut StackReader<'_>, service: &Service) {
+    let mut seen = BTreeSet::new();
+    for port in &service.ports {
+        if !seen.insert((port.target, port.protocol)) {
+            let message = "this container port is published twice, and Swarm opens only one";
+            let hint = "keep one entry; a forward can lead several public ports to it";
+            reader.warn(codes::STACK_IGNORED, port, message, hint);
         }
     }
 }

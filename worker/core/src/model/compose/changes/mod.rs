@@ -9,6 +9,7 @@ use crate::yaml::{Written, as_tree};
 use storage::{Medium, database, medium, place_of};
 use view::{Deployed, StackView, services, stacks};
 
+mod dead_ports;
 mod first_start;
 mod storage;
 mod storage_text;
@@ -43,7 +44,12 @@ pub fn stack_changes(
         Some(new) => changed(old, new, snapshot, is_replaced),
         None => removed(old, &successors.used),
     });
-    of_stacks.chain(of_services).take(MOST_FINDINGS).collect()
+    let of_forwards = dead_ports::findings(after, &old, &new);
+    of_stacks
+        .chain(of_services)
+        .chain(of_forwards)
+        .take(MOST_FINDINGS)
+        .collect()
 }
 
 /// Finds what became of a service, also if it or its stack was renamed.

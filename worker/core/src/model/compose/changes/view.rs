@@ -26,6 +26,13 @@ pub(super) struct ServiceView {
     pub(super) environment: BTreeMap<String, String>,
     pub(super) mounts: Vec<MountView>,
     pub(super) files: Vec<FileView>,
+    pub(super) ports: Vec<PortView>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct PortView {
+    pub(super) published: u16,
+    pub(super) protocol: String,
 }
 
 #[derive(Deserialize)]
