@@ -60,6 +60,8 @@ fn only_nodes_without_the_service_relay_its_own_port() {
         &repository.file("vps1", "/etc/windlass/firewall.v4"),
         &["-A WINDLASS-IN -p tcp --dport 25 -j ACCEPT"],
     );
+    let older = repository.edited("components/firewall/rules.tera", "is_stack_port", "other");
+    assert_names(&findings(&older), &["component update firewall"]);
 }
 
 #[test]

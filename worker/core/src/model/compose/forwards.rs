@@ -9,11 +9,13 @@ use crate::finding::{Finding, Findings};
 use crate::model::ports::PortRange;
 use crate::model::scalars::Port;
 use crate::model::{Defined, Forward, Model};
+use crate::snapshot::Snapshot;
 use crate::yaml::At;
 
 /// A forward that cannot be resolved leaves the model, so that no other check blames it again.
 /// `broken`: the stacks with errors.
 pub(super) fn resolve(
+    snapshot: &Snapshot,
     model: &mut Model,
     stacks: &[Stack],
     broken: &BTreeSet<&str>,
@@ -42,7 +44,7 @@ pub(super) fn resolve(
         model
             .forwards
             .values()
-            .filter_map(|forward| bypassed(model, forward)),
+            .filter_map(|forward| bypassed(snapshot, model, forward)),
     );
 }
 
@@ -138,13 +140,8 @@ fn no_port(stack: &Stack, number: u16, protocol: &str) -> Box<Finding> {
     refusal(message, &hint)
 }
 
-/// Refuses what only a carrier can do, where clients reach the container without one.
-fn bypassed(model: &Model, forward: &Defined<Forward>) -> Option<Finding> {
-    let key = match (&forward.allow, forward.to.proxy_protocol) {
-        (Some(_), _) => "allow",
-        (None, Some(_)) => "proxy_protocol",
-        (None, None) => return None,
-    };
+/// Refuses what cannot work where clients reach the container without a carrier.
+fn bypassed(snapshot: &Snapshot, model: &Model, forward: &Defined<Forward>) -> Option<Finding> {
     let nodes = model.nodes_of(&forward.on);
     let mut listen = forward.listen.iter();
     let ports = listen.find(|ports| {
@@ -152,8 +149,21 @@ fn bypassed(model: &Model, forward: &Defined<Forward>) -> Option<Finding> {
             .iter()
             .any(|node| forward.is_direct(ports.value, node))
     })?;
+    let key = match (&forward.allow, forward.to.proxy_protocol) {
+        (Some(_), _) => "allow",
+        (None, Some(_)) => "proxy_protocol",
+        (None, None) => return Some(older_firewall(snapshot)?.at(forward.place(ports))),
+    };
     let message = format!("`{key}` cannot work, because the stack itself listens on port {ports}");
     let hint =
         "publish another port of the node in the stack's `ports`, and name it as `port` below `to`";
     Some(refusal(message, hint).at(forward.place(ports)))
+}
+
+fn older_firewall(snapshot: &Snapshot) -> Option<Finding> {
+    let rules = String::from_utf8_lossy(snapshot.file("components/firewall/rules.tera")?);
+    let message = "this copy of the firewall keeps the port closed on the stack's own nodes";
+    let finding = Finding::warning(codes::FORWARD_TARGET, message);
+    (!rules.contains("is_stack_port"))
+        .then(|| finding.hint("run `windlass component update firewall`"))
 }

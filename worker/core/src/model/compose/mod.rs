@@ -106,7 +106,7 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
     }
     databases::check_exclusive(&stacks, findings);
     host_names::check(&stacks, findings);
-    forwards::resolve(model, &stacks, &broken, findings);
+    forwards::resolve(snapshot, model, &stacks, &broken, findings);
     collisions::check(model, &stacks, findings);
     sites::resolve(snapshot, model, &stacks, &broken, findings);
     closed_ports::check(snapshot, model, &stacks, findings);
