@@ -77,8 +77,8 @@ def _restoring(stacks: list[str], targets: list[Target], search: Search, absent:
     """A stack starts only after its progress is recorded, so a repetition never replaces what it has written since."""
     managers = settings("restore")["managers"]
     backups = search.backups([target for target in targets if target not in absent])
-    if targets:
-        tell(f"Stack {', '.join(stacks)}:" if stacks else "Outside stacks:")
+    if stacks and targets:
+        tell(f"Stack {', '.join(stacks)}:")
     parts = search.matched({target: points for target, points in backups.items() if points})
     for target in targets:
         if target in absent or backups.get(target) == []:
