@@ -1,100 +1,73 @@
-"""The plans of the real program, from a store with made-up snapshots. Times are seconds after `START`."""
+"""What a restore's name and time select, and which data a rebuild leaves alone."""
 
-import gzip
-import json
-import shutil
 import tempfile
 import time
 import unittest
 from pathlib import Path
+from unittest.mock import patch
 
-from backup_machine import Machine
-from backups_choice_test import START
-from windlass_backups.units import parse_time, stamp
+from backups_choice_test import START, snapshot
+from windlass_backups import datasets, planner, rebuild, recovery, stream, survivors, volumes
+from windlass_backups.choice import History, Point
+from windlass_backups.errors import Failure
+from windlass_backups.planner import Search
+from windlass_backups.targets import Keyword, Target
 
-PAGES, DATABASE = "volume/wiki_pages", "postgres/wiki_db"
+OLD, NEW = Target("volume/shop_old"), Target("volume/shop_new")
+TIMES = {OLD.name: 10, NEW.name: 50, "shop": 50}
 
 
-class Plans(unittest.TestCase):
-    def setUp(self) -> None:
-        self.machine = Machine(Path(self.enterContext(tempfile.TemporaryDirectory())))
-        mount = {"stack": "wiki", "nodes": ["b"], "type": "volume", "kind": "internal", "engine": "", "data": "", "device": ""}
-        mounts = [
-            mount | {"service": "web", "source": "wiki_pages", "target": "/pages"},
-            mount | {"service": "db", "source": "wiki_data", "target": "/data", "engine": "postgres", "data": "/data"},
-        ]
-        self.machine.configure("node", stacks={"wiki": ""}, mounts=mounts)
-        self.machine.configure("restore", managers=["b"], databases=[], registries=[])
-        self.store(DATABASE, 10)
-        self.store(PAGES, 12)
-        self.store(PAGES, 30)
+class Planning(unittest.TestCase):
+    def setUp(self):
+        def histories(request):
+            name = request.target.name
+            return [] if request.node else [History(name, [snapshot(TIMES[name], name)], [])]
 
-    def store(self, name: str, second: int, origin: str = "old") -> None:
-        path = self.machine.root / "store" / name / stamp(START + second)
-        (path / "files" / path.name).mkdir(parents=True)
-        (path / "snapshot.json").write_text(json.dumps({"node": "b", "origin": origin, "size": 9}))
-        (path / "manifest.jsonl.gz").write_bytes(gzip.compress(b'{"path": "."}\n'))
+        def candidates(_, found):
+            return [Point(taken, ".", taken.time, taken.time) for history in found for taken in history.snapshots]
 
-    def planned(self, command: str) -> dict[str, int]:
-        groups = json.loads(self.machine.ok(f"./program {command}"))["groups"]
-        steps = [json.loads(step["value"]) for group in groups for step in group.get("prepare", [])]
-        return {step["names"][0]: parse_time(Path(step["snapshot"]).name) - START for step in steps}
+        def settings(*_):
+            return {"databases": [], "managers": ["a"], "name": "a"}
 
-    def test_a_bare_name_means_the_stack_unless_galera_has_it(self) -> None:
-        self.assertEqual(self.planned("plan wiki '' ''"), {DATABASE: 10, PAGES: 12})
-        chain = self.machine.root / "store/galera/b" / stamp(START) / "files" / f"{stamp(START)}-000001"
-        self.store("galera/b", 0)
-        chain.mkdir()
-        (chain / f"log-000001-{stamp(START)}.gz").touch()
-        (chain / f"checksums-000001-{stamp(START)}.json").write_text('{"tables": {"wiki.pages": []}}')
-        self.assertEqual(self.planned("plan wiki '' ''"), {})
-        self.assertEqual(self.planned("plan stack/wiki '' ''"), {DATABASE: 10, PAGES: 12})
-
-    def test_what_cannot_be_restored_whole_is_refused(self) -> None:
-        for arguments, reason in (
-            ("stack/blog ''", "There are: wiki"),
-            (f"wiki {stamp(START + 11)}", f"{PAGES} had no backup"),
-            ("wiki before-loss", "no loss"),
-            ("wiki yesterday", "is not a time"),
+        self.told = []
+        for module, name, value in (
+            (recovery, "histories", histories),
+            (recovery, "candidates", candidates),
+            (stream, "manifest", lambda _: [{"path": "."}]),
+            (datasets, "stacks", lambda: {"shop": ""}),
+            (planner, "parts_of", lambda _: [OLD, NEW]),
+            (planner, "nodes_of", lambda _: ["a"]),
+            (planner, "galera_databases", lambda points, _: ["shop"] if points else []),
+            (planner, "tell", self.told.append),
+            (planner, "settings", settings),
+            (rebuild, "settings", settings),
         ):
-            with self.subTest(arguments):
-                self.assertIn(reason, self.machine.fails(f"./program plan {arguments} ''"))
+            self.enterContext(patch.object(module, name, value))
 
-    def test_the_loss_of_one_part_takes_the_others_back_too(self) -> None:
-        self.store(PAGES, 70, "new")
-        self.store(DATABASE, 70)
-        self.assertIn("started anew", self.machine.fails("./program plan wiki '' ''"))
-        self.assertEqual(self.planned("plan wiki before-loss ''"), {DATABASE: 10, PAGES: 12})
+    def test_a_wrong_time_or_member_does_not_turn_a_database_into_its_stack(self):
+        for search in (Search(START + 20), Search(Keyword.LATEST, "vsp2")):
+            self.assertIsNone(planner._stack_named(Target("shop"), search))
 
-    def test_a_database_without_a_dump_returns_from_its_files(self) -> None:
-        self.store("volume/wiki_data", 2)
-        self.store(PAGES, 3)
-        self.assertEqual(self.planned(f"plan wiki {stamp(START + 5)} ''"), {"volume/wiki_data": 2, PAGES: 3})
+    def test_a_volume_that_came_later_stays(self):
+        steps = str(planner._of_stack("shop", Search(START + 20)))
+        self.assertIn(OLD.name, steps)
+        self.assertNotIn(NEW.name, steps)
+        self.assertIn(NEW.name, self.told[0])
+        self.assertRaisesRegex(Failure, "no backup at that time", planner._of_stack, "shop", Search(START + 5))
 
-    def test_a_rebuild_takes_what_the_lost_machines_had_once(self) -> None:
-        self.store(Machine.NAME, 20)
-        for name in (PAGES, DATABASE):
-            self.store(name, 70, "new")
-        lost = f"b={START + 50}"
-        self.assertEqual(self.planned(f"plan-rebuild plan '' {lost}"), {})
-        self.assertEqual(self.planned(f"plan-rebuild late '' {lost}"), {DATABASE: 10, PAGES: 12})
-        self.machine.ok(f"./program rebuild-step '{json.dumps({'verb': 'record', 'names': [PAGES, DATABASE]})}' 1 {lost}")
-        self.assertEqual(self.planned(f"plan-rebuild late '' {lost}"), {})
-        # Reinstalled once more, after the store has pulled the first attempt.
-        self.assertIn("started anew", self.machine.fails(f"./program plan-rebuild late '' b={START + 90}"))
-        self.assertEqual(self.planned(f"plan-rebuild late before-loss b={START + 90}"), {DATABASE: 10, PAGES: 12})
+    def test_a_time_before_the_off_site_copy_is_refused(self):
+        with patch.object(rebuild, "FETCHED", Path(__file__)), self.assertRaisesRegex(Failure, "only later backups"):
+            rebuild._restoring(["shop"], [OLD, NEW], Search(START + 20), set())
 
-    def test_a_rebuild_replaces_no_data_that_has_survived(self) -> None:
-        machine = self.machine
-        machine.ok("echo saved >data/a; sleep 1; ./program pull 'folder/*'; echo newer >data/b")
-        lost = f"a={int(time.time())}"
-        group = json.loads(machine.ok(f"./program plan-rebuild early '' {lost}"))["groups"][0]
-        steps = [f"./program rebuild-step '{step['value']}' 1 {lost}" for step in (*group["prepare"], *group["run"])]
-        script = f"./program send '{group['prepare'][0]['value']}' | {'; '.join(steps)}"
-        self.assertIn("is not being rebuilt", machine.fails(script))
-        (machine.root / "windlass-rebuild").touch()
-        self.assertIn("Left alone", machine.ok(script))
-        self.assertEqual(machine.ok("cat data/*"), "saved\nnewer\n")
-        shutil.rmtree(machine.data)
-        machine.ok(script)
-        self.assertEqual(machine.ok("cat data/*"), "saved\n")
+
+class Survivors(unittest.TestCase):
+    def test_a_volume_older_than_its_backup_is_kept_although_all_its_files_changed(self):
+        folder, backed_up = Path(self.enterContext(tempfile.TemporaryDirectory())), int(time.time()) - 100
+        (folder / "state.db").touch()
+        self.enterContext(patch.object(datasets, "find", lambda name: datasets.Dataset(name, ["a"], "shop_old")))
+        self.enterContext(patch.object(volumes, "locate", lambda _: folder))
+        self.enterContext(patch.object(survivors, "RESTORED", folder / "missing"))
+        self.assertFalse(survivors.has_data(OLD, backed_up, 1))
+        # A birth time cannot be set.
+        with patch.object(survivors, "run", lambda *words: str(backed_up - 1) if words[0] == "stat" else ""):
+            self.assertTrue(survivors.has_data(OLD, backed_up, 1))

@@ -25,6 +25,7 @@ class Moments(unittest.TestCase):
             ("the nearer copy is earlier", {WIKI: hourly, FILES: copies(53, 68)}, None, [55, 53]),
             ("the logs end first", {FILES: copies(76, 91, 106), SHOP: logs}, None, [91, 90]),
             ("a time", {FILES: copies(46, 61), SHOP: logs}, START + 70, [61, 61]),
+            ("a part is days behind", {FILES: copies(1), SHOP: [chain(0, 200000, pulled=200001)]}, None, [1, 200000]),
             ("Galera alone", {SHOP: logs}, START + 70, [70]),
             ("a gap in the logs", {WIKI: hourly, SHOP: gapped}, None, [55, 58]),
         ):

@@ -7,6 +7,9 @@ from .store import Loss, Snapshot
 from .targets import Keyword, Kind, Target
 from .units import moment, parse_time
 
+# Without a time, a part whose backups stopped earlier than this does not take the others back with it.
+LONGEST_REWIND = 24 * 3600
+
 
 @dataclass(frozen=True)
 class Request:
@@ -192,8 +195,10 @@ def _spread(choices: dict[Target, Choice]) -> int:
 
 def match(parts: dict[Target, list[Point]], limit: int | None) -> dict[Target, Choice]:
     """Brings all parts as close as possible to the last moment that each of them reaches. No point starts after `limit`."""
-    goal = min((max(point.as_of(limit) for point in points) for points in parts.values()), default=0)
-    late = _around(goal, parts, limit)
+    ends = {part: max(point.as_of(limit) for point in points) for part, points in parts.items()}
+    newest = max(ends.values(), default=0)
+    recent = {part: points for part, points in parts.items() if limit is not None or ends[part] >= newest - LONGEST_REWIND}
+    late = _around(min((ends[part] for part in recent), default=0), recent, limit)
     # If a part has nothing near that moment, the others may be able to follow it back.
-    early = _around(min((choice.time for choice in late.values()), default=0), parts, limit)
-    return min(late, early, key=_spread)
+    early = _around(min((choice.time for choice in late.values()), default=0), recent, limit)
+    return _around(newest, parts, limit) | min(late, early, key=_spread)

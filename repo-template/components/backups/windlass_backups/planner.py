@@ -73,6 +73,9 @@ class Search:
         found = recovery.candidates(request, self._histories(target))
         return [point for point in found if self.limit is None or point.start <= self.limit]
 
+    def has_only_later(self, target: Target) -> bool:
+        return not self.points(target) and bool(replace(self, until=Keyword.LATEST).points(target))
+
     def backups(self, targets: list[Target]) -> dict[Target, list[Point]]:
         """A database in a container may have been backed up only as a volume at that time."""
         found = {target: self.points(target) for target in targets}
@@ -132,8 +135,9 @@ def _stack_named(target: Target, search: Search) -> str | None:
         return name
     if name not in datasets.stacks():
         return None
-    lenient = replace(search, until=Keyword.LATEST) if search.until is Keyword.OMITTED else search
-    if target.database in settings("restore")["databases"] or _was_database(target, lenient):
+    # Also at other times and on other members, so that a mistake in these arguments never widens the restore.
+    times = dict.fromkeys([Keyword.LATEST, Keyword.LATEST if search.until is Keyword.OMITTED else search.until])
+    if target.database in settings("restore")["databases"] or any(_was_database(target, Search(time)) for time in times):
         tell(f"This restores only the Galera database {name}. For the whole stack: windlass run backups restore stack/{name}")
         return None
     return name
@@ -146,6 +150,10 @@ def _of_stack(stack: str, search: Search) -> list[Json]:
     if search.until is Keyword.BEFORE_LOSS and not any(map(search.has_loss, targets)):
         raise Failure(str(NoLoss(Target(f"stack/{stack}"))))
     backups = search.backups(targets)
+    if any(backups.values()):
+        for target in [target for target in backups if target.kind is Kind.FILES and search.has_only_later(target)]:
+            tell(f"{target.name} has only later backups, and stays as it is.")
+            del backups[target]
     if missing := [target.name for target, points in backups.items() if not points]:
         raise Failure(f"{', '.join(missing)} had no backup at that time; see `windlass run backup-store list`")
     if backups:

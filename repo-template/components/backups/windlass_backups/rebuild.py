@@ -17,6 +17,7 @@ from .targets import Keyword, Target, parse_until
 
 # For each part that is back, when its machine was found empty.
 PROGRESS = STATE / "rebuilt.json"
+FETCHED = STATE / "fetched-for-rebuild"
 ANY_DATABASE = Target("*")
 
 
@@ -48,6 +49,7 @@ class Rebuild:
     def accept(self) -> None:
         """Where much less came back than was lost, the alert stays, and with it the earlier snapshots."""
         dispatch.pull_all("")
+        FETCHED.unlink(missing_ok=True)
         for series in (Series(dataset.name) for dataset in self.datasets()):
             if any(loss.before.facts["size"] > 2 * series.snapshots()[-1].facts["size"] for loss in series.losses()):
                 print(f"{series.name} has under half its earlier size. Check it, then run `windlass run backup-store accept`.")
@@ -63,12 +65,11 @@ def _require_backups(rebuild: Rebuild, search: Search) -> None:
     def has_backups() -> bool:
         return any(snapshot.time <= search.before for series in store.all_series() for snapshot in series.snapshots())
 
-    fetched = STATE / "fetched-for-rebuild"
-    if settings()["name"] in rebuild.lost and (ETC / "offsite.json").exists() and not fetched.exists():
+    if settings()["name"] in rebuild.lost and (ETC / "offsite.json").exists() and not FETCHED.exists():
         tell("The store was lost too. Fetching the off-site copy.")
         with redirect_stdout(sys.stderr):
             offsite.fetch("latest")
-        fetched.touch()
+        FETCHED.touch()
     if rebuild.datasets() and not has_backups():
         raise Failure(f"{store.root()} has no snapshot from before the loss. Mount its disk, or fetch an off-site copy")
 
@@ -77,6 +78,12 @@ def _restoring(stacks: list[str], targets: list[Target], search: Search, absent:
     """A stack starts only after its progress is recorded, so a repetition never replaces what it has written since."""
     managers = settings("restore")["managers"]
     backups = search.backups([target for target in targets if target not in absent])
+    # A store that was lost has only the newest off-site copy, so it cannot tell that a part did not exist yet.
+    if FETCHED.exists() and (too_new := [target.name for target in backups if search.has_only_later(target)]):
+        raise Failure(
+            f"{', '.join(too_new)} has only later backups. Name a later time, "
+            "or get an older off-site copy with `windlass run backup-offsite fetch ID`"
+        )
     if stacks and targets:
         tell(f"Stack {', '.join(stacks)}:")
     parts = search.matched({target: points for target, points in backups.items() if points})

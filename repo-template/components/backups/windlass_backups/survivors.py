@@ -36,6 +36,10 @@ def has_data(target: Target, backed_up: int, files_in_backup: int) -> bool:
     volume = datasets.volume_of(dataset) if target.kind is Kind.DUMP else dataset
     if not (path := volumes.locate(volume)).exists():
         return False
+    # Starting the application may have rewritten every file. No system image brings a stack's own folders.
+    is_of_stack = not volume.source.startswith("/") or volume.source.startswith(datasets.STACK_DATA)
+    if is_of_stack and 0 < int(run("stat", "--format=%W", path)) < backed_up and path.is_dir() and any(path.iterdir()):
+        return True
     older = len(run("find", path, "-ignore_readdir_race", "-type", "f", "!", "-newerct", f"@{int(backed_up)}", "-printf", "."))
     # A provider's system image brings old files to folders such as /root.
     return older > (files_in_backup / 2 if dataset.kind == "folder" else 0)
