@@ -941,6 +941,33 @@ suites:
       - tests/tests/applications/forwards.rs
       - worker/core/src/model/compose/forwards.rs
 
+  - name: applications-storage
+    image: stack
+    tests:
+      - "windlass-tests::e2e applications::data::storage_is_left_only_with_consent"
+    inputs:
+      - repo-template/components/stacks/
+      - tests/lab/images/
+      - tests/tests/applications/data
+
+  - name: applications-proxies
+    image: stack
+    tests:
+      - "windlass-tests::e2e applications::data::proxies_and_slow_services_recover"
+    inputs:
+      - repo-template/components/stacks/
+      - tests/lab/images/
+      - tests/tests/applications/data
+
+  - name: applications-databases
+    image: stack
+    tests:
+      - "windlass-tests::e2e applications::data::databases_on_another_node_get_folders_and_passwords"
+    inputs:
+      - repo-template/components/stacks/
+      - tests/lab/images/
+      - tests/tests/applications/data
+
   - name: applications-one-node
     image: stack
     needs: [authority]

@@ -4,7 +4,7 @@ from stacks_fixture import ALL, Tables, bind, built, service, shop, volume
 from windlass_stacks import records, retention, volume_plan
 from windlass_stacks.definitions import Service
 from windlass_stacks.docker import Json
-from windlass_stacks.volume_plan import SHARED, Move
+from windlass_stacks.volume_plan import SHARED
 
 ROLL, ROLLBACK = False, True
 UPLOADS = volume("shop/uploads", type="shared")
@@ -28,15 +28,24 @@ class Volumes(Tables):
         ]
         self.check(lambda of: volume_plan.locations(shop(of)), rows)
 
-    def test_moves(self) -> None:
+    def test_deployed_locations(self) -> None:
         rows = [
-            ("first use", None, "vps1", ROLL, Move.RECORD),
-            ("it stays", "vps1", "vps1", ROLL, Move.NONE),
-            ("to another node", "vps1", "vps2", ROLL, Move.REFUSE),
-            ("to the shared folder", "vps1", SHARED, ROLL, Move.REFUSE),
-            ("a rollback is never refused", "vps2", "vps1", ROLLBACK, Move.RECORD),
+            ("local", db(bind("/etc/filter"), "vps2"), {"db:/data": "vps2"}),
+            ("shared", db(UPLOADS), {"db:/data": SHARED}),
+            ("the node's own", db(bind("/var/lib/docker")), {}),
         ]
-        self.check(volume_plan.move, rows)
+        self.check(lambda of: volume_plan.deployed_locations([built(of)]), rows)
+
+    def test_owners(self) -> None:
+        rows = [
+            ("numbers", "5:6", "5:6"),
+            ("an unlisted number", "5", "5:0"),
+            ("a listed number", "1000", "1000:1001"),
+            ("a name", "git", "1000:1001"),
+            ("names", "git:www", "1000:33"),
+            ("an unknown name", "-R", "0:0"),
+        ]
+        self.check(lambda user: volume_plan.owner(user, "root:x:0:0::/:\nbroken\ngit:x:1000:1001::/:\n", "www:x:33:\n"), rows)
 
     def test_a_new_machine_gets_no_marker(self) -> None:
         rows = [

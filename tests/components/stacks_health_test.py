@@ -45,6 +45,16 @@ class Verdicts(Tables):
         ]
         self.check(verdicts.is_up, rows)
 
+    def test_recoveries(self) -> None:
+        rows = [
+            ("PostgreSQL", ["LOG:  redo in progress, elapsed time: 10.00 s, current LSN: 0/5"], True, True),
+            ("MariaDB", ["[Note] InnoDB: To recover: 1200 pages"], True, True),
+            ("no proof of progress", ["FATAL:  the database system is starting up"], False, True),
+            ("and not for ever", ["FATAL:  the database system is starting up"], True, False),
+            ("a wrong health check", ['FATAL:  role "root" does not exist'], False, False),
+        ]
+        self.check(verdicts.reports_recovery, rows)
+
     def test_statuses(self) -> None:
         rows = [
             ("listed", 302, [200, 302], True),

@@ -1,9 +1,11 @@
 """What each step of a roll does, and whether and how a service is updated."""
 
-from stacks_fixture import CACHE, MIGRATE, NIGHTLY, WEB, Tables, built, deployed, service, shop
-from windlass_stacks import roll_plan, update_plan
+from dataclasses import replace
+
+from stacks_fixture import CACHE, MIGRATE, NIGHTLY, WEB, Tables, built, deployed, service, shop, volume
+from windlass_stacks import address_plan, roll_plan, spec, update_plan
 from windlass_stacks.definitions import Service, Stack
-from windlass_stacks.roll_plan import Chore, Deploy, Provide, Switch, Verify
+from windlass_stacks.roll_plan import Chore, Deploy, DeployElsewhere, Provide, Switch, Verify
 from windlass_stacks.update_plan import Action, Change, Method, Update
 
 ROLL, ROLLBACK = False, True
@@ -49,6 +51,32 @@ class Prepare(Tables):
     def test_a_missing_instance_delays_no_other_stack(self) -> None:
         planned = [(Stack("blog", [WEB]), new(WEB)), (shop(CACHE), new(CACHE))]
         self.assertEqual(list(roll_plan.prepare(planned, ROLL, list)), [Deploy(new(CACHE))])
+
+    def test_a_new_password_goes_first_and_to_all_instances(self) -> None:
+        mounts = [volume("data", "/var/lib/mysql")]
+        old, db = (service("db", nodes=["vps2"], mounts=mounts, environment={"MYSQL_ROOT_PASSWORD": word}) for word in "ab")
+        web, rekeyed, stack = changed(WEB), replace(changed(db), previous=[built(old)]), shop(WEB, db)
+        steps = list(roll_plan.prepare([(stack, web), (stack, rekeyed)], ROLL, list))
+        self.assertEqual(steps, [Deploy(rekeyed), Deploy(web), DeployElsewhere(web)])
+        steps = roll_plan.switch([shop(STORE, db)], "vps2", ROLL, False, [db])
+        self.assertEqual([step.service for step in steps if isinstance(step, Switch)], [db, STORE])
+
+    def test_late_services_wait_for_the_last_node(self) -> None:
+        job, worker = replace(MIGRATE, is_late=True), replace(CACHE, is_late=True)
+        stack = shop(WEB, job, worker)
+        planned = [(stack, changed(of)) for of in stack.services]
+        self.assertEqual(list(roll_plan.prepare(planned, ROLL, list)), [])
+        self.assertEqual(roll_plan.prune([stack], ROLL)[:2], [Switch(job), Switch(worker)])
+        self.assertIn(Deploy(changed(worker)), list(roll_plan.prepare(planned, ROLLBACK, list)))
+
+    def test_which_nodes_pull_first(self) -> None:
+        rows = [
+            ("pinned", Update(STORE, built(STORE), deployed(STORE, "shop:0")), ["vps2"]),
+            ("anywhere", new(CACHE), ["vps1", "vps2", "vps3"]),
+            ("the same image", changed(CACHE), []),
+            ("a job that runs here", replace(new(MIGRATE), node_name="vps1"), []),
+        ]
+        self.check(lambda update: [name for name, _ in roll_plan.pulls([update], "vps1")], rows)
 
     def test_what_makes_the_roll_wait(self) -> None:
         rows = [
@@ -134,6 +162,14 @@ class Updates(Tables):
             ("new", new(WEB), False, ROLL, Action.CARRY_OUT),
             ("changed", changed(WEB), False, ROLL, Action.CARRY_OUT),
             ("unchanged", unchanged(WEB), False, ROLL, Action.VERIFY),
+            ("stopped", Update(WEB, built(WEB), {"Spec": spec.stopped(built(WEB))}), False, ROLL, Action.CARRY_OUT),
+            (
+                "stopped, in a rollback",
+                Update(WEB, built(WEB), {"Spec": spec.stopped(built(WEB))}),
+                False,
+                ROLLBACK,
+                Action.LEAVE,
+            ),
             ("image changed manually", other_image, False, ROLL, Action.CARRY_OUT),
             ("environment changed manually", other_environment, False, ROLL, Action.CARRY_OUT),
             ("a rollback restores", changed(WEB), False, ROLLBACK, Action.CARRY_OUT),
@@ -172,6 +208,23 @@ class Updates(Tables):
         existing = {"Spec": {"Labels": {update_plan.SLOT: update_plan.timer_slot(600.2)}}}
         rows = [("a slow clock", 598.0, True), ("a late timer", 615.0, True), ("the next minute", 660.0, False)]
         self.check(lambda now: update_plan.has_started_in(update_plan.timer_slot(now), existing), rows)
+
+    def test_who_follows_a_new_address(self) -> None:
+        def reaction(renumbered: str) -> tuple[bool, bool]:
+            peers = address_plan.renumbered_peers(web, {renumbered}, [shop(web, *others, CACHE)])
+            return bool(peers), address_plan.may_need_restart(web, peers)
+
+        on = {"networks": [{"name": "back"}]}
+        web = replace(service("web", "published", **on), needs=["php"])
+        others = [service("php", **on), service("db", nodes=["vps2"], **on), service("cron", "scheduled", **on)]
+        rows = [
+            ("a dependency", "shop_php", (True, True)),
+            ("a neighbour", "shop_db_vps2", (True, False)),
+            ("its own instance", "shop_web_vps2", (False, False)),
+            ("a job", "shop_cron", (False, False)),
+            ("another network", "shop_cache", (False, False)),
+        ]
+        self.check(reaction, rows)
 
     def test_started_jobs(self) -> None:
         rows = [("migration", MIGRATE, True), ("between runs", NIGHTLY, False), ("no job", CACHE, False)]

@@ -1,7 +1,7 @@
 """What Swarm is told about a service."""
 
 from stacks_fixture import CACHE, IMAGE, MIGRATE, NIGHTLY, NODE, WEB, Tables, bind, built, service, volume
-from windlass_stacks import spec
+from windlass_stacks import adjustments, spec, update_plan
 from windlass_stacks.definitions import Service
 from windlass_stacks.docker import Json
 
@@ -140,3 +140,38 @@ class Specification(Tables):
             ("a service must avoid a new node", CACHE, {}, grown, True),
         ]
         self.check(differs, rows)
+
+
+class Adjustments(Tables):
+    def adjusted(self, keys: Json) -> Json:
+        of = service("db", **{"nodes": ["vps1"], "networks": [{"name": "back", "aliases": ["db"]}]} | keys)
+        wanted = adjustments.adjusted(of, built(of))
+        self.assertTrue(update_plan.is_current({"Spec": built(of)}, wanted), "an adjustment replaces the container")
+        return container(wanted)
+
+    def test_templates(self) -> None:
+        rows = [
+            ("a label", '{{ index .Service.Labels "a.b" }}_app', True),
+            ("a condition", '{{if eq .Task.Slot "1"}}first{{end}}', True),
+            ("another program's field", '{{ index .Labels "a" }}', False),
+            ("another program's function", "{{ .Service.Name | lower }}", False),
+            ("no field", "{{ end }}", False),
+        ]
+        self.check(lambda text: self.adjusted({"environment": {"A": text}})["Env"][0] == f"A={text}", rows)
+
+    def test_keys(self) -> None:
+        by_name, by_variable = ({"healthcheck": {"test": ["CMD-SHELL", f"ping {host}"]}} for host in ("db:1", "$$HOST"))
+        rows = [
+            ("its own name", "Hostname", by_name, "db"),
+            ("through a variable", "Hostname", by_variable | {"environment": {"HOST": "db"}}, "db"),
+            ("another name", "Hostname", by_variable | {"environment": {"HOST": "db-2"}}, None),
+            ("it has a host name", "Hosts", by_name | {"hostname": "other"}, ["127.0.0.1 db"]),
+            ("replicas", "Hosts", by_name | {"replicas": 2}, ["127.0.0.1 db"]),
+            ("data", "Healthcheck", {"mounts": [volume("a")]}, {"StartPeriod": adjustments.ENDLESS_START}),
+            ("no data", "Healthcheck", {}, None),
+        ]
+        self.check(lambda key, keys: self.adjusted(keys).get(key), rows)
+
+    def test_which_folder_needs_the_marker(self) -> None:
+        rows = [("data", "/srv/a", 1), ("data in /etc", "/etc/filter", 1), ("the node's own", "/var/lib/docker", 0)]
+        self.check(lambda path: self.adjusted({"mounts": [bind(path)]})["Mounts"].count(spec.marker_mount("shop")), rows)

@@ -7,12 +7,19 @@ precedes: [haproxy]
 
 vars:
   deadline: 2m
+  job_deadline: 1h
   drain: 30s
   notice: 5s
   keep: 2
 
 var_types:
-  deadline: { description: The time in which a new container must be healthy., type: duration, unit: s, min: 5s, max: 20m }
+  deadline: { description: The time in which a new container must be healthy unless it is recovering its data., type: duration, unit: s, min: 5s, max: 20m }
+  job_deadline:
+    description: How long a job may run before it fails the roll or, if it is scheduled, raises an alert. The job is not stopped.
+    type: duration
+    unit: s
+    min: 5s
+    max: 72h
   drain: { description: The longest wait for requests under way before an instance is replaced., type: duration, unit: s, max: 2m }
   notice:
     description: The time that the edge needs to notice that an instance is down or up; a little over twice its `check_interval`.
@@ -50,34 +57,50 @@ offers:
       text: "{{ service.key }} of the stack {{ stack.key }} runs only on {{ node.name }}, so it is down while it is replaced."
 
 packages: [python3, iptables, iproute2]
-units: [windlass-stacks]
+units: [windlass-stacks, windlass-stacks-addresses]
 
 files:
   - { path: /usr/local/sbin/windlass-stacks, source: windlass-stacks, mode: "0755" }
   - { path: /usr/local/lib/windlass/windlass_stacks/__init__.py, source: windlass_stacks/__init__.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/address_plan.py, source: windlass_stacks/address_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/addresses.py, source: windlass_stacks/addresses.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/adjustments.py, source: windlass_stacks/adjustments.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/cli.py, source: windlass_stacks/cli.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/consent.py, source: windlass_stacks/consent.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/definitions.py, source: windlass_stacks/definitions.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/deploy.py, source: windlass_stacks/deploy.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/docker.py, source: windlass_stacks/docker.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/drain.py, source: windlass_stacks/drain.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/drain_plan.py, source: windlass_stacks/drain_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/errors.py, source: windlass_stacks/errors.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/guard.py, source: windlass_stacks/guard.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/health.py, source: windlass_stacks/health.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/helpers.py, source: windlass_stacks/helpers.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/image_facts.py, source: windlass_stacks/image_facts.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/images.py, source: windlass_stacks/images.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/instances.py, source: windlass_stacks/instances.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/jobs.py, source: windlass_stacks/jobs.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/lock.py, source: windlass_stacks/lock.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/manual.py, source: windlass_stacks/manual.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/password_plan.py, source: windlass_stacks/password_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/passwords.py, source: windlass_stacks/passwords.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/patience.py, source: windlass_stacks/patience.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/processes.py, source: windlass_stacks/processes.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/queries.py, source: windlass_stacks/queries.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/records.py, source: windlass_stacks/records.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/references.py, source: windlass_stacks/references.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/refusals.py, source: windlass_stacks/refusals.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/retention.py, source: windlass_stacks/retention.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/roll_plan.py, source: windlass_stacks/roll_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/services.py, source: windlass_stacks/services.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/spec.py, source: windlass_stacks/spec.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/storage_plan.py, source: windlass_stacks/storage_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/update_plan.py, source: windlass_stacks/update_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/updates.py, source: windlass_stacks/updates.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/verdicts.py, source: windlass_stacks/verdicts.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/volume_plan.py, source: windlass_stacks/volume_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/volumes.py, source: windlass_stacks/volumes.py }
+  - { path: /etc/systemd/system/windlass-stacks-addresses.service, source: windlass-stacks-addresses.service }
   - { path: /etc/systemd/system/windlass-stacks.service, source: windlass-stacks.service }
   - { path: /etc/windlass/stacks/node.json, template: node.json.tera }
   - { path: /etc/windlass/stacks/sites.json, template: sites.json.tera }
@@ -122,6 +145,9 @@ apply:
     run: python3 -m compileall -f -q --invalidation-mode checked-hash /usr/local/lib/windlass/windlass_stacks
   - when: /etc/systemd/system/windlass-stacks.service
     start: windlass-stacks
+  - when: [/etc/systemd/system/windlass-stacks-addresses.service, /usr/local/lib/windlass/windlass_stacks/*]
+    restart: windlass-stacks-addresses
+  # The program ends each wait itself, and lets a download or a recovery run while it advances.
   - label: pull images and run migrations
     when: &deployed
       - /etc/windlass/stacks/*/**
@@ -131,21 +157,21 @@ apply:
     once: first
     run: windlass-stacks prepare
     finding: &finding '(?m)^error: (?<message>.+)'
-    timeout: 30m
+    timeout: 7d
   - label: replace containers
     when: *deployed
     run: windlass-stacks switch
     finding: *finding
-    timeout: 30m
+    timeout: 7d
   - label: schedule jobs
     when: /etc/systemd/system/windlass-job-*
     run: sh timers.sh
-  - label: remove unused services
+  - label: finish the stacks
     when: *deployed
     once: true
     run: windlass-stacks prune
     finding: *finding
-    timeout: 10m
+    timeout: 7d
 
 gates:
   - each: stack in definitions.stacks
@@ -160,6 +186,10 @@ watch:
     label: the stack {{ stack.key }} is healthy
     command: windlass-stacks status {{ stack.key }}
     advice: windlass run stacks logs {{ stack.key }}
+  - value: unmounted image volumes
+    command: if cat /var/lib/windlass-stacks/unmounted 2>/dev/null; then exit 1; else exit 75; fi
+    impact: The data in these folders is lost when its container restarts.
+    advice: windlass help applications
 
 tasks:
   logs:
@@ -191,6 +221,12 @@ tasks:
     description: Show each image's deployed digest, and the one that its tag has in the registry now.
     args: { stack: *stack }
     run: windlass-stacks digests "$stack"
+  accept:
+    description: Allow the changes to a stack's storage or passwords that were last refused.
+    args: { stack: *stack }
+    prepare: windlass-stacks refused "$stack"
+    confirm: These changes are no longer refused. Named volumes and folders stay on the nodes; unnamed volumes are deleted.
+    run: windlass-stacks accept "$stack"
   moved:
     description: Let the stack start on another node or on a new machine, after you copied its data there.
     args: { stack: *stack }
@@ -200,6 +236,7 @@ tasks:
 # Volumes and images stay.
 remove:
   - { label: remove the bytecode, run: rm -rf /usr/local/lib/windlass/windlass_stacks/__pycache__ }
+  - stop: windlass-stacks-addresses
   - stop: windlass-stacks
   - label: unschedule jobs
     run: sh timers.sh

@@ -1,30 +1,28 @@
 """The command line, for the component's actions, gates, units and tasks."""
 
 import argparse
-import fcntl
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 
-from . import deploy, docker, drain, instances, jobs, queries, volumes
+from . import addresses, consent, deploy, docker, drain, instances, jobs, lock, manual, queries
 from .definitions import load, load_all
 from .docker import DockerError
 from .errors import StepError
 from .spec import STACK
 
-LOCK = "/run/windlass-stacks.changing"
 STEPS = {"prepare": deploy.prepare, "switch": deploy.switch, "prune": deploy.prune}
 
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="windlass-stacks")
     verbs = parser.add_subparsers(dest="verb", required=True)
-    for verb in (*STEPS, "check", "drain", "undrain"):
+    for verb in (*STEPS, "check", "drain", "undrain", "follow"):
         verbs.add_parser(verb)
-    of_stack = {verb: verbs.add_parser(verb) for verb in ("status", "digests", "moved", "logs", "exec", "restart", "stop", "job")}
+    of_service = ("logs", "exec", "restart", "stop", "job")
+    of_stack = {verb: verbs.add_parser(verb) for verb in ("status", "digests", "moved", "refused", "accept", *of_service)}
     for verb, subparser in of_stack.items():
         subparser.add_argument("stack")
-        if verb in ("logs", "exec", "restart", "stop", "job"):
+        if verb in of_service:
             subparser.add_argument("service")
     of_stack["status"].add_argument("--local", action="store_true", help="only what is bound to this node")
     of_stack["logs"].add_argument("-n", "--tail", type=int, default=100)
@@ -32,23 +30,6 @@ def _parser() -> argparse.ArgumentParser:
     of_stack["exec"].add_argument("words", nargs=argparse.REMAINDER)
     of_stack["job"].add_argument("--timer", action="store_true")
     return parser
-
-
-@contextmanager
-def _exclusive() -> Iterator[None]:
-    """A roll and a restart would open each other's ports."""
-    with open(LOCK, "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        yield
-
-
-def _is_changing() -> bool:
-    with open(LOCK, "w") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return True
-        return False
 
 
 def _drain_node() -> None:
@@ -62,7 +43,7 @@ def _drain_node() -> None:
 def _run(arguments: argparse.Namespace) -> int:
     match arguments.verb:
         case "status":
-            return queries.status(load(arguments.stack), arguments.local, _is_changing())
+            return queries.status(load(arguments.stack), arguments.local, lock.is_held())
         case "logs":
             queries.logs(load(arguments.stack), arguments.service, max(arguments.tail, 1), arguments.follow)
         case "exec":
@@ -72,14 +53,18 @@ def _run(arguments: argparse.Namespace) -> int:
         case "job":
             jobs.trigger(load(arguments.stack).select(arguments.service)[0], arguments.timer)
         case "moved":
-            volumes.accept_move(load(arguments.stack))
+            manual.moved(arguments.stack)
         case "stop":
-            for service in reversed(load(arguments.stack).select(arguments.service)):
-                deploy.stop(service)
+            manual.stop(arguments.stack, arguments.service)
         case "restart":
-            with _exclusive():
-                for service in load(arguments.stack).select(arguments.service):
-                    deploy.restart(service, load_all())
+            manual.restart(arguments.stack, arguments.service)
+        case "refused":
+            consent.show(arguments.stack)
+        case "accept":
+            with lock.exclusive():
+                consent.give(arguments.stack)
+        case "follow":
+            addresses.follow()
         case "check":
             load_all()
         case "drain":
@@ -87,7 +72,7 @@ def _run(arguments: argparse.Namespace) -> int:
         case "undrain":
             drain.reopen()
         case step:
-            with _exclusive():
+            with lock.exclusive():
                 STEPS[step](load_all())
     return 0
 

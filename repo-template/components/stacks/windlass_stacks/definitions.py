@@ -2,7 +2,7 @@
 
 import json
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 from urllib.parse import quote
@@ -13,7 +13,12 @@ from .errors import StepError
 FOLDER = Path("/etc/windlass/stacks")
 # In rendered texts `$$` is a dollar sign and `${name}` a secret.
 REFERENCE = re.compile(r"\$\$|\$\{([^}]+)\}")
-SYSTEM_PATH = re.compile(r"/(dev|etc|proc|run|sys|tmp|var/run)(/|$)|.*[.]sock$")
+# What belongs to the node itself. `windlass check` has the same list.
+SYSTEM_PATH = re.compile(
+    r"/(dev|proc|sys|run|var/run|tmp|lib/modules|var/lib/docker|etc/localtime|etc/timezone)(/|$)|/$|.*[.]sock$"
+)
+# How a database is recognised in an image of unknown name.
+ENGINE_FOLDERS = {"/var/lib/postgresql": "postgres", "/var/lib/postgresql/data": "postgres", "/var/lib/mysql": "mariadb"}
 # Shorter values would mask ordinary words in logs.
 SHORTEST_MASKED = 4
 
@@ -28,11 +33,11 @@ def node() -> Json:
     return read("node.json")
 
 
-def _is_local_data(mount: Json) -> bool:
+def is_local_data(mount: Json, system_path: re.Pattern[str] = SYSTEM_PATH) -> bool:
     if mount["type"] == "volume":
         is_remote = mount.get("driver", "local") != "local" or mount["options"].get("type", "none") != "none"
         return bool(mount["source"]) and not is_remote
-    return mount["type"] == "bind" and not mount["read_only"] and not SYSTEM_PATH.match(mount["source"])
+    return mount["type"] == "bind" and not mount["read_only"] and not system_path.match(mount["source"])
 
 
 @dataclass(frozen=True)
@@ -43,6 +48,14 @@ class Service:
     secrets: dict[str, str]
     # The writer policy of the stack's database, if it has one.
     writer: str
+    # Of a well-known database or cache: its `engine` and its `data` folder.
+    server: Json = field(default_factory=dict)
+    # The services that it depends on.
+    needs: list[str] = field(default_factory=list)
+    # The keys of `deploy.labels`.
+    service_labels: list[str] = field(default_factory=list)
+    # It is a job that needs a published service, or it waits for such a job.
+    is_late: bool = False
 
     def __str__(self) -> str:
         return f"{self.stack}: {self.name} ({short_image(self.compose['image'])})"
@@ -71,7 +84,22 @@ class Service:
     @property
     def local_data(self) -> list[Json]:
         """The mounts whose content would be missing on another machine."""
-        return [mount for mount in self.compose["mounts"] if _is_local_data(mount)] if len(self.nodes) == 1 else []
+        return [mount for mount in self.compose["mounts"] if is_local_data(mount)] if len(self.nodes) == 1 else []
+
+    @property
+    def _written_paths(self) -> list[str]:
+        mounts = [mount for mount in self.compose["mounts"] if mount.get("source") and not mount["read_only"]]
+        return [mount["target"] for mount in mounts if not SYSTEM_PATH.match(mount["source"])]
+
+    @property
+    def has_data(self) -> bool:
+        return bool(self._written_paths or self.writer or self.server)
+
+    @property
+    def engine(self) -> str:
+        if self.kind in ("job", "scheduled"):
+            return ""
+        return self.server.get("engine") or next(filter(None, map(ENGINE_FOLDERS.get, self._written_paths)), "")
 
     @property
     def tcp_ports(self) -> set[int]:
@@ -121,7 +149,14 @@ def load(name: str) -> Stack:
     stack = read(f"{name}/stack.json")
     # Each service gets all of them, because its output may quote another's.
     secrets = {key: value for service in stack["order"] for key, value in _secrets(name, service).items()}
-    services = [Service(name, read(f"{name}/services/{service}.json"), secrets, stack["writer"]) for service in stack["order"]]
+    services, late = [], set(stack.get("late_jobs", []))
+    for service in stack["order"]:
+        needs = stack.get("dependencies", {}).get(service, [])
+        if late.intersection(needs):
+            late.add(service)
+        compose = read(f"{name}/services/{service}.json")
+        server, labels = stack.get("servers", {}).get(service, {}), stack.get("service_labels", {}).get(service, [])
+        services.append(Service(name, compose, secrets, stack["writer"], server, needs, labels, service in late))
     return Stack(name, services)
 
 

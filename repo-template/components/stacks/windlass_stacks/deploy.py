@@ -7,10 +7,27 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import assert_never
 
-from . import docker, drain, images, jobs, records, retention, roll_plan, services, spec, update_plan, updates, volumes
+from . import (
+    consent,
+    docker,
+    drain,
+    guard,
+    helpers,
+    image_facts,
+    images,
+    jobs,
+    records,
+    retention,
+    roll_plan,
+    services,
+    spec,
+    update_plan,
+    updates,
+    volumes,
+)
 from .definitions import Service, Stack, node
-from .errors import StepError
-from .roll_plan import Chore, Deploy, Provide, Step, Switch, Verify
+from .errors import RetryLater, StepError
+from .roll_plan import Chore, Deploy, DeployElsewhere, Provide, Step, Switch, Verify
 from .update_plan import Action, Update
 
 # Tells `switch` that this node is the last to roll back, so what the failed release added can go.
@@ -23,43 +40,110 @@ def is_rollback() -> bool:
 
 def prepare(stacks: list[Stack]) -> None:
     """Everything that must be there before any instance changes."""
-    for stack in stacks:
-        volumes.guard(stack, is_rollback())
-    # Whatever makes the roll wait is found before anything changes.
-    planned: list[tuple[Stack, Update]] = []
-    for stack in stacks:
-        for service in stack.services:
-            with _lenient_in_rollback():
-                update = updates.plan(service)
-                if roll_plan.must_be_ready(stack, service, node()["name"], is_rollback()):
-                    updates.require_ready(update)
-                planned.append((stack, update))
-    _apply(roll_plan.prepare(planned, is_rollback(), lambda: updates.strays(stacks)), stacks)
+    planned = _plan(stacks, stacks)
+    by_name = {stack.name: stack for stack in stacks}
+    paired = [(by_name[update.service.stack], update) for update in planned]
+    due = [(stack, update) for stack, update in paired if updates.is_due(update)]
+    if is_rollback():
+        for stack in stacks:
+            volumes.record_locations(stack)
+    else:
+        _admit(due, stacks)
+    rekeyed = roll_plan.with_new_passwords(due)
+    early = [update for stack, update in due if roll_plan.may_change_early(stack, update, rekeyed)]
+    if not is_rollback():
+        updates.pull_elsewhere(early)
+    ready = services.ready_nodes().values()
+    for update in early:
+        with _lenient_in_rollback():
+            if update.node_name in ready:
+                volumes.make_folders(update)
+    _apply(roll_plan.prepare(paired, is_rollback(), lambda: updates.strays(stacks)), stacks, planned)
+
+
+def _plan(chosen: list[Stack], stacks: list[Stack]) -> list[Update]:
+    """Pulls the images of all that may run here: Swarm may move a service here while the registry is unreachable."""
+    planned = []
+    for service in (service for stack in chosen for service in stack.services):
+        with _lenient_in_rollback():
+            planned.append(updates.plan(service))
+    return updates.related(planned, stacks)
+
+
+def _admit(due: list[tuple[Stack, Update]], stacks: list[Stack]) -> None:
+    """Whatever refuses the roll or makes it wait is found before anything changes."""
+    consent.forget_refused()
+    for stack, update in due:
+        updates.require_unpaused(stack.name)
+        if roll_plan.must_be_ready(stack, update.service, node()["name"], is_rollback=False):
+            updates.require_ready(update)
+        # The image of another node's stack is examined in that node's turn.
+        if not stack.home:
+            image_facts.fetch(update.wanted, update.node_name)
+    guard.check([update for _, update in due], [move for stack in stacks for move in volumes.moves(stack)])
 
 
 def switch(stacks: list[Stack]) -> None:
     """This node's instances, and the stacks that run only here."""
-    _apply(roll_plan.switch(stacks, node()["name"], is_rollback(), LAST_TO_ROLL_BACK.exists()), stacks)
+    here = node()["name"]
+    planned = _plan([stack for stack in stacks if stack.home in (None, here)], stacks)
+    if not is_rollback():
+        names = {stack.name for stack in stacks if stack.home == here}
+        guard.check_storage([update for update in planned if update.service.stack in names and updates.is_due(update)])
+    rekeyed = [update.service for update in planned if update.password_changes]
+    _apply(roll_plan.switch(stacks, here, is_rollback(), LAST_TO_ROLL_BACK.exists(), rekeyed), stacks, planned)
     LAST_TO_ROLL_BACK.unlink(missing_ok=True)
+    with _lenient_in_rollback():
+        guard.report_unmounted([update for update in planned if update.service.may_run_here])
 
 
 def prune(stacks: list[Stack]) -> None:
-    """Removes what no stack needs. Volumes stay."""
-    _apply(roll_plan.prune(stacks, is_rollback()), stacks)
+    """Runs the jobs that need published services, and removes what no stack needs. Volumes stay."""
+    if is_rollback():
+        return
+    late = [stack for stack in stacks if not stack.home and any(service.is_late for service in stack.services)]
+    planned = _plan(late, stacks)
+    for stack in late:
+        _require_instances(stack)
+    _apply(roll_plan.prune(stacks, is_rollback=False), stacks, planned)
+    for stack in stacks:
+        volumes.record_locations(stack)
+    helpers.remove_abandoned()
+    if records.newest_first(consent.ACCEPTED):
+        planned = _plan(stacks, stacks)
+        consent.keep_only([*guard.losses(planned), *guard.unmounted(planned)])
 
 
-def _apply(steps: Iterable[Step], stacks: list[Stack]) -> None:
+def _require_instances(stack: Stack) -> None:
+    """In a new cluster the nodes deploy outside of a roll, in any order."""
+    for service in stack.services:
+        if service.kind == "published" and not any(services.deployed(service.swarm_name(name)) for name in service.nodes):
+            raise RetryLater(f"{service} has no instance yet")
+
+
+def _apply(steps: Iterable[Step], stacks: list[Stack], planned: list[Update]) -> None:
+    def of(service: Service) -> list[Update]:
+        """Empty if a rollback could not plan it."""
+        return [update for update in planned if update.service is service]
+
     for step in steps:
         match step:
             case Deploy(update, verify_later):
                 with _lenient_in_rollback():
                     _deploy(update, stacks, verify_later)
+            case DeployElsewhere(update):
+                for name in sorted({*update.service.nodes} & {*services.ready_nodes().values()} - {update.node_name}):
+                    with _lenient_in_rollback():
+                        if not (other := updates.plan(update.service, name)).is_new:
+                            _deploy(other, stacks)
             case Provide(service):
-                with _lenient_in_rollback():
-                    volumes.make_folders(service, images.resolve(service))
+                for update in of(service):
+                    with _lenient_in_rollback():
+                        volumes.make_folders(update)
             case Switch(service):
-                with _lenient_in_rollback():
-                    _deploy(updates.plan(service), stacks)
+                for update in of(service):
+                    with _lenient_in_rollback():
+                        _deploy(update, stacks)
             case Verify(service):
                 updates.verify(service, service.swarm_name(service.nodes[0]))
             case Chore.MARK_IF_LAST_TO_ROLL_BACK:
@@ -120,28 +204,9 @@ def _forget_records(stacks: list[Stack]) -> None:
         if record["Spec"]["Name"] not in members:
             records.forget(record)
     in_use = {records.name_of("image", service.compose["image"]) for stack in stacks for service in stack.services}
-    for kind in ("image", "job"):
+    for kind in ("image", "job", image_facts.RECORD):
         for record in retention.outdated_records(records.newest_first(kind), stacks, in_use):
             records.forget(record)
-
-
-def restart(service: Service, stacks: list[Stack]) -> None:
-    if not roll_plan.restarts_here(service, node()["name"]):
-        return
-    update = updates.plan(service)
-    try:
-        if service.kind != "scheduled" or not update.existing:
-            updates.carry_out(update, stacks)
-    finally:
-        drain.reopen()
-        records.drop("unverified", update.name)
-
-
-def stop(service: Service) -> None:
-    """On all nodes, until it is restarted or any stack changes."""
-    for name in sorted({service.swarm_name(name) for name in service.nodes}):
-        if existing := services.deployed(name):
-            services.remove(existing)
 
 
 @contextmanager
@@ -163,7 +228,9 @@ def _remove_stray_instances(stacks: list[Stack]) -> None:
 
 def _remove_strays(stacks: list[Stack]) -> None:
     for stray in updates.strays(stacks):
-        if not jobs.is_running(stray):
+        if jobs.is_running(stray):
+            print(f"the job {stray['Spec']['Name']} is still running", flush=True)
+        else:
             services.remove(stray)
             records.drop("unverified", stray["Spec"]["Name"])
     for kind in ("secrets", "configs"):

@@ -80,6 +80,12 @@ def inspect(path: str) -> Json | None:
         return None
 
 
+def architecture(node_name: str) -> str:
+    """As `uname -m` prints it."""
+    members = find("nodes", label=f"windlass.node={node_name}")
+    return str(members[0]["Description"]["Platform"]["Architecture"]) if members else ""
+
+
 def remove_unused(path: str) -> bool:
     """Returns whether it is gone: Docker refuses to remove what is in use."""
     try:

@@ -2,7 +2,6 @@
 
 import http.client
 import ssl
-from functools import cache
 
 from . import verdicts
 from .definitions import Service, node, read
@@ -13,13 +12,8 @@ PROBE_SOURCE = "127.0.0.2"
 TIMEOUT = 5
 
 
-@cache
-def _sites() -> list[Json]:
-    return list(read("sites.json")["sites"])
-
-
 def sites_of(service: Service) -> list[Json]:
-    return [site for site in _sites() if site["port"] in service.tcp_ports and site["scheme"] != "h2c"]
+    return [site for site in read("sites.json")["sites"] if site["port"] in service.tcp_ports and site["scheme"] != "h2c"]
 
 
 def problem(service: Service, node_name: str = "", while_drained: bool = False) -> str | None:

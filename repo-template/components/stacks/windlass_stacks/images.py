@@ -4,7 +4,8 @@ import base64
 import json
 import os
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from . import docker, records, retention
@@ -59,10 +60,10 @@ def registry_digest(image: str) -> str:
     return str(docker.call("GET", f"/distribution/{image}/json", login=login_for(image))["Descriptor"]["digest"])
 
 
-def _pull(reference: str) -> str:
+def _pull(reference: str, platform: str = "") -> str:
     print(f"pulling {reference}", flush=True)
     digest = ""
-    query = {"fromImage": without_tag(reference) if "@" in reference else reference}
+    query = {"fromImage": without_tag(reference) if "@" in reference else reference, "platform": platform}
     for line in docker.request("POST", "/images/create", query, login=login_for(reference), timeout=PULL_TIMEOUT):
         event = json.loads(line)
         if "error" in event:
@@ -103,6 +104,25 @@ def resolve(service: Service) -> str:
         state["pins"][image] = digest
         _save(state)
     return reference
+
+
+@contextmanager
+def borrowed(reference: str, node_name: str) -> Iterator[None]:
+    """Has the image that the other node would pull, and frees the disk afterwards."""
+    architecture = docker.architecture(node_name).replace("armv7l", "arm")
+    try:
+        _pull(reference, "" if architecture in ("", os.uname().machine) else f"linux/{architecture}")
+    except (DockerError, OSError) as error:
+        raise RetryLater(f"the image {reference.partition('@')[0]} cannot be pulled: {error}") from error
+    try:
+        yield
+    finally:
+        docker.remove_unused(f"/images/{without_tag(reference)}")
+
+
+def was_deployed(service: Service) -> bool:
+    """Whether its stack had this image in the last release on this node."""
+    return any(service.compose["image"] in release for release in _state()["history"].get(service.stack, [])[:1])
 
 
 def retain(stacks: list[Stack], is_rollback: bool) -> None:

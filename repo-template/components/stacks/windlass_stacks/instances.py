@@ -1,11 +1,12 @@
 """Replaces this node's instance of a published service while the other nodes serve."""
 
 import time
+from collections.abc import Callable
 
 from . import docker, drain, health, services
 from .definitions import Service, node
 from .docker import Json
-from .spec import SERVICE, STACK
+from .spec import SERVICE, STACK, is_stopped
 
 # Seconds. The change may be the repair of the other instances, so it does not wait for them without end.
 PEER_PATIENCE = 45
@@ -22,7 +23,7 @@ def _peers(service: Service) -> dict[str, Json]:
     found = {
         name: services.deployed(service.swarm_name(name)) for name in service.nodes if name != node()["name"] and name in ready
     }
-    return {name: existing for name, existing in found.items() if existing}
+    return {name: existing for name, existing in found.items() if existing and not is_stopped(existing["Spec"])}
 
 
 def _healthy_peers(service: Service, peers: dict[str, Json]) -> int:
@@ -45,13 +46,13 @@ def await_peer(service: Service) -> int:
     return healthy
 
 
-def replace(service: Service, spec: Json, existing: Json | None) -> None:
+def replace(service: Service, name: str, is_new: bool, apply: Callable[[], None]) -> None:
     """After a failure the port stays closed, so that no visitor reaches the broken instance before the rollback."""
     others = await_peer(service)
     drain.drain(containers(service), service.tcp_ports)
-    services.apply(spec, existing)
-    verify(service, spec["Name"], existing is None)
-    if others == 1 and existing:
+    apply()
+    verify(service, name, is_new)
+    if others == 1 and not is_new:
         # The only other instance may be next: the edges must see this one first.
         time.sleep(node()["vars"]["notice"])
 

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from . import docker, records, services, update_plan, verdicts
 from .definitions import Service, node
 from .docker import DockerError, Json
-from .errors import StepError
+from .errors import RetryLater, StepError
 from .spec import DIGEST, on_node
 from .update_plan import SLOT
 
@@ -20,16 +20,37 @@ def is_running(existing: Json) -> bool:
 
 
 def await_end(name: str) -> Json:
-    """The task, once it has ended, or has not even started by the deadline. A running job is never interrupted."""
+    """The task, once it has ended, has found no node by `deadline`, or has outlasted `job_deadline`."""
     existing = docker.call("GET", f"/services/{name}")
-    deadline = time.monotonic() + node()["vars"]["deadline"]
+    began, has_task = time.monotonic(), False
     while True:
-        task = (services.tasks(existing) or [{"Status": {"State": "pending"}}])[0]
-        if verdicts.has_ended(task) or (task["Status"]["State"] == "pending" and time.monotonic() > deadline):
+        tasks = services.tasks(existing)
+        if has_task and not tasks:
+            return {"Status": {"State": "shutdown", "Err": "it was stopped"}}
+        task, has_task = (tasks or [{"Status": {"State": "pending"}}])[0], bool(tasks)
+        limit = node()["vars"]["deadline" if task["Status"]["State"] in ("new", "pending") else "job_deadline"]
+        if verdicts.has_ended(task) or time.monotonic() - began > limit:
             return task
         if task.get("DesiredState") == "shutdown" and task.get("NodeID") not in services.ready_nodes():
             return task | {"Status": {"State": "orphaned", "Err": "its node went down"}}
         time.sleep(services.POLL)
+
+
+def _await_job(service: Service, name: str) -> Json:
+    """Never interrupts it, because half a migration is worse than a late one."""
+    task = await_end(name)
+    if task["Status"]["State"] == "preparing":
+        raise RetryLater(f"{service} is still pulling its image, and runs afterwards")
+    if verdicts.has_started(task):
+        raise StepError(f"{service} {_overrun(service)}", services.last_lines(service, task))
+    return task
+
+
+def _overrun(service: Service) -> str:
+    return (
+        f"has exceeded `job_deadline` ({node()['vars']['job_deadline']} s) and is STILL RUNNING. "
+        f"Let it finish, or end it with `windlass run stacks stop {service.stack} {service.name}`"
+    )
 
 
 def run_once(service: Service, spec: Json) -> None:
@@ -39,14 +60,14 @@ def run_once(service: Service, spec: Json) -> None:
     existing = services.deployed(spec["Name"])
     # An interrupted roll leaves its job running.
     if existing and is_running(existing):
-        await_end(spec["Name"])
+        _await_job(service, spec["Name"])
     is_done = existing and update_plan.is_current(existing, spec) and await_end(spec["Name"])["Status"]["State"] == "complete"
     if not is_done:
         print(f"running {service}", flush=True)
         if service.may_run_here:
             spec["TaskTemplate"]["Placement"]["Constraints"] = on_node(node()["name"])
         services.apply(spec, existing)
-    task = await_end(spec["Name"])
+    task = _await_job(service, spec["Name"])
     error = None if task["Status"]["State"] == "complete" else services.failure(service, task, verdicts.describe(task))
     if not error:
         records.put("job", digest, "done", service.stack)
@@ -75,6 +96,10 @@ def trigger(service: Service, by_timer: bool) -> None:
         existing = services.deployed(name)
         if service.kind != "scheduled" or not existing:
             raise StepError(f"{service} is not deployed as a scheduled job")
+        if reason := verdicts.why_stopped(existing):
+            if by_timer:
+                return
+            raise StepError(f"{service} {reason}")
         if update_plan.has_started_in(slot, existing):
             return
         if is_running(existing):
@@ -85,7 +110,7 @@ def trigger(service: Service, by_timer: bool) -> None:
         except DockerError:
             if docker.call("GET", f"/services/{name}")["Version"] == existing["Version"]:
                 raise
-    task = await_end(name)
+    task = _await_job(service, name)
     outcome = services.failure(service, task, verdicts.describe(task))
     has_failed = task["Status"]["State"] != "complete"
     result = {
@@ -107,6 +132,17 @@ def _record(name: str, result: Json) -> None:
             if not attempts_left:
                 raise
             time.sleep(1)
+
+
+def problem(service: Service, existing: Json) -> str | None:
+    """Of a scheduled job. Nothing records the end of a run that outlasted its deadline, so its task is judged."""
+    for task in services.tasks(existing) if update_plan.is_started_job(existing["Spec"]) else []:
+        if verdicts.has_ended(task):
+            return None if task["Status"]["State"] == "complete" else verdicts.describe(task)
+        if (datetime.now(UTC) - datetime.fromisoformat(task["CreatedAt"])).total_seconds() > node()["vars"]["job_deadline"]:
+            return _overrun(service)
+    result = last_result(existing)
+    return f"failed at {result['time']} UTC: {(result['lines'] or [result['error']])[-1]}" if result["error"] else None
 
 
 def last_result(existing: Json) -> Json:

@@ -53,9 +53,10 @@ def _problem(service: Service) -> str | None:
     existing = services.deployed(service.swarm_name(node()["name"]))
     if not existing:
         return "is not deployed"
+    if reason := verdicts.why_stopped(existing):
+        return reason
     if service.kind == "scheduled":
-        result = jobs.last_result(existing)
-        return f"failed at {result['time']} UTC: {(result['lines'] or [result['error']])[-1]}" if result["error"] else None
+        return jobs.problem(service, existing)
     count, wanted = len(services.running(existing)), services.wanted(service, existing)
     if count >= wanted:
         return None

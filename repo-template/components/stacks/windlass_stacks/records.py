@@ -6,7 +6,7 @@ import json
 from functools import cache
 
 from . import docker
-from .docker import Json
+from .docker import DockerError, Json
 from .errors import RetryLater
 
 KIND, STACK, VALUE = "windlass.record", "windlass.record.stack", "windlass.record.value"
@@ -39,7 +39,12 @@ def put(kind: str, key: str, value: str, stack: str = "") -> None:
     found = docker.inspect(f"/configs/{name_of(kind, key)}")
     labels = {KIND: kind, STACK: stack, VALUE: value}
     if not found:
-        docker.call("POST", "/configs/create", body={"Name": name_of(kind, key), "Labels": labels, "Data": "LQ=="})
+        try:
+            docker.call("POST", "/configs/create", body={"Name": name_of(kind, key), "Labels": labels, "Data": "LQ=="})
+        except DockerError:
+            # Another node may have been faster.
+            if get(kind, key) != value:
+                raise
     elif found["Spec"]["Labels"][VALUE] != value:
         version = {"version": found["Version"]["Index"]}
         docker.call("POST", f"/configs/{found['ID']}/update", version, found["Spec"] | {"Labels": labels})

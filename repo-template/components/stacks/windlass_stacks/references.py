@@ -5,7 +5,7 @@ import json
 import subprocess
 from functools import cache
 
-from . import docker, records, spec
+from . import adjustments, docker, records, spec
 from .definitions import Service, node
 from .docker import Json
 from .errors import StepError
@@ -21,7 +21,7 @@ def provide_spec(service: Service, image: str, node_name: str) -> Json:
             _provide_network(service, network)
     wanted = spec.build(service, image, node_name, Context(node(), swarm_nodes, stored_files))
     wanted["Labels"][DIGEST] = records.digest(spec.identity(service, wanted))
-    return wanted
+    return adjustments.adjusted(service, wanted)
 
 
 def _store(service: Service, file: Json) -> StoredFile | None:

@@ -1,12 +1,12 @@
 """Decides what `prepare`, `switch` and `prune` do, and in which order. No I/O: `deploy` applies the steps."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 
 from .definitions import Service, Stack
 from .docker import Json
-from .spec import KIND, NODE
+from .spec import KIND, NODE, container_of
 from .update_plan import Update
 
 
@@ -17,8 +17,15 @@ class Deploy:
 
 
 @dataclass(frozen=True)
+class DeployElsewhere:
+    """The service's instances on its other nodes."""
+
+    update: Update
+
+
+@dataclass(frozen=True)
 class Provide:
-    """Pulls the service's image and creates its folders."""
+    """Creates the service's folders."""
 
     service: Service
 
@@ -46,7 +53,7 @@ class Chore(Enum):
     FORGET_RECORDS = auto()
 
 
-Step = Deploy | Provide | Switch | Verify | Chore
+Step = Deploy | DeployElsewhere | Provide | Switch | Verify | Chore
 
 
 def must_be_ready(stack: Stack, service: Service, here: str, is_rollback: bool) -> bool:
@@ -58,11 +65,16 @@ def must_be_ready(stack: Stack, service: Service, here: str, is_rollback: bool) 
 def prepare(planned: list[tuple[Stack, Update]], is_rollback: bool, find_strays: Callable[[], list[Json]]) -> Iterator[Step]:
     """Yields one step at a time, because a step may remove a stray that is in the way of a later step."""
     lacks_instances: set[str] = set()
-    for stack, update in planned:
-        if stack.home:
+    rekeyed = with_new_passwords(planned)
+    # Clients of a database often lack `depends_on`, and fail until it has their new password.
+    for stack, update in sorted(planned, key=lambda pair: not pair[1].password_changes):
+        if stack.home or (update.service.is_late and not is_rollback):
             continue
-        is_new = not update.existing
-        if update.service.kind != "published" or _may_start_early(update, is_rollback, find_strays):
+        is_new = update.is_new
+        if update.service.kind == "published" and stack.name in rekeyed and not is_new:
+            yield Deploy(update)
+            yield DeployElsewhere(update)
+        elif update.service.kind != "published" or _may_start_early(update, is_rollback, find_strays):
             # It may depend on a published service, whose first instance comes later. `prune` verifies nothing in a rollback.
             yield Deploy(update, verify_later=is_new and stack.name in lacks_instances and not is_rollback)
         elif is_new:
@@ -71,17 +83,48 @@ def prepare(planned: list[tuple[Stack, Update]], is_rollback: bool, find_strays:
         yield Chore.MARK_IF_LAST_TO_ROLL_BACK
 
 
+def with_new_passwords(planned: list[tuple[Stack, Update]]) -> set[str]:
+    """Their instances cannot wait for their turns: an account has one password, so they are locked out until then."""
+    return {stack.name for stack, update in planned if update.password_changes}
+
+
+def may_change_early(stack: Stack, update: Update, rekeyed: set[str]) -> bool:
+    """Whether another node than its own may deploy it, so that it needs its image and folders before its node's turn."""
+    is_new_on_one_node = update.is_new and len(update.service.nodes) == 1
+    return not stack.home and (update.service.kind != "published" or is_new_on_one_node or stack.name in rekeyed)
+
+
+def pulls(due: list[Update], here: str) -> list[tuple[str, str]]:
+    """Each node that may have to start one of the services, with the image. A job runs here if it may."""
+    found = set()
+    for update in due:
+        image = container_of(update.wanted)["Image"]
+        old = update.existing["Spec"] if update.existing else None
+        if update.service.kind == "scheduled" or (update.service.kind == "job" and update.node_name == here):
+            continue
+        if not old or container_of(old)["Image"] != image or _placement(old) != _placement(update.wanted):
+            found |= {(name, image) for name in update.service.nodes}
+    return sorted(found)
+
+
+def _placement(spec: Json) -> list[str]:
+    return list(spec["TaskTemplate"].get("Placement", {}).get("Constraints", []))
+
+
 def _may_start_early(update: Update, is_rollback: bool, find_strays: Callable[[], list[Json]]) -> bool:
     """A new published service on one node, such as a database, may be needed by the instances of earlier nodes."""
-    if update.existing or len(update.service.nodes) > 1 or is_rollback:
+    if not update.is_new or len(update.service.nodes) > 1 or is_rollback:
         return False
     return not instances_on(update.service.nodes[0], find_strays())
 
 
-def switch(stacks: list[Stack], here: str, is_rollback: bool, is_marked_last: bool) -> list[Step]:
+def switch(
+    stacks: list[Stack], here: str, is_rollback: bool, is_marked_last: bool, rekeyed: Sequence[Service] = ()
+) -> list[Step]:
+    """`rekeyed` are the databases that get new passwords."""
     local = [(stack, service) for stack in stacks for service in stack.services if here in service.nodes]
+    local.sort(key=lambda pair: pair[1] not in rekeyed)
     steps: list[Step] = [Chore.RECORD_RELEASE]
-    # Also for services that Swarm may move here while the registry is unreachable.
     steps += [Provide(service) for _, service in local]
     steps.append(Chore.REMOVE_STRAY_INSTANCES)
     steps += [Switch(service) for stack, service in local if service.kind == "published" or stack.home]
@@ -97,7 +140,8 @@ def prune(stacks: list[Stack], is_rollback: bool) -> list[Step]:
         return []
     spread = [service for stack in stacks if not stack.home for service in stack.services]
     checks = [Verify(service) for service in spread if service.kind == "internal"]
-    return [*checks, Chore.REMOVE_STRAYS_IF_ALL_SWITCHED, Chore.FORGET_RECORDS]
+    late = [Switch(service) for service in spread if service.is_late]
+    return [*late, *checks, Chore.REMOVE_STRAYS_IF_ALL_SWITCHED, Chore.FORGET_RECORDS]
 
 
 def runs_another_release(recorded: str | None, release: str) -> bool:

@@ -9,7 +9,8 @@ from . import docker, images, update_plan, verdicts
 from .definitions import Service, node
 from .docker import DockerError, Json
 from .errors import StepError
-from .spec import NODE, SECOND
+from .patience import Patience
+from .spec import MILLISECOND, NODE, SECOND, container_of
 from .update_plan import Change
 from .verdicts import Progress, Verdict
 
@@ -49,7 +50,7 @@ def stop(existing: Json) -> None:
     ready = ready_nodes()
     while time.monotonic() < deadline:
         found = docker.find("tasks", service=existing["ID"])
-        if not any(task["Status"]["State"] in ("starting", "running") and task.get("NodeID") in ready for task in found):
+        if not any(verdicts.has_started(task) and task.get("NodeID") in ready for task in found):
             return
         time.sleep(POLL)
 
@@ -118,20 +119,23 @@ def failure(service: Service, task: Json | None, reason: str) -> StepError:
     return StepError(service.mask(f"{service} {reason}") + (f": {lines[-1].strip()}" if lines else ""), lines)
 
 
-def _first_check(existing: Json) -> float:
-    """Seconds that Docker may take before it first counts a health check."""
-    container = existing["Spec"]["TaskTemplate"]["ContainerSpec"]
-    image = docker.inspect(f"/images/{images.without_tag(container['Image'])}/json") or {}
-    checks = [container.get("Healthcheck") or {}, (image.get("Config") or {}).get("Healthcheck") or {}]
-    return float(sum(checks[0].get(key) or checks[1].get(key, 0) for key in ("Interval", "StartPeriod")) / SECOND)
+def start_time(service: Service, existing: Json) -> float:
+    """Seconds for one container: the deadline, and what Docker may take before it first counts a health check."""
+    image = docker.inspect(f"/images/{images.without_tag(container_of(existing['Spec'])['Image'])}/json") or {}
+    own, inherited = service.compose.get("healthcheck", {}), (image.get("Config") or {}).get("Healthcheck") or {}
+    keys = {"interval": "Interval", "start_period": "StartPeriod"}
+    first_check = sum(own.get(name, 0) * MILLISECOND or inherited.get(key, 0) for name, key in keys.items())
+    return float(node()["vars"]["deadline"] + first_check / SECOND)
 
 
 def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[], str | None] | None = None) -> None:
     """`probe` returns what is wrong with the instance."""
     existing = docker.call("GET", f"/services/{name}")
+    if reason := verdicts.why_stopped(existing):
+        raise StepError(f"{service} {reason}")
     count = wanted(service, existing)
-    patience = (node()["vars"]["deadline"] + _first_check(existing)) * max(count, 1)
-    deadline = time.monotonic() + patience
+    seconds = start_time(service, existing) * max(count, 1)
+    patience = Patience(service, seconds)
     stable_ids: list[str] = []
     stable_since = 0.0
     ended: dict[str, Json] = {}
@@ -151,7 +155,7 @@ def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[],
             has_probe=probe is not None,
             probe_fails=bool(problem),
             is_new=is_new,
-            is_late=time.monotonic() > deadline,
+            is_late=(len(up) < count or bool(problem or ended)) and patience.has_ended(current),
         )
         match verdicts.of_update(progress):
             case Verdict.HEALTHY:
@@ -160,6 +164,6 @@ def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[],
                 raise failure(service, up[-1], str(problem))
             case Verdict.TASKS_FAILED:
                 task = next(reversed([*current, *ended.values()]), None)
-                raise failure(service, task, verdicts.describe(task) if task else f"has not started after {patience:.0f} s")
+                raise failure(service, task, verdicts.describe(task) if task else f"has not started after {seconds:.0f} s")
             case Verdict.UNDECIDED:
                 time.sleep(POLL)

@@ -1,4 +1,4 @@
-"""Translates a service into Swarm's specification. No I/O."""
+"""Translates a service into Swarm's specification. No I/O. A change here replaces every container: see `adjustments`."""
 
 import base64
 import copy
@@ -7,17 +7,22 @@ import json
 import re
 from dataclasses import dataclass
 
-from .definitions import Service
+from .definitions import Service, is_local_data
 from .docker import Json
 
 STACK, SERVICE, NODE, DIGEST = "windlass.stack", "windlass.service", "windlass.node", "windlass.digest"
 KIND = "windlass.kind"
+# The component backups sets this label while it restores the stack.
+PAUSED = "windlass.paused"
 # Makes `docker stack ls` and Portainer group the services.
 NAMESPACE = "com.docker.stack.namespace"
 MILLISECOND = 1_000_000
 SECOND = 1000 * MILLISECOND
 # Swarm expands Go templates in the environment. Only its documented placeholders are left to it.
 STRAY_BRACES = re.compile(r"\{\{(?!\s*\.(?:Node|Service|Task)\.[\w.]+\s*\}\})")
+ESCAPED_BRACES = '{{"{{"}}'
+# The system paths by which the digests of deployed services were made. `adjustments` corrects the marker.
+DIGESTED_SYSTEM_PATH = re.compile(r"/(dev|etc|proc|run|sys|tmp|var/run)(/|$)|.*[.]sock$")
 SAME_VALUE = {
     "user": "User",
     "working_dir": "Dir",
@@ -101,6 +106,33 @@ def data_marker(stack: str) -> str:
     return f"/var/lib/windlass-stacks/data-is-here/{stack}"
 
 
+def marker_mount(stack: str) -> Json:
+    return {"Type": "bind", "Source": data_marker(stack), "Target": "/.windlass", "ReadOnly": True}
+
+
+def container_of(spec: Json) -> Json:
+    container: Json = spec["TaskTemplate"]["ContainerSpec"]
+    return container
+
+
+def command_of(spec: Json) -> str:
+    return " ".join([*container_of(spec).get("Command", []), *container_of(spec).get("Args", [])])
+
+
+def environment_of(spec: Json) -> dict[str, str]:
+    return dict(entry.partition("=")[::2] for entry in container_of(spec).get("Env", []))
+
+
+def stopped(spec: Json) -> Json:
+    """A stopped service stays in the swarm, so that the next roll knows its storage and passwords."""
+    labels = {key: value for key, value in spec["Labels"].items() if key != DIGEST}
+    return spec | {"Labels": labels, "Mode": {"Replicated": {"Replicas": 0}}}
+
+
+def is_stopped(spec: Json) -> bool:
+    return DIGEST not in spec["Labels"]
+
+
 def uses_host_network(service: Service) -> bool:
     return any(network["name"] == "host" for network in service.compose["networks"])
 
@@ -130,7 +162,7 @@ def _resources(values: Json) -> Json:
 
 def _container(service: Service, image: str, labels: dict[str, str], node_name: str, context: Context) -> Json:
     compose = service.compose
-    environment = {key: STRAY_BRACES.sub('{{"{{"}}', service.expand(value)) for key, value in compose["environment"].items()}
+    environment = {key: STRAY_BRACES.sub(ESCAPED_BRACES, service.expand(value)) for key, value in compose["environment"].items()}
     environment.setdefault("WINDLASS_NODE", node_name if service.is_bound else _node_name_template(context.swarm_nodes))
     container: Json = {key: compose[name] for name, key in SAME_VALUE.items() if name in compose}
     container |= {
@@ -157,9 +189,8 @@ def _container(service: Service, image: str, labels: dict[str, str], node_name: 
         container["Healthcheck"] = {"Test": ["NONE"]}
     elif "healthcheck" in compose:
         container["Healthcheck"] = _healthcheck(service, compose["healthcheck"])
-    if service.local_data:
-        marker = {"Type": "bind", "Source": data_marker(service.stack), "Target": "/.windlass", "ReadOnly": True}
-        container["Mounts"].append(marker)
+    if len(service.nodes) == 1 and any(is_local_data(mount, DIGESTED_SYSTEM_PATH) for mount in compose["mounts"]):
+        container["Mounts"].append(marker_mount(service.stack))
     _add_files(service, container, context.stored_files)
     return container
 

@@ -1,11 +1,12 @@
 """Decides whether one service is updated, and how. No I/O: `updates`, `services` and `jobs` act on the answers."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum, auto
 
+from . import password_plan, storage_plan
 from .definitions import Service
 from .docker import Json
-from .spec import DIGEST, SECOND
+from .spec import DIGEST, ESCAPED_BRACES, SECOND, is_stopped
 
 # Seconds. After about a minute Swarm starts the new container although the old one is still stopping.
 SWARM_WAITS = 50
@@ -18,6 +19,23 @@ class Update:
     service: Service
     wanted: Json
     existing: Json | None
+    # The node that it is planned for.
+    node_name: str = ""
+    # The deployed specifications that it continues, on any node and under any name. Its own comes first.
+    previous: list[Json] = field(default_factory=list)
+    # The wanted specifications of its stack.
+    siblings: list[Json] = field(default_factory=list)
+
+    @property
+    def is_new(self) -> bool:
+        return not self.existing or is_stopped(self.existing["Spec"])
+
+    @property
+    def password_changes(self) -> list[password_plan.Change]:
+        # Without storage, each container creates the database anew.
+        if not self.previous or not all(map(storage_plan.written, (self.previous[0], self.wanted))):
+            return []
+        return password_plan.changes(self.service.engine, self.previous[0], self.wanted)
 
     @property
     def name(self) -> str:
@@ -29,7 +47,8 @@ def is_current(existing: Json | None, spec: Json) -> bool:
         return False
     # What people most often change by hand.
     have, want = (side["TaskTemplate"]["ContainerSpec"] for side in (existing["Spec"], spec))
-    return bool(have["Image"].endswith(want["Image"].partition("@")[2]) and have.get("Env") == want["Env"])
+    old, new = ([entry.replace(ESCAPED_BRACES, "{{") for entry in side.get("Env", [])] for side in (have, want))
+    return bool(have["Image"].endswith(want["Image"].partition("@")[2]) and old == new)
 
 
 def is_due(update: Update, is_finished_job: bool) -> bool:
@@ -47,6 +66,9 @@ class Action(Enum):
 
 def action(update: Update, is_finished_job: bool, is_rollback: bool) -> Action:
     if is_rollback and update.service.kind == "job":
+        return Action.LEAVE
+    # The owner may be copying its data for the roll that was refused.
+    if is_rollback and update.existing and is_stopped(update.existing["Spec"]):
         return Action.LEAVE
     if is_due(update, is_finished_job):
         return Action.CARRY_OUT

@@ -2,19 +2,55 @@
 
 import socket
 import time
+from dataclasses import replace
 
-from . import docker, images, instances, jobs, records, references, roll_plan, services, spec, update_plan, volume_plan, volumes
+from . import (
+    docker,
+    helpers,
+    images,
+    instances,
+    jobs,
+    passwords,
+    records,
+    references,
+    roll_plan,
+    services,
+    spec,
+    storage_plan,
+    update_plan,
+    verdicts,
+    volume_plan,
+)
 from .definitions import Service, Stack, node
 from .docker import Json
 from .errors import RetryLater
+from .storage_plan import name_of
 from .update_plan import Method, Update
 
 
-def plan(service: Service) -> Update:
-    """For this node, or for the service's first node if it may not run here."""
-    node_name = node()["name"] if service.may_run_here else service.nodes[0]
+def plan(service: Service, node_name: str = "") -> Update:
+    """By default for this node, or for the service's first node if it may not run here."""
+    node_name = node_name or (node()["name"] if service.may_run_here else service.nodes[0])
     wanted = references.provide_spec(service, images.resolve(service), node_name)
-    return Update(service, wanted, services.deployed(wanted["Name"]))
+    return Update(service, wanted, services.deployed(wanted["Name"]), node_name)
+
+
+def related(planned: list[Update], stacks: list[Stack]) -> list[Update]:
+    """Fills in `previous` and `siblings`."""
+    wanted = [update.wanted for update in planned]
+    defined = {(service.stack, service.name) for stack in stacks for service in stack.services}
+    deployed = [existing["Spec"] for existing in docker.find("services", label=spec.STACK)]
+    pairs = storage_plan.successions(deployed, wanted, defined)
+    result = []
+    for update in planned:
+        previous = sorted((old for old, new in pairs if new is update.wanted), key=lambda old: old["Name"] != update.name)
+        siblings = [other for other in wanted if name_of(other)[0] == update.service.stack]
+        result.append(replace(update, previous=previous, siblings=siblings))
+    return result
+
+
+def is_due(update: Update) -> bool:
+    return update_plan.is_due(update, is_finished_job(update))
 
 
 def is_finished_job(update: Update) -> bool:
@@ -23,14 +59,28 @@ def is_finished_job(update: Update) -> bool:
 
 def require_ready(update: Update) -> None:
     service = update.service
-    if not update_plan.is_due(update, is_finished_job(update)):
-        return
     if not {*service.nodes} & {*services.ready_nodes().values()}:
         raise RetryLater(f"{service} cannot be updated while {' and '.join(service.nodes)} is down")
     if service.kind == "scheduled" and update.existing and jobs.is_running(update.existing):
         raise RetryLater(f"{service} is running. `windlass run stacks stop {service.stack} {service.name}` ends it")
     if service.writer:
         _require_database(service)
+
+
+def require_unpaused(stack: str) -> None:
+    for existing in docker.find("services", label=spec.PAUSED):
+        if name_of(existing["Spec"])[0] == stack:
+            raise RetryLater(f"{stack} {verdicts.why_stopped(existing)}")
+
+
+def pull_elsewhere(due: list[Update]) -> None:
+    """Swarm would stop the old container first, and pull while the service is down."""
+    active = {member["ID"] for member in docker.find("nodes") if member["Spec"]["Availability"] == "active"}
+    others = {name for member, name in services.ready_nodes().items() if member in active} - {node()["name"]}
+    for node_name, image in roll_plan.pulls(due, node()["name"]):
+        if node_name in others:
+            print(f"pulling {image} on {node_name}", flush=True)
+            helpers.provide(node_name, image, [])
 
 
 def _require_database(service: Service) -> None:
@@ -54,8 +104,8 @@ def strays(stacks: list[Stack]) -> list[Json]:
 
 def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:
     service = update.service
+    require_unpaused(service.stack)
     print(f"deploying {service}", flush=True)
-    volumes.make_folders(service, update.wanted["TaskTemplate"]["ContainerSpec"]["Image"])
     for stray in strays(stacks):
         if volume_plan.are_rivals(stray["Spec"], update.wanted):
             services.remove(stray)
@@ -66,21 +116,29 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
         return services.apply(update.wanted, update.existing)
     # Without this, a retry would take a service for healthy because its specification is current.
     records.put("unverified", update.name, update.name, service.stack)
-    if method is Method.DRAIN_AND_REPLACE:
-        instances.replace(service, update.wanted, update.existing)
+    if method is Method.DRAIN_AND_REPLACE and update.node_name == node()["name"]:
+        instances.replace(service, update.name, update.is_new, lambda: _apply(update))
     else:
-        services.apply(update.wanted, update.existing)
+        _apply(update)
         if verify_later:
             return
-        services.await_healthy(service, update.name, update.existing is None)
+        services.await_healthy(service, update.name, update.is_new)
+        if service.kind == "published" and not update.is_new:
+            # Its node probes it in its turn.
+            return
     records.drop("unverified", update.name)
+
+
+def _apply(update: Update) -> None:
+    services.apply(update.wanted, update.existing)
+    passwords.apply(update)
 
 
 def verify(service: Service, name: str) -> None:
     """Completes an update that was interrupted, failed, or could not be judged yet."""
     if not records.get("unverified", name):
         return
-    if update_plan.method(service, node()["name"]) is Method.DRAIN_AND_REPLACE:
+    if service.kind == "published" and name == service.swarm_name(node()["name"]):
         instances.verify(service, name, is_new=True)
     else:
         services.await_healthy(service, name, is_new=True)

@@ -1,20 +1,32 @@
 """Judges Swarm's tasks and the answers to probes. No I/O."""
 
+import re
 from dataclasses import dataclass
 from enum import Enum, auto
 
 from .docker import Json
-from .spec import STACK, data_marker
+from .spec import PAUSED, STACK, data_marker, is_stopped
 
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
 # Seconds for which a container that nothing can probe must stay up.
 SETTLE = 3
 # After so many crashes an update has failed. A new service may crash until the deadline, while what it needs starts.
 CRASHES = 2
+# What PostgreSQL, MariaDB and MySQL log while a recovery advances, and what PostgreSQL logs whether or not it does.
+ADVANCING = re.compile(r", elapsed time: [\d.]+ s, current |InnoDB.*(To recover|Read redo log up to|Doing recovery|To roll back)")
+RECOVERING = re.compile(r"the database system is (starting up|not yet accepting connections)")
 
 
 def has_ended(task: Json) -> bool:
     return task["Status"]["State"] in ENDED
+
+
+def has_started(task: Json) -> bool:
+    return task["Status"]["State"] in ("starting", "running")
+
+
+def reports_recovery(recent_lines: list[str], is_overdue: bool) -> bool:
+    return any(ADVANCING.search(line) or (RECOVERING.search(line) and not is_overdue) for line in recent_lines)
 
 
 def is_up(task: Json) -> bool:
@@ -59,6 +71,13 @@ def is_accepted(status: int, accepted: list[int | str]) -> bool:
     """A site accepts HTTP statuses and ranges of them, such as `200-399`."""
     ranges = [str(entry).split("-") for entry in accepted]
     return any(int(bounds[0]) <= status <= int(bounds[-1]) for bounds in ranges)
+
+
+def why_stopped(existing: Json) -> str | None:
+    stack = existing["Spec"]["Labels"][STACK]
+    if PAUSED in existing["Spec"]["Labels"]:
+        return f"is stopped for a restore; `windlass run backups resume {stack}` starts it"
+    return f"is stopped; `windlass run stacks restart {stack}` starts it" if is_stopped(existing["Spec"]) else None
 
 
 def describe(task: Json) -> str:

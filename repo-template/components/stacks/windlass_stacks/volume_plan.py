@@ -1,11 +1,13 @@
 """Decides where a stack's data is, which moves would lose it, and which services would both write to it. No I/O."""
 
-from enum import Enum, auto
+import re
 
 from .definitions import SYSTEM_PATH, Service, Stack
 from .docker import Json
-from .spec import KIND, NODE, data_marker, shared_path
+from .spec import KIND, NODE, SERVICE, data_marker, shared_path
+from .storage_plan import Layout, written
 
+DATA_FOLDERS = "/var/lib/windlass-stacks/data"
 SHARED = "the shared folder"
 
 
@@ -22,17 +24,14 @@ def locations(stack: Stack) -> dict[str, str]:
     return found
 
 
-class Move(Enum):
-    NONE = auto()
-    RECORD = auto()
-    REFUSE = auto()
-
-
-def move(before: str | None, place: str, is_rollback: bool) -> Move:
-    """`before` is the recorded place of the volume."""
-    if before == place:
-        return Move.NONE
-    return Move.RECORD if before is None or is_rollback else Move.REFUSE
+def deployed_locations(deployed: list[Json]) -> dict[str, str]:
+    """The same by use, from the specifications of a stack."""
+    found = {}
+    for spec in deployed:
+        for target in written(spec):
+            if place := SHARED if Layout(spec).is_shared(target) else spec["Labels"].get(NODE):
+                found[f"{spec['Labels'][SERVICE]}:{target}"] = place
+    return found
 
 
 def shared_mounts(service: Service) -> list[Json]:
@@ -47,6 +46,19 @@ def folders(service: Service, shared_folder: str, is_first_use: bool) -> list[st
     if is_first_use:
         paths.append(data_marker(service.stack))
     return paths
+
+
+def writable_folders(service: Service) -> list[str]:
+    return [mount["source"] for mount in service.local_data if mount.get("create")]
+
+
+def owner(user: str, passwd: str, group: str) -> str:
+    """UID:GID for Docker's USER[:GROUP], from the image's files. An unknown name, with which no container starts, is root."""
+    name, _, group_name = user.partition(":")
+    users = re.findall(r"^([^:\n]*):[^:\n]*:([0-9]+):([0-9]+)", passwd, re.MULTILINE)
+    groups = dict(re.findall(r"^([^:\n]*):[^:\n]*:([0-9]+)", group, re.MULTILINE))
+    uid, gid = next((entry[1:] for entry in users if name in entry[:2]), (name if name.isdecimal() else "0", "0"))
+    return f"{uid}:{group_name if group_name.isdecimal() else groups.get(group_name, gid)}"
 
 
 def _writable(spec: Json) -> set[str]:

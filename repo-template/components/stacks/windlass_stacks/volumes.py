@@ -1,72 +1,94 @@
-"""Makes sure that a service finds its data."""
+"""Makes sure that a service finds its data, and can write to it."""
 
 import os
+import subprocess
 
-from . import docker, images, jobs, records, services, verdicts, volume_plan
-from .definitions import Service, Stack, node
-from .errors import RetryLater, StepError
-from .spec import on_node
-from .volume_plan import Move
+from . import docker, helpers, image_facts, records, refusals, verdicts, volume_plan
+from .definitions import Stack, node
+from .errors import RetryLater
+from .refusals import Refusal
+from .spec import STACK, container_of
+from .update_plan import Update
+from .volume_plan import DATA_FOLDERS
 
-NO_PROGRAM = "/dev/null/never"
+# Takes OWNER, then pairs of a folder and its path on the node. It leaves alone what has files or another owner than root,
+# and the administrator's own folders, which are neither new nor among the data folders.
+HAND_OVER = f"""
+PATH=/usr/bin:/bin owner=$1; shift
+while [ $# -gt 0 ]; do
+    case $2 in {DATA_FOLDERS}/*) age= ;; *) age='-mmin -5' ;; esac
+    if [ -n "$(find "$1" -maxdepth 0 -type d -uid 0 $age)" ] && [ -z "$(find "$1" ! -type d -print -quit)" ]; then
+        chmod 755 "$1"; chown "$owner" "$1"
+    fi
+    shift 2
+done
+"""
 
 
-def guard(stack: Stack, is_rollback: bool) -> None:
+def moves(stack: Stack) -> list[Refusal]:
     """Docker would start a moved service on a new, empty volume."""
+    deployed = [existing["Spec"] for existing in docker.find("services", label=f"{STACK}={stack.name}")]
+    # Only a roll that reaches its end records the locations.
+    unrecorded = {} if records.get("moved", stack.name) else volume_plan.deployed_locations(deployed)
+    found = []
     for volume, place in volume_plan.locations(stack).items():
-        key = f"{stack.name} {volume}"
-        before = records.get("volume", key)
-        match volume_plan.move(before, place, is_rollback):
-            case Move.REFUSE:
-                raise StepError(
-                    f"{stack.name}: the data of {volume} is on {before}, and would be missing on {place}. "
-                    f"Run `windlass run stacks stop {stack.name}`, copy the data, "
-                    f"then run `windlass run stacks moved {stack.name}`"
-                )
-            case Move.RECORD:
-                records.put("volume", key, place, stack.name)
+        before = records.get("volume", f"{stack.name} {volume}") or unrecorded.get(volume)
+        if before and before != place:
+            found.append(refusals.of_move(stack.name, volume, before, place))
+    return found
 
 
-def accept_move(stack: Stack) -> None:
+def record_locations(stack: Stack) -> None:
+    for volume, place in volume_plan.locations(stack).items():
+        records.put("volume", f"{stack.name} {volume}", place, stack.name)
+    records.drop("moved", stack.name)
+
+
+def forget_locations(stack: Stack) -> None:
+    records.put("moved", stack.name, "yes", stack.name)
     for record in (*records.newest_first("volume"), *records.newest_first("data")):
         if record["Spec"]["Labels"][records.STACK] == stack.name:
             records.forget(record)
-    for service in stack.services:
-        if service.local_data and service.nodes[0] in services.ready_nodes().values():
-            make_folders(service, images.resolve(service))
 
 
-def make_folders(service: Service, image: str) -> None:
+def make_folders(update: Update) -> None:
     """Swarm, unlike Compose, refuses a folder that does not exist."""
+    service, image = update.service, container_of(update.wanted)["Image"]
     claim = f"{service.stack} {service.nodes[0]}"
     is_first_use = bool(service.local_data) and not records.get("data", claim)
     folders = volume_plan.folders(service, node()["shared_folder"], is_first_use)
-    if service.may_run_here:
+    if update.node_name == node()["name"]:
         if volume_plan.shared_mounts(service) and not os.path.ismount(node()["shared_folder"]):
             raise RetryLater(f"{service.stack}: {node()['shared_folder']} is not mounted")
         for folder in folders:
             if not os.path.exists(folder):
                 os.makedirs(folder)
     elif folders:
-        _make_folders_on(service.nodes[0], folders, image)
+        helpers.provide(update.node_name, image, folders)
+    if writable := volume_plan.writable_folders(service):
+        _hand_over(update, writable)
     if is_first_use:
         records.put("data", claim, service.nodes[0], service.stack)
 
 
-def _make_folders_on(node_name: str, folders: list[str], image: str) -> None:
-    """Before that node's turn. Docker creates mount points, so a container that never starts leaves the folders behind."""
-    mounts = [
-        {"Type": "bind", "Source": "/", "Target": "/host"},
-        *({"Type": "tmpfs", "Target": f"/host{path}"} for path in folders),
-    ]
-    task = {
-        "ContainerSpec": {"Image": image, "Command": [NO_PROGRAM], "Mounts": mounts},
-        "RestartPolicy": {"Condition": "none"},
-        "Placement": {"Constraints": on_node(node_name)},
-    }
-    name = "windlass-folders"
-    services.apply({"Name": name, "TaskTemplate": task, "Mode": {"Replicated": {"Replicas": 1}}}, services.deployed(name))
-    ended = jobs.await_end(name)
-    docker.remove_unused(f"/services/{name}")
-    if NO_PROGRAM not in ended["Status"].get("Err", ""):
-        raise RetryLater(f"{', '.join(folders)} cannot be created on {node_name}: the task {verdicts.describe(ended)}")
+def _hand_over(update: Update, folders: list[str]) -> None:
+    owner = (image_facts.recorded(update.wanted) or image_facts.Facts()).owner
+    command = ["/usr/bin/dash", "-ec", HAND_OVER, "-", owner]
+    if update.node_name == node()["name"]:
+        pairs = [word for folder in folders for word in (folder, folder)]
+        problem = subprocess.run([*command, *pairs], capture_output=True, text=True, check=False).stderr.strip()
+    else:
+        # The image may have no shell, so it gets the node's programs. It can write only to the service's folders.
+        programs = {"/usr/bin": "/usr/bin", "/usr/lib": "/lib"}
+        if docker.architecture(update.node_name) == "x86_64":
+            programs["/usr/lib64"] = "/lib64"
+        mounts = [{"Type": "bind", "Source": source, "Target": target, "ReadOnly": True} for source, target in programs.items()]
+        for number, folder in enumerate(folders):
+            mounts.append({"Type": "bind", "Source": folder, "Target": f"/.folder{number}"})
+            command += [f"/.folder{number}", folder]
+        container = {"Image": container_of(update.wanted)["Image"], "Command": command, "User": "0:0", "Dir": "/"}
+        task = helpers.run(update.node_name, container | {"Mounts": mounts})
+        problem = "" if task["Status"]["State"] == "complete" else f"the task {verdicts.describe(task)}"
+    # Some file systems have no owners. If the service cannot write, its own failure follows.
+    if problem:
+        print(f"{', '.join(folders)} cannot be given to the user {owner}: {problem}", flush=True)

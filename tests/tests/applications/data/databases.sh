@@ -15,6 +15,7 @@ awkward=$'it\'s "a" \\n $HOME `id` {{ x }}; -- \xc3\xa4\\'
 
 set_up 'deadline: 60s'
 image postgres postgres:15 'USER postgres' 'CMD ["/start"]' 'VOLUME /var/lib/postgresql/data'
+image postgres app:1 'USER postgres'
 image mariadb mariadb:10 'ENTRYPOINT ["docker-entrypoint.sh"]' 'CMD ["mariadbd"]' 'VOLUME /var/lib/mysql'
 on vps1 'tar c images' | on vps2 'tar x'
 
@@ -22,7 +23,7 @@ step "a folder belongs to the image's user, and a job runs after the instances"
 set_password first-password
 stack shop <<'END'
 x-client: &client
-  image: REGISTRY/postgres:15
+  image: REGISTRY/app:1
   stop_signal: SIGKILL
   environment: { PGHOST: pg, PGUSER: shop, PGDATABASE: postgres, PGPASSWORD: "${password}" }
 services:
@@ -72,7 +73,7 @@ step "a rollback changes them back"
 set_password third-password
 edit shop 's/psql -l &&/false \&\&/'
 fails roll
-names 'web (postgres:15) exited with status 1'
+names 'web (app:1) exited with status 1'
 is "$all" logins "$awkward"
 git checkout HEAD~ -- .
 before=$(containers vps2)

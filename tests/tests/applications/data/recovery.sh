@@ -31,11 +31,11 @@ services:
   warm:
     <<: *base
     restart: "no"
-    command: wget -O /data/warmed http://shop_front:8080/
+    command: wget -O /data/warmed http://front:8080/
     depends_on: [app, front]
     volumes: ["./pages:/data"]
 END
-echo 'server { listen 8080; location / { proxy_pass http://app:8000; } }' >stacks/shop/nginx.conf
+echo 'server { listen 8080; location / { proxy_pass http://shop_app:8000; } }' >stacks/shop/nginx.conf
 mkdir sites
 echo '{ hosts: [shop.example.org], on: { stack: shop }, port: 9001 }' >sites/shop.yaml
 roll

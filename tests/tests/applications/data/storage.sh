@@ -62,10 +62,9 @@ accept wiki
 edit fresh 's|SIGKILL|&, volumes: [/srv/state]|'
 edit wiki s/texts/articles/
 windlass run stacks stop wiki --yes
-is '' containers vps1 wiki
 fails roll
 names 'web would start without its data in the volume wiki_pages'
-is page inside wiki web 'cat /a/file'
+is '' containers vps1 wiki
 
 step "an accepted change is rolled back without consent"
 accept wiki

@@ -1,0 +1,88 @@
+"""Helps programs that resolve a name only once: each new container has another address, after a crash too.
+
+Swarm's stable addresses need IPVS, which some kernels lack. So nginx is reloaded, and another program is restarted if
+its site stays down.
+"""
+
+import os
+import signal
+import time
+from contextlib import suppress
+
+from . import address_plan, docker, guard, health, instances, lock, processes, services
+from .definitions import Service, load_all, node
+from .errors import StepError
+from .spec import STACK
+
+POLL = 2
+# Seconds in which a program can find the new address itself.
+GRACE = 15
+
+
+def follow() -> None:
+    known: set[tuple[str, str]] | None = None
+    # By container: its service, and when it is probed.
+    suspects: dict[str, tuple[Service, float]] = {}
+    last_error = ""
+    while True:
+        try:
+            current = _addresses()
+            if renumbered := {name for name, _ in current - (known or set())}:
+                found = _react(renumbered)
+                # The first reading shows no change. A needless reload is harmless, but a restart is not.
+                suspects |= found if known is not None else {}
+            known = current
+            for container, (service, due) in list(suspects.items()):
+                if time.monotonic() > due and not lock.is_held():
+                    del suspects[container]
+                    _restart_if_down(service, container)
+        except (StepError, OSError) as error:
+            if str(error) != last_error:
+                print(last_error := str(error), flush=True)
+        time.sleep(POLL)
+
+
+def _addresses() -> set[tuple[str, str]]:
+    """Swarm services with their addresses, as this node's DNS has them. Reading them causes no traffic."""
+    containers = docker.find("containers/json", label=STACK)
+    networks = {net["NetworkID"] for container in containers for net in container["NetworkSettings"]["Networks"].values()}
+    found = set()
+    for network in filter(None, networks):
+        details = docker.inspect(f"/networks/{network}?verbose=true") or {}
+        for name, entry in (details.get("Services") or {}).items():
+            found |= {(name, task["EndpointIP"]) for task in entry["Tasks"] or []}
+    return found
+
+
+def _react(renumbered: set[str]) -> dict[str, tuple[Service, float]]:
+    """Reloads nginx, and returns the containers that may need a restart."""
+    node.cache_clear()
+    stacks, suspects = load_all(), {}
+    for service in (service for stack in stacks for service in stack.services):
+        peers = address_plan.renumbered_peers(service, renumbered, stacks)
+        for container in instances.containers(service) if peers else []:
+            if _reload_nginx(container["Id"]):
+                print(f"reloaded nginx in {service}: {peers[0].name} has a new address", flush=True)
+            elif address_plan.may_need_restart(service, peers) and container["Created"] < time.time() - 2 * POLL:
+                suspects[container["Id"]] = (service, time.monotonic() + GRACE)
+    return suspects
+
+
+def _reload_nginx(container: str) -> bool:
+    masters = [pid for pid, title in processes.read(container, "cmdline") if title.startswith("nginx: master")]
+    for pid in masters:
+        with suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGHUP)
+    return bool(masters)
+
+
+def _restart_if_down(service: Service, container: str) -> None:
+    # The first requests may fail on connections to the former address.
+    if not all(health.problem(service) for _ in range(3)):
+        return
+    with lock.exclusive():
+        existing = services.deployed(service.swarm_name(node()["name"]))
+        running = [task["Status"]["ContainerStatus"]["ContainerID"] for task in services.running(existing)] if existing else []
+        if existing and container in running and not guard.unsaved(service, existing["Spec"]):
+            print(f"restarting {service}: it has been down since a dependency got a new address", flush=True)
+            services.apply(existing["Spec"], existing)

@@ -1,0 +1,51 @@
+"""Remembers which changes were refused, and which of them the owner has accepted."""
+
+from . import records
+from .docker import Json
+from .errors import StepError
+from .refusals import Refusal, sentence
+
+REFUSED, ACCEPTED = "refused", "accepted"
+
+
+def is_given(refusal: Refusal) -> bool:
+    return records.get(ACCEPTED, records.name_of(REFUSED, refusal.key)) is not None
+
+
+def require(refusals: list[Refusal]) -> None:
+    missing = [refusal for refusal in dict.fromkeys(refusals) if not is_given(refusal)]
+    for refusal in missing:
+        records.put(REFUSED, refusal.key, f"{refusal.problem}. {refusal.remedy}.", " ".join(refusal.stacks))
+    if missing:
+        raise StepError(sentence(missing[0]), [sentence(refusal) for refusal in missing[1:]])
+
+
+def _refused(stack: str) -> list[Json]:
+    found = [record for record in records.newest_first(REFUSED) if stack in record["Spec"]["Labels"][records.STACK].split()]
+    if not found:
+        raise StepError(f"no change to {stack} has been refused. Roll it out first, and accept it after the refusal")
+    return found
+
+
+def show(stack: str) -> None:
+    for record in reversed(_refused(stack)):
+        print(record["Spec"]["Labels"][records.VALUE])
+
+
+def give(stack: str) -> None:
+    for record in _refused(stack):
+        records.put(ACCEPTED, record["Spec"]["Name"], "yes", stack)
+    print("Accepted. To repeat a refused roll, run `windlass retry CLUSTER`, or without a worker `windlass roll --retry`.")
+
+
+def forget_refused() -> None:
+    for record in records.newest_first(REFUSED):
+        records.forget(record)
+
+
+def keep_only(pending: list[Refusal]) -> None:
+    """Consent ends when its change is complete or withdrawn."""
+    names = {records.name_of(ACCEPTED, records.name_of(REFUSED, refusal.key)) for refusal in pending}
+    for record in records.newest_first(ACCEPTED):
+        if record["Spec"]["Name"] not in names:
+            records.forget(record)

@@ -1,0 +1,75 @@
+"""Finds the updates that would lose data or lock a database's clients out. An empty database starts well, so no gate does."""
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from . import consent, docker, image_facts, images, passwords, refusals, storage_plan
+from .definitions import Service
+from .docker import Json
+from .refusals import Refusal
+from .spec import STACK
+from .storage_plan import Layout, name_of
+from .update_plan import Update
+
+# The health check reads it without starting Python.
+UNMOUNTED = Path("/var/lib/windlass-stacks/unmounted")
+
+
+def check(replaced: list[Update], moves: list[Refusal]) -> None:
+    """Raises unless the owner has accepted everything that replacing these services does."""
+    check_storage(replaced, [*moves, *(refusal for update in replaced for refusal in passwords.obstacles(update))])
+
+
+def check_storage(replaced: list[Update], others: Sequence[Refusal] = ()) -> None:
+    # Sites must return after the loss of the swarm, when there is no container left to lose.
+    judged = [update for update in replaced if update.previous or not images.was_deployed(update.service)]
+    consent.require([*losses(replaced), *others, *unmounted(judged)])
+
+
+def _layout(service: Service, spec: Json, similar: Json) -> Layout:
+    """The image of `similar` stands in for one that no node has examined yet."""
+    facts = image_facts.recorded(spec) or image_facts.recorded(similar) or image_facts.Facts()
+    return Layout(spec, service.engine, service.server.get("data", ""), facts.volumes, facts.data)
+
+
+def _siblings(spec: Json) -> list[Json]:
+    return [found["Spec"] for found in docker.find("services", label=f"{STACK}={name_of(spec)[0]}")]
+
+
+def losses(updates: list[Update]) -> Iterator[Refusal]:
+    for update in updates:
+        for previous in update.previous:
+            old, new = _layout(update.service, previous, update.wanted), _layout(update.service, update.wanted, previous)
+            for change in storage_plan.detached(old, new):
+                yield refusals.of_detached(old, new, change)
+            for path in storage_plan.unsaved(old, new, _siblings(previous)):
+                yield refusals.of_unsaved(previous, update.wanted, path)
+
+
+def _unmounted_paths(update: Update) -> list[str]:
+    return storage_plan.unmounted(_layout(update.service, update.wanted, update.wanted), update.siblings)
+
+
+def unmounted(updates: list[Update]) -> list[Refusal]:
+    return [refusals.of_unmounted(update.wanted, path) for update in updates for path in _unmounted_paths(update)]
+
+
+def unsaved(service: Service, deployed: Json) -> list[Refusal]:
+    """What stopping the service would delete."""
+    paths = storage_plan.unmounted(_layout(service, deployed, deployed), _siblings(deployed))
+    unaccepted = [path for path in paths if not consent.is_given(refusals.of_unmounted(deployed, path))]
+    return [refusals.of_unsaved(deployed, deployed, path) for path in unaccepted]
+
+
+def report_unmounted(local: list[Update]) -> None:
+    """A service that was deployed without this guard keeps running, and raises an alert."""
+    found = [
+        f"{path} of {update.service.stack}_{update.service.name}"
+        for update in local
+        for path in _unmounted_paths(update)
+        if not consent.is_given(refusals.of_unmounted(update.wanted, path))
+    ]
+    if found:
+        UNMOUNTED.write_text(f"{len(found)}: {', '.join(found)}\n", encoding="utf-8")
+    else:
+        UNMOUNTED.unlink(missing_ok=True)

@@ -1,0 +1,81 @@
+"""What an image declares: its volumes, its data folder and its user. The swarm remembers it for nodes that lack the image."""
+
+import json
+import posixpath
+import tarfile
+from dataclasses import asdict, dataclass, field
+
+from . import docker, images, records, volume_plan
+from .docker import DockerError, Json
+from .helpers import NO_PROGRAM
+from .spec import STACK, container_of
+
+RECORD = "facts"
+LARGEST_FILE = 1 << 20
+
+
+@dataclass(frozen=True)
+class Facts:
+    volumes: list[str] = field(default_factory=list)
+    # Its PGDATA.
+    data: str = ""
+    # UID:GID of the container's first process.
+    owner: str = "0:0"
+
+
+def _key(spec: Json) -> str:
+    container = container_of(spec)
+    return f"{container['Image'].partition('@')[2]} {container.get('User', '')}"
+
+
+def recorded(spec: Json) -> Facts | None:
+    """Also examines the image, if this node has it."""
+    if text := records.get(RECORD, _key(spec)):
+        return Facts(**json.loads(text))
+    container = container_of(spec)
+    image = docker.inspect(f"/images/{images.without_tag(container['Image'])}/json") if "@" in container["Image"] else None
+    if not image:
+        return None
+    config = image.get("Config") or {}
+    facts = Facts(
+        # `VOLUME ['/data']` is a common mistake, and gives a name that is no path.
+        sorted({posixpath.normpath(path) for path in config.get("Volumes") or {} if path.startswith("/")}),
+        next((entry.removeprefix("PGDATA=") for entry in config.get("Env") or [] if entry.startswith("PGDATA=")), ""),
+        _owner(image["Id"], container.get("User") or config.get("User") or ""),
+    )
+    records.put(RECORD, _key(spec), json.dumps(asdict(facts)), spec["Labels"][STACK])
+    return facts
+
+
+def fetch(spec: Json, node_name: str) -> None:
+    """For a service of that other node. Docker cannot inspect an image in a registry or on another node."""
+    if not recorded(spec):
+        with images.borrowed(container_of(spec)["Image"], node_name):
+            recorded(spec)
+
+
+def _owner(image_id: str, user: str) -> str:
+    if not user:
+        return Facts.owner
+    body = {"Image": image_id, "Entrypoint": [NO_PROGRAM], "NetworkDisabled": True}
+    container = docker.call("POST", "/containers/create", body=body)["Id"]
+    try:
+        return volume_plan.owner(user, _read(container, "/etc/passwd"), _read(container, "/etc/group"))
+    finally:
+        docker.remove_unused(f"/containers/{container}?v=1")
+
+
+def _read(container: str, path: str, links_left: int = 3) -> str:
+    try:
+        response = docker.request("GET", f"/containers/{container}/archive", {"path": path})
+    except DockerError as error:
+        if error.code != 404:
+            raise
+        return ""
+    with response, tarfile.open(fileobj=response, mode="r|") as archive:
+        member = archive.next()
+        if member and member.isfile() and (file := archive.extractfile(member)):
+            return file.read(LARGEST_FILE).decode(errors="replace")
+    if member and member.issym() and links_left:
+        return _read(container, posixpath.join(posixpath.dirname(path), member.linkname), links_left - 1)
+    return ""

@@ -1,0 +1,55 @@
+"""The tasks that change a stack outside of a roll."""
+
+from . import consent, docker, drain, guard, lock, records, roll_plan, services, spec, updates, volumes
+from .definitions import load, load_all, node
+
+
+def restart(stack_name: str, name: str) -> None:
+    with lock.exclusive():
+        stack, stacks = load(stack_name), load_all()
+        chosen = [service for service in stack.select(name) if roll_plan.restarts_here(service, node()["name"])]
+        planned = updates.related([updates.plan(service) for service in stack.services], stacks) if chosen else []
+        due = [update for update in planned if update.service in chosen and (update.service.kind != "scheduled" or update.is_new)]
+        # This node's files may differ from what is deployed.
+        guard.check(due, volumes.moves(stack))
+        for update in due:
+            try:
+                volumes.make_folders(update)
+                updates.carry_out(update, stacks)
+            finally:
+                drain.reopen()
+                records.drop("unverified", update.name)
+
+
+def stop(stack_name: str, name: str) -> None:
+    """On all nodes, until it is restarted or any stack changes."""
+    # A roll holds the lock while it waits for a job. After a rollback, the job may be in no definition.
+    jobs = [job for job in docker.find("services", label=f"{spec.KIND}=job") if job["Spec"]["Labels"][spec.STACK] == stack_name]
+    jobs = [job for job in jobs if name in ("", job["Spec"]["Labels"][spec.SERVICE])]
+    for job in jobs:
+        services.remove(job)
+    if name and jobs:
+        return
+    with lock.exclusive():
+        found = [
+            (service, existing)
+            for service in reversed(load(stack_name).select(name))
+            for swarm_name in sorted({service.swarm_name(node_name) for node_name in service.nodes})
+            if (existing := services.deployed(swarm_name)) and not spec.is_stopped(existing["Spec"])
+        ]
+        consent.require([refusal for service, existing in found for refusal in guard.unsaved(service, existing["Spec"])])
+        for _, existing in found:
+            print(f"stopping {existing['Spec']['Name']}", flush=True)
+            if "Replicated" in existing["Spec"]["Mode"]:
+                services.stop(existing | {"Spec": spec.stopped(existing["Spec"])})
+            else:
+                services.apply(spec.stopped(existing["Spec"]), existing)
+
+
+def moved(stack_name: str) -> None:
+    with lock.exclusive():
+        stack = load(stack_name)
+        volumes.forget_locations(stack)
+        for service in stack.services:
+            if service.local_data and service.nodes[0] in services.ready_nodes().values():
+                volumes.make_folders(updates.plan(service))

@@ -1,0 +1,104 @@
+"""Words the changes that need the owner's consent. No I/O."""
+
+from dataclasses import dataclass
+
+from . import storage_plan
+from .docker import Json
+from .spec import NODE
+from .storage_plan import Detached, Layout, Medium, Place, name_of
+from .volume_plan import DATA_FOLDERS
+
+NOUNS = {Medium.VOLUME: "the volume ", Medium.FOLDER: "", Medium.SHARE: "the share "}
+
+
+@dataclass(frozen=True)
+class Refusal:
+    # Its name, and after a renaming its former name.
+    stacks: tuple[str, ...]
+    # Identifies the change, so that accepting it accepts no other.
+    key: str
+    problem: str
+    remedy: str
+
+
+def of_move(stack: str, volume: str, before: str, place: str) -> Refusal:
+    return Refusal(
+        (stack,),
+        f"move {stack} {volume} {before} {place}",
+        f"the data of {volume} is on {before}, and would be missing on {place}",
+        f"Run `windlass run stacks stop {stack}`, copy the data, then run `windlass run stacks moved {stack}`",
+    )
+
+
+def of_detached(old: Layout, new: Layout, change: Detached) -> Refusal:
+    stack, service = name_of(new.spec)
+    after = change.after.path if change.after else ""
+    return Refusal(
+        (stack, name_of(old.spec)[0]),
+        f"detached {stack} {service} {change.path} {change.before.path} {after}",
+        f"{service} would start without its data in {_place(change.before)}",
+        f"To keep it, {_edit(old, new, change)}",
+    )
+
+
+def _place(place: Place) -> str:
+    return NOUNS[place.medium] + place.path
+
+
+def _edit(old: Layout, new: Layout, change: Detached) -> str:
+    target = old.target_of(change.path)
+    before, after = storage_plan.written(old.spec)[target], storage_plan.written(new.spec).get(target)
+    if change.before == change.after:
+        return f"write `x-node: {old.spec['Labels'][NODE]}`"
+    if before == after:
+        if change.path == old.data != new.data:
+            return f"set `PGDATA: {old.data}`" if new.engine in ("", "postgres") else f"leave its data folder at {old.data}"
+        cover = new.target_of(change.path)
+        return f"remove the mount at {cover}" if cover in new.mounts else f"keep the former image, which has no VOLUME {cover}"
+    if old.is_shared(target):
+        stack, volume = before.path.split("/")[-2:]
+        return f"mount the shared volume `{volume}` at {target}, in a stack named {stack}"
+    if before.medium is Medium.SHARE:
+        return f"mount a volume with the former `driver_opts` at {target}"
+    if before.medium is Medium.VOLUME:
+        return f"mount a volume with `name: {before.path}` at {target}"
+    source = before.path.replace(f"{DATA_FOLDERS}/{name_of(new.spec)[0]}/", "./")
+    if source != before.path and new.mounts.get(target, {}).get("Type") == "tmpfs":
+        return f"mount `{source}` with no files in Git but .gitkeep"
+    return f"write `{source}:{target}` in `volumes`"
+
+
+def of_unmounted(spec: Json, path: str) -> Refusal:
+    stack, service = name_of(spec)
+    return Refusal(
+        (stack,),
+        f"unmounted {stack} {service} {path}",
+        f"{service} loses its image's VOLUME at every restart",
+        f"Add `NAME:{path}` to its `volumes`, or only `{path}` if that data is disposable",
+    )
+
+
+def of_unsaved(old: Json, new: Json, path: str) -> Refusal:
+    stack, service = name_of(new)
+    return Refusal(
+        (stack, name_of(old)[0]),
+        f"unsaved {stack} {service} {path}",
+        f"{service} has {path} in an unnamed volume, which is deleted with its container",
+        "Copy the data out first, as `windlass help applications` shows",
+    )
+
+
+def of_password(spec: Json, variable: str, key: str) -> Refusal:
+    stack, service = name_of(spec)
+    return Refusal(
+        (stack,),
+        f"password {stack} {service} {variable} {key}",
+        f"{service} reads {variable} and its user only at its first start, and Windlass cannot change them",
+        f"Undo the edit, or make it in `windlass run stacks exec {stack} {service}` first",
+    )
+
+
+def sentence(refusal: Refusal) -> str:
+    """Short, because reports quote 300 characters."""
+    stack = refusal.stacks[0]
+    return f"{stack}: {refusal.problem}. {refusal.remedy}. To go ahead: `windlass run stacks accept {stack}`"
