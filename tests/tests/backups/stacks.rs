@@ -60,14 +60,13 @@ fn volumes_and_postgres_are_restored() -> Result<()> {
         .hides("UNSAFE");
 
     step(&cluster, "damage")?;
-    for volume in ["pages", "uploads", "state", "index"] {
-        restore(&cluster, &format!("volume/wiki_{volume}"))?.names(&["1 modified since: file"]);
-    }
+    restore(&cluster, "volume/wiki_index")?.names(&["1 modified since: file"]);
+    step(&cluster, "data_folder_is_left_alone")?;
+    restore(&cluster, "wiki")?
+        .names(&["Other one: missing now", "database newer"])
+        .names(&["search is restarted", "stats is restarted"])
+        .hides("db is restarted");
     step(&cluster, "files_are_restored")?;
-    restore(&cluster, "postgres/wiki_db")?.names(&["Other one: missing now", "database newer"]);
-    for service in ["search", "stats"] {
-        restore(&cluster, &format!("postgres/wiki_{service}"))?.names(&["is restarted"]);
-    }
     step(&cluster, "databases_are_restored")
 }
 
@@ -82,12 +81,10 @@ fn mariadb_and_sqlite_are_restored() -> Result<()> {
         .hides("UNSAFE");
 
     step(&cluster, "damage")?;
-    restore(&cluster, "volume/blog_etc_blog")?;
+    restore(&cluster, "blog")?
+        .names(&["limited is restarted", "locked is restarted"])
+        .hides("db is restarted");
     step(&cluster, "files_are_restored")?;
-    restore(&cluster, "mariadb/blog_db")?.hides("is restarted");
-    for service in ["limited", "locked"] {
-        restore(&cluster, &format!("mariadb/blog_{service}"))?.names(&["is restarted"]);
-    }
     step(&cluster, "databases_are_restored")?;
     what_cannot_be_dumped_is_copied_and_named(&cluster)
 }

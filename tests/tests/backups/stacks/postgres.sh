@@ -2,11 +2,11 @@
 # The steps with wiki.yaml.
 
 images() {
-    docker import -c 'USER postgres' -c 'CMD ["/start"]' -c 'STOPSIGNAL SIGINT' image.tar unknown:1
+    docker import -c 'USER postgres' -c 'CMD ["/start"]' image.tar unknown:1
     docker commit -c 'ENV PGDATA=/var/lib/postgresql/18/docker' "$(docker create unknown:1)" postgres:18
     # As Bitnami's: a user without a name, no configuration in the data folder, and no password for the superuser.
     docker run --name=bitnami --network=none --user=root --interactive unknown:1 sh -ec 'cat >/start
-        sed -i /postgres/d /etc/passwd; chmod g+w /etc/passwd; install -d -o 1001 /bitnami/postgresql' <<'START'
+        sed -i /postgres/d /etc/passwd; chmod g+w /etc/passwd; mkdir -p /bitnami/postgresql; chown 1001 /bitnami/postgresql' <<'START'
 #!/bin/sh -e
 export PGDATA=/bitnami/postgresql/data
 if [ ! -e $PGDATA ]; then
@@ -62,9 +62,11 @@ damage() {
 
 files_are_restored() {
     for folder in pages uploads state; do eventually prints good inside web cat "/$folder/file"; done
-    prints bad cat /srv/shared/wiki/.windlass-replaced-*/file
+    prints bad cat /srv/shared/wiki/.windlass-replaced-*uploads/file
+}
+
+data_folder_is_left_alone() {
     eventually prints good inside search cat /var/lib/postgresql/file
-    # The data folder within that volume was left alone.
     eventually prints bad search 'TABLE words'
 }
 
