@@ -108,6 +108,8 @@ class Storage(Tables):
             ("an unknown image", app(declared="/data"), [], ["/data"]),
             ("mounted", app(DATA, declared="/data"), [], []),
             ("below a mount", app(DATA, declared="/data/db"), [], ["/data/db"]),
+            ("above a mount", app(volume("a", "/data/a"), declared="/data"), [], ["/data"]),
+            ("WordPress", app(volume("a", "/html/wp-content/uploads"), declared="/html"), [], []),
             ("declared disposable", app(volume(""), declared="/data"), [], []),
             ("in memory", app(TMPFS, declared="/data"), [], []),
             ("scratch", app(declared="/tmp /var/cache/nginx /app/logs"), [], []),

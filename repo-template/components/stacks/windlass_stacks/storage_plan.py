@@ -151,6 +151,8 @@ def unmounted(layout: Layout, siblings: list[Json]) -> list[str]:
     if layout.spec["Labels"].get(KIND) in ("job", "scheduled"):
         return []
     paths = [path for path in layout.declared if path not in layout.mounts and not SCRATCH.match(path)]
+    # WordPress fills its volume from the image at each start.
+    paths = [path for path in paths if not layout.locate(f"{path}/wp-content/uploads")]
     if layout.engine == "redis" and not written(layout.spec):
         return []
     if layout.data:

@@ -5,7 +5,7 @@
 
 set_password() { printf %s "$1" | windlass secret set password; }
 
-# logins PASSWORD: prints the accounts that have it.
+# logins PASSWORD: prints the accounts that have it, PostgreSQL's only once the job has run.
 logins() {
     on vps2 'windlass-stacks exec shop pg sh /login' <<<"$1"
     on vps2 'windlass-stacks exec shop maria sh /login' <<<"$1"
@@ -17,6 +17,7 @@ set_up 'deadline: 60s'
 image postgres postgres:15 'USER postgres' 'CMD ["/start"]' 'VOLUME /var/lib/postgresql/data'
 image postgres app:1 'USER postgres'
 image mariadb mariadb:10 'ENTRYPOINT ["docker-entrypoint.sh"]' 'CMD ["mariadbd"]' 'VOLUME /var/lib/mysql'
+image nginx nginx:1 'USER nginx' 'CMD ["nginx", "-e", "stderr"]'
 on vps1 'tar c images' | on vps2 'tar x'
 
 step "a folder belongs to the image's user, and a job runs after the instances"
@@ -46,22 +47,36 @@ services:
     ports: ["9001:8000"]
   warm:
     <<: *client
-    entrypoint: busybox wget -O- http://web:8000/
+    entrypoint: sh -c 'busybox wget -O- http://web:8000/ && psql -c "ALTER ROLE shop SET lab.warmed = yes"'
     restart: "no"
     depends_on: [pg, maria, web]
+  page:
+    image: REGISTRY/nginx:1
+    x-node: vps2
+  front:
+    image: REGISTRY/nginx:1
+    x-node: vps1
+    ports: ["9002:8080"]
+    volumes: ["./nginx.conf:/etc/nginx/conf.d/default.conf:ro"]
+    depends_on: [page]
 volumes: { maria: {} }
 secrets: { password: { external: true } }
 END
 cat >stacks/shop/pg.sh <<'END'
-PGPASSWORD=$(cat) psql -At -h pg -U shop postgres -c 'SELECT user' || true
+PGPASSWORD=$(cat) psql -At -h pg -U shop postgres -c "SELECT user WHERE current_setting('lab.warmed') = 'yes'" || true
 END
 cat >stacks/shop/maria.sh <<'END'
 export MYSQL_PWD="$(cat)"
 for login in '-u shop -h maria' '-u root -h maria' '-u root'; do mariadb $login -NBe 'SELECT CURRENT_USER' || true; done
 END
+echo 'server { listen 8080; location / { proxy_pass http://page:8080; } }' >stacks/shop/nginx.conf
 roll
 is "$all" logins first-password
 is '' on vps1 "docker images -q $registry/mariadb"
+
+step "nginx follows a crash on the other node"
+on vps2 "docker kill $(containers vps2 shop_page)"
+eventually on vps1 'curl -fsm 2 127.0.0.1:9002'
 
 step "a roll changes the passwords"
 set_password "$awkward"
