@@ -1,16 +1,20 @@
 """Dumps and restores of databases in containers. The suite `backups-stacks` runs the real servers."""
 
+import io
 import os
 import sys
 import unittest
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from unittest.mock import Mock, patch
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
 
-from windlass_backups import dumps, frozen, mysql_plan, servers_plan
-from windlass_backups.engine import Access
+from windlass_backups import dumps, frozen, mysql_plan, recovery, servers_plan, stream, swarm, volumes
+from windlass_backups.datasets import Dataset
+from windlass_backups.engine import Access, undoing
 from windlass_backups.errors import Failure
+from windlass_backups.store import Snapshot
 from windlass_backups.system import save_json
 
 
@@ -80,8 +84,43 @@ class Restore(unittest.TestCase):
             with self.subTest(service):
                 self.assertEqual(servers_plan.is_stopped(servers[0], service, servers), expected)
 
+    def test_applications_stay_stopped_if_a_failure_cannot_be_undone(self) -> None:
+        web = {"Spec": {"Labels": {swarm.STACK: "wiki", swarm.SERVICE: "web"}}}
+        for second, message, is_resumed in ((None, "^first$", True), (Failure("second"), "resume wiki.*first.*second", False)):
+            with (
+                patch.multiple(swarm, _find=lambda _: [web], pause=Mock(), resume=(resume := Mock())),
+                self.assertRaisesRegex(Failure, message),
+                swarm.stopped(bool),
+                undoing("old_") as undo,
+            ):
+                undo.callback(Mock(side_effect=second))
+                raise Failure("first")
+            self.assertEqual(resume.call_args.args[0](("wiki", "web")), is_resumed)
+
 
 class Files(unittest.TestCase):
+    def test_a_rejected_dump_is_skipped_in_every_snapshot(self) -> None:
+        series = Path(self.enterContext(TemporaryDirectory()), "mysql/s_db")
+        good, bad, during, after = (f"20260101T0{hour}0000Z" for hour in range(4))
+        for path in (f"{during}/files/{good}", f"{during}/files/{bad}", f"{after}/files/{bad}/rejected"):
+            (series / path).mkdir(parents=True)
+        found = [point for path in series.iterdir() for point in recovery.points(Snapshot(path))]
+        self.assertEqual([point.below for point in recovery.without_rejected(found)], [f"./{good}"])
+
+    def test_copied_server_files_do_not_replace_a_loaded_dump(self) -> None:
+        for omit, expected in ((["./pg"], "new"), ([], "old")):
+            root, sent = Path(self.enterContext(TemporaryDirectory())).resolve(), io.BytesIO()
+            for side in ("old", "new"):
+                (root / side / "pg").mkdir(parents=True)
+                for name in ("pg/table", "export"):
+                    (root / side / name).write_text(side)
+            stream.send(sent, {}, stream.walk(root / "old"))
+            stream.receive(io.BytesIO(sent.getvalue().partition(b"\n")[2]), root, 0)
+            volumes.stage(root, omit)
+            with patch.object(volumes, "locate", return_value=root / "new"):
+                volumes.replace(Dataset("volume/v", [], databases={"./pg": "postgres/s_db"}), root, root / "kept")
+            self.assertEqual([(root / "new" / name).read_text() for name in ("pg/table", "export")], [expected, "old"])
+
     def test_an_older_dump_does_not_hide_a_failure(self) -> None:
         old, new = "20260101T000000Z", "20260101T010000Z"
         for paths, is_repeated, expected in (

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from .errors import Failure
+from .errors import Failure, HalfReplaced
 from .system import Json, process, run
 from .units import parse_time
 
@@ -128,4 +128,4 @@ def in_place_of(stack: str, service: str) -> Iterator[None]:
             events.kill()
             watcher.join()
             if has_returned.is_set():
-                raise Failure(f"{service} was started meanwhile, so the restore is incomplete; run it again")
+                raise HalfReplaced(f"{service} was started meanwhile, so the restore is incomplete")

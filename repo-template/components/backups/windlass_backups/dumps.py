@@ -1,6 +1,6 @@
 """The dumps of a stack's database, in its node's spool and in snapshots.
 
-TIME/      dump.json, the engine's files, and `tested` once a scratch server has restored them
+TIME/      dump.json, the engine's files, and `tested` or `rejected` once a scratch server has tried them
 failure/   failure.json, while the database cannot be dumped
 """
 
@@ -13,7 +13,7 @@ from .errors import NotHere
 from .system import SPOOL, read_json, settings
 from .units import STAMP
 
-TESTED = "tested"
+TESTED, REJECTED = "tested", "rejected"
 FAILURE = "failure/failure.json"
 
 
@@ -57,7 +57,7 @@ def fallback(dataset: Dataset, files: Path) -> Dataset | None:
 
 
 def problem(files: Path) -> str | None:
-    """A restore takes the newest dump, so an older one must not pass in its place."""
+    """An older dump must not pass the drill in place of the newest."""
     if not (files / FAILURE).exists():
         return None
     failure = read_json(files / FAILURE)
@@ -67,7 +67,8 @@ def problem(files: Path) -> str | None:
 
 
 def warnings(dump: Path) -> list[str]:
-    return [str(warning) for warning in read_json(dump / "dump.json").get("warnings", [])]
+    verdicts = ["this dump FAILED its test restore"] if (dump / REJECTED).exists() else []
+    return verdicts + [str(warning) for warning in read_json(dump / "dump.json").get("warnings", [])]
 
 
 def verdict(dump: Path) -> str:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import ClassVar, Self, TypeVar
 
 from .container import Container
-from .errors import EXPECTED, Failure, ProcessFailure
+from .errors import EXPECTED, Failure, HalfReplaced, ProcessFailure
 from .system import Json, process
 
 T = TypeVar("T")
@@ -84,8 +84,28 @@ class Engine(ABC):
         """Returns the content of dump.json. Its `time` is that of the newest data."""
 
     @abstractmethod
-    def replace(self, dump: Path, prefix: str, undo: ExitStack) -> list[str]:
+    def replace(self, dump: Path, prefix: str) -> list[str]:
         """Keeps the live databases under the prefix, loads the dump and verifies it. Returns warnings."""
+
+    def rehearse(self, dump: Path) -> list[str]:
+        """Runs every step of a restore on an empty server."""
+        return self.replace(dump, KEPT)
+
+
+@contextmanager
+def undoing(prefix: str) -> Iterator[ExitStack]:
+    """Runs the callbacks after a failure."""
+    undo = ExitStack()
+    try:
+        yield undo
+    except BaseException as error:
+        try:
+            undo.close()
+        except EXPECTED as second:
+            raise HalfReplaced(
+                f"The old data is in {prefix}*. The restore failed ({error}), as did undoing it ({second})"
+            ) from None
+        raise
 
 
 def retried(dump: Callable[[int], T]) -> T:

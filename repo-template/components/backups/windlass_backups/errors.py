@@ -21,6 +21,10 @@ class Stalled(Failure):
         super().__init__(f"timed out after {seconds:.0f} seconds without progress")
 
 
+class HalfReplaced(Failure):
+    """A restore has failed and could not be undone, so applications must not start."""
+
+
 class ProcessFailure(Failure):
     def __init__(self, message: str, status: int) -> None:
         super().__init__(message)

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from . import mysql_plan as plan
-from .engine import Access, Engine, Setup, compare, retried, yielding
+from .engine import KEPT, Access, Engine, Setup, compare, retried, undoing, yielding
 from .errors import Failure, last_line
 from .mariadb import compressed, identifier, text
 from .system import Json, chunks, output, process, read_json, run, save, save_json, settings
@@ -110,6 +110,11 @@ done
     def _broken_views(self, databases: list[str]) -> list[tuple[str, str]]:
         """Those whose tables are gone. One of them would fail the whole dump."""
         return sorted({*self._views(databases)} - {*self._tables(databases, "columns WHERE ordinal_position = 1")})
+
+    def _unreadable(self, tables: list[tuple[str, str]]) -> list[tuple[str, str]]:
+        probes = (f"SELECT {index} + COUNT(*) FROM {identifier(*table)} WHERE FALSE" for index, table in enumerate(tables))
+        answered = {*self._try(*probes).stdout.decode().splitlines()}
+        return [table for index, table in enumerate(tables) if str(index) not in answered]
 
     def _names(self) -> list[str]:
         return sorted(
@@ -218,7 +223,8 @@ done
         try:
             yield
         finally:
-            self.sql(*(f"SET GLOBAL {name} = {value}" for name, value in before.items()))
+            # A server that has died meanwhile forgets them anyway.
+            self._try(*(f"SET GLOBAL {name} = {value}" for name, value in before.items()))
 
     def _load(self, script: Iterable[bytes]) -> None:
         with process(*self._command(f"{CLIENT} >/dev/null"), name="loading the dump") as (given, _):
@@ -229,7 +235,7 @@ done
         """A database cannot be renamed, and only tables without triggers can move to another."""
         kept, tables, broken = plan.kept_names(prefix, databases), self._tables(databases), self._broken_views(databases)
         moves = [(identifier(database, table), identifier(kept[database], table)) for database, table in tables]
-        definitions = partial(self._dump_command, databases, broken, "--no-data")
+        definitions = partial(self._dump_command, databases, broken + self._unreadable(tables), "--no-data")
         schema = [*output(*definitions("--skip-triggers", "--routines", "--events"))]
         triggers = [*output(*definitions("--no-create-info", "--add-drop-trigger"))]
 
@@ -238,10 +244,16 @@ done
 
         def bring_back() -> None:
             self._load(schema)
-            self.sql(*(f"DROP TABLE {live}" for live, _ in moves), *rename([(aside, live) for live, aside in moves]))
+            self.sql(*(f"DROP TABLE IF EXISTS {live}" for live, _ in moves), *rename([(aside, live) for live, aside in moves]))
             self.sql(*(f"DROP DATABASE {identifier(name)}" for name in kept.values()))
 
         self.sql(*(f"CREATE DATABASE {identifier(name)}" for name in kept.values()))
+        # Views, routines, triggers and events are kept as text.
+        record = identifier(kept[databases[0]], "windlass_definitions")
+        self.sql(
+            f"CREATE TABLE {record} (id int PRIMARY KEY, script longblob)",
+            f"INSERT INTO {record} VALUES (1, x'{b''.join(schema + triggers).hex()}')",
+        )
         undo.callback(self._load, triggers)
         found = self._select("trigger_schema, trigger_name", "information_schema.triggers")
         self.sql(*(f"DROP TRIGGER {identifier(*trigger)}" for trigger in found if trigger[0] in kept), *rename(moves))
@@ -258,7 +270,7 @@ done
             sides = (database["tables"], found[database["name"]])
             compare(database["name"], *({table: totals[compared] for table, totals in side.items()} for side in sides))
 
-    def replace(self, dump: Path, prefix: str, undo: ExitStack) -> list[str]:
+    def replace(self, dump: Path, prefix: str) -> list[str]:
         facts, existing = read_json(dump / "dump.json"), self._account_names()
         names = [database["name"] for database in facts["databases"]]
         # Existing accounts keep their passwords, which may be newer.
@@ -268,7 +280,7 @@ done
             if self.sql(f"SELECT CONVERT_TZ(NOW(), '+00:00', {text(zone)})") == "NULL":
                 self._load([b"USE mysql;\n", *output(*self.container.shell(ZONE_SQL, zone))])
         drop = [f"DROP DATABASE IF EXISTS {identifier(name)}" for name in names]
-        with self._loading(), gzip.open(dump / "data.sql.gz") as script:
+        with self._loading(), undoing(prefix) as undo, gzip.open(dump / "data.sql.gz") as script:
             # Twice, because views need their definers, and grants need their tables and roles.
             self._try(*accounts)
             if replaced := [name for name in self._names() if name in names]:
@@ -280,6 +292,13 @@ done
             if names:
                 self._verify(facts, names)
         return _about("accounts that cannot be created", [(name,) for name in sorted(missing.keys() - self._account_names())])
+
+    def rehearse(self, dump: Path) -> list[str]:
+        warnings = super().rehearse(dump)
+        if names := self._names():
+            with self._loading():
+                self._set_aside(names, KEPT, ExitStack())
+        return warnings
 
 
 def _about(warning: str, names: Sequence[tuple[str, ...]]) -> list[str]:

@@ -3,12 +3,11 @@
 import json
 import subprocess
 import time
-from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
 from . import postgres_plan as plan
-from .engine import KEPT, Access, Engine, Setup, compare, retried, yielding
+from .engine import KEPT, Access, Engine, Setup, compare, retried, undoing, yielding
 from .errors import Failure, last_line
 from .system import Json, output, process, read_json, run, save, settings
 
@@ -144,17 +143,18 @@ pg_ctl -w -t 86400 -D "$PWD/data" -l log -o "-k $PWD -c config_file=$PWD/server.
             raise Failure(last_line(done.stderr))
         compare(database["name"], database["tables"], _tables(self.sql(CHECKSUMS, database["name"])))
 
-    def replace(self, dump: Path, prefix: str, undo: ExitStack) -> list[str]:
+    def replace(self, dump: Path, prefix: str) -> list[str]:
         roles = self.sql("SELECT quote_ident(rolname) FROM pg_roles").splitlines()
         self.sql("\n".join(plan.missing_roles((dump / "roles.sql").read_text(), roles)))
-        for index, database in enumerate(read_json(dump / "dump.json")["databases"]):
-            existing = json.loads(self.sql("SELECT json_agg(datname) FROM pg_database"))
-            for step in plan.replace(database["name"], index, prefix, existing):
-                match step:
-                    case plan.Sql():
-                        self.sql(step.script, step.database)
-                    case plan.OnFailure():
-                        undo.callback(self.sql, step.script)
-                    case plan.Load():
-                        self._load(dump / f"{index}.dump", database)
+        with undoing(prefix) as undo:
+            for index, database in enumerate(read_json(dump / "dump.json")["databases"]):
+                existing = json.loads(self.sql("SELECT json_agg(datname) FROM pg_database"))
+                for step in plan.replace(database["name"], index, prefix, existing):
+                    match step:
+                        case plan.Sql():
+                            self.sql(step.script, step.database)
+                        case plan.OnFailure():
+                            undo.callback(self.sql, step.script)
+                        case plan.Load():
+                            self._load(dump / f"{index}.dump", database)
         return []

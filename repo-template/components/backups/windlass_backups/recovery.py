@@ -29,7 +29,18 @@ def histories(request: Request) -> list[History]:
     return [History(series.name, series.snapshots(), series.losses()) for series in found]
 
 
+def without_rejected(found: list[Point]) -> list[Point]:
+    """By name, because a dump may also have been pulled before its test ended."""
+    dumped = [point for point in found if point.snapshot.kind in ENGINES]
+    rejected = {point.below for point in dumped if (point.snapshot.files / point.below / dumps.REJECTED).exists()}
+    return [point for point in found if point.below not in rejected]
+
+
 def candidates(request: Request, found: list[History]) -> list[Point]:
+    return without_rejected(_all_points(request, found))
+
+
+def _all_points(request: Request, found: list[History]) -> list[Point]:
     snapshots = choice.choose_snapshots(request, found)
     if isinstance(snapshots, Refusal):
         raise Failure(str(snapshots))
@@ -67,7 +78,9 @@ def extract(what: str, until: str, node: str) -> None:
         raise Failure("name a database or a table of Galera, such as `shop` or `shop.orders`")
     with ExitStack() as held:
         with reading("store"):
-            point = choice.choose_point(request, candidates(request, histories(request)))
+            found = _all_points(request, histories(request))
+            # The live server may load what the scratch server could not.
+            point = choice.choose_point(request, without_rejected(found) or found)
             if isinstance(point, Refusal):
                 raise Failure(str(point))
             held.enter_context(holding(point.snapshot.path))

@@ -118,7 +118,9 @@ def stage(what: str, run_id: str) -> None:
             # Its server must still answer, and have room now that all parts have arrived.
             _describe(target, folder)
         else:
-            volumes.stage(folder)
+            # While dumps fail, the volume's snapshots have the server's files. They must not replace a loaded dump.
+            databases = datasets.find(what).databases.items()
+            volumes.stage(folder, [path for path, dump in databases if path != "." and has_received(dump, run_id)])
 
 
 def swap(what: str, run_id: str) -> None:

@@ -6,7 +6,7 @@ and on the stopped service's files for a restore.
 
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -117,7 +117,11 @@ def _test(live: Live, dump: Path) -> None:
     facts = read_json(dump / "dump.json")
     require_room(container.docker_root(), settings()["reserve"] + facts["size"])
     with _in_scratch(live, None) as server:
-        facts["warnings"] += server.replace(dump, plan.kept_prefix(time.time()), ExitStack())
+        try:
+            facts["warnings"] += server.rehearse(dump)
+        except Failure:
+            (dump / dumps.REJECTED).touch()
+            raise
     save_json(dump / "dump.json", facts)
     (dump / dumps.TESTED).touch()
 
@@ -179,14 +183,17 @@ def _as_superuser(dataset: Dataset) -> Iterator[Engine]:
         yield live.server
         return
     folder = _data_folder(dataset)
-    with swarm.stopped(lambda user: user == dataset.users[0]), container.in_place_of(*dataset.users[0]):
+    with swarm.stopped(lambda user: user == dataset.users[0], always_resume=True), container.in_place_of(*dataset.users[0]):
         if folder.resolve() != folder:
             raise Failure(f"{folder} is behind a symbolic link")
         with _in_scratch(live, folder) as server:
             try:
                 yield server
-            finally:
-                server.stop()
+            except BaseException:
+                with suppress(Failure):
+                    server.stop()
+                raise
+            server.stop()
     # The application starts next. A server on a shared volume may have moved.
     if len(dataset.nodes) == 1:
         _connect(dataset)
@@ -201,10 +208,8 @@ def apply(dataset: Dataset, files: Path) -> str:
             lock(LOCK),
             swarm.stopped(lambda user: plan.is_stopped(dataset.users[0], user, servers)),
             _as_superuser(dataset) as server,
-            ExitStack() as undo,
         ):
-            server.replace(files, prefix, undo)
-            undo.pop_all()
+            server.replace(files, prefix)
 
     uninterrupted(swap)
     return f"The replaced databases are kept as {prefix}*."

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 
-from .errors import Failure
+from .errors import Failure, HalfReplaced
 from .system import Json
 
 # Only nodes with stacks have this package.
@@ -104,13 +104,20 @@ def resume(is_affected: Callable[[User], bool]) -> None:
 
 
 @contextmanager
-def stopped(is_affected: Callable[[User], bool]) -> Iterator[None]:
-    """What was paused before stays paused."""
+def stopped(is_affected: Callable[[User], bool], *, always_resume: bool = False) -> Iterator[None]:
+    """What was paused before stays paused, and so does everything if the data is left half replaced."""
     with _as_failure():
         running = {_user(service) for service in _find(is_affected) if not _is_paused(service)}
     try:
         pause(is_affected)
         yield
+    except HalfReplaced as error:
+        if always_resume or not running:
+            raise
+        stack, running = min(running)[0], set()
+        raise HalfReplaced(
+            f"{stack} stays stopped: restore again, then run `windlass run backups resume {stack}`. {error}"
+        ) from None
     finally:
         resume(running.__contains__)
 

@@ -15,7 +15,7 @@ from . import stream, swarm
 from .datasets import Dataset
 from .errors import Failure, NotHere
 from .order import Position, position
-from .system import Json, require_room, run, settings, uninterrupted
+from .system import Json, remove, require_room, run, settings, uninterrupted
 from .units import counted, stamp
 
 GLUSTER_VOLUME = Path("/var/lib/glusterd/vols/shared/info")
@@ -167,8 +167,12 @@ def replace(dataset: Dataset, staged: Path, kept: Path) -> None:
         undo.pop_all()
 
 
-def stage(staged: Path) -> None:
+def stage(staged: Path, omit: Iterable[str] = ()) -> None:
+    """`omit` has data folders, which then stay as they are."""
     stream.unpack(staged)
+    for path in (staged.resolve() / "files" / name for name in omit):
+        if path.parent.resolve() == path.parent:
+            remove(path)
     run("sync", "--file-system", staged)
 
 
