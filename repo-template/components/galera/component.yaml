@@ -118,6 +118,8 @@ files:
       [Service]
       TimeoutStartSec=infinity
       Environment=BASH_ENV=/usr/local/lib/windlass/galera/transfer.sh
+      # After a state transfer, Debian alters the system tables in the background. A CREATE USER would deadlock with that.
+      ExecStartPost=-+/usr/bin/pidwait --exact debian-start
   - when: &only members | length == 1
     path: /etc/systemd/system/mariadb.service.d/windlass-only-member.conf
     content: |

@@ -57,6 +57,7 @@ stop_and_invalidate() {
 copy_from_donor() {
     stop_and_invalidate
     timeout 120 systemctl start mariadb || fail "no state transfer"
+    [ ! -e /etc/windlass/galera/guard.json ] || ! pgrep -x debian-start || fail "it still alters its system tables"
     synced
 }
 
