@@ -1,7 +1,6 @@
 #!/usr/bin/python3 -B
 """Measures the backup and restore of small files. The arguments are numbers of files; docs/benchmarks.md has the method."""
 
-import os
 import sys
 import tempfile
 import time
@@ -35,9 +34,6 @@ def measure(machine: Machine, count: int) -> None:
         path, content = file(machine.data, number)
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(content)
-    if os.environ.get("BENCH_RELEASED"):
-        released = machine.released()
-        machine.install(released, released)
     # Younger files are always sent.
     machine.ok("sync --file-system .; sleep 2")
     for name, command in STEPS.items():
