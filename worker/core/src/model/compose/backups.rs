@@ -2,7 +2,7 @@
 
 use super::databases::data_mount;
 use super::reader::{StackReader, short};
-use super::servers::Engine;
+use super::servers::DatabaseEngine;
 use super::stack::{Mount, Service, ServiceKind, Stack, Storage};
 use super::units::is_within;
 use crate::codes::definitions as codes;
@@ -10,11 +10,11 @@ use crate::ids::NodeName;
 
 pub(super) const COMPONENT: &str = "components/backups";
 /// The backups dump the first three. Redis replaces its snapshot atomically, and loads a cut log.
-const SAFE: [Engine; 4] = [
-    Engine::Postgres,
-    Engine::Mariadb,
-    Engine::Mysql,
-    Engine::Redis,
+const SAFE: [DatabaseEngine; 4] = [
+    DatabaseEngine::Postgres,
+    DatabaseEngine::Mariadb,
+    DatabaseEngine::Mysql,
+    DatabaseEngine::Redis,
 ];
 /// The system paths below which people do keep files.
 const SKIPPED: [&str; 2] = ["/tmp", "/var/lib/docker/volumes"];
@@ -109,10 +109,10 @@ fn has_scheduled_dump(stack: &Stack, database: &str) -> bool {
     })
 }
 
-fn dump_hint(service: &Service, engine: Engine) -> String {
+fn dump_hint(service: &Service, engine: DatabaseEngine) -> String {
     let (name, image, node) = (&service.name, &service.image, service.first_node());
     let dump = match engine {
-        Engine::Mongo => format!(
+        DatabaseEngine::Mongo => format!(
             "add this service, with the database's login and networks: `{name}-dump: {{ image: \"{image}\", \
              x-schedule: \"@hourly\", x-node: {node}, depends_on: [{name}], volumes: [\"./{name}-dumps:/dumps\"], \
              entrypoint: [sh, -c, \"mongodump --host={name} --archive=/dumps/new && mv /dumps/new /dumps/archive\"] }}`"

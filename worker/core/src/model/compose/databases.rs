@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::keys;
 use super::reader::{StackReader, short};
 use super::servers::{
-    DatabaseServer, Engine, ImageLayout, POSTGRES_BEFORE_18, POSTGRES_SINCE_18, PROGRAMS,
+    DatabaseEngine, DatabaseServer, ImageLayout, POSTGRES_BEFORE_18, POSTGRES_SINCE_18, PROGRAMS,
     known_image,
 };
 use super::stack::{Mount, Service, ServiceKind, Stack, Storage};
@@ -212,8 +212,8 @@ fn report_loss(reader: &mut StackReader<'_>, service: &Service, server: &Databas
                 .split(' ')
                 .any(|part| mount.target.contains(part))
     });
-    let is_cache =
-        server.engine == Engine::Redis && !command_line(service).contains("--appendonly yes");
+    let is_cache = server.engine == DatabaseEngine::Redis
+        && !command_line(service).contains("--appendonly yes");
     if is_cache && misplaced.is_none() {
         return;
     }
@@ -306,7 +306,7 @@ pub(super) fn check_exclusive(stacks: &[Stack], findings: &mut Findings) {
             let name = format!("`{}` of the stack `{}`", service.name, stack.name);
             let at = mount.written.location(&stack.file);
             // Two caches only overwrite each other's snapshots, and both run.
-            let is_fatal = server.is_certain && server.engine != Engine::Redis;
+            let is_fatal = server.is_certain && server.engine != DatabaseEngine::Redis;
             let Some((other, there, is_fatal_there)) =
                 taken.insert((node, place), (name.clone(), at.clone(), is_fatal))
             else {

@@ -5,12 +5,16 @@ use std::ops::Range;
 
 use serde::Serialize;
 
+use self::DatabaseEngine::{
+    Cassandra, Clickhouse, Couchdb, Elasticsearch, Influxdb, Mariadb, Mongo, Mssql, Mysql, Neo4j,
+    Postgres, Redis,
+};
 use super::keys;
 use super::units::name_and_tag;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Engine {
+pub(super) enum DatabaseEngine {
     Postgres,
     Mariadb,
     Mysql,
@@ -25,7 +29,7 @@ pub(super) enum Engine {
     Mssql,
 }
 
-impl fmt::Display for Engine {
+impl fmt::Display for DatabaseEngine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Postgres => "PostgreSQL",
@@ -44,7 +48,7 @@ impl fmt::Display for Engine {
     }
 }
 
-impl Engine {
+impl DatabaseEngine {
     /// The options and configuration keys that move the data folder.
     pub(super) fn data_options(self) -> &'static str {
         match self {
@@ -66,7 +70,7 @@ pub(super) const PROGRAMS: &str = "postgres mysqld mysqld_safe mariadbd mariadbd
 /// A service that runs a database server, as templates get it.
 #[derive(Debug, Serialize)]
 pub(super) struct DatabaseServer {
-    pub(super) engine: Engine,
+    pub(super) engine: DatabaseEngine,
     pub(super) major: Option<u32>,
     /// The data folder in the container.
     pub(super) data: String,
@@ -79,7 +83,7 @@ pub(super) struct DatabaseServer {
 
 #[derive(Debug)]
 pub(super) struct ImageLayout {
-    pub(super) engine: Engine,
+    pub(super) engine: DatabaseEngine,
     /// `OWNER/NAME`, or `NAME` of any owner, because mirrors and derived images keep the layout.
     names: &'static str,
     majors: Range<u32>,
@@ -105,7 +109,7 @@ impl ImageLayout {
 }
 
 const fn row(
-    engine: Engine,
+    engine: DatabaseEngine,
     names: &'static str,
     majors: Range<u32>,
     mount: &'static str,
@@ -132,40 +136,40 @@ const ANY: Range<u32> = 0..u32::MAX;
 /// Of an image's rows, the first is for a tag without a version.
 #[rustfmt::skip]
 static LAYOUTS: &[ImageLayout] = &[
-    row(Engine::Postgres, POSTGRES, 18..u32::MAX, POSTGRES_SINCE_18, "/MAJOR/docker", true, "PGDATA"),
-    row(Engine::Postgres, POSTGRES, 0..18, POSTGRES_BEFORE_18, "", true, "PGDATA"),
-    row(Engine::Postgres, "ankane/pgvector", ANY, POSTGRES_BEFORE_18, "", true, "PGDATA"),
-    row(Engine::Postgres, "bitnami/postgresql bitnami/postgresql-repmgr", ANY, "/bitnami/postgresql", "/data", true, "POSTGRESQL_DATA_DIR"),
-    row(Engine::Postgres, "timescaledb-ha", ANY, "/home/postgres/pgdata", "/data", false, "PGDATA"),
-    row(Engine::Postgres, "kartoza/postgis sameersbn/postgresql kkimurak/sameersbn-postgresql", ANY, "/var/lib/postgresql", "/MAJOR/main", false, "DATADIR"),
-    row(Engine::Postgres, "percona-distribution-postgresql", ANY, "/data/db", "", true, "PGDATA"),
-    row(Engine::Mariadb, "mariadb mariadb-aria alpine-mariadb", ANY, "/var/lib/mysql", "", true, ""),
-    row(Engine::Mariadb, "bitnami/mariadb bitnami/mariadb-galera", ANY, "/bitnami/mariadb", "/data", false, ""),
-    row(Engine::Mariadb, "linuxserver/mariadb", ANY, "/config", "/databases", true, "DATADIR"),
-    row(Engine::Mysql, "mysql mysql-server mysql/community-server percona percona-server", ANY, "/var/lib/mysql", "", true, ""),
-    row(Engine::Mysql, "bitnami/mysql", ANY, "/bitnami/mysql/data", "", false, ""),
-    row(Engine::Mongo, "mongo mongodb mongodb-community-server mongodb-enterprise-server percona-server-mongodb", ANY, "/data/db", "", true, ""),
-    row(Engine::Mongo, "bitnami/mongodb", ANY, "/bitnami/mongodb", "/data/db", false, ""),
-    row(Engine::Redis, "redis redis-stack redis-stack-server valkey keydb", ANY, "/data", "", false, ""),
-    row(Engine::Redis, "bitnami/redis", ANY, "/bitnami/redis/data", "", false, "REDIS_DATA_DIR"),
-    row(Engine::Redis, "bitnami/valkey", ANY, "/bitnami/valkey/data", "", false, "VALKEY_DATA_DIR"),
-    row(Engine::Elasticsearch, "elasticsearch elasticsearch-oss", ANY, "/usr/share/elasticsearch/data", "", false, "path.data"),
-    row(Engine::Elasticsearch, "opensearch", ANY, "/usr/share/opensearch/data", "", false, "path.data"),
-    row(Engine::Elasticsearch, "bitnami/elasticsearch", ANY, "/bitnami/elasticsearch/data", "", false, ""),
-    row(Engine::Elasticsearch, "bitnami/opensearch", ANY, "/bitnami/opensearch/data", "", false, ""),
-    row(Engine::Influxdb, "influxdb", 2..3, "/var/lib/influxdb2", "", true, "INFLUXD_ENGINE_PATH"),
-    row(Engine::Influxdb, "influxdb", 0..2, "/var/lib/influxdb", "", true, "INFLUXDB_DATA_DIR"),
-    row(Engine::Influxdb, "influxdb", 3..u32::MAX, "/home/influxdb3/.influxdb3", "", false, "INFLUXDB3_DB_DIR"),
-    row(Engine::Influxdb, "bitnami/influxdb", ANY, "/bitnami/influxdb", "", false, ""),
-    row(Engine::Clickhouse, "clickhouse clickhouse-server", ANY, "/var/lib/clickhouse", "", true, ""),
-    row(Engine::Clickhouse, "bitnami/clickhouse", ANY, "/bitnami/clickhouse", "/data", false, ""),
-    row(Engine::Couchdb, "couchdb", ANY, "/opt/couchdb/data", "", true, ""),
-    row(Engine::Couchdb, "bitnami/couchdb", ANY, "/bitnami/couchdb", "/data", false, ""),
-    row(Engine::Cassandra, "cassandra", ANY, "/var/lib/cassandra", "", true, ""),
-    row(Engine::Cassandra, "bitnami/cassandra", ANY, "/bitnami/cassandra", "/data", false, ""),
-    row(Engine::Neo4j, "neo4j", ANY, "/data", "", true, ""),
-    row(Engine::Neo4j, "bitnami/neo4j", ANY, "/bitnami/neo4j", "/data", false, ""),
-    row(Engine::Mssql, "mssql/server azure-sql-edge", ANY, "/var/opt/mssql", "/data", false, "MSSQL_DATA_DIR"),
+    row(Postgres, POSTGRES, 18..u32::MAX, POSTGRES_SINCE_18, "/MAJOR/docker", true, "PGDATA"),
+    row(Postgres, POSTGRES, 0..18, POSTGRES_BEFORE_18, "", true, "PGDATA"),
+    row(Postgres, "ankane/pgvector", ANY, POSTGRES_BEFORE_18, "", true, "PGDATA"),
+    row(Postgres, "bitnami/postgresql bitnami/postgresql-repmgr", ANY, "/bitnami/postgresql", "/data", true, "POSTGRESQL_DATA_DIR"),
+    row(Postgres, "timescaledb-ha", ANY, "/home/postgres/pgdata", "/data", false, "PGDATA"),
+    row(Postgres, "kartoza/postgis sameersbn/postgresql kkimurak/sameersbn-postgresql", ANY, "/var/lib/postgresql", "/MAJOR/main", false, "DATADIR"),
+    row(Postgres, "percona-distribution-postgresql", ANY, "/data/db", "", true, "PGDATA"),
+    row(Mariadb, "mariadb mariadb-aria alpine-mariadb", ANY, "/var/lib/mysql", "", true, ""),
+    row(Mariadb, "bitnami/mariadb bitnami/mariadb-galera", ANY, "/bitnami/mariadb", "/data", false, ""),
+    row(Mariadb, "linuxserver/mariadb", ANY, "/config", "/databases", true, "DATADIR"),
+    row(Mysql, "mysql mysql-server mysql/community-server percona percona-server", ANY, "/var/lib/mysql", "", true, ""),
+    row(Mysql, "bitnami/mysql", ANY, "/bitnami/mysql/data", "", false, ""),
+    row(Mongo, "mongo mongodb mongodb-community-server mongodb-enterprise-server percona-server-mongodb", ANY, "/data/db", "", true, ""),
+    row(Mongo, "bitnami/mongodb", ANY, "/bitnami/mongodb", "/data/db", false, ""),
+    row(Redis, "redis redis-stack redis-stack-server valkey keydb", ANY, "/data", "", false, ""),
+    row(Redis, "bitnami/redis", ANY, "/bitnami/redis/data", "", false, "REDIS_DATA_DIR"),
+    row(Redis, "bitnami/valkey", ANY, "/bitnami/valkey/data", "", false, "VALKEY_DATA_DIR"),
+    row(Elasticsearch, "elasticsearch elasticsearch-oss", ANY, "/usr/share/elasticsearch/data", "", false, "path.data"),
+    row(Elasticsearch, "opensearch", ANY, "/usr/share/opensearch/data", "", false, "path.data"),
+    row(Elasticsearch, "bitnami/elasticsearch", ANY, "/bitnami/elasticsearch/data", "", false, ""),
+    row(Elasticsearch, "bitnami/opensearch", ANY, "/bitnami/opensearch/data", "", false, ""),
+    row(Influxdb, "influxdb", 2..3, "/var/lib/influxdb2", "", true, "INFLUXD_ENGINE_PATH"),
+    row(Influxdb, "influxdb", 0..2, "/var/lib/influxdb", "", true, "INFLUXDB_DATA_DIR"),
+    row(Influxdb, "influxdb", 3..u32::MAX, "/home/influxdb3/.influxdb3", "", false, "INFLUXDB3_DB_DIR"),
+    row(Influxdb, "bitnami/influxdb", ANY, "/bitnami/influxdb", "", false, ""),
+    row(Clickhouse, "clickhouse clickhouse-server", ANY, "/var/lib/clickhouse", "", true, ""),
+    row(Clickhouse, "bitnami/clickhouse", ANY, "/bitnami/clickhouse", "/data", false, ""),
+    row(Couchdb, "couchdb", ANY, "/opt/couchdb/data", "", true, ""),
+    row(Couchdb, "bitnami/couchdb", ANY, "/bitnami/couchdb", "/data", false, ""),
+    row(Cassandra, "cassandra", ANY, "/var/lib/cassandra", "", true, ""),
+    row(Cassandra, "bitnami/cassandra", ANY, "/bitnami/cassandra", "/data", false, ""),
+    row(Neo4j, "neo4j", ANY, "/data", "", true, ""),
+    row(Neo4j, "bitnami/neo4j", ANY, "/bitnami/neo4j", "/data", false, ""),
+    row(Mssql, "mssql/server azure-sql-edge", ANY, "/var/opt/mssql", "/data", false, "MSSQL_DATA_DIR"),
 ];
 
 pub(super) struct KnownImage {
@@ -195,7 +199,7 @@ pub(super) fn known_image(image: &str) -> Option<KnownImage> {
     Some(KnownImage { major, layouts })
 }
 
-fn major(engine: Engine, tag: &str) -> Option<u32> {
+fn major(engine: DatabaseEngine, tag: &str) -> Option<u32> {
     let number = |text: &str| {
         text.split(|c: char| !c.is_ascii_digit())
             .next()?
@@ -203,7 +207,7 @@ fn major(engine: Engine, tag: &str) -> Option<u32> {
             .ok()
     };
     let leading = number(tag.trim_start_matches("version-").trim_start_matches('v'));
-    if engine != Engine::Postgres {
+    if engine != Postgres {
         return leading;
     }
     // The tag of an image with an extension may begin with that extension's version: `2.17-pg16`.
