@@ -159,6 +159,18 @@ fn an_access_rule_that_changes_is_reported() {
             "http-request return status 403 if { path /secret }",
             "ACCESS RULE",
         ),
+        (
+            "use_backend closed if { path_beg /admin }\nbackend closed\nmode http",
+            "`/admin.php`; lines in",
+        ),
+        (
+            "redirect location https://example.com/ if { path_beg /admin }",
+            "`/admin.php` are no longer redirected",
+        ),
+        (
+            "http-request replace-path /a/(.*) /\\1\nhttp-request set-var(txn.p) path\nhttp-request deny if { var(txn.p) -m beg /b/ }",
+            "ACCESS RULE",
+        ),
         ("reqideny ^GET./secret", "ACCESS RULE"),
     ] {
         let config = format!("{LISTEN}{rule}\n");

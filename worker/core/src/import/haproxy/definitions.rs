@@ -5,9 +5,10 @@ use std::fmt::Write as _;
 
 use super::backend::{account_for, node_at, site_keys};
 use super::endpoint::ProxyEndpoint;
-use super::host::{HostAnalysis, HostRoutes, PathRoute};
+use super::host::{HostAnalysis, HostRoutes};
 use super::proxy::ProxySection;
 use super::rewrite::strip_line;
+use super::route::PathRoute;
 use super::router::{HostRouter, ProxyIndex, RequestFate};
 use super::rule::RulePhase;
 use crate::import::draft::{DraftItem, scalar, sequence};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ipnet::IpNet;
 
-use super::host::{PathRoute, Routes};
+use super::route::{PathRoute, Routes};
 use super::router::RequestFate;
 use crate::import::notes::ImportNote;
 use crate::import::sources::InputLine;
@@ -21,12 +21,19 @@ pub(super) fn guard_lines(
 ) -> BTreeMap<String, Vec<String>> {
     let mut guards: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (prefix, (before, rule)) in prefixes {
+        // The edge chooses a site whatever the case of the path.
+        let lower = prefix.to_ascii_lowercase();
         let site = sites
             .iter()
-            .rfind(|(path, _)| prefix.starts_with(&format!("{path}/")));
+            .filter(|(path, _)| lower.starts_with(&format!("{}/", path.to_ascii_lowercase())))
+            .max_by_key(|(path, _)| path.len());
         let (Some(rule), Some((path, site))) = (rule, site) else {
             continue;
         };
+        if let (RequestFate::Redirect { .. }, RequestFate::Backend(_)) = (&before.fate, &site.fate)
+        {
+            notes.insert(rule.review(format!("paths such as `{prefix}.php` are no longer redirected; if this is an ACCESS RULE, they become PUBLIC")));
+        }
         let Some(allow) = still_allowed(before, site) else {
             continue;
         };

@@ -6,35 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use ipnet::IpNet;
 
 use super::guards::{PrefixRoutes, guard_lines};
+use super::route::{PathRoute, Routes};
 use super::router::{HostRouter, ProxyBind, RequestFate};
 use super::sample::SimulatedRequest;
 
 /// Paths times client networks.
 const MAX_CASES: usize = 1000;
 const DEFAULT_REDIRECT_CODE: u16 = 302;
-
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct PathRoute {
-    pub(super) fate: RequestFate,
-    /// The sets of users that a visitor must be in. Empty: no password is needed.
-    pub(super) logins: BTreeSet<String>,
-    /// What is removed from the beginning of the path.
-    pub(super) stripped: String,
-    /// Empty: everyone.
-    pub(super) allow: Vec<IpNet>,
-}
-
-impl PathRoute {
-    pub(super) fn is_served(&self) -> bool {
-        matches!(
-            self.fate,
-            RequestFate::Backend(_) | RequestFate::Redirect { .. }
-        )
-    }
-}
-
-/// By path; the empty path is the whole host.
-pub(super) type Routes = BTreeMap<String, PathRoute>;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct HostRoutes {

@@ -10,6 +10,7 @@ mod host;
 mod pattern;
 mod proxy;
 mod rewrite;
+mod route;
 mod router;
 mod rule;
 mod sample;

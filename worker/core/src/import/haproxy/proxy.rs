@@ -81,6 +81,14 @@ impl<'a> ProxySection<'a> {
     }
 }
 
+fn is_rewrite(line: &CfgLine) -> bool {
+    matches!(line.word(0), "reqrep" | "reqirep")
+        || matches!(
+            line.word(1),
+            "replace-path" | "replace-pathq" | "replace-uri" | "set-path" | "set-pathq" | "set-uri"
+        )
+}
+
 fn why_lost(line: &CfgLine) -> String {
     let keyword = match line.word(0) {
         "http-request" | "http-response" => line.word(1),
@@ -90,8 +98,7 @@ fn why_lost(line: &CfgLine) -> String {
         "reqdeny" | "reqideny" | "reqtarpit" | "reqitarpit" | "rspdeny" | "rspideny" | "deny" => {
             "this ACCESS RULE is not enforced"
         }
-        "replace-path" | "replace-pathq" | "replace-uri" | "set-path" | "set-pathq" | "set-uri"
-        | "reqrep" | "reqirep" => {
+        _ if is_rewrite(line) => {
             "a site's only rewrite is `strip_path: true`, which removes its own path"
         }
         _ if keyword.starts_with("lua.") => "if this script is an ACCESS RULE, it is not enforced",
@@ -100,16 +107,22 @@ fn why_lost(line: &CfgLine) -> String {
     format!("{reason}; if you need the line, add it under `vars.haproxy`: `windlass help sites`")
 }
 
-/// Those that are set once, without a condition.
+/// Those that are set once, without a condition, and not from a rewritten path.
 fn variables(section: &CfgSection) -> BTreeMap<String, String> {
     let mut variables: BTreeMap<&str, Option<&str>> = BTreeMap::new();
+    let mut is_rewritten = false;
     for line in section.with_defaults() {
+        is_rewritten |= is_rewrite(line);
         let name = line
             .word(1)
             .strip_prefix("set-var(")
             .and_then(|rest| rest.strip_suffix(')'));
         if let Some(name) = name {
-            let is_constant = line.word(3).is_empty() && !variables.contains_key(name);
+            let is_of_path = ["path", "url", "base"]
+                .iter()
+                .any(|fetch| line.word(2).starts_with(fetch));
+            let has_changed = variables.contains_key(name) || is_rewritten && is_of_path;
+            let is_constant = line.word(3).is_empty() && !has_changed;
             variables.insert(name, is_constant.then(|| line.word(2)));
         }
     }

@@ -212,16 +212,20 @@ impl<'a> HostRouter<'a> {
                 } => redirect(to.value(request), *keeps_path, *code, request),
                 RuleAction::UseBackend(format) => {
                     match self.index.backends.get(format.value(request).as_str()) {
-                        Some(backend) => return Decision::Switch(*backend),
+                        Some(backend) => {
+                            // A backend without servers is a common way to refuse.
+                            if self.index.proxies[*backend].servers.is_empty() {
+                                self.refused_by = Some(&rule.at);
+                            }
+                            return Decision::Switch(*backend);
+                        }
                         // A computed name that does not exist ends the search.
                         None if format.sample.is_some() => break,
                         None => missing(&format.before),
                     }
                 }
             };
-            if !matches!(rule.action, RuleAction::Redirect { .. }) {
-                self.refused_by = Some(&rule.at);
-            }
+            self.refused_by = Some(&rule.at);
             return Decision::Final(fate);
         }
         Decision::Continue
