@@ -40,7 +40,7 @@ together:
   - [registry, registry-trust]
 
 # What older copies lack. `after` is the last of releases/ without the fix: for a new entry, the newest there.
-# `check` warns of the kinds `security` and `types`; `other` only appears in `list` and `update`.
+# `check` warns of the kinds `security`, `data` and `types`; `other` only appears in `list` and `update`.
 # Never rename or remove an id: `.origin` lists them, and an unknown id marks a copy from a newer program.
 fixes:
   - id: container-ports
@@ -138,3 +138,73 @@ fixes:
     after: "0.2.0-post1"
     kind: types
     problem: variables have no declared types, so a wrong value can pass unnoticed
+  - id: detached-storage
+    components: [stacks]
+    after: "0.3.0"
+    kind: data
+    problem: a changed mount, or an image's volume without a mount, starts a service without its data
+    action: >-
+      Roll this update out before you change a stack. A roll now refuses to replace a service whose image declares a
+      volume that has no mount; see `windlass help applications`.
+  - id: database-containers
+    components: [stacks]
+    after: "0.3.0"
+    kind: data
+    problem: a health check can interrupt a database's recovery, and a renewed password locks its application out
+  - id: compose-meaning
+    components: [stacks]
+    after: "0.3.0"
+    kind: other
+    problem: nginx keeps the address of a replaced service, data folders belong to root, and services stop before their image arrives
+  - id: unrestorable-galera
+    components: [backups]
+    after: "0.3.0"
+    kind: data
+    problem: backups of Galera with large values, MyISAM tables or named time zones may not restore, even after a passed drill
+  - id: databases-in-volumes
+    components: [backups]
+    after: "0.3.0"
+    kind: data
+    problem: MariaDB, MySQL and SQLite in volumes are copied in use, and some writable mounts are in no backup
+    action: More mounts are backed up now, and more databases are dumped. See "Disk space" in `windlass help backups`.
+  - id: slow-pulls
+    components: [backup-store]
+    after: "0.3.0"
+    kind: data
+    problem: one large volume delays all backups, may never get a snapshot, and keeps old dumps from expiring
+  - id: offsite-repository
+    components: [backup-offsite]
+    after: "0.3.0"
+    kind: data
+    problem: while its disk is not mounted, the off-site copy goes to the store's own disk
+  - id: galera-full-disk
+    components: [galera]
+    after: "0.3.0"
+    kind: data
+    problem: one member's full disk stops all writes, and a member cannot join if its state transfer takes over 40 minutes
+    action: The Galera members restart one at a time.
+  - id: galera-triggers
+    components: [galera]
+    after: "0.3.0"
+    kind: other
+    problem: applications cannot create triggers or functions, and tables without a primary key are not reported
+  - id: gluster-debian-13
+    components: [upgrades]
+    after: "0.3.0"
+    kind: data
+    problem: the upgrade to Debian 13 splits GlusterFS
+  - id: registry-build-caches
+    components: [registry]
+    after: "0.3.0"
+    kind: data
+    problem: one build cache ends garbage collection, so the disk fills
+  - id: restore-whole-stack
+    components: [backups]
+    after: "0.3.0"
+    kind: other
+    problem: an application's parts are restored to different moments, and `windlass rebuild` restores no data
+  - id: forwards-to-stacks
+    components: [firewall]
+    after: "0.3.0"
+    kind: other
+    problem: a forward with a stack's own port number stays closed on that stack's nodes

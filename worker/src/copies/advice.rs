@@ -35,7 +35,8 @@ pub(crate) fn warnings(catalog: &ComponentCatalog, copies: &[InstalledCopy<'_>])
     for copy in copies {
         for fix in copy.missing_fixes(catalog) {
             match fix.kind {
-                FixKind::Security => findings.push(insecure(copy, &fix.problem)),
+                FixKind::Security => findings.push(lacking(copy, "a security fix", &fix.problem)),
+                FixKind::Data => findings.push(lacking(copy, "a data safety fix", &fix.problem)),
                 FixKind::Types => untyped.push(copy.name.as_str()),
                 FixKind::Other => {}
             }
@@ -57,13 +58,13 @@ pub(crate) fn warnings(catalog: &ComponentCatalog, copies: &[InstalledCopy<'_>])
     findings
 }
 
-fn insecure(copy: &InstalledCopy<'_>, problem: &str) -> Finding {
+fn lacking(copy: &InstalledCopy<'_>, fix: &str, problem: &str) -> Finding {
     let name = &copy.name;
     let lacks = match copy.lineage {
         Lineage::Guessed(_) => "appears to lack",
         _ => "lacks",
     };
-    let message = format!("your copy of `{name}` {lacks} a security fix: {problem}");
+    let message = format!("your copy of `{name}` {lacks} {fix}: {problem}");
     let finding = Finding::warning(codes::INSECURE_COPY, message).at(definition_of(name));
     Finding {
         component: name.parse().ok(),

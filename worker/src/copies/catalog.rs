@@ -52,6 +52,8 @@ pub(crate) struct ComponentFix {
 #[serde(rename_all = "lowercase")]
 pub(crate) enum FixKind {
     Security,
+    /// Without the fix, data can be lost or a backup cannot be restored.
+    Data,
     Types,
     Other,
 }

@@ -57,7 +57,7 @@ super::codes! {
         "Each entry of `var_types` names a variable of `vars` or `definition_vars` and gives its type. `windlass help component-yaml` lists the types and their keys.";
     CONFLICT_MARKER = "WL240", "a file has an unresolved merge conflict",
         "A line begins with one of Git's conflict markers, left by a merge or by `windlass component update`. In a script or a template the markers would reach the nodes. Keep the lines that you want and delete the markers. If a node really needs such a line, let a template write it from an expression.";
-    INSECURE_COPY = "WL241", "a copy of a component lacks a security fix",
+    INSECURE_COPY = "WL241", "a copy of a component lacks a security or data safety fix",
         "Components are copies in your repository, so a new program does not change them. This program contains a newer version, which closes a security hole or prevents data loss. `windlass component diff --new NAME` shows it, and `windlass component update NAME` merges it with your own changes. This warning never stops a roll.";
     UNTYPED_COPY = "WL242", "a copy of a component declares no variable types",
         "The copy is older than the type declarations of Windlass' components, so any value passes for its variables: a string where a boolean is meant, or a number without its unit. `windlass component update` brings the declarations.";

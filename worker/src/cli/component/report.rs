@@ -113,6 +113,7 @@ pub(super) fn fixes(changes: &[FolderChange<'_>]) -> Vec<Text> {
         for fix in &change.fixes {
             let words = match fix.kind {
                 FixKind::Security => "Fixed in {} (security): ",
+                FixKind::Data => "Fixed in {} (data): ",
                 FixKind::Other => "Fixed in {}: ",
                 FixKind::Types => continue,
             };

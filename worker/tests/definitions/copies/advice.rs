@@ -140,3 +140,15 @@ fn conflict_markers_are_refused_in_every_file_that_is_used() {
     ]);
     assert_eq!(markers(&harmless), [""; 0]);
 }
+
+#[test]
+fn check_warns_of_missing_data_fixes_until_the_update() {
+    let checkout = Checkout::of("b94cd864");
+    let warning = "your copy of `galera` lacks a data safety fix";
+    let checked = checkout.run("check", 0);
+    assert!(checked.contains(warning), "{checked}");
+    checkout.commit();
+    let updated = checkout.run("component update", 0);
+    assert!(updated.contains("Fixed in galera (data)"), "{updated}");
+    assert!(!checkout.run("check", 0).contains(warning));
+}
