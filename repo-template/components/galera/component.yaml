@@ -37,6 +37,7 @@ var_types:
       '(?i)^(loose.)?default.sto': { choice: [InnoDB], hint: Galera replicates no other tables }
       '(?i)^(loose.)?innodb.autoinc': { choice: [2], hint: Galera needs it to apply writes in parallel }
       '(?i)^(loose.)?innodb.flush.log.at.tr': { choice: [1, 3], hint: recovery from a power cut relies on every commit being on the disk }
+      '(?i)^(loose.)?log.bin.trust': { either: [boolean, { type: integer, min: 0, max: 1 }], example: true }
       # MariaDB would read `10m` as mega, not minutes.
       '(?i)^(wait|interactive|connect|net.read|net.write|(innodb.)?lock.wait|idle.[a-z_-]*transaction).timeout$|^binlog.expire.logs.seconds$': { type: duration, unit: s }
       '(?i)^(long.query|max.statement).time$': { either: [number, { type: duration, unit: s }] }

@@ -83,11 +83,13 @@ class Search:
             if target.kind is Kind.DUMP:
                 volume = datasets.volume_of(datasets.find(target.name))
                 files = Target(volume.name)
-                copies = [] if files in found else replace(self, until=self.limit or Keyword.LATEST).points(files)
+                # The snapshots of a volume around the data folder contain that folder only while there are no dumps.
+                inside = [folder for folder, name in volume.databases.items() if name == target.name]
+                copies = _containing(replace(self, until=self.limit or Keyword.LATEST).points(files), inside)
                 if _newest(copies) > _newest(found[target]) + STALE_DUMP:
                     tell(f"{target.name} has no recent dump. {volume.name} was copied while the database ran, and may not start.")
                     del found[target]
-                    found[files] = self.points(files)
+                    found[files] = _containing(self.points(files), inside)
         return found
 
     def matched(self, backups: dict[Target, list[Point]]) -> list[Part]:
@@ -102,6 +104,10 @@ class Search:
             tell(f"    {moment(chosen.time)}  {label}" + (f" (backed up until {moment(newest)})" if newest > chosen.time else ""))
             parts.append(Part(target, nodes_of(target), chosen))
         return parts
+
+
+def _containing(points: list[Point], folders: list[str]) -> list[Point]:
+    return [point for point in points if all((point.snapshot.files / folder).exists() for folder in folders)]
 
 
 def _newest(points: list[Point]) -> int:
