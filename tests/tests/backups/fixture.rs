@@ -76,15 +76,6 @@ impl BackedUp {
         Ok(())
     }
 
-    /// An empty machine with a new host key takes the node's place.
-    pub fn replace(&mut self, name: &str) -> Result<()> {
-        let old_key = self.lab.node(name).host_key().to_owned();
-        self.lab.reinstall(name)?;
-        let new_key = self.lab.node(name).host_key();
-        self.cluster
-            .replace(&format!("nodes/{name}.yaml"), &old_key, new_key)
-    }
-
     pub fn windlass(&self, line: &str) -> Result<Said> {
         let began = Instant::now();
         let said = self.cluster.says(&Vec::from_iter(line.split(' ')))?;
