@@ -84,6 +84,28 @@ class Storage(Tables):
         ]
         self.check(edits, rows)
 
+    def test_a_data_folder_that_only_the_definition_tells(self) -> None:
+        def server(data: str, image: str = "mariadb:11", config: str = "a") -> Json:
+            wanted = of(volume("db", "/var/lib/mysql"), image=image)
+            spec.container_of(wanted)["Configs"] = [{"ConfigName": config}]
+            wanted["Labels"] |= {spec.DATA: data} if data else {}
+            return wanted
+
+        def is_refused(old: Json, new: Json) -> bool:
+            layouts = [Layout(side, "mariadb", storage_plan.known_data(side, new, "mariadb")) for side in (old, new)]
+            return bool(storage_plan.detached(*layouts))
+
+        usual, inner = "/var/lib/mysql", "/var/lib/mysql/a"
+        rows = [
+            ("another maker", server(usual), server("/config/databases", "linuxserver/mariadb:11"), True),
+            ("the same without a label", server(""), server("/config/databases", "linuxserver/mariadb:11"), True),
+            ("a file moves it back", server(inner), server(usual, config="b"), True),
+            ("a file moves it, without a label", server(""), server(inner, config="b"), True),
+            ("another setting", server(""), server(usual, config="b"), False),
+            ("another tag", server(""), server(inner, "mariadb:12"), False),
+        ]
+        self.check(is_refused, rows)
+
     def test_successors(self) -> None:
         def successor(wanted: list[Json]) -> list[str]:
             deployed = [of(DATA), of(name="blog web")]
@@ -119,7 +141,8 @@ class Storage(Tables):
             ("a cache", Layout(of(), "redis", "/data", ["/data"]), [], []),
             ("beside the data", postgres(ABOVE), [], [PG]),
             ("PGDATA elsewhere", postgres("/pg", "/pg/data"), [], []),
-            ("the same in an unknown image", replace(postgres("/pg", "/pg/data"), engine=""), [], []),
+            ("the same in an unknown image", replace(postgres("/pg", "/pg/data"), engine="", known_data=""), [], []),
+            ("all in one", Layout(of(volume("a", PG)), "postgres", "", [PG, "/uploads"]), [], ["/uploads"]),
             ("18 at the former path", postgres(PG, version=18), [], [ABOVE]),
             ("MongoDB", Layout(of(volume("a", "/data/db")), "mongo", "/data/db", ["/data/configdb", "/data/db"]), [], []),
         ]
@@ -130,6 +153,10 @@ class Storage(Tables):
         rows = [
             ("it gets a volume", old, app(DATA, declared="/data"), [], ["/data"]),
             ("it is declared disposable", old, app(volume(""), declared="/data"), [], []),
+            ("it gets a name", app(volume("")), app(DATA), [], ["/data"]),
+            ("a cache gets a volume", *(Layout(side, "redis", "/data", ["/data"]) for side in (of(), of(DATA))), [], ["/data"]),
+            ("no VOLUME", *(Layout(side, "mariadb", "/data") for side in (of(), of(DATA))), [], ["/data"]),
+            ("nothing changes", postgres(PG), postgres(PG), [], []),
             ("it has no container", replace(old, spec=spec.stopped(old.spec)), app(DATA), [], []),
             ("the mount is corrected", postgres(ABOVE), postgres(PG), [], [PG]),
         ]
@@ -155,6 +182,7 @@ class Passwords(Tables):
             ("a file", "mysql", *["MYSQL_ROOT_PASSWORD_FILE=/secret"] * 2, ["root first second"]),
             ("a file on the node", "mysql", "MYSQL_ROOT_PASSWORD=a", "MYSQL_ROOT_PASSWORD_FILE=/other", ["root a ?"]),
             ("the variable's other name", "mariadb", "MYSQL_ROOT_PASSWORD=a", "MARIADB_ROOT_PASSWORD=a", []),
+            ("another engine", "neo4j", "NEO4J_AUTH=a", "NEO4J_AUTH=b", ["neo4j a b"]),
             ("no user", "mariadb", "MYSQL_PASSWORD=a", "MYSQL_PASSWORD=b", []),
         ]
         self.check(changes, rows)

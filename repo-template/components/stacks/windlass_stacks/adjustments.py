@@ -9,7 +9,7 @@ import re
 
 from .definitions import Service
 from .docker import Json
-from .spec import ESCAPED_BRACES, SECOND, container_of, marker_mount
+from .spec import DATA, ESCAPED_BRACES, SECOND, container_of, marker_mount
 
 # Swarm stops a container whose check fails after this time, even in the middle of a recovery. Compose never does.
 ENDLESS_START = 365 * 24 * 3600 * SECOND
@@ -22,7 +22,7 @@ def adjusted(service: Service, built: Json) -> Json:
     spec = copy.deepcopy(built)
     container = container_of(spec)
     labels = {key: container["Labels"][key] for key in service.service_labels if not key.startswith("windlass.")}
-    spec["Labels"] = labels | spec["Labels"]
+    spec["Labels"] = labels | spec["Labels"] | ({DATA: service.server["data"]} if service.server else {})
     container["Env"] = [_with_templates(entry) for entry in container["Env"]]
     marker = marker_mount(service.stack)
     container["Mounts"] = [mount for mount in container["Mounts"] if mount != marker] + ([marker] if service.local_data else [])

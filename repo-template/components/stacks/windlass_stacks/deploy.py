@@ -77,8 +77,8 @@ def _admit(due: list[tuple[Stack, Update]], stacks: list[Stack]) -> None:
         updates.require_unpaused(stack.name)
         if roll_plan.must_be_ready(stack, update.service, node()["name"], is_rollback=False):
             updates.require_ready(update)
-        # The image of another node's stack is examined in that node's turn.
-        if not stack.home:
+        # The image of another node's stack is examined in that node's turn. Returning to a kept image needs no registry.
+        if not stack.home and not images.was_deployed(update.service, releases=None):
             image_facts.fetch(update.wanted, update.node_name)
     guard.check([update for _, update in due], [move for stack in stacks for move in volumes.moves(stack)])
 

@@ -29,7 +29,8 @@ def check_storage(replaced: list[Update], others: Sequence[Refusal] = ()) -> Non
 def _layout(service: Service, spec: Json, similar: Json) -> Layout:
     """The image of `similar` stands in for one that no node has examined yet."""
     facts = image_facts.recorded(spec) or image_facts.recorded(similar) or image_facts.Facts()
-    return Layout(spec, service.engine, service.server.get("data", ""), facts.volumes, facts.data)
+    data = storage_plan.known_data(spec, similar, service.engine) or service.server.get("data", "")
+    return Layout(spec, service.engine, data, facts.volumes, facts.data)
 
 
 def _siblings(spec: Json) -> list[Json]:

@@ -120,9 +120,9 @@ def borrowed(reference: str, node_name: str) -> Iterator[None]:
         docker.remove_unused(f"/images/{without_tag(reference)}")
 
 
-def was_deployed(service: Service) -> bool:
-    """Whether its stack had this image in the last release on this node."""
-    return any(service.compose["image"] in release for release in _state()["history"].get(service.stack, [])[:1])
+def was_deployed(service: Service, releases: int | None = 1) -> bool:
+    """Whether its stack had this image in so many of its last releases; with None, in any that is kept."""
+    return any(service.compose["image"] in release for release in _state()["history"].get(service.stack, [])[:releases])
 
 
 def retain(stacks: list[Stack], is_rollback: bool) -> None:

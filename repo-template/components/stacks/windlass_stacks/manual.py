@@ -2,6 +2,7 @@
 
 from . import consent, docker, drain, guard, lock, records, roll_plan, services, spec, updates, volumes
 from .definitions import load, load_all, node
+from .docker import Json
 
 
 def restart(stack_name: str, name: str) -> None:
@@ -26,24 +27,31 @@ def stop(stack_name: str, name: str) -> None:
     # A roll holds the lock while it waits for a job. After a rollback, the job may be in no definition.
     jobs = [job for job in docker.find("services", label=f"{spec.KIND}=job") if job["Spec"]["Labels"][spec.STACK] == stack_name]
     jobs = [job for job in jobs if name in ("", job["Spec"]["Labels"][spec.SERVICE])]
+    # A refusal must come before any job is ended.
+    if not name:
+        _stoppable(stack_name, name)
     for job in jobs:
         services.remove(job)
     if name and jobs:
         return
     with lock.exclusive():
-        found = [
-            (service, existing)
-            for service in reversed(load(stack_name).select(name))
-            for swarm_name in sorted({service.swarm_name(node_name) for node_name in service.nodes})
-            if (existing := services.deployed(swarm_name)) and not spec.is_stopped(existing["Spec"])
-        ]
-        consent.require([refusal for service, existing in found for refusal in guard.unsaved(service, existing["Spec"])])
-        for _, existing in found:
+        for existing in _stoppable(stack_name, name):
             print(f"stopping {existing['Spec']['Name']}", flush=True)
             if "Replicated" in existing["Spec"]["Mode"]:
                 services.stop(existing | {"Spec": spec.stopped(existing["Spec"])})
             else:
                 services.apply(spec.stopped(existing["Spec"]), existing)
+
+
+def _stoppable(stack_name: str, name: str) -> list[Json]:
+    found = [
+        (service, existing)
+        for service in reversed(load(stack_name).select(name))
+        for swarm_name in sorted({service.swarm_name(node_name) for node_name in service.nodes})
+        if (existing := services.deployed(swarm_name)) and not spec.is_stopped(existing["Spec"])
+    ]
+    consent.require([refusal for service, existing in found for refusal in guard.unsaved(service, existing["Spec"])])
+    return [existing for _, existing in found]
 
 
 def moved(stack_name: str) -> None:

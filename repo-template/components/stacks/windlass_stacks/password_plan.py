@@ -60,14 +60,29 @@ class Account:
 ACCOUNTS = {
     "postgres": [
         Account("POSTGRES_PASSWORD POSTGRESQL_PASSWORD", "POSTGRES_USER POSTGRESQL_USERNAME POSTGRESQL_USER", "postgres"),
-        Account("POSTGRESQL_POSTGRES_PASSWORD", default_user="postgres"),
+        Account("POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD", default_user="postgres"),
     ],
     "mariadb": [
         Account("MARIADB_PASSWORD MYSQL_PASSWORD", "MARIADB_USER MYSQL_USER"),
         Account("MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD", default_user="root"),
     ],
     "mysql": [Account("MYSQL_PASSWORD", "MYSQL_USER"), Account("MYSQL_ROOT_PASSWORD", default_user="root")],
-    "mongo": [Account("MONGO_INITDB_ROOT_PASSWORD", "MONGO_INITDB_ROOT_USERNAME")],
+    # These have no script, so a change is refused.
+    "mongo": [
+        Account(
+            "MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD",
+            "MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER",
+            "root",
+        ),
+        Account("MONGODB_PASSWORD", "MONGODB_USERNAME"),
+    ],
+    "influxdb": [
+        Account("DOCKER_INFLUXDB_INIT_PASSWORD INFLUXDB_ADMIN_PASSWORD", "DOCKER_INFLUXDB_INIT_USERNAME INFLUXDB_ADMIN_USER"),
+        Account("DOCKER_INFLUXDB_INIT_ADMIN_TOKEN", default_user="admin"),
+    ],
+    "elasticsearch": [Account("OPENSEARCH_INITIAL_ADMIN_PASSWORD", default_user="admin")],
+    "neo4j": [Account("NEO4J_AUTH", default_user="neo4j")],
+    "mssql": [Account("MSSQL_SA_PASSWORD SA_PASSWORD", default_user="sa")],
 }
 
 

@@ -12,6 +12,8 @@ from .docker import Json
 
 STACK, SERVICE, NODE, DIGEST = "windlass.stack", "windlass.service", "windlass.node", "windlass.digest"
 KIND = "windlass.kind"
+# The data folder of a well-known server.
+DATA = "windlass.data"
 # The component backups sets this label while it restores the stack.
 PAUSED = "windlass.paused"
 # Makes `docker stack ls` and Portainer group the services.

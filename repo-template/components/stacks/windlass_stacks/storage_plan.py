@@ -8,9 +8,9 @@ import re
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
-from .definitions import SYSTEM_PATH, short_image
+from .definitions import ENGINE_FOLDERS, SYSTEM_PATH, short_image
 from .docker import Json
-from .spec import KIND, NODE, SERVICE, STACK, command_of, container_of, environment_of, is_stopped
+from .spec import DATA, KIND, NODE, SERVICE, STACK, command_of, container_of, environment_of, is_stopped
 
 DEFAULT_DATA = {"postgres": "/var/lib/postgresql/data", "mariadb": "/var/lib/mysql", "mysql": "/var/lib/mysql"}
 DEFAULT_DATA |= {"mongo": "/data/db", "redis": "/data"}
@@ -57,10 +57,13 @@ class Layout:
             return posixpath.normpath(option[1])
         # Other services get PGDATA too, through a common `env_file`.
         is_postgres = self.engine == "postgres" or self.image_data
-        if is_postgres and (folder := environment_of(self.spec).get("PGDATA") or self.image_data):
+        if is_postgres and (folder := environment_of(self.spec).get("PGDATA")):
             return posixpath.normpath(folder)
+        # The image knows its default better than its tag tells.
+        if self.image_data and self.known_data in ("", *ENGINE_FOLDERS):
+            return posixpath.normpath(self.image_data)
         default = DEFAULT_DATA.get(self.engine, "")
-        return default if self.locate(default) else self.known_data
+        return self.known_data or (default if self.locate(default) else "")
 
     def target_of(self, path: str) -> str:
         return max((target for target in (*self.mounts, *self.declared) if is_within(path, target)), key=len, default="")
@@ -84,6 +87,25 @@ class Detached:
     path: str
     before: Place
     after: Place | None
+
+
+def known_data(spec: Json, successor: Json, engine: str) -> str:
+    """Earlier releases set no label. Their server has its successor's folder, unless something may have moved that."""
+    folder = str(successor["Labels"].get(DATA, ""))
+
+    def settings(side: Json) -> tuple[object, ...]:
+        container = container_of(side)
+        files = [file[f"{kind}Name"] for kind in ("Config", "Secret") for file in container.get(f"{kind}s", [])]
+        repository = container["Image"].partition("@")[0].rsplit(":", 1)[0]
+        return repository, command_of(side), files, [text for text in environment_of(side).values() if text.startswith(folder)]
+
+    if DATA in spec["Labels"] or not folder:
+        return str(spec["Labels"].get(DATA, ""))
+    default = DEFAULT_DATA.get(engine, "")
+    # PostgreSQL's folder can follow the version, which the image's PGDATA tells.
+    has_other_image = container_of(spec)["Image"] != container_of(successor)["Image"]
+    may_differ = settings(spec) != settings(successor) or (has_other_image and folder.endswith("/docker"))
+    return default if may_differ and Layout(spec).locate(default) else folder
 
 
 def is_within(path: str, folder: str) -> bool:
@@ -156,7 +178,9 @@ def unmounted(layout: Layout, siblings: list[Json]) -> list[str]:
     if layout.engine == "redis" and not written(layout.spec):
         return []
     if layout.data:
-        paths = [path for path in paths if path == layout.target_of(layout.data) or is_within(path, layout.data)]
+        holding = [path for path in paths if path == layout.target_of(layout.data) or is_within(path, layout.data)]
+        # An unknown image may have an application beside its database.
+        paths = [path for path in paths if path in holding or not (layout.known_data or path in ENGINE_FOLDERS)]
     if layout.engine:
         return paths
     # A worker runs another command of the application's image, and leaves the data to the application.
@@ -170,7 +194,14 @@ def unmounted(layout: Layout, siblings: list[Json]) -> list[str]:
 def unsaved(old: Layout, new: Layout, siblings: list[Json]) -> list[str]:
     """The unmounted volumes whose data the owner now means to keep, but which the new storage does not have."""
     disposable = {*new.mounts.keys() - written(new.spec).keys(), *unmounted(new, [])}
-    return [] if is_stopped(old.spec) else [path for path in unmounted(old, siblings) if path not in disposable]
+    found = {path for path in unmounted(old, siblings) if path not in disposable}
+    unnamed = [target for target, mount in old.mounts.items() if mount["Type"] == "volume" and not mount.get("Source")]
+    found |= {target for target in unnamed if new.locate(target)}
+    # Also where the image declares no volume, and for a cache that becomes a database.
+    if old.data and old.target_of(old.data) not in old.mounts and new.locate(new.data):
+        found.add(old.target_of(old.data) or old.data)
+    has_container = not is_stopped(old.spec) and old.spec["Labels"].get(KIND) != "scheduled"
+    return sorted(found) if has_container else []
 
 
 def name_of(spec: Json) -> tuple[str, str]:

@@ -3,6 +3,7 @@
 import socket
 import time
 from dataclasses import replace
+from pathlib import Path
 
 from . import (
     docker,
@@ -26,6 +27,9 @@ from .docker import Json
 from .errors import RetryLater
 from .storage_plan import name_of
 from .update_plan import Method, Update
+
+# A repeated `windlass rebuild` rolls before it continues its restore.
+REBUILDING = Path("/var/lib/windlass-rebuild")
 
 
 def plan(service: Service, node_name: str = "") -> Update:
@@ -68,6 +72,8 @@ def require_ready(update: Update) -> None:
 
 
 def require_unpaused(stack: str) -> None:
+    if REBUILDING.exists():
+        return
     for existing in docker.find("services", label=spec.PAUSED):
         if name_of(existing["Spec"])[0] == stack:
             raise RetryLater(f"{stack} {verdicts.why_stopped(existing)}")

@@ -11,13 +11,13 @@ from .spec import STACK, container_of
 from .update_plan import Update
 from .volume_plan import DATA_FOLDERS
 
-# Takes OWNER, then pairs of a folder and its path on the node. It leaves alone what has files or another owner than root,
+# Takes OWNER, then pairs of a folder and its path on the node. It leaves alone what has files or other writers than root,
 # and the administrator's own folders, which are neither new nor among the data folders.
 HAND_OVER = f"""
 PATH=/usr/bin:/bin owner=$1; shift
 while [ $# -gt 0 ]; do
     case $2 in {DATA_FOLDERS}/*) age= ;; *) age='-mmin -5' ;; esac
-    if [ -n "$(find "$1" -maxdepth 0 -type d -uid 0 $age)" ] && [ -z "$(find "$1" ! -type d -print -quit)" ]; then
+    if [ -n "$(find "$1" -maxdepth 0 -type d -uid 0 ! -perm /022 $age)" ] && [ -z "$(find "$1" ! -type d -print -quit)" ]; then
         chmod 755 "$1"; chown "$owner" "$1"
     fi
     shift 2
