@@ -151,6 +151,7 @@ fixes:
     after: "0.3.0"
     kind: data
     problem: a health check can interrupt a database's recovery, and a renewed password locks its application out
+    action: Health checks change when a container is next replaced, as by `windlass run stacks restart STACK`.
   - id: compose-meaning
     components: [stacks]
     after: "0.3.0"

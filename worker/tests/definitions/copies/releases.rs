@@ -148,9 +148,14 @@ fn edits_before_the_first_commit_are_kept_with_the_proposed_base() {
         {
             continue;
         }
-        let refusal = checkout.refuses("component update", "the base is unknown");
-        let (_, proposed) = refusal.rsplit_once("windlass ").unwrap();
-        checkout.run(proposed.trim(), 0);
+        // Since 0.3.0 a copy records its base, so nothing needs to be proposed.
+        if checkout.path("components/base/.origin").exists() {
+            checkout.run("component update", 0);
+        } else {
+            let refusal = checkout.refuses("component update", "the base is unknown");
+            let (_, proposed) = refusal.rsplit_once("windlass ").unwrap();
+            checkout.run(proposed.trim(), 0);
+        }
         assert_only_the_edits_differ(&checkout, &files);
     }
 }
