@@ -6,11 +6,13 @@ set -eu
 data=${2:?}
 saved=$data/grastate.dat
 
-# Prints the last write that it has applied, or fails unless it is joining (1) or working off its queue (3).
+# Prints how far it is, or fails unless it is joining (1) or working off its queue (3).
+# A large transaction shows only in the bytes that arrive, and then in InnoDB's log.
 catching_up() {
-    timeout 20 mariadb -NBe "SHOW GLOBAL STATUS LIKE 'wsrep%'" | awk '
+    ss -Htni 'sport = :4568' | grep -o 'bytes_received:[0-9]*' || true
+    timeout 20 mariadb -NBe 'SHOW GLOBAL STATUS' | awk '
         { status[$1] = $2 }
-        END { print status["wsrep_last_committed"]; exit status["wsrep_local_state"] !~ /^[13]$/ }'
+        END { print status["wsrep_last_committed"], status["Innodb_lsn_current"]; exit status["wsrep_local_state"] !~ /^[13]$/ }'
 }
 
 # The guard ends a start that stalls. The writes that the member has missed are applied after the start.
@@ -18,9 +20,9 @@ join_the_others() {
     systemctl start mariadb || { cat /run/windlass-galera-guard/* 2>/dev/null; exit 1; }
     patience=$(sed 's/.*"stall_timeout": \([0-9]*\).*/\1/' /etc/windlass/galera/guard.json)
     before='' idle=0
-    while applied=$(catching_up); do
-        if [ "$applied" = "$before" ]; then idle=$((idle + 1)); else before=$applied idle=0; fi
-        [ "$idle" -lt "$patience" ] || { echo "MariaDB has applied no write for $patience seconds"; exit 1; }
+    while reached=$(catching_up); do
+        if [ "$reached" = "$before" ]; then idle=$((idle + 1)); else before=$reached idle=0; fi
+        [ "$idle" -lt "$patience" ] || { echo "MariaDB has made no progress in catching up for $patience seconds"; exit 1; }
         sleep 1
     done
     exit 0

@@ -36,12 +36,13 @@ guard_has_looked() {
     done
 }
 
-# 12 MB that cannot be compressed, and 60 MB that can.
+# 10 MB that cannot be compressed, and 50 MB that can. A joiner gets the recent INSERT once more, after its start.
 create_shop() {
     sql "CREATE DATABASE shop; USE shop; CREATE USER shop@localhost; GRANT ALL ON shop.* TO shop@localhost;
         CREATE TABLE orders (id INT PRIMARY KEY, body BLOB); CREATE TABLE log (line TEXT, number INT UNIQUE);
         CREATE TABLE codes (code INT NOT NULL UNIQUE); CREATE VIEW recent AS SELECT line FROM log;
-        INSERT INTO orders SELECT seq, CONCAT(RANDOM_BYTES(1000), SPACE(5000)) FROM seq_1_to_12000"
+        INSERT INTO orders SELECT seq, RANDOM_BYTES(1000) FROM seq_1_to_10000;
+        ALTER TABLE orders ADD padding BLOB AS (SPACE(5000)) STORED"
 }
 
 create_routines() {
