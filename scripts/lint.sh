@@ -8,7 +8,7 @@ scripts/setup.sh lint
 echo "lint: format"
 cargo fmt --all --check
 # A macro declares these modules, so cargo does not find them.
-rustfmt --check --edition 2024 worker/src/notify/targets/*.rs
+rustfmt --check --edition 2024 worker/service/src/notify/targets/*.rs
 echo "lint: shell scripts"
 {
     git ls-files '*.sh' packaging/debian

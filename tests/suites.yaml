@@ -101,21 +101,21 @@ suites:
       - worker/tests/schemas.rs
       - worker/tests/starter_checks.rs
       - worker/tests/surface/
-      - worker/core/src/backoff.rs
-      - worker/core/src/codes/
-      - worker/core/src/finding.rs
-      - worker/core/src/ids.rs
+      - worker/model/src/backoff.rs
+      - worker/model/src/codes/
+      - worker/model/src/finding.rs
+      - worker/model/src/ids.rs
       - worker/core/src/lib.rs
-      - worker/core/src/percent.rs
-      - worker/core/src/schema.rs
-      - worker/core/src/snapshot
-      - worker/core/src/yaml
+      - worker/model/src/percent.rs
+      - worker/report/src/schema.rs
+      - worker/model/src/snapshot
+      - worker/model/src/yaml
       - worker/catalog/
-      - worker/src/copies/
-      - worker/src/json_output.rs
+      - worker/operations/src/copies/
+      - worker/service/src/json_output.rs
       - worker/src/lib.rs
       - worker/src/main.rs
-      - worker/src/schema.rs
+      - worker/service/src/schema.rs
 
   - name: smoke
     default: true
@@ -138,7 +138,7 @@ suites:
       - "windlass-core members::search::"
       - "windlass-core roll::tests::exhaustive::"
       - "windlass-core roll::tests::random::"
-    inputs: [worker/core/src/fence.rs, worker/core/src/members/, worker/core/src/roll/]
+    inputs: [worker/model/src/fence.rs, worker/engine/src/members/, worker/engine/src/roll/]
 
   - name: daemon
     needs: [broker, mail, monitoring]
@@ -149,15 +149,15 @@ suites:
       - docs/monitoring.md
       - packaging/monitoring/
       - repo-template/hooks/
-      - worker/src/config/
-      - worker/src/daemon/
-      - worker/src/git/
-      - worker/src/inbound/
-      - worker/src/notify/
-      - worker/src/periodic.rs
-      - worker/src/telemetry.rs
-      - worker/src/web/
-      - worker/src/worker_state.rs
+      - worker/service/src/config/
+      - worker/service/src/daemon/
+      - worker/adapters/src/git/
+      - worker/service/src/inbound/
+      - worker/service/src/notify/
+      - worker/service/src/periodic.rs
+      - worker/service/src/telemetry.rs
+      - worker/service/src/web/
+      - worker/service/src/worker_state.rs
       - worker/tests/daemon/
 
   - name: previews
@@ -167,13 +167,13 @@ suites:
       - "windlass::integration page::"
       - "windlass::integration untrusted::"
     inputs:
-      - worker/core/src/check/
-      - worker/core/src/effects
-      - worker/core/src/preview/
-      - worker/src/check/
-      - worker/src/pipeline/
-      - worker/src/preview/
-      - worker/src/web/previews/
+      - worker/render/src/check/
+      - worker/engine/src/effects
+      - worker/report/src/preview/
+      - worker/adapters/src/check/
+      - worker/service/src/pipeline/
+      - worker/service/src/preview/
+      - worker/service/src/web/previews/
       - worker/tests/endless.rs
       - worker/tests/page.rs
       - worker/tests/untrusted/
@@ -188,8 +188,8 @@ suites:
       - tests/src/broker/
       - tests/tests/broker.rs
       - tests/tests/queue
-      - worker/src/queue/
-      - worker/src/store/
+      - worker/adapters/src/queue/
+      - worker/adapters/src/store/
 
   - name: queue-4
     needs: [broker, rabbitmq4]
@@ -201,7 +201,7 @@ suites:
       - "windlass-tests::e2e queue::outbox::rabbitmq_4::"
       - "windlass-tests::e2e queue::refusals::rabbitmq_4::"
       - "windlass-tests::e2e queue::shared_store::rabbitmq_4::"
-    inputs: [Cargo.lock, docker/compose.yaml, docker/rabbitmq.conf, tests/broker/, tests/tests/queue, worker/src/queue/]
+    inputs: [Cargo.lock, docker/compose.yaml, docker/rabbitmq.conf, tests/broker/, tests/tests/queue, worker/adapters/src/queue/]
 
   # The engine
 
@@ -227,12 +227,12 @@ suites:
       - "windlass-tests::e2e agent::"
     inputs:
       - tests/tests/agent
-      - worker/core/src/observed.rs
-      - worker/core/src/release
+      - worker/engine/src/observed.rs
+      - worker/model/src/release
       - worker/node/
-      - worker/src/node/
-      - worker/src/ports
-      - worker/src/secrets/registry.rs
+      - worker/adapters/src/node/
+      - worker/adapters/src/ports
+      - worker/adapters/src/secrets/registry.rs
 
   - name: rolls
     image: core
@@ -246,15 +246,15 @@ suites:
       - tests/tests/bad_input.rs
       - tests/tests/bootstrap.rs
       - tests/tests/cli
-      - worker/core/src/gate
-      - worker/core/src/outcome.rs
-      - worker/core/src/plan/
-      - worker/core/src/reason/
-      - worker/core/src/report/
-      - worker/core/src/roll/
-      - worker/src/cli/
-      - worker/src/probe/
-      - worker/src/roll/
+      - worker/model/src/gate
+      - worker/engine/src/outcome.rs
+      - worker/engine/src/plan/
+      - worker/model/src/reason/
+      - worker/report/src/report/
+      - worker/engine/src/roll/
+      - worker/cli/src/
+      - worker/adapters/src/probe/
+      - worker/service/src/roll/
 
   - name: crash
     image: core
@@ -262,22 +262,22 @@ suites:
     tests:
       - "windlass-tests::e2e clock::"
       - "windlass-tests::e2e crash::"
-    inputs: [tests/tests/clock.rs, tests/tests/crash.rs, worker/core/src/roll/, worker/node/, worker/src/roll/]
+    inputs: [tests/tests/clock.rs, tests/tests/crash.rs, worker/engine/src/roll/, worker/node/, worker/service/src/roll/]
 
   - name: regressions-mistakes
     image: core
     tests: ["windlass-tests::e2e regressions::cases::mistakes"]
-    inputs: [tests/tests/regressions, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
+    inputs: [tests/tests/regressions, worker/adapters/src/probe/behaviour.rs, worker/adapters/src/probe/visitor.rs]
 
   - name: regressions-valid
     image: core
     tests: ["windlass-tests::e2e regressions::cases::valid_changes"]
-    inputs: [tests/tests/regressions, worker/src/probe/behaviour.rs, worker/src/probe/visitor.rs]
+    inputs: [tests/tests/regressions, worker/adapters/src/probe/behaviour.rs, worker/adapters/src/probe/visitor.rs]
 
   - name: regressions-policy
     image: core
     tests: ["windlass-tests::e2e regressions::rolls::"]
-    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/roll/baseline.rs, worker/src/roll/comparison.rs]
+    inputs: [tests/tests/regressions, worker/engine/src/regression/, worker/service/src/roll/baseline.rs, worker/service/src/roll/comparison.rs]
 
   - name: regressions-crash
     image: core
@@ -285,7 +285,7 @@ suites:
     tests:
       - "windlass-tests::e2e regressions::rolls::crash_"
       - "windlass-tests::e2e regressions::rolls::workers_"
-    inputs: [tests/tests/regressions, worker/core/src/regression/, worker/src/roll/baseline.rs, worker/src/roll/comparison.rs]
+    inputs: [tests/tests/regressions, worker/engine/src/regression/, worker/service/src/roll/baseline.rs, worker/service/src/roll/comparison.rs]
 
   - name: crash-worker
     image: core
@@ -296,11 +296,11 @@ suites:
       - packaging/windlass.
       - tests/tests/crash_worker.rs
       - tests/tests/installed.rs
-      - worker/src/cli/worker_checkout.rs
-      - worker/src/daemon/run.rs
-      - worker/src/daemon/shutdown.rs
-      - worker/src/daemon/systemd.rs
-      - worker/src/deploy/
+      - worker/cli/src/worker_checkout.rs
+      - worker/service/src/daemon/run.rs
+      - worker/service/src/daemon/shutdown.rs
+      - worker/service/src/daemon/systemd.rs
+      - worker/service/src/deploy/
 
   - name: worker-install
     image: core
@@ -312,9 +312,9 @@ suites:
       - packaging/windlass.
       - repo-template/components/windlass-worker/
       - tests/tests/worker_install
-      - worker/src/cli/remote_worker/
-      - worker/src/cli/setup/
-      - worker/src/node/shell.rs
+      - worker/cli/src/remote_worker/
+      - worker/cli/src/setup/
+      - worker/adapters/src/node/shell.rs
 
   - name: worker-failover
     image: core
@@ -326,7 +326,7 @@ suites:
       - repo-template/components/rabbitmq/
       - tests/tests/worker_install/fixture.rs
       - tests/tests/worker_install/three_workers.rs
-      - worker/src/cli/remote_worker/
+      - worker/cli/src/remote_worker/
 
   - name: rabbitmq
     on_demand: true
@@ -344,11 +344,11 @@ suites:
       - "windlass-tests::e2e machines::"
     inputs:
       - tests/tests/machines
-      - worker/core/src/model/
-      - worker/core/src/plan/
-      - worker/src/deploy/moved_nodes.rs
-      - worker/src/deploy/zone_serials.rs
-      - worker/src/node/
+      - worker/model/src/model/
+      - worker/engine/src/plan/
+      - worker/service/src/deploy/moved_nodes.rs
+      - worker/service/src/deploy/zone_serials.rs
+      - worker/adapters/src/node/
 
   - name: placement
     image: core
@@ -358,8 +358,8 @@ suites:
     inputs:
       - tests/tests/machines/once.rs
       - tests/tests/machines/placement.rs
-      - worker/core/src/plan/
-      - worker/src/roll/
+      - worker/engine/src/plan/
+      - worker/service/src/roll/
 
   - name: remote-gates
     image: core
@@ -367,10 +367,10 @@ suites:
       - "windlass-tests::e2e machines::remote::"
     inputs:
       - tests/tests/machines/remote.rs
-      - worker/core/src/gates/
-      - worker/core/src/plan/
-      - worker/src/node/
-      - worker/src/roll/
+      - worker/render/src/gates/
+      - worker/engine/src/plan/
+      - worker/adapters/src/node/
+      - worker/service/src/roll/
 
   - name: once-first
     image: core
@@ -378,11 +378,11 @@ suites:
       - "windlass-tests::e2e machines::first::"
     inputs:
       - tests/tests/machines/first.rs
-      - worker/core/src/members/
-      - worker/core/src/plan/
+      - worker/engine/src/members/
+      - worker/engine/src/plan/
       - worker/node/
-      - worker/src/daemon/waiting_roll.rs
-      - worker/src/members/
+      - worker/service/src/daemon/waiting_roll.rs
+      - worker/service/src/members/
 
   - name: tasks
     image: core
@@ -390,14 +390,14 @@ suites:
       - "windlass-tests::e2e machines::tasks::"
     inputs:
       - tests/tests/machines/tasks.rs
-      - worker/core/src/release/
-      - worker/core/src/render/tasks.rs
-      - worker/core/src/render/timers
+      - worker/model/src/release/
+      - worker/render/src/render/tasks.rs
+      - worker/render/src/render/timers
       - worker/node/
-      - worker/src/cli/task/
-      - worker/src/node/
-      - worker/src/health/nodes.rs
-      - worker/src/web/page/grid.rs
+      - worker/cli/src/task/
+      - worker/adapters/src/node/
+      - worker/service/src/health/nodes.rs
+      - worker/service/src/web/page/grid.rs
 
   - name: rolling-tasks
     image: core
@@ -407,12 +407,12 @@ suites:
     inputs:
       - docs/clustered-components.md
       - tests/tests/upgrades
-      - worker/core/src/plan/rolling_task/
-      - worker/core/src/render/rolling_task
+      - worker/engine/src/plan/rolling_task/
+      - worker/render/src/render/rolling_task
       - worker/node/rolling-task.sh
-      - worker/src/cli/task/rolling.rs
-      - worker/src/daemon/rolling_tasks.rs
-      - worker/src/roll/rolling_task/
+      - worker/cli/src/task/rolling.rs
+      - worker/service/src/daemon/rolling_tasks.rs
+      - worker/service/src/roll/rolling_task/
 
   - name: failover-drill
     image: core
@@ -420,10 +420,10 @@ suites:
       - "windlass-tests::e2e failover_drill::"
     inputs:
       - tests/tests/failover_drill.rs
-      - worker/core/src/health/drill/
+      - worker/report/src/health/drill/
       - worker/node/drill.sh
       - worker/node/rolling-task.sh
-      - worker/src/cli/drill/
+      - worker/cli/src/drill/
 
   - name: upgrades
     image: stack
@@ -500,11 +500,11 @@ suites:
       - repo-template/components/stacks/
       - tests/compat/
       - tests/tests/kept
-      - worker/core/src/regression/stored.rs
-      - worker/core/src/release
+      - worker/engine/src/regression/stored.rs
+      - worker/model/src/release
       - worker/node/
-      - worker/src/queue/
-      - worker/src/store/
+      - worker/adapters/src/queue/
+      - worker/adapters/src/store/
 
   - name: recorder
     image: stack
@@ -538,8 +538,8 @@ suites:
       - repo-template/zones/
       - repo-template/components/base/
       - repo-template/components/hello/
-      - worker/core/src/component/
-      - worker/core/src/render/
+      - worker/render/src/component/
+      - worker/render/src/render/
 
   - name: story-broker-ui
     image: core
@@ -552,9 +552,9 @@ suites:
       - tests/src/demo/
       - tests/tests/owner_page.rs
       - tests/tests/story
-      - worker/src/deploy/distributed_roll.rs
-      - worker/src/overview/
-      - worker/src/web/page/
+      - worker/service/src/deploy/distributed_roll.rs
+      - worker/service/src/overview/
+      - worker/service/src/web/page/
 
   - name: incidents-node
     image: core
@@ -564,10 +564,10 @@ suites:
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
-      - worker/core/src/health/
-      - worker/src/cli/status.rs
-      - worker/src/daemon/health_
-      - worker/src/health/
+      - worker/report/src/health/
+      - worker/cli/src/status.rs
+      - worker/service/src/daemon/health_
+      - worker/service/src/health/
 
   - name: incidents-sites
     image: core
@@ -578,9 +578,9 @@ suites:
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
-      - worker/core/src/health/causes.rs
-      - worker/core/src/health/sites.rs
-      - worker/src/health/visitors.rs
+      - worker/report/src/health/causes.rs
+      - worker/report/src/health/sites.rs
+      - worker/service/src/health/visitors.rs
 
   - name: incidents-addresses
     image: core
@@ -589,10 +589,10 @@ suites:
       - "windlass-tests::e2e members::incidents::of_addresses"
     inputs:
       - tests/tests/members/incidents.rs
-      - worker/core/src/health/sites.rs
-      - worker/core/src/health/topology.rs
-      - worker/core/src/health/zones.rs
-      - worker/src/health/visitors.rs
+      - worker/report/src/health/sites.rs
+      - worker/report/src/health/topology.rs
+      - worker/report/src/health/zones.rs
+      - worker/service/src/health/visitors.rs
 
   - name: incidents-members
     image: members
@@ -603,8 +603,8 @@ suites:
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
-      - worker/core/src/health/causes.rs
-      - worker/core/src/health/facts.rs
+      - worker/report/src/health/causes.rs
+      - worker/report/src/health/facts.rs
 
   - name: incidents-data
     image: members
@@ -614,9 +614,9 @@ suites:
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
-      - worker/core/src/health/advice.rs
-      - worker/core/src/health/tracker.rs
-      - worker/core/src/report/members.rs
+      - worker/report/src/health/advice.rs
+      - worker/report/src/health/tracker.rs
+      - worker/report/src/report/members.rs
 
   - name: forge
     image: core
@@ -625,11 +625,11 @@ suites:
     inputs:
       - tests/src/forge/
       - tests/tests/forge
-      - worker/src/deploy/review_gate.rs
-      - worker/src/forge/
-      - worker/src/preview/
-      - worker/src/pull_request/
-      - worker/src/tls_client.rs
+      - worker/service/src/deploy/review_gate.rs
+      - worker/adapters/src/forge/
+      - worker/service/src/preview/
+      - worker/service/src/pull_request/
+      - worker/adapters/src/tls_client.rs
 
   - name: workers
     image: core
@@ -638,10 +638,10 @@ suites:
       - "windlass-tests::e2e shared::"
     inputs:
       - tests/tests/shared
-      - worker/core/src/roll/turns.rs
-      - worker/src/deploy/
-      - worker/src/queue/
-      - worker/src/roll/turns.rs
+      - worker/engine/src/roll/turns.rs
+      - worker/service/src/deploy/
+      - worker/adapters/src/queue/
+      - worker/service/src/roll/turns.rs
 
   # Certificates
 
@@ -653,12 +653,12 @@ suites:
       - "windlass certificates::renewer::"
       - "windlass::integration certificates::"
     inputs:
-      - worker/core/src/acme/
-      - worker/src/acme/
-      - worker/src/certificates/
-      - worker/src/dns_client.rs
-      - worker/src/http01_tokens.rs
-      - worker/src/secrets/
+      - worker/model/src/acme/
+      - worker/service/src/acme/
+      - worker/service/src/certificates/
+      - worker/adapters/src/dns_client.rs
+      - worker/service/src/http01_tokens.rs
+      - worker/adapters/src/secrets/
       - worker/tests/certificates/
 
   - name: https
@@ -666,14 +666,14 @@ suites:
     needs: [authority, broker]
     tests:
       - "windlass-tests::e2e https::"
-    inputs: [tests/tests/https, worker/core/src/acme/, worker/src/acme/, worker/src/certificates/]
+    inputs: [tests/tests/https, worker/model/src/acme/, worker/service/src/acme/, worker/service/src/certificates/]
 
   - name: https-wildcard
     image: core
     needs: [authority]
     tests:
       - "windlass-tests::e2e https::wildcard::"
-    inputs: [repo-template/components/bind-, tests/tests/https, worker/src/acme/, worker/src/dns_client.rs]
+    inputs: [repo-template/components/bind-, tests/tests/https, worker/service/src/acme/, worker/adapters/src/dns_client.rs]
 
   - name: dnssec
     image: stack
@@ -706,7 +706,7 @@ suites:
     needs: [authority]
     tests:
       - "windlass-tests::e2e https::losses::"
-    inputs: [tests/tests/https, worker/src/certificates/, worker/src/deploy/restore_certificates.rs]
+    inputs: [tests/tests/https, worker/service/src/certificates/, worker/service/src/deploy/restore_certificates.rs]
 
   - name: https-renewal
     image: core
@@ -717,16 +717,16 @@ suites:
     inputs:
       - tests/tests/https
       - repo-template/components/haproxy/
-      - worker/core/src/acme/
-      - worker/src/acme/
-      - worker/src/certificates/
+      - worker/model/src/acme/
+      - worker/service/src/acme/
+      - worker/service/src/certificates/
 
   - name: https-reload
     image: core
     needs: [authority]
     tests:
       - "windlass-tests::e2e https::in_place::"
-    inputs: [tests/tests/https, repo-template/components/haproxy/, worker/src/certificates/]
+    inputs: [tests/tests/https, repo-template/components/haproxy/, worker/service/src/certificates/]
 
   # The starter's systems
 
@@ -734,7 +734,7 @@ suites:
     image: core
     tests:
       - "windlass::integration definitions::import::"
-    inputs: [worker/core/src/import/, worker/src/cli/import.rs, worker/tests/definitions/import/]
+    inputs: [worker/import/src/, worker/cli/src/import.rs, worker/tests/definitions/import/]
 
   - name: definitions
     image: core
@@ -746,8 +746,8 @@ suites:
     inputs:
       - repo-template/components/bind-
       - repo-template/components/haproxy/
-      - worker/core/src/model/
-      - worker/src/check/
+      - worker/model/src/model/
+      - worker/adapters/src/check/
       - worker/tests/definitions/
       - worker/tests/zones/
 
@@ -762,8 +762,8 @@ suites:
       - repo-template/components/bind-
       - repo-template/components/haproxy/
       - repo-template/components/sshd/
-      - worker/core/src/encrypted_secrets.rs
-      - worker/core/src/secrets.rs
+      - worker/model/src/encrypted_secrets.rs
+      - worker/model/src/secrets.rs
 
   - name: network
     image: core
@@ -814,11 +814,11 @@ suites:
       - tests/tests/members/club.rs
       - tests/tests/members/fetched.rs
       - tests/tests/members/lifecycle.rs
-      - worker/core/src/plan/members.rs
-      - worker/src/daemon/lookout.rs
-      - worker/src/daemon/rolled_commit.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/plan/members.rs
+      - worker/service/src/daemon/lookout.rs
+      - worker/service/src/daemon/rolled_commit.rs
+      - worker/engine/src/members/
+      - worker/service/src/members/
       - tests/tests/members/fixture.rs
 
   - name: galera
@@ -830,8 +830,8 @@ suites:
       - repo-template/components/galera/
       - tests/tests/members/galera.rs
       - tests/tests/members/lifecycle.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/members/
+      - worker/service/src/members/
       - tests/tests/members/fixture.rs
 
   - name: galera-transfers
@@ -858,13 +858,13 @@ suites:
       - "windlass-tests::e2e members::operations::"
     inputs:
       - tests/tests/members/operations.rs
-      - worker/core/src/members/resync.rs
-      - worker/core/src/report/log_excerpt.rs
-      - worker/core/src/roll/blame.rs
+      - worker/engine/src/members/resync.rs
+      - worker/report/src/report/log_excerpt.rs
+      - worker/engine/src/roll/blame.rs
       - worker/node/
-      - worker/src/cli/candidate.rs
-      - worker/src/cli/recovery
-      - worker/src/cli/silent_ports.rs
+      - worker/cli/src/candidate.rs
+      - worker/cli/src/recovery
+      - worker/cli/src/silent_ports.rs
 
   - name: restarts
     image: stack
@@ -880,8 +880,8 @@ suites:
       - repo-template/components/galera/
       - tests/tests/members/galera.rs
       - tests/tests/members/fixture.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/members/
+      - worker/service/src/members/
 
   - name: galera-power-cuts
     image: members
@@ -890,8 +890,8 @@ suites:
     inputs:
       - repo-template/components/galera/
       - tests/tests/members/galera.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/members/
+      - worker/service/src/members/
 
   - name: main-job
     image: stack
@@ -939,7 +939,7 @@ suites:
       - repo-template/components/firewall/rules.tera
       - repo-template/components/nat/
       - tests/tests/applications/forwards.rs
-      - worker/core/src/model/compose/forwards.rs
+      - worker/model/src/model/compose/forwards.rs
 
   - name: applications-storage
     image: stack
@@ -994,7 +994,7 @@ suites:
     inputs:
       - repo-template/components/backup
       - repo-template/components/stacks/windlass_stacks/services.py
-      - worker/src/cli/task/
+      - worker/cli/src/task/
       - tests/tests/backups
 
   - name: backups-tables
@@ -1015,7 +1015,7 @@ suites:
       - "windlass-tests::e2e backups::rebuild::a_site"
     inputs:
       - repo-template/components/backup
-      - worker/src/cli/rebuild/
+      - worker/cli/src/rebuild/
       - tests/tests/backups
 
   - name: backups-rebuild-galera
@@ -1024,7 +1024,7 @@ suites:
       - "windlass-tests::e2e backups::rebuild::galera"
     inputs:
       - repo-template/components/backup
-      - worker/src/cli/rebuild/
+      - worker/cli/src/rebuild/
       - tests/tests/backups
 
   - name: backups-store
@@ -1034,7 +1034,7 @@ suites:
       - "windlass-tests::e2e backups::store::"
     inputs:
       - repo-template/components/backup
-      - worker/src/cli/task/
+      - worker/cli/src/task/
       - tests/tests/backups
 
   - name: backups-stacks
@@ -1058,8 +1058,8 @@ suites:
       - tests/tests/members/swarm.rs
       - tests/tests/members/lifecycle.rs
       - tests/tests/members/fixture.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/members/
+      - worker/service/src/members/
 
   - name: swarm-docker
     image: stack
@@ -1070,8 +1070,8 @@ suites:
       - tests/tests/members/swarm.rs
       - repo-template/components/firewall/
       - tests/tests/members/fixture.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/members/
+      - worker/service/src/members/
 
   - name: swarm-recovery
     image: stack
@@ -1081,8 +1081,8 @@ suites:
       - repo-template/components/swarm/
       - tests/tests/members/swarm.rs
       - tests/tests/members/fixture.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/members/
+      - worker/service/src/members/
 
   - name: gluster
     image: stack
@@ -1094,8 +1094,8 @@ suites:
       - tests/tests/members/gluster.rs
       - tests/tests/members/lifecycle.rs
       - tests/tests/members/fixture.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/members/
+      - worker/service/src/members/
 
   - name: gluster-healing
     image: stack
@@ -1116,8 +1116,8 @@ suites:
       - tests/tests/members/gluster.rs
       - tests/tests/members/swarm.rs
       - tests/tests/members/fixture.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/members/
+      - worker/service/src/members/
 
   - name: registry
     image: stack
@@ -1135,7 +1135,7 @@ suites:
       - docs/icinga2.md
       - repo-template/components/icinga2
       - tests/tests/members/icinga.rs
-      - worker/core/src/render/gate_values.rs
+      - worker/render/src/render/gate_values.rs
 
   - name: databases
     image: stack
@@ -1156,8 +1156,8 @@ suites:
       - repo-template/components/consul
       - tests/tests/members/consul.rs
       - tests/tests/members/lifecycle.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/members/
+      - worker/service/src/members/
       - tests/tests/members/fixture.rs
 
   - name: consul-faults
@@ -1168,8 +1168,8 @@ suites:
       - repo-template/components/consul
       - tests/tests/members/consul.rs
       - tests/tests/members/fixture.rs
-      - worker/core/src/members/
-      - worker/src/members/
+      - worker/engine/src/members/
+      - worker/service/src/members/
 
   - name: quick-start
     image: bare
@@ -1181,9 +1181,9 @@ suites:
       - README.md
       - docs/applications.md
       - tests/tests/onboarding
-      - worker/src/cli/init/
-      - worker/src/cli/remote_worker/
-      - worker/src/cli/setup/
+      - worker/cli/src/init/
+      - worker/cli/src/remote_worker/
+      - worker/cli/src/setup/
 
   - name: onboarding
     needs: [authority]
@@ -1192,10 +1192,10 @@ suites:
       - "windlass-tests::e2e onboarding::"
     inputs:
       - tests/tests/onboarding
-      - worker/src/cli/doctor_dns.rs
-      - worker/src/cli/init/
-      - worker/src/cli/node/
-      - worker/src/cli/setup/
+      - worker/cli/src/doctor_dns.rs
+      - worker/cli/src/init/
+      - worker/cli/src/node/
+      - worker/cli/src/setup/
 
   - name: openvpn
     image: stack

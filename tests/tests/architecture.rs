@@ -234,7 +234,7 @@ fn only_the_program_embeds_the_starter_and_the_manual() {
             }
         }
     }
-    assert_eq!(embedding, [root().join("worker/src/cli/embedded_files.rs")]);
+    assert_eq!(embedding, [root().join("worker/cli/src/embedded_files.rs")]);
 }
 
 #[test]

@@ -6,8 +6,8 @@
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
-use windlass::roll::{Journal as _, StoreJournal};
-use windlass::store::Store;
+use windlass_adapters::store::Store;
+use windlass_service::roll::{Journal as _, StoreJournal};
 use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::{Lab, LabSpec};
 

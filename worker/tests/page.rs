@@ -9,14 +9,16 @@ use std::process::Command;
 
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
-use windlass::store::Store;
-use windlass::web::previews;
-use windlass_core::codes::checks::CHECK_REFUSED;
-use windlass_core::finding::{Finding, Findings};
-use windlass_core::plan::{ChangeKind, Skipped};
-use windlass_core::preview::{Preview, Radius, RenderedFinding, Request, Roll, TurnWords, Verdict};
-use windlass_core::report::diff::{FileDiff, SharedDiff};
-use windlass_core::snapshot::Snapshot;
+use windlass_adapters::store::Store;
+use windlass_engine::plan::{ChangeKind, Skipped};
+use windlass_model::codes::checks::CHECK_REFUSED;
+use windlass_model::finding::{Finding, Findings};
+use windlass_model::snapshot::Snapshot;
+use windlass_report::preview::{
+    Preview, Radius, RenderedFinding, Request, Roll, TurnWords, Verdict,
+};
+use windlass_report::report::diff::{FileDiff, SharedDiff};
+use windlass_service::web::previews;
 
 const BROWSER: &str = "chromium-headless-shell";
 const DIFF: &str = "@@ -1,4 +1,5 @@\n global\n-  maxconn 1000\n+  maxconn 2000\n+  <script>document.title = 'taken'</script>\n end\n";

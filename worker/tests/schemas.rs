@@ -10,7 +10,7 @@ fn the_worker_s_committed_schemas_are_current_and_no_file_is_left_over() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../schemas");
     let bless = std::env::var_os("BLESS").is_some();
     let mut stale = Vec::new();
-    for (name, schema) in windlass::schema::own() {
+    for (name, schema) in windlass_service::schema::own() {
         let current = serde_json::to_string_pretty(&schema).unwrap() + "\n";
         let file = folder.join(name);
         if bless {
@@ -20,7 +20,7 @@ fn the_worker_s_committed_schemas_are_current_and_no_file_is_left_over() {
             stale.push(name.to_owned());
         }
     }
-    let known: BTreeSet<_> = windlass::schema::all()
+    let known: BTreeSet<_> = windlass_service::schema::all()
         .into_iter()
         .map(|(name, _)| name)
         .collect();

@@ -6,14 +6,15 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::{Context as _, Result, ensure};
 use tokio_util::sync::CancellationToken;
-use windlass::check::{CheckCache, Checker, Progress, Sandbox};
-use windlass::git::checkout::snapshot_worktree;
-use windlass::secrets::{self, Directories};
-use windlass_core::finding::{Excerpt, Findings};
-use windlass_core::release::Bundle;
-use windlass_core::render::{self, Inputs, RenderCache};
-use windlass_core::snapshot::{Snapshot, SnapshotEntry};
-use windlass_core::{component, model};
+use windlass_adapters::check::{CheckCache, Checker, Progress, Sandbox};
+use windlass_adapters::git::checkout::snapshot_worktree;
+use windlass_adapters::secrets::{self, Directories};
+use windlass_model::finding::{Excerpt, Findings};
+use windlass_model::model;
+use windlass_model::release::Bundle;
+use windlass_model::snapshot::{Snapshot, SnapshotEntry};
+use windlass_render::component;
+use windlass_render::render::{self, Inputs, RenderCache};
 
 fn starter() -> Result<Snapshot> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../repo-template");

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use serde::Serialize;
-use windlass_core::release::SERIAL_TOKEN;
+use windlass_model::release::SERIAL_TOKEN;
 
 use super::many_sites::{FIRST_PORT, ManySites, NODES, Worker, site};
 use super::numbers::{Spread, millis, shown};

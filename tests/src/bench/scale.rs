@@ -11,11 +11,12 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
-use windlass_core::finding::Findings;
-use windlass_core::render::{self, Inputs};
-use windlass_core::secrets::{RenderSecrets, SecretText};
-use windlass_core::snapshot::{Snapshot, SnapshotEntry};
-use windlass_core::{component, model};
+use windlass_model::finding::Findings;
+use windlass_model::model;
+use windlass_model::secrets::{RenderSecrets, SecretText};
+use windlass_model::snapshot::{Snapshot, SnapshotEntry};
+use windlass_render::component;
+use windlass_render::render::{self, Inputs};
 
 use super::numbers::{Spread, millis};
 

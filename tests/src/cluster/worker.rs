@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use anyhow::Context;
 use serde_json::Value;
-use windlass_core::outcome::Outcome;
-use windlass_core::report::roll::{RollSubject, message};
-use windlass_core::report::terminal::Layout;
+use windlass_engine::outcome::Outcome;
+use windlass_report::report::roll::{RollSubject, message};
+use windlass_report::report::terminal::Layout;
 
 use super::command_output::Said;
 use super::fixture::{Cluster, run};

@@ -6,8 +6,8 @@ use std::time::Instant;
 
 use anyhow::bail;
 use serde_json::Value;
-use windlass_core::ids::NodeName;
-use windlass_core::outcome::Outcome;
+use windlass_engine::outcome::Outcome;
+use windlass_model::ids::NodeName;
 
 use crate::lab::{Lab, Node};
 

@@ -20,4 +20,4 @@ mod trial;
 pub use deliver::{SECRET, Word, headers};
 pub use server::Fake;
 pub use state::{Instead, State, Status, Weather, endpoint};
-pub use windlass_core::preview::ForgeKind;
+pub use windlass_report::preview::ForgeKind;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use windlass_core::preview::{is_preview_comment, noticed};
+use windlass_report::preview::{is_preview_comment, noticed};
 
 use super::ForgeKind;
 

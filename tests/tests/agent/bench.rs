@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use windlass::node::{Nodes, SshLogin, SshTarget};
-use windlass::ports::{Fence, NodeError, NodeReader, NodeWriter};
-use windlass_core::ids::{Digest, NodeName, NodePath};
-use windlass_core::observed::{AttemptPhase, NodeState};
-use windlass_core::plan::{ChangeKind, FileChange, Turn};
-use windlass_core::release::{
+use windlass_adapters::node::{Nodes, SshLogin, SshTarget};
+use windlass_adapters::ports::{Fence, NodeError, NodeReader, NodeWriter};
+use windlass_engine::observed::{AttemptPhase, NodeState};
+use windlass_engine::plan::{ChangeKind, FileChange, Turn};
+use windlass_model::ids::{Digest, NodeName, NodePath};
+use windlass_model::release::{
     Check, CheckOn, Command, FileMeta, Release, ReleaseComponent, ReleaseMeta,
 };
 use windlass_tests::lab::{Lab, LabSpec, Node};

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use windlass::ports::NodeWriter;
-use windlass_core::observed::AttemptPhase;
-use windlass_core::release::Release;
+use windlass_adapters::ports::NodeWriter;
+use windlass_engine::observed::AttemptPhase;
+use windlass_model::release::Release;
 use windlass_tests::lab::wait_until;
 
 use super::bench::{Bench, OLD, command, fence, release, turn};

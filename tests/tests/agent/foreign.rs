@@ -1,7 +1,7 @@
 //! Files that Windlass did not write, or that someone has changed since: never overwritten
 //! silently.
 
-use windlass::ports::{NodeError, NodeWriter};
+use windlass_adapters::ports::{NodeError, NodeWriter};
 
 use super::bench::{Bench, NEW, OLD, fence, path, release, turn};
 

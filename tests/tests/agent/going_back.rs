@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use windlass::ports::{NodeError, NodeWriter};
-use windlass_core::observed::AttemptPhase;
-use windlass_core::plan::Turn;
-use windlass_core::release::Release;
+use windlass_adapters::ports::{NodeError, NodeWriter};
+use windlass_engine::observed::AttemptPhase;
+use windlass_engine::plan::Turn;
+use windlass_model::release::Release;
 
 use super::bench::{Bench, NEW, OLD, command, fence, release, turn};
 

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use windlass::ports::NodeWriter as _;
-use windlass_core::observed::{Found, InPlace};
-use windlass_core::release::{Question, Questions};
+use windlass_adapters::ports::NodeWriter as _;
+use windlass_engine::observed::{Found, InPlace};
+use windlass_model::release::{Question, Questions};
 
 use super::bench::{Bench, command, path, release};
 

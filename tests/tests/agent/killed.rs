@@ -1,12 +1,12 @@
 //! `kill -9` at every command of the agent that changes something: after `recover` the node holds
 //! the whole old release or the whole new one.
 
-use windlass_core::observed::AttemptPhase;
-use windlass_core::release::Release;
+use windlass_adapters::ports::NodeWriter;
+use windlass_engine::observed::AttemptPhase;
+use windlass_model::release::Release;
+use windlass_tests::series::places;
 
 use super::bench::{Bench, NEW, OLD, ZONE, command, fence, release, turn, zone};
-use windlass::ports::NodeWriter;
-use windlass_tests::series::places;
 
 /// These replace the real commands and kill the agent at the N-th call instead of running it.
 const SHIMS: &str = r#"

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use windlass::ports::NodeReader as _;
+use windlass_adapters::ports::NodeReader as _;
 
 use super::bench::Bench;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use windlass::ports::{NodeError, NodeReader};
+use windlass_adapters::ports::{NodeError, NodeReader};
 
 use super::bench::{Bench, OLD, release, turn};
 

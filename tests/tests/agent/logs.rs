@@ -1,6 +1,6 @@
 //! What a node reports from its logs after a failure: the reason, and nothing about visitors.
 
-use windlass::ports::{NodeError, NodeReader, NodeWriter};
+use windlass_adapters::ports::{NodeError, NodeReader, NodeWriter};
 
 use super::bench::{Bench, OLD, command, fence, release, turn};
 

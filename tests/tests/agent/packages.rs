@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use windlass::ports::{NodeError, NodeWriter};
+use windlass_adapters::ports::{NodeError, NodeWriter};
 
 use super::bench::{Bench, OLD, fence, release, turn};
 

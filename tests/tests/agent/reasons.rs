@@ -1,7 +1,7 @@
 //! What a node says of a failure: which step, whose output, and whether the release is to blame.
 
-use windlass::ports::{NodeError, NodeWriter};
-use windlass_core::release::{Command, Release};
+use windlass_adapters::ports::{NodeError, NodeWriter};
+use windlass_model::release::{Command, Release};
 
 use super::bench::{Bench, OLD, command, fence, release, turn};
 

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use windlass::ports::{NodeError, NodeReader, NodeWriter};
-use windlass::secrets::registry;
-use windlass_core::members::{Job, JobKind};
-use windlass_core::observed::Found;
-use windlass_core::release::{Question, Questions, Release};
-use windlass_core::secrets::SecretText;
+use windlass_adapters::ports::{NodeError, NodeReader, NodeWriter};
+use windlass_adapters::secrets::registry;
+use windlass_engine::members::{Job, JobKind};
+use windlass_engine::observed::Found;
+use windlass_model::release::{Question, Questions, Release};
+use windlass_model::secrets::SecretText;
 use windlass_tests::cluster::{Cluster, NOTE};
 use windlass_tests::lab::{Lab, LabSpec, wait_until};
 

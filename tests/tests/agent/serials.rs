@@ -1,8 +1,8 @@
 //! SOA serials: a zone keeps its serial as long as its text stays; every other text, also an old
 //! one that returns, gets a higher serial.
 
-use windlass::ports::NodeWriter;
-use windlass_core::observed::DriftKind;
+use windlass_adapters::ports::NodeWriter;
+use windlass_engine::observed::DriftKind;
 
 use super::bench::{Bench, OLD, ZONE, fence, path, release, turn, zone};
 

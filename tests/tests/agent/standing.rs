@@ -1,6 +1,6 @@
 //! The confirmed release below an attempt that changed nothing.
 
-use windlass_core::observed::AttemptPhase;
+use windlass_engine::observed::AttemptPhase;
 
 use super::bench::{Bench, OLD, release, turn};
 

@@ -1,12 +1,12 @@
 //! One worker takes a turn over from another: the node refuses every call of the old one, and the
 //! new one continues the same attempt.
 
-use windlass::node::Nodes;
-use windlass::ports::{Claimed, Fence, NodeError, NodeReader, NodeWriter};
-use windlass_core::fence::next_generation;
-use windlass_core::observed::AttemptPhase;
-use windlass_core::plan::Turn;
-use windlass_core::release::Release;
+use windlass_adapters::node::Nodes;
+use windlass_adapters::ports::{Claimed, Fence, NodeError, NodeReader, NodeWriter};
+use windlass_engine::observed::AttemptPhase;
+use windlass_engine::plan::Turn;
+use windlass_model::fence::next_generation;
+use windlass_model::release::Release;
 
 use super::bench::{Bench, OLD, command, release, turn};
 

@@ -1,8 +1,8 @@
 //! A turn that succeeds, and what it must not do.
 
-use windlass::ports::{NodeError, NodeReader, NodeWriter};
-use windlass_core::observed::{AttemptPhase, DriftKind};
-use windlass_core::release::Release;
+use windlass_adapters::ports::{NodeError, NodeReader, NodeWriter};
+use windlass_engine::observed::{AttemptPhase, DriftKind};
+use windlass_model::release::Release;
 
 use super::bench::{Bench, NEW, OLD, ZONE, check, command, fence, path, release, turn, zone};
 

@@ -1,10 +1,10 @@
 //! Units after going back: in their old state, whatever the release did to them, and with the old
 //! configuration.
 
-use windlass::ports::{NodeError, NodeWriter};
-use windlass_core::observed::AttemptPhase;
-use windlass_core::plan::Turn;
-use windlass_core::release::Release;
+use windlass_adapters::ports::{NodeError, NodeWriter};
+use windlass_engine::observed::AttemptPhase;
+use windlass_engine::plan::Turn;
+use windlass_model::release::Release;
 
 use super::bench::{Bench, OLD, command, fence, path, release, turn};
 

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use serde_json::json;
-use windlass::forge::{ForgeAddress, ForgeClient};
-use windlass::ports::forge::{
+use windlass_adapters::forge::{ForgeAddress, ForgeClient};
+use windlass_adapters::ports::forge::{
     Account, ForgeError, ForgeReader as _, ForgeWriter as _, MergeRight, RequestState,
 };
-use windlass_core::preview::{CommitState, CommitStatus};
+use windlass_report::preview::{CommitState, CommitStatus};
 use windlass_tests::forge::{Fake, ForgeKind, Instead, Weather};
 
 pub(crate) fn client(fake: &Fake) -> ForgeClient {

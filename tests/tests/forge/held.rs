@@ -10,21 +10,21 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::Request;
 use tokio_util::sync::CancellationToken;
-use windlass::deploy::review_gate::{CommitRange, MergedRequests as _};
-use windlass::forge::ForgeClient;
-use windlass::git::mirror::Mirror;
-use windlass::git::remote::{GitCredentials, Remote};
-use windlass::git::source::GitSource;
-use windlass::inbound::forge_webhooks::{self, ForgeHook, Watch, WebhookContext};
-use windlass::inbound::signature::WebhookSecrets;
-use windlass::ports::forge::ForgeRequest;
-use windlass::pull_request::handler::{Previewer, PullRequestHandler};
-use windlass::pull_request::merged_requests::ForgeMergedRequests;
-use windlass::pull_request::preview_policy::{PreviewPolicy, Who};
-use windlass::queue::{EventQueue as _, QueueBackend};
-use windlass::roll::live_status::LiveStatus;
-use windlass::store::Store;
-use windlass_core::preview::{self, CommentLimits, Preview, Verdict};
+use windlass_adapters::forge::ForgeClient;
+use windlass_adapters::git::mirror::Mirror;
+use windlass_adapters::git::remote::{GitCredentials, Remote};
+use windlass_adapters::git::source::GitSource;
+use windlass_adapters::ports::forge::ForgeRequest;
+use windlass_adapters::queue::{EventQueue as _, QueueBackend};
+use windlass_adapters::store::Store;
+use windlass_report::preview::{self, CommentLimits, Preview, Verdict};
+use windlass_service::deploy::review_gate::{CommitRange, MergedRequests as _};
+use windlass_service::inbound::forge_webhooks::{self, ForgeHook, Watch, WebhookContext};
+use windlass_service::inbound::signature::WebhookSecrets;
+use windlass_service::pull_request::handler::{Previewer, PullRequestHandler};
+use windlass_service::pull_request::merged_requests::ForgeMergedRequests;
+use windlass_service::pull_request::preview_policy::{PreviewPolicy, Who};
+use windlass_service::roll::live_status::LiveStatus;
 use windlass_tests::forge::{Fake, ForgeKind, SECRET, Word, headers};
 
 use super::clients::client;
@@ -89,7 +89,7 @@ impl RequestFixture {
         std::fs::write(dir.join("hook"), SECRET).unwrap();
         let store = Store::open(&dir.join("worker.db")).unwrap();
         let queue = QueueBackend::embedded(store.clone(), Duration::from_secs(60));
-        let cluster: windlass_core::ids::ClusterName = "example".parse().unwrap();
+        let cluster: windlass_model::ids::ClusterName = "example".parse().unwrap();
         let source = mirrored(dir);
         let watch = Watch {
             cluster: cluster.clone(),

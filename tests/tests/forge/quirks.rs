@@ -1,8 +1,8 @@
 //! Where a forge behaves otherwise than its interface suggests.
 
 use serde_json::json;
-use windlass::ports::forge::{ForgeReader as _, ForgeWriter as _};
-use windlass_core::preview::status_waiting;
+use windlass_adapters::ports::forge::{ForgeReader as _, ForgeWriter as _};
+use windlass_report::preview::status_waiting;
 use windlass_tests::forge::{ForgeKind, Instead};
 
 use super::clients::with_request;

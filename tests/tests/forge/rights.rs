@@ -1,8 +1,8 @@
 //! Who may merge, as the worker's clients determine it at each fake.
 
 use serde_json::{Value, json};
-use windlass::forge::ForgeClient;
-use windlass::ports::forge::{Account, ForgeReader as _, MergeRight};
+use windlass_adapters::forge::ForgeClient;
+use windlass_adapters::ports::forge::{Account, ForgeReader as _, MergeRight};
 use windlass_tests::forge::{Fake, ForgeKind};
 
 use super::clients::with_request;

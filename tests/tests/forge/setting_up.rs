@@ -12,10 +12,10 @@ use axum::routing::post;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
-use windlass::inbound::forge_webhooks::{self, ForgeHook, WebhookContext};
-use windlass::inbound::signature::WebhookSecrets;
-use windlass::queue::QueueBackend;
-use windlass::store::Store;
+use windlass_adapters::queue::QueueBackend;
+use windlass_adapters::store::Store;
+use windlass_service::inbound::forge_webhooks::{self, ForgeHook, WebhookContext};
+use windlass_service::inbound::signature::WebhookSecrets;
 use windlass_tests::cluster::program;
 use windlass_tests::forge::{Fake, ForgeKind, SECRET, State};
 

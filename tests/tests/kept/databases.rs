@@ -9,7 +9,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 use rusqlite::Connection;
 use rusqlite::types::Value;
-use windlass::store::Store;
+use windlass_adapters::store::Store;
 
 use super::archive::{Archive, run};
 

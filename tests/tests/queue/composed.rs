@@ -4,8 +4,8 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use windlass::queue::EventQueue;
-use windlass::queue::amqp::{AmqpQueue, Settings};
+use windlass_adapters::queue::EventQueue;
+use windlass_adapters::queue::amqp::{AmqpQueue, Settings};
 use windlass_tests::broker::Broker;
 
 use super::fixture::{event, take, trouble};
@@ -23,7 +23,7 @@ async fn the_user_has_the_password_of_its_file_and_the_rights_that_a_worker_need
     let address = broker.node(0).address();
     let mut settings = Settings::new(&format!("amqp://windlass@{address}/windlass"))?;
     settings.password_file = Some(password.clone());
-    let store = windlass::store::Store::open(&dir.path().join("w.db"))?;
+    let store = windlass_adapters::store::Store::open(&dir.path().join("w.db"))?;
     let queue = AmqpQueue::start(settings, store, LONG);
     trouble(&queue, "broker.password_file").await?;
     fs::write(&password, "of the file\n")?;

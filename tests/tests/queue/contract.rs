@@ -8,10 +8,10 @@ use std::future::Future;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
-use windlass::queue::{
+use windlass_adapters::queue::{
     Event, EventKind, EventQueue, Lease, Published, QueueError, QueueState, Selection,
 };
-use windlass_core::ids::ClusterName;
+use windlass_model::ids::ClusterName;
 
 use answers::{breaks, dead_letters, retries};
 pub use backend::Backend;

@@ -8,8 +8,10 @@ use futures_util::future::try_join_all;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::FieldTable;
 use lapin::{BasicProperties, Channel, Connection, ConnectionProperties};
-use windlass::queue::amqp::AmqpQueue;
-use windlass::queue::{Content, Event, EventQueue, QueueEntry, QueueError, QueueState, Selection};
+use windlass_adapters::queue::amqp::AmqpQueue;
+use windlass_adapters::queue::{
+    Content, Event, EventQueue, QueueEntry, QueueError, QueueState, Selection,
+};
 use windlass_tests::broker::{BrokerNode, Version};
 use windlass_tests::lab::wait_until;
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use windlass::queue::amqp::{AmqpQueue, Settings};
-use windlass::queue::{EventQueue, Published, QueueError, QueueState};
+use windlass_adapters::queue::amqp::{AmqpQueue, Settings};
+use windlass_adapters::queue::{EventQueue, Published, QueueError, QueueState};
 use windlass_tests::broker::{Proxy, Version};
 
 use super::fixture::{BrokerFixture, SOON, cluster, event, on_each_broker, take};

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use windlass::queue::amqp::{AmqpQueue, Settings};
-use windlass::queue::{Event, EventKind, EventQueue, Lease, Selection};
-use windlass::store::Store;
-use windlass_core::ids::ClusterName;
+use windlass_adapters::queue::amqp::{AmqpQueue, Settings};
+use windlass_adapters::queue::{Event, EventKind, EventQueue, Lease, Selection};
+use windlass_adapters::store::Store;
+use windlass_model::ids::ClusterName;
 use windlass_tests::broker::{Broker, Version};
 
 /// Long enough for a machine that builds at the same time, and for a broker that starts.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use windlass::queue::{Event, EventQueue, Figures, QueueState};
-use windlass_core::ids::ClusterName;
+use windlass_adapters::queue::{Event, EventQueue, Figures, QueueState};
+use windlass_model::ids::ClusterName;
 use windlass_tests::broker::Version;
 
 use super::dead_letters::{Stranger, dead};

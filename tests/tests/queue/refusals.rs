@@ -7,8 +7,8 @@ use anyhow::Result;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::FieldTable;
 use lapin::{Connection, ConnectionProperties};
-use windlass::queue::EventQueue;
-use windlass::queue::amqp::{AmqpQueue, Settings};
+use windlass_adapters::queue::EventQueue;
+use windlass_adapters::queue::amqp::{AmqpQueue, Settings};
 use windlass_tests::broker::{PASSWORD, Version};
 
 use super::fixture::{BrokerFixture, event, on_each_broker, take, trouble};

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use jiff::Timestamp;
-use windlass::queue::EventQueue as _;
-use windlass::store::Store;
-use windlass::store::reports::Report;
-use windlass::store::requests::PullRequestRecord;
-use windlass_core::outcome::Outcome;
+use windlass_adapters::queue::EventQueue as _;
+use windlass_adapters::store::Store;
+use windlass_adapters::store::reports::Report;
+use windlass_adapters::store::requests::PullRequestRecord;
+use windlass_engine::outcome::Outcome;
 use windlass_tests::broker::Version;
 
 use super::fixture::{BrokerFixture, SOON, cluster, event, take};

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use windlass::ports::{LockedStore, SharedStore as _};
-use windlass::queue::amqp::{BrokerSharedStore, Settings};
+use windlass_adapters::ports::{LockedStore, SharedStore as _};
+use windlass_adapters::queue::amqp::{BrokerSharedStore, Settings};
 use windlass_tests::broker::{Proxy, Version};
 
 use super::fixture::{BrokerFixture, SOON, cluster, on_each_broker};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result};
 use jiff::Timestamp;
 use rusqlite::Connection;
-use windlass_core::roll::{JournalEntry, RollEvent, TurnAction};
+use windlass_engine::roll::{JournalEntry, RollEvent, TurnAction};
 use windlass_tests::broker::Broker;
 use windlass_tests::cluster::{Said, Worker};
 use windlass_tests::lab::wait_until;

@@ -3,10 +3,11 @@
 use std::fs;
 use std::path::Path;
 
-use windlass_core::render::{Inputs, RenderCache, component_test_runner, render};
-use windlass_core::secrets::{RenderSecrets, SecretText};
-use windlass_core::snapshot::Snapshot;
-use windlass_core::{component, model};
+use windlass_model::model;
+use windlass_model::secrets::{RenderSecrets, SecretText};
+use windlass_model::snapshot::Snapshot;
+use windlass_render::component;
+use windlass_render::render::{Inputs, RenderCache, component_test_runner, render};
 
 #[expect(clippy::unwrap_used, reason = "a test fails by it")]
 fn page(name: &str) -> String {

@@ -11,8 +11,8 @@ use std::path::Path;
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use windlass_core::ids::NodeName;
-use windlass_core::regression::{Behaviour, Regression, TurnScope};
+use windlass_engine::regression::{Behaviour, Regression, TurnScope};
+use windlass_model::ids::NodeName;
 
 use observations::Observations;
 use repository::{Edits, Repository, Roll};

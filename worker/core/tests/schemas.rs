@@ -11,7 +11,7 @@ fn committed_schemas_are_current() {
     let mut stale = Vec::new();
     // These have the starter's variables too: `definitions` in the worker's tests compares them.
     let with_variables = ["cluster", "node", "site", "forward", "zone"];
-    for (name, schema) in windlass_core::schema::all() {
+    for (name, schema) in windlass_report::schema::all() {
         if with_variables.contains(&name.trim_end_matches(".json")) {
             continue;
         }

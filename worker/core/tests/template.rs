@@ -6,12 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use windlass_core::finding::{Finding, Findings};
-use windlass_core::release::{Bundle, Release};
-use windlass_core::render::{self, Inputs, component_test_runner};
-use windlass_core::secrets::{RenderSecrets, SecretText};
-use windlass_core::snapshot::{Snapshot, SnapshotEntry};
-use windlass_core::{component, model};
+use windlass_model::finding::{Finding, Findings};
+use windlass_model::model;
+use windlass_model::release::{Bundle, Release};
+use windlass_model::secrets::{RenderSecrets, SecretText};
+use windlass_model::snapshot::{Snapshot, SnapshotEntry};
+use windlass_render::component;
+use windlass_render::render::{self, Inputs, component_test_runner};
 
 #[cfg(test)]
 mod differences;

@@ -13,7 +13,7 @@ mod full;
 #[cfg(test)]
 mod killed;
 #[cfg(test)]
-#[path = "../../src/acme/tests/pebble.rs"]
+#[path = "../../service/src/acme/tests/pebble.rs"]
 #[expect(dead_code, reason = "the tests of orders use more of it")]
 mod pebble;
 #[cfg(test)]

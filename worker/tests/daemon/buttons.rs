@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use serde_json::{Value, json};
-use windlass::store::Store;
+use windlass_adapters::store::Store;
 
 use super::fixture::{DaemonFixture, wait};
 
@@ -174,8 +174,8 @@ fn a_hold_and_the_cookie_survive_a_restart() {
 
 #[tokio::test]
 async fn dead_events_are_replayed_or_forgotten() {
-    use windlass::queue::embedded::EmbeddedQueue;
-    use windlass::queue::{Event, EventKind, EventQueue as _};
+    use windlass_adapters::queue::embedded::EmbeddedQueue;
+    use windlass_adapters::queue::{Event, EventKind, EventQueue as _};
 
     let world = world();
     world.push("first");
@@ -201,7 +201,7 @@ async fn dead_events_are_replayed_or_forgotten() {
 
 #[tokio::test]
 async fn waiting_lists_the_open_requests_with_their_verdicts_as_text() {
-    use windlass::store::requests::{PullRequestRecord, RequestPhase};
+    use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
 
     let world = world();
     fs::create_dir(world.path("state")).unwrap();

@@ -20,9 +20,9 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
-use windlass::git::GitError;
-use windlass::git::mirror::Mirror;
-use windlass::git::remote::{GitCredentials, Remote};
+use windlass_adapters::git::GitError;
+use windlass_adapters::git::mirror::Mirror;
+use windlass_adapters::git::remote::{GitCredentials, Remote};
 
 const TOKEN: &str = "glpat-a-secret-of-the-forge";
 

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use windlass::git::GitError;
-use windlass::git::mirror::Mirror;
-use windlass::git::remote::{GitCredentials, Remote};
+use windlass_adapters::git::GitError;
+use windlass_adapters::git::mirror::Mirror;
+use windlass_adapters::git::remote::{GitCredentials, Remote};
 
 struct Server {
     dir: tempfile::TempDir,

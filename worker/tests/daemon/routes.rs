@@ -15,8 +15,8 @@ const METRIC: &str = "metric ";
 /// Every text in the server's sources that looks like a path.
 fn candidates() -> BTreeSet<String> {
     let mut folders = vec![
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("src/inbound"),
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("src/web"),
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("service/src/inbound"),
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("service/src/web"),
     ];
     let mut found = BTreeSet::new();
     while let Some(folder) = folders.pop() {

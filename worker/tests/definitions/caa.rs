@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rustls::pki_types::PrivateKeyDer;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
-use windlass::acme::CaaMonitor;
-use windlass_core::model;
+use windlass_model::model;
+use windlass_service::acme::CaaMonitor;
 
 use crate::definitions::dns_data::{assert_lines, loaded, zone};
 use crate::definitions::fixture::{Repository, lines};

@@ -1,6 +1,6 @@
 //! DNS data that name servers load, and that cannot work.
 
-use windlass_core::model;
+use windlass_model::model;
 
 use crate::definitions::fixture::{Repository, lines};
 

@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use tempfile::TempDir;
-use windlass_core::release::Bundle;
+use windlass_model::release::Bundle;
 use windlass_tests::lab::wait_until;
 
 pub(crate) const OFFICE: &str = "198.51.100.7";

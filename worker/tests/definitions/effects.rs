@@ -1,8 +1,8 @@
 //! What a request says first of paths and guards.
 
-use windlass_core::effects::{Surface, between};
-use windlass_core::model;
-use windlass_core::report::effects::{Tense, describe};
+use windlass_engine::effects::{Surface, between};
+use windlass_model::model;
+use windlass_report::report::effects::{Tense, describe};
 
 use crate::definitions::fixture::Repository;
 

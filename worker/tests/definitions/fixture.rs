@@ -3,16 +3,17 @@
 use std::path::{Path, PathBuf};
 
 use tokio_util::sync::CancellationToken;
-use windlass::check::{CheckCache, Checker, Sandbox};
-use windlass::git::checkout::snapshot_worktree;
-use windlass::secrets::{self, Directories};
-use windlass_core::check::lead_to_owner;
-use windlass_core::finding::Findings;
-use windlass_core::release::Bundle;
-use windlass_core::render::{self, Inputs, RenderCache};
-use windlass_core::secrets::{RenderSecrets, SecretText};
-use windlass_core::snapshot::{Snapshot, SnapshotEntry};
-use windlass_core::{component, model};
+use windlass_adapters::check::{CheckCache, Checker, Sandbox};
+use windlass_adapters::git::checkout::snapshot_worktree;
+use windlass_adapters::secrets::{self, Directories};
+use windlass_model::finding::Findings;
+use windlass_model::model;
+use windlass_model::release::Bundle;
+use windlass_model::secrets::{RenderSecrets, SecretText};
+use windlass_model::snapshot::{Snapshot, SnapshotEntry};
+use windlass_render::check::lead_to_owner;
+use windlass_render::component;
+use windlass_render::render::{self, Inputs, RenderCache};
 
 pub(crate) const WILDCARD: (&str, &str) = (
     "certificates/wildcard.yaml",
@@ -116,7 +117,7 @@ impl Repository {
 
     pub(crate) fn file(&self, node: &str, path: &str) -> String {
         let bundle = self.bundle();
-        let path: windlass_core::ids::NodePath = path.parse().unwrap();
+        let path: windlass_model::ids::NodePath = path.parse().unwrap();
         String::from_utf8(bundle.releases[node].contents[&path].to_vec()).unwrap()
     }
 

@@ -1,6 +1,6 @@
 //! What the gates of sites ask, and which answers they take.
 
-use windlass_core::gate::{HttpProbe, Probe};
+use windlass_model::gate::{HttpProbe, Probe};
 
 use crate::definitions::fixture::{Repository, WILDCARD};
 

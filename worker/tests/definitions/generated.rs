@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use windlass::check::CheckCache;
+use windlass_adapters::check::CheckCache;
 
 use crate::definitions::fixture::{Repository, WILDCARD, lines};
 
@@ -131,7 +131,7 @@ async fn what_is_accepted_passes_the_real_programs() {
                 ),
             };
             let with = repository.clone().with(&[(&path, &text)]);
-            if windlass_core::model::load(&with.snapshot).model.is_some() {
+            if windlass_model::model::load(&with.snapshot).model.is_some() {
                 (repository, accepted) = (with, accepted + 1);
             }
         }

@@ -1,7 +1,7 @@
 //! Host names in every spelling that DNS and browsers accept.
 
-use windlass::check::CheckCache;
-use windlass_core::gate::Probe;
+use windlass_adapters::check::CheckCache;
+use windlass_model::gate::Probe;
 
 use crate::definitions::caa::{LETS_ENCRYPT, ordering};
 use crate::definitions::dns_data::{assert_lines, loaded, zone};

@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use windlass::check::CheckCache;
-use windlass_core::report::findings::{self, Style};
+use windlass_adapters::check::CheckCache;
+use windlass_report::report::findings::{self, Style};
 
 use crate::definitions::fixture::{Repository, WILDCARD, lines, root};
 

@@ -1,14 +1,14 @@
 //! Where plans put `once: first`, and what they leave to the steps after the roll.
 
 use jiff::Timestamp;
-use windlass_core::component;
-use windlass_core::fence::next_generation;
-use windlass_core::ids::{ComponentName, Digest, NodeName};
-use windlass_core::members::{ComponentLook, JobKind, Machines};
-use windlass_core::model;
-use windlass_core::observed::{DueMark, NodeObservation, Observed};
-use windlass_core::plan::{self, Input, Outline, Plan, PlanningContext};
-use windlass_core::release::Command;
+use windlass_engine::members::{ComponentLook, JobKind, Machines};
+use windlass_engine::observed::{DueMark, NodeObservation, Observed};
+use windlass_engine::plan::{self, Input, Outline, Plan, PlanningContext};
+use windlass_model::fence::next_generation;
+use windlass_model::ids::{ComponentName, Digest, NodeName};
+use windlass_model::model;
+use windlass_model::release::Command;
+use windlass_render::component;
 
 use crate::definitions::dns_data::assert_lines;
 use crate::definitions::fixture::{Repository, lines};

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use windlass::check::CheckCache;
+use windlass_adapters::check::CheckCache;
 
 use crate::definitions::fixture::{Repository, lines, root};
 

@@ -1,6 +1,6 @@
 //! `each` and templates in a component's units and actions.
 
-use windlass_core::release::ReleaseComponent;
+use windlass_model::release::ReleaseComponent;
 
 use crate::definitions::dns_data::assert_lines;
 use crate::definitions::fixture::{Repository, lines};

@@ -2,11 +2,12 @@
 
 use std::process::Command;
 
-use windlass_core::component::ArgumentError;
-use windlass_core::ids::NodeName;
-use windlass_core::release::{ApplicationProbe, ReleaseMeta, ReleaseTask};
-use windlass_core::report::applications::{ApplicationState, ApplicationTable};
-use windlass_core::report::commands::{changes, of_bundle};
+use windlass_model::ids::NodeName;
+use windlass_model::release::{ApplicationProbe, ReleaseMeta, ReleaseTask};
+use windlass_render::component::ArgumentError;
+use windlass_render::component::TaskArguments as _;
+use windlass_report::report::applications::{ApplicationState, ApplicationTable};
+use windlass_report::report::commands::{changes, of_bundle};
 
 use crate::definitions::dns_data::assert_lines;
 use crate::definitions::fixture::{Repository, lines};

@@ -6,12 +6,13 @@ use std::fs;
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
-use windlass::check::{Checker, Sandbox};
-use windlass::pipeline::prepare::{self, PipelineCache};
-use windlass::secrets::Directories;
-use windlass_core::component::format::Selector;
-use windlass_core::finding::{Findings, Severity};
-use windlass_core::{component, model};
+use windlass_adapters::check::{Checker, Sandbox};
+use windlass_adapters::secrets::Directories;
+use windlass_model::finding::{Findings, Severity};
+use windlass_model::model;
+use windlass_render::component;
+use windlass_render::component::format::Selector;
+use windlass_service::pipeline::prepare::{self, PipelineCache};
 
 use crate::definitions::fixture::{Repository, lines, root};
 

@@ -11,14 +11,16 @@ use std::net::{IpAddr, SocketAddr};
 use jiff::Timestamp;
 use proptest::prelude::Rng as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
-use windlass_core::gate::{Gate, Probe, ProbeResult};
-use windlass_core::ids::{NodeName, NodePath};
-use windlass_core::model::{self, Model};
-use windlass_core::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
-use windlass_core::outcome::Outcome;
-use windlass_core::plan::{self, Input, Inventory, OnNewerCommit, Outline, Plan, PlanningContext};
-use windlass_core::release::{Bundle, Release};
-use windlass_core::roll::{JournalEntry, RollEvent, RollState, RollStep, TurnAction, next};
+use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
+use windlass_engine::outcome::Outcome;
+use windlass_engine::plan::{
+    self, Input, Inventory, OnNewerCommit, Outline, Plan, PlanningContext,
+};
+use windlass_engine::roll::{JournalEntry, RollEvent, RollState, RollStep, TurnAction, next};
+use windlass_model::gate::{Gate, Probe, ProbeResult};
+use windlass_model::ids::{NodeName, NodePath};
+use windlass_model::model::{self, Model};
+use windlass_model::release::{Bundle, Release};
 
 use crate::definitions::fixture::Repository;
 

@@ -1,7 +1,7 @@
 //! Each command with its options, their values and variables, as `--help` shows them.
 
 use clap::{Arg, ArgAction, Command};
-use windlass::cli::command_line;
+use windlass_cli::command_line;
 
 use super::record::{self, Lines};
 

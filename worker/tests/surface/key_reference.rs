@@ -194,7 +194,7 @@ impl<'a> Tables<'a> {
 
 #[test]
 fn the_key_references_are_current_and_describe_every_key() {
-    let schemas = windlass::schema::all();
+    let schemas = windlass_service::schema::all();
     let write = |name: &str, path: &str, blocks: &mut Vec<String>| {
         let file = format!("{name}.json");
         let (_, root) = schemas.iter().find(|schema| schema.0 == file).unwrap();

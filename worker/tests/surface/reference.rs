@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use clap::{Arg, Command};
-use windlass::cli::command_line;
-use windlass_core::codes::{self, CodeEntry};
+use windlass_cli::command_line;
+use windlass_model::codes::{self, CodeEntry};
 
 const NOTICE: &str =
     "<!-- Generated: BLESS=1 cargo test -p windlass --test integration surface::reference:: -->";

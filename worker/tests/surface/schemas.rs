@@ -32,7 +32,7 @@ const KEPT: [&str; 8] = [
 ];
 
 fn today() -> Lines {
-    let all = windlass::schema::all();
+    let all = windlass_service::schema::all();
     let mut lines = Lines::new();
     for (file, schema) in &all {
         let reader = Reader {

@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use windlass_core::preview::{CommentLimits, ForgeKind, Preview, Verdict, comment};
+use windlass_report::preview::{CommentLimits, ForgeKind, Preview, Verdict, comment};
 
 use crate::untrusted::fixture::{SECRET, SandboxFixture};
 

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use tokio_util::sync::CancellationToken;
-use windlass::check::Sandbox;
-use windlass::preview::sandbox_parent::SandboxedRenderer;
-use windlass::preview::slots::Superseded;
-use windlass::store::Store;
-use windlass_core::preview::{Against, CommentLimits, ForgeKind, Preview, Verdict, comment};
+use windlass_adapters::check::Sandbox;
+use windlass_adapters::store::Store;
+use windlass_report::preview::{Against, CommentLimits, ForgeKind, Preview, Verdict, comment};
+use windlass_service::preview::sandbox_parent::SandboxedRenderer;
+use windlass_service::preview::slots::Superseded;
 
 use crate::untrusted::fixture::{SECRET, SandboxFixture, with};
 

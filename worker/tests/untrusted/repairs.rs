@@ -5,10 +5,10 @@ use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use windlass::check::Sandbox;
-use windlass::preview::sandbox_parent::SandboxedRenderer;
-use windlass::store::Store;
-use windlass_core::preview::{CommentLimits, CommitState, ForgeKind, comment, status};
+use windlass_adapters::check::Sandbox;
+use windlass_adapters::store::Store;
+use windlass_report::preview::{CommentLimits, CommitState, ForgeKind, comment, status};
+use windlass_service::preview::sandbox_parent::SandboxedRenderer;
 
 use crate::untrusted::fixture::{SandboxFixture, first_sentence, with};
 

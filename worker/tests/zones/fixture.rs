@@ -6,15 +6,16 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use windlass::git::checkout::snapshot_worktree;
-use windlass::secrets::{self, Directories};
-use windlass_core::finding::Findings;
-use windlass_core::ids::{NodeName, NodePath};
-use windlass_core::release::{Bundle, SERIAL_TOKEN};
-use windlass_core::render::{self, Inputs, RenderCache, RenderResult};
-use windlass_core::secrets::SecretText;
-use windlass_core::snapshot::{Snapshot, SnapshotEntry};
-use windlass_core::{component, model};
+use windlass_adapters::git::checkout::snapshot_worktree;
+use windlass_adapters::secrets::{self, Directories};
+use windlass_model::finding::Findings;
+use windlass_model::ids::{NodeName, NodePath};
+use windlass_model::model;
+use windlass_model::release::{Bundle, SERIAL_TOKEN};
+use windlass_model::secrets::SecretText;
+use windlass_model::snapshot::{Snapshot, SnapshotEntry};
+use windlass_render::component;
+use windlass_render::render::{self, Inputs, RenderCache, RenderResult};
 
 pub(crate) const ZONE: &str = "zones/example.org.yaml";
 pub(crate) const ZONE_FILE: &str = "/etc/bind/zones/example.org.db";

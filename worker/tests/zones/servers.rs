@@ -1,7 +1,7 @@
 //! Who gets a zone, and at which addresses its servers listen and ask each other.
 
 use anyhow::Result;
-use windlass_core::snapshot::Snapshot;
+use windlass_model::snapshot::Snapshot;
 
 use super::fixture::*;
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 use rusqlite::Connection;
-use windlass::queue::embedded::EmbeddedQueue;
-use windlass::store::Store;
+use windlass_adapters::queue::embedded::EmbeddedQueue;
+use windlass_adapters::store::Store;
 
 pub struct Backend<Q> {
     pub(super) queue: Q,

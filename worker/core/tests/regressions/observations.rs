@@ -2,12 +2,12 @@
 
 use std::net::IpAddr;
 
-use windlass_core::ids::{NodeName, NodePath};
-use windlass_core::regression::{
+use windlass_engine::regression::{
     Behaviour, MachineFacts, PageAnswer, PageClient, ProbeAnswer, ProbeQuery, ProbeRequest,
     TimedQuery,
 };
-use windlass_core::release::Bundle;
+use windlass_model::ids::{NodeName, NodePath};
+use windlass_model::release::Bundle;
 
 pub(super) struct Observations<'a> {
     bundle: &'a Bundle,

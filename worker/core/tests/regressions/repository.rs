@@ -8,15 +8,15 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use serde_json::Value;
-use windlass_core::component::{self, Components};
-use windlass_core::model::{self, Model};
-use windlass_core::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
-use windlass_core::plan::{self, Input, Inventory, Outline, Plan, PlanningContext};
-use windlass_core::regression::Comparison;
-use windlass_core::release::{Bundle, Release};
-use windlass_core::render::{self, Inputs, RenderCache};
-use windlass_core::secrets::{RenderSecrets, SecretText};
-use windlass_core::snapshot::Snapshot;
+use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
+use windlass_engine::plan::{self, Input, Inventory, Outline, Plan, PlanningContext};
+use windlass_engine::regression::Comparison;
+use windlass_model::model::{self, Model};
+use windlass_model::release::{Bundle, Release};
+use windlass_model::secrets::{RenderSecrets, SecretText};
+use windlass_model::snapshot::Snapshot;
+use windlass_render::component::{self, Components};
+use windlass_render::render::{self, Inputs, RenderCache};
 
 const COMPONENTS: [&str; 7] = [
     "base",

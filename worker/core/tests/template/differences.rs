@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use windlass_core::ids::NodeName;
-use windlass_core::model;
-use windlass_core::report::alike;
-use windlass_core::report::diff::{self, FileDiff, Fingerprints, SharedDiff};
-use windlass_core::snapshot::Snapshot;
+use windlass_model::ids::NodeName;
+use windlass_model::model;
+use windlass_model::snapshot::Snapshot;
+use windlass_report::report::alike;
+use windlass_report::report::diff::{self, FileDiff, Fingerprints, SharedDiff};
 
 use super::{edited, render, snapshot_with};
 

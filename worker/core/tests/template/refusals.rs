@@ -2,11 +2,11 @@
 
 use std::cell::Cell;
 
-use windlass_core::check::lead_to_owner;
-use windlass_core::codes::checks::CHECK_REFUSED;
-use windlass_core::finding::{Finding, Findings, Location};
-use windlass_core::release::Bundle;
-use windlass_core::snapshot::Snapshot;
+use windlass_model::codes::checks::CHECK_REFUSED;
+use windlass_model::finding::{Finding, Findings, Location};
+use windlass_model::release::Bundle;
+use windlass_model::snapshot::Snapshot;
+use windlass_render::check::lead_to_owner;
 
 use super::{edited, render, snapshot_with};
 

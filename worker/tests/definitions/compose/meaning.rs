@@ -1,8 +1,8 @@
 //! What would silently mean something else than in Compose.
 
 use serde_json::json;
-use windlass_core::model;
-use windlass_core::report::findings::{Style, text};
+use windlass_model::model;
+use windlass_report::report::findings::{Style, text};
 
 use super::{FILE, assert_only, findings, rendered, shop, web};
 use crate::definitions::fixture::Repository;

@@ -1,7 +1,7 @@
 //! Compose files as stacks: what templates get, and what is refused.
 
 use serde_json::Value;
-use windlass_core::codes::plan::PORT_CLOSED;
+use windlass_model::codes::plan::PORT_CLOSED;
 
 use crate::definitions::fixture::{Repository, lines};
 
@@ -43,7 +43,7 @@ fn rendered(repository: &Repository) -> Value {
 
 /// Without those about closed ports: most stacks here have no site.
 fn findings(repository: &Repository) -> String {
-    let all = windlass_core::model::load(&repository.snapshot).findings;
+    let all = windlass_model::model::load(&repository.snapshot).findings;
     let others = all.into_iter().filter(|found| found.code != PORT_CLOSED);
     lines(&others.collect())
 }

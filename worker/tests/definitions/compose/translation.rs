@@ -1,5 +1,5 @@
 use serde_json::{Value, json};
-use windlass_core::model;
+use windlass_model::model;
 
 use super::{FILE, findings, rendered, shop, web};
 

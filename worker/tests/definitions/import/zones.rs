@@ -3,7 +3,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use windlass_core::release::SERIAL_TOKEN;
+use windlass_model::release::SERIAL_TOKEN;
 
 use super::{Checkout, assert_notes, data, printed};
 

@@ -19,7 +19,7 @@ fn ports() -> String {
 }
 
 fn inputs(repository: &Repository, path: &str) -> Vec<String> {
-    let path: windlass_core::ids::NodePath = path.parse().unwrap();
+    let path: windlass_model::ids::NodePath = path.parse().unwrap();
     repository.bundle().releases["vps1"].meta.files[&path]
         .inputs
         .clone()

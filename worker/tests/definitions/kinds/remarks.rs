@@ -1,9 +1,10 @@
 //! `offers.shows` and `offers.cautions`.
 
-use windlass_core::effects::shown_between;
-use windlass_core::preview::{CommentLimits, ForgeKind, Preview, Request, Verdict, comment};
-use windlass_core::render::remarks;
-use windlass_core::{component, model};
+use windlass_engine::effects::shown_between;
+use windlass_model::model;
+use windlass_render::component;
+use windlass_render::render::remarks;
+use windlass_report::preview::{CommentLimits, ForgeKind, Preview, Request, Verdict, comment};
 
 use super::{COMPONENT, SCHEMA, findings, repository};
 use crate::definitions::copies::checkout::Checkout;

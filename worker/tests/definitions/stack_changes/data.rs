@@ -1,6 +1,6 @@
 //! Storage, versions and first-start variables, by the table in `data.txt`.
 
-use windlass_core::model;
+use windlass_model::model;
 
 use super::{FILE, assert_names, cluster, findings};
 use crate::definitions::fixture::{Repository, lines, root};

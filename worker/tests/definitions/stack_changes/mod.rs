@@ -1,6 +1,6 @@
 //! What owners are told before a change harms a stack's data or leaves it unreachable.
 
-use windlass_core::model;
+use windlass_model::model;
 
 use crate::definitions::fixture::{Repository, lines};
 

@@ -1,7 +1,7 @@
 //! Each type, in a component of the owner's.
 
 use serde_json::{Value, json};
-use windlass_core::render::component_test_runner::run_component_tests;
+use windlass_render::render::component_test_runner::run_component_tests;
 
 use super::{app, assert_one, in_cluster, on_vps1, said, seen_by_app};
 use crate::definitions::fixture::{Repository, lines};

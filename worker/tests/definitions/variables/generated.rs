@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
-use windlass_core::component::{self, Components};
-use windlass_core::schema::variable_table;
+use windlass_render::component::{self, Components};
+use windlass_report::schema::variable_table;
 
 use crate::definitions::fixture::{Repository, root};
 
@@ -47,7 +47,7 @@ fn validator(folder: &Path, name: &str) -> jsonschema::Validator {
 }
 
 fn yaml(path: &str) -> Value {
-    windlass_core::yaml::parse(path, Repository::starter().text(path).as_bytes()).unwrap()
+    windlass_model::yaml::parse(path, Repository::starter().text(path).as_bytes()).unwrap()
 }
 
 #[test]

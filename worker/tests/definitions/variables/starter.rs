@@ -1,6 +1,6 @@
 //! The variables of the starter's components, as people write them who know other tools.
 
-use windlass::check::CheckCache;
+use windlass_adapters::check::CheckCache;
 
 use super::{assert_one, in_cluster, on_vps1, only, said};
 use crate::definitions::fixture::{Repository, lines};

@@ -1,0 +1,86 @@
+//! Reads definitions from Git's objects, without a checkout: nothing in a repository is followed,
+//! executed or written to disk.
+
+pub mod blobs;
+pub mod checkout;
+mod conflict;
+mod credit;
+mod known_hosts;
+pub mod libgit2;
+pub mod merge;
+pub mod mirror;
+mod private_ca;
+pub mod remote;
+mod signature;
+pub mod source;
+pub mod stale_locks;
+pub mod tree;
+
+use git2::{ErrorClass, ErrorCode};
+pub use private_ca::trust_also;
+
+/// Why Git returned no commit. The variant tells the caller whether to retry, to refuse with a
+/// finding, or to clone again.
+#[derive(Debug, thiserror::Error)]
+pub enum GitError {
+    /// The remote is unreachable or the transfer broke, so a retry may work.
+    #[error("cannot fetch from {url}: {why}")]
+    Away { url: String, why: String },
+    /// The remote answers but denies access, or it is not the pinned host.
+    #[error("{url} refused: {why}")]
+    Denied { url: String, why: String },
+    /// The transfer was larger than allowed.
+    #[error("{url} sent more than {} MiB", .most >> 20)]
+    TooMuch { url: String, most: usize },
+    /// libgit2 is built without support for such repositories.
+    #[error("{url} names its objects by SHA-256, which Windlass cannot read")]
+    Format { url: String },
+    #[error("{url} has no branch {branch:?}")]
+    NoBranch { url: String, branch: String },
+    /// The local mirror cannot be read.
+    #[error("the mirror {dir} is damaged: {why}")]
+    Damaged { dir: String, why: String },
+    #[error("{rev:?} names no commit: {why}")]
+    NoCommit { rev: String, why: String },
+    /// A signature is required, and this commit has no valid one.
+    #[error("commit {commit} is not trusted: {why}")]
+    Untrusted { commit: String, why: String },
+    #[error("cannot read {path}: {why}")]
+    Unreadable { path: String, why: String },
+}
+
+impl GitError {
+    fn of_remote(url: &str, error: &git2::Error) -> Self {
+        let url = url.to_owned();
+        if is_of_format(error) {
+            return Self::Format { url };
+        }
+        let mut why = error.message().to_owned();
+        // libssh2 reports the same when the connection breaks.
+        if why.contains("Unable to exchange encryption keys") {
+            why.push_str(" (it may have no key of a type that `host_keys` has)");
+        }
+        // libgit2 has no code of its own for a certificate that OpenSSL refused.
+        let denied = matches!(error.code(), ErrorCode::Auth | ErrorCode::Certificate)
+            || matches!(error.class(), ErrorClass::Callback)
+            || why.contains("certificate is invalid");
+        if denied {
+            Self::Denied { url, why }
+        } else {
+            Self::Away { url, why }
+        }
+    }
+}
+
+/// libgit2 has no code for this. Its text is "unknown object format", for a remote "unknown remote
+/// object format".
+fn is_of_format(error: &git2::Error) -> bool {
+    error.message().contains("object format")
+}
+
+#[cfg(test)]
+mod merge_tests;
+#[cfg(test)]
+mod signature_tests;
+#[cfg(test)]
+mod tests;

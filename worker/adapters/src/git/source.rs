@@ -1,0 +1,116 @@
+//! A cluster's mirror for async callers: one use at a time, on threads that may block, with retries
+//! while the remote is unreachable.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use backon::{ExponentialBuilder, Retryable as _};
+use tokio::sync::Mutex;
+use windlass_model::snapshot::Snapshot;
+
+use super::GitError;
+use super::credit::{self, Credited};
+use super::merge::Merged;
+use super::mirror::{BranchMove, Mirror};
+
+const TRIES: usize = 3;
+const FIRST_WAIT: Duration = Duration::from_secs(1);
+
+/// Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct GitSource {
+    mirror: Arc<Mutex<Mirror>>,
+}
+
+impl GitSource {
+    pub fn new(mirror: Mirror) -> Self {
+        Self {
+            mirror: Arc::new(Mutex::new(mirror)),
+        }
+    }
+
+    /// Fetches the watched branch once and returns its commit.
+    pub async fn fetch_once(&self) -> Result<String, GitError> {
+        self.with_mirror(Mirror::fetch).await
+    }
+
+    /// Fetches the watched branch; retries while the remote is unreachable.
+    pub async fn fetch(&self) -> Result<String, GitError> {
+        (|| self.fetch_once()).retry(waits()).when(is_away).await
+    }
+
+    /// Fetches the watched branch and a request's reference (`refs/pull/12/head`) over one
+    /// connection. Returns both commits; retries while the remote is unreachable.
+    pub async fn fetch_request(&self, reference: &str) -> Result<(String, String), GitError> {
+        let fetch = || {
+            let reference = reference.to_owned();
+            self.with_mirror(move |mirror| mirror.fetch_request(&reference))
+        };
+        fetch.retry(waits()).when(is_away).await
+    }
+
+    pub async fn snapshot(&self, commit: &str) -> Result<Snapshot, GitError> {
+        let commit = commit.to_owned();
+        self.with_mirror(move |mirror| mirror.snapshot(&commit))
+            .await
+    }
+
+    pub async fn verify(&self, commit: &str) -> Result<(), GitError> {
+        let commit = commit.to_owned();
+        self.with_mirror(move |mirror| mirror.verify(&commit)).await
+    }
+
+    pub(crate) async fn credits(&self, commits: Vec<String>) -> Result<Vec<Credited>, GitError> {
+        self.with_mirror(move |mirror| credit::of(mirror, commits))
+            .await
+    }
+
+    pub async fn step(&self, from: &str, to: &str) -> Result<BranchMove, GitError> {
+        let (from, to) = (from.to_owned(), to.to_owned());
+        self.with_mirror(move |mirror| mirror.step(&from, &to))
+            .await
+    }
+
+    pub async fn merge(&self, base: &str, head: &str) -> Result<Merged, GitError> {
+        let (base, head) = (base.to_owned(), head.to_owned());
+        self.with_mirror(move |mirror| mirror.merge(&base, &head))
+            .await
+    }
+
+    pub async fn replay(
+        &self,
+        onto: &str,
+        from: &str,
+        to: &str,
+    ) -> Result<Option<Snapshot>, GitError> {
+        let [onto, from, to] = [onto, from, to].map(str::to_owned);
+        self.with_mirror(move |mirror| mirror.replay(&onto, &from, &to))
+            .await
+    }
+
+    async fn with_mirror<T, F>(&self, work: F) -> Result<T, GitError>
+    where
+        T: Send + 'static,
+        F: FnOnce(&Mirror) -> Result<T, GitError> + Send + 'static,
+    {
+        let mirror = Arc::clone(&self.mirror).lock_owned().await;
+        let done = tokio::task::spawn_blocking(move || work(&mirror)).await;
+        done.unwrap_or_else(|error| {
+            Err(GitError::Unreadable {
+                path: "the mirror".to_owned(),
+                why: error.to_string(),
+            })
+        })
+    }
+}
+
+fn waits() -> ExponentialBuilder {
+    ExponentialBuilder::default()
+        .with_min_delay(FIRST_WAIT)
+        .with_max_times(TRIES - 1)
+        .with_jitter()
+}
+
+fn is_away(error: &GitError) -> bool {
+    matches!(error, GitError::Away { .. })
+}

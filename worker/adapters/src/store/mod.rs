@@ -1,0 +1,23 @@
+//! The worker's own database: queue, history, quarantine and the roll's journal in one SQLite file.
+//! Rows of other workers are imported into the same tables (`replication_import`). It is a cache
+//! and a record: the truth is on the nodes and in Git, so a damaged file is moved aside and
+//! replaced with a new one.
+
+pub mod clusters;
+pub mod counters;
+mod error;
+pub mod handle;
+pub mod holds;
+pub mod latest_roll;
+pub mod notifications;
+mod open;
+mod previews;
+pub mod replication_export;
+mod replication_import;
+pub mod reports;
+pub mod requests;
+#[cfg(test)]
+mod told_tests;
+
+pub use error::StoreError;
+pub use handle::Store;

@@ -1,0 +1,14 @@
+//! The TLS settings of every HTTP client: forges, authorities, and the targets of notifications.
+
+use std::sync::Arc;
+
+use rustls::{ClientConfig, RootCertStore};
+
+pub fn trusting(roots: RootCertStore) -> Result<ClientConfig, String> {
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    Ok(ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .map_err(|error| format!("no TLS version is usable: {error}"))?
+        .with_root_certificates(roots)
+        .with_no_client_auth())
+}

@@ -1,0 +1,202 @@
+//! The sentences of `windlass component add` and `update`.
+
+use std::collections::BTreeSet;
+
+use windlass_operations::copies::catalog::{ComponentCatalog, FixKind};
+use windlass_operations::copies::installed::{InstalledCopy, Lineage};
+use windlass_operations::copies::merge::FileConflict;
+use windlass_operations::copies::update::{FolderChange, UpdateObstacle};
+use windlass_render::component::format::Selector;
+use windlass_report::report::message::{Level, Message, Step, Text};
+
+use crate::typed::quoted;
+
+/// Further components are counted.
+const MOST_NAMES: usize = 20;
+
+pub(super) fn refused(obstacles: &[UpdateObstacle], arguments: &[String]) -> Message {
+    let mut message = Message::new(Level::Attention, "Nothing was changed.");
+    let mut proposed = Vec::new();
+    for obstacle in obstacles {
+        let (words, subject) = match obstacle {
+            UpdateObstacle::NoBase { name, nearest } => {
+                proposed.push((name, format!("--base {name}={nearest}")));
+                continue;
+            }
+            UpdateObstacle::Uncommitted { name } => (
+                "components/{} has uncommitted changes. Commit them first.",
+                name,
+            ),
+            UpdateObstacle::Unresolved { path } => {
+                ("{} has conflict markers. Resolve them and commit.", path)
+            }
+            UpdateObstacle::Unread { path } => (
+                "{} is a symbolic link, a submodule or too large. Replace or remove it.",
+                path,
+            ),
+            UpdateObstacle::InTheWay { path } => ("{} is in the way. Move it elsewhere.", path),
+            UpdateObstacle::Newer { name } => (
+                "components/{} comes from a newer Windlass. Upgrade this program.",
+                name,
+            ),
+            UpdateObstacle::Unrelated { name } => (
+                "components/{} does not resemble Windlass' component. If it began as a copy, give --base.",
+                name,
+            ),
+        };
+        message = message.step(Text::fill(words, [subject]));
+    }
+    if proposed.is_empty() {
+        return message;
+    }
+    let names = Text::list(proposed.iter().map(|(name, _)| name), MOST_NAMES);
+    let text = Text::from("Git has no unchanged release of ")
+        .join(names)
+        .words(", so the base is unknown. Merge from the most similar release, or give a commit without your changes in its place:");
+    let options = proposed.into_iter().map(|(_, option)| option);
+    let arguments = arguments.iter().map(|argument| quoted(argument));
+    let arguments: Vec<String> = arguments.chain(options).collect();
+    let command = format!("windlass component update {}", arguments.join(" "));
+    message.step(Step::new(text).command(command))
+}
+
+/// `ignored`: written files that Git would not commit.
+pub(super) fn done(
+    catalog: &ComponentCatalog,
+    changes: &[FolderChange<'_>],
+    ignored: &[String],
+) -> Message {
+    if changes.is_empty() {
+        return Message::new(Level::Fine, "Nothing to do.");
+    }
+    let conflicts: Vec<Step> = changes.iter().flat_map(conflicts).collect();
+    let (level, end) = match conflicts.len() {
+        0 => (Level::Fine, ".".to_owned()),
+        1 => (Level::Attention, "; 1 file has conflicts.".to_owned()),
+        count => (Level::Attention, format!("; {count} files have conflicts.")),
+    };
+    let mut message = Message::new(level, headline(changes).words(end))
+        .about("Nothing is committed, and no node has changed.");
+    message.steps = conflicts;
+    for change in changes {
+        let actions = change.fixes.iter().filter_map(|fix| fix.action.as_deref());
+        message.steps.extend(actions.map(Step::new));
+        if change.before.is_empty() {
+            message.steps.extend(placement(catalog, &change.name));
+        }
+    }
+    if !ignored.is_empty() {
+        let paths: Vec<String> = ignored.iter().map(|path| quoted(path)).collect();
+        let command = format!("git add --force {}", paths.join(" "));
+        message = message.step(Step::new("Add the files that Git ignores:").command(command));
+    }
+    let needs_secrets = changes
+        .iter()
+        .filter(|change| change.before.is_empty())
+        .filter_map(|change| catalog.definition(&change.name))
+        .any(|added| added.has_generated_secrets());
+    let commit = if needs_secrets {
+        message = message.step(Step::new("Generate the secrets:").command("windlass secret make"));
+        "git add . && git commit"
+    } else {
+        "git add components && git commit"
+    };
+    message
+        .step(Step::new("See what changes on the nodes:").command("windlass diff"))
+        .step(Step::new("Commit, with the new files:").command(commit))
+}
+
+/// A sentence for each problem that the update corrects. That of types would repeat for every copy.
+pub(super) fn fixes(changes: &[FolderChange<'_>]) -> Vec<Text> {
+    let mut sentences = Vec::new();
+    for change in changes {
+        for fix in &change.fixes {
+            let words = match fix.kind {
+                FixKind::Security => "Fixed in {} (security): ",
+                FixKind::Data => "Fixed in {} (data): ",
+                FixKind::Other => "Fixed in {}: ",
+                FixKind::Types => continue,
+            };
+            let text = Text::fill(words, [&change.name]).join(Text::told(&fix.problem));
+            sentences.push(text.ended());
+        }
+    }
+    sentences
+}
+
+pub(super) fn newer(copies: &[InstalledCopy<'_>]) -> Option<Text> {
+    let names: Vec<&String> = copies
+        .iter()
+        .filter(|copy| matches!(copy.lineage, Lineage::Newer))
+        .map(|copy| &copy.name)
+        .collect();
+    let text = Text::from("A newer Windlass wrote ").join(Text::list(&names, MOST_NAMES));
+    (!names.is_empty()).then(|| text.words("; this one does not downgrade."))
+}
+
+/// "Updated firewall and sshd; added netfilter"
+fn headline(changes: &[FolderChange<'_>]) -> Text {
+    let [mut updated, mut added, mut recorded] = [const { BTreeSet::new() }; 3];
+    for change in changes {
+        let group = if change.before.is_empty() {
+            &mut added
+        } else if change.before == change.after.files {
+            &mut recorded
+        } else {
+            &mut updated
+        };
+        group.insert(change.name.as_str());
+    }
+    let mut text = Text::default();
+    for (first, later, names) in [
+        ("Updated ", "; updated ", updated),
+        ("Added ", "; added ", added),
+        ("Recorded the base of ", "; recorded the base of ", recorded),
+    ] {
+        if !names.is_empty() {
+            let verb = if text.is_empty() { first } else { later };
+            text = text.words(verb).join(Text::list(names, MOST_NAMES));
+        }
+    }
+    text
+}
+
+fn conflicts<'a>(change: &'a FolderChange<'_>) -> impl Iterator<Item = Step> + 'a {
+    change.after.conflicts.iter().map(|(file, conflict)| {
+        let words = match conflict {
+            FileConflict::SameLines => "Resolve {}: you and the update changed the same lines.",
+            FileConflict::BothAdded => "Resolve {}: you and the update both added this file.",
+            FileConflict::NoBase => {
+                "Resolve {}: its base was never committed, so every difference is marked."
+            }
+            FileConflict::DeletedByOwner => {
+                "Resolve {}: you deleted it, and the update changes it."
+            }
+            FileConflict::DeletedByUpdate => {
+                "Resolve {}: the update deletes it. Move your changes elsewhere, then delete it."
+            }
+            FileConflict::Binary => {
+                "Keep one of the binary files named in {}, then delete that note."
+            }
+        };
+        Step::new(Text::fill(words, [change.path_of(file)]))
+    })
+}
+
+/// Which nodes get an added component.
+fn placement(catalog: &ComponentCatalog, name: &str) -> Option<Step> {
+    let roles = match catalog.definition(name)?.on {
+        Selector::Role(role) => vec![role],
+        Selector::Roles(roles) => roles,
+        Selector::All => {
+            return Some(Step::new(Text::fill(
+                "Review {}: every node gets it.",
+                [name],
+            )));
+        }
+        Selector::Nodes(_) => return None,
+    };
+    let roles: Vec<&str> = roles.iter().map(|role| role.as_str()).collect();
+    let words = "Give the role {} to the nodes that should run {}.";
+    Some(Step::new(Text::fill(words, [&roles.join(" or "), name])))
+}

@@ -1,0 +1,113 @@
+//! `windlass doctor --dns`: compares public DNS with the records that the owner must set. A surplus
+//! record counts too: a forgotten AAAA record misleads visitors and certificate authorities.
+
+use std::collections::BTreeSet;
+use std::net::{AddrParseError, SocketAddr};
+
+use clap::Args;
+use futures_util::{StreamExt as _, stream};
+use hickory_proto::rr::{self, RData};
+use windlass_model::model::RecordType;
+use windlass_report::report::doctor::DoctorCheck;
+use windlass_report::report::message::{Level, Message, Text};
+use windlass_service::acme::{DnsLookup, Resolver};
+
+use super::Exit;
+use super::session::Checkout;
+use super::setup::dns_records::{self, OwnerRecords};
+
+const QUERIES_AT_ONCE: usize = 16;
+
+#[derive(Debug, Default, Args)]
+pub(super) struct DnsCheckArgs {
+    /// Check the records at your DNS provider or registrar instead, and list those to change.
+    #[arg(long, conflicts_with = "nodes")]
+    pub(super) dns: bool,
+    /// Query this name server (default: this machine's resolvers).
+    #[arg(long, value_name = "ADDRESS[:PORT]", requires = "dns", value_parser = name_server)]
+    resolver: Vec<SocketAddr>,
+}
+
+fn name_server(text: &str) -> Result<SocketAddr, AddrParseError> {
+    text.parse()
+        .or_else(|_| text.parse().map(|address| SocketAddr::new(address, 53)))
+}
+
+#[tokio::main]
+pub(super) async fn run(session: &Checkout<'_>, args: &DnsCheckArgs) -> anyhow::Result<Exit> {
+    let Some(model) = session.model()? else {
+        return Ok(Exit::Findings);
+    };
+    let resolver = Resolver::asking(args.resolver.clone());
+    let needed = dns_records::needed(&model);
+    let queries = needed
+        .keys()
+        .map(|(name, kind)| query(&resolver, name, *kind));
+    let answers: Vec<_> = stream::iter(queries)
+        .buffered(QUERIES_AT_ONCE)
+        .collect()
+        .await;
+    let (mut checks, mut found, mut failure) = (Vec::new(), OwnerRecords::new(), None);
+    for ((key, wanted), answer) in needed.iter().zip(answers) {
+        let (name, kind) = key;
+        let ok = answer.as_ref() == Ok(wanted);
+        let said = match &answer {
+            Ok(values) if ok => listed(values),
+            Ok(values) => format!("{} instead of {}", listed(values), listed(wanted)),
+            Err(why) => {
+                failure.get_or_insert_with(|| format!("Looking up {name} failed: {why}."));
+                why.clone()
+            }
+        };
+        let what = format!("dns {name} {kind}");
+        checks.push(DoctorCheck { what, ok, said });
+        found.insert(key.clone(), answer.unwrap_or_default());
+    }
+    let is_right = checks.iter().all(|check| check.ok);
+    let names: BTreeSet<&String> = needed.keys().map(|(name, _)| name).collect();
+    let message = match failure {
+        Some(why) => {
+            Message::new(Level::Attention, "DNS could not be verified.").about(Text::told(&why))
+        }
+        None if names.is_empty() => Message::new(Level::Fine, "No DNS record is needed."),
+        None if is_right => {
+            let headline = Text::from("DNS is correct for ").join(Text::list(names, 4));
+            Message::new(Level::Fine, headline.ended())
+        }
+        None => Message::new(Level::Attention, "DNS does not match the cluster.")
+            .about("Make these changes at your DNS provider or registrar.")
+            .about("Resolvers keep an old answer until its TTL expires."),
+    };
+    let layout = session.output.layout();
+    let changes = dns_records::changes(&layout, &found, &needed);
+    session
+        .output
+        .result(&checks, || layout.with_details(&message, &changes))?;
+    Ok(if is_right { Exit::Done } else { Exit::Findings })
+}
+
+async fn query(
+    resolver: &Resolver,
+    name: &str,
+    kind: RecordType,
+) -> Result<BTreeSet<String>, String> {
+    let kind = rr::RecordType::from(kind.number());
+    let value = |data: &RData| match data {
+        _ if data.record_type() != kind => None,
+        RData::NS(server) => Some(server.0.to_ascii().trim_end_matches('.').to_lowercase()),
+        address => Some(address.to_string()),
+    };
+    let name = name.replace('*', "windlass-check");
+    match resolver.look_up(&name, kind, value).await {
+        DnsLookup::These(values) => Ok(values.into_iter().collect()),
+        DnsLookup::Nothing => Ok(BTreeSet::new()),
+        DnsLookup::Unknown(why) => Err(why),
+    }
+}
+
+fn listed(values: &BTreeSet<String>) -> String {
+    if values.is_empty() {
+        return "no record".to_owned();
+    }
+    Text::list(values, usize::MAX).plain()
+}

@@ -1,0 +1,132 @@
+//! `windlass help TOPIC` and `windlass man`: the manual, for whoever has only the program.
+
+use std::ffi::OsString;
+use std::fmt::Write as _;
+use std::path::Path;
+
+use anyhow::Context as _;
+use include_dir::{Dir, File};
+use windlass_report::report::message::{Level, Message, Step, Text};
+
+use super::Exit;
+use super::args::TOPIC_COMMAND;
+use super::built_in::BuiltInFiles;
+use super::output::Output;
+use super::program::command_line;
+
+/// The command line, with `help TOPIC` turned into a command: clap's `help` knows only commands.
+pub(super) fn with_topic(mut words: Vec<OsString>) -> Vec<OsString> {
+    let cli = command_line();
+    let is_command = |word: &OsString| word == "help" || cli.find_subcommand(word).is_some();
+    let is_topic = |word: &OsString| !is_command(word) && !word.to_string_lossy().starts_with('-');
+    let mut from_command = words
+        .iter_mut()
+        .skip(1)
+        .skip_while(|word| !is_command(word));
+    if let (Some(command), Some(next)) = (from_command.next(), from_command.next())
+        && *command == "help"
+        && is_topic(next)
+    {
+        *command = TOPIC_COMMAND.into();
+    }
+    words
+}
+
+pub(super) fn topic(output: &Output, files: &BuiltInFiles, topic: &str) -> Exit {
+    if topic == "topics" {
+        output.text(&topics(files));
+        return Exit::Done;
+    }
+    let Some(page) = page(files, topic) else {
+        let headline = Text::fill("There is no command or topic {}.", [topic]);
+        let message = Message::new(Level::Attention, headline)
+            .option(Step::new("See the commands:").command("windlass help"))
+            .option(Step::new("See the topics:").command("windlass help topics"));
+        output.error(output.layout_of_errors().message(&message).trim_end());
+        return Exit::Usage;
+    };
+    output.text(&String::from_utf8_lossy(page.contents()));
+    Exit::Done
+}
+
+pub(super) fn man(output: &Output, out: &Path) -> anyhow::Result<Exit> {
+    std::fs::create_dir_all(out)
+        .and_then(|()| clap_mangen::generate_to(command_line(), out))
+        .with_context(|| format!("cannot write into {}", out.display()))?;
+    output.note(&format!("man pages written to {}", out.display()));
+    Ok(Exit::Done)
+}
+
+fn pages(files: &BuiltInFiles) -> impl Iterator<Item = &File<'_>> {
+    let below = files.manual.dirs().flat_map(Dir::files);
+    files.manual.files().chain(below).chain(&files.extra_pages)
+}
+
+/// A folder's README has the folder's name.
+fn name(path: &Path) -> Option<&str> {
+    let path = match path.file_name()? == "README.md" {
+        true => path.parent()?,
+        false => path,
+    };
+    path.file_stem()?.to_str()
+}
+
+/// By its name, or as a link spells it: `../queue.md#dead-letters`.
+fn page<'a>(files: &'a BuiltInFiles, topic: &str) -> Option<&'a File<'a>> {
+    let path = topic.split_once('#').map_or(topic, |(path, _)| path);
+    let wanted = name(Path::new(path))?;
+    pages(files).find(|page| name(page.path()).is_some_and(|own| own.eq_ignore_ascii_case(wanted)))
+}
+
+fn topics(files: &BuiltInFiles) -> String {
+    let cli = command_line();
+    let mut text = "`windlass help TOPIC` prints a page of the manual, in Markdown:\n\n".to_owned();
+    for page in pages(files).filter(|page| !page.path().starts_with("decisions")) {
+        let name = name(page.path()).unwrap_or_default();
+        let name = match cli.find_subcommand(name) {
+            Some(_) => format!("{name}.md"),
+            None => name.to_owned(),
+        };
+        let title = page.contents_utf8().and_then(|text| text.lines().next());
+        let title = title.unwrap_or_default().trim_start_matches("# ");
+        _ = writeln!(text, "  {name:21} {title}");
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checkout_files::FILES;
+
+    #[test]
+    fn only_what_is_no_command_is_a_topic() {
+        for (typed, is_topic) in [
+            ("help guide", true),
+            ("-C there help worker.md", true),
+            ("help", false),
+            ("help help", false),
+            ("help worker", false),
+            ("help cert list", false),
+            ("cert help guide", false),
+            ("init help", false),
+            ("-C help --quiet check", false),
+        ] {
+            let words = ["windlass"].into_iter().chain(typed.split(' '));
+            let words = with_topic(words.map(OsString::from).collect());
+            assert_eq!(words.contains(&TOPIC_COMMAND.into()), is_topic, "{typed}");
+        }
+    }
+
+    #[test]
+    fn every_page_is_found_by_its_name_and_by_its_path() {
+        let page = |topic: &str| page(&FILES, topic);
+        for own in pages(&FILES) {
+            let path = format!("docs/{}#top", own.path().display());
+            for topic in [name(own.path()).unwrap(), &path] {
+                assert_eq!(page(topic).map(File::path), Some(own.path()), "{topic}");
+            }
+        }
+        assert!(page("").is_none() && page("..").is_none() && page("guid").is_none());
+    }
+}

@@ -1,0 +1,154 @@
+//! `windlass bootstrap` and `windlass resync`: an operator decides whose data counts. Both record
+//! that on the nodes, after which the usual steps follow, here or in a worker.
+
+use anyhow::{bail, ensure};
+use jiff::Timestamp;
+use windlass_adapters::node::Nodes;
+use windlass_adapters::ports::NodeWriter as _;
+use windlass_engine::members::{AnswerWord, ComponentLook, Machines};
+use windlass_model::ids::{ComponentName, NodeName};
+use windlass_report::report::message::Message;
+use windlass_service::members::write_notes;
+use windlass_service::roll::observe;
+
+use super::members::{defined, keep};
+use super::options::ResyncArgs;
+use super::session::Checkout;
+use super::{Exit, recovery_text, stop};
+
+const SCRIPT_SECONDS: u32 = 10;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Method {
+    Bootstrap,
+    Resync,
+}
+
+struct Recovery<'a> {
+    method: Method,
+    component: &'a ComponentName,
+    node: &'a NodeName,
+    confirm: Option<&'a str>,
+}
+
+pub(super) async fn bootstrap(
+    session: &Checkout<'_>,
+    component: &ComponentName,
+    node: &NodeName,
+    confirm: Option<&str>,
+) -> anyhow::Result<Exit> {
+    let recovery = Recovery {
+        method: Method::Bootstrap,
+        component,
+        node,
+        confirm,
+    };
+    recovery.run(session).await
+}
+
+#[tokio::main]
+pub(super) async fn resync(session: &Checkout<'_>, args: &ResyncArgs) -> anyhow::Result<Exit> {
+    let recovery = Recovery {
+        method: Method::Resync,
+        component: &args.component,
+        node: &args.node,
+        confirm: args.confirm.as_deref(),
+    };
+    recovery.run(session).await
+}
+
+impl Recovery<'_> {
+    async fn run(&self, session: &Checkout<'_>) -> anyhow::Result<Exit> {
+        let (component, node, output) = (self.component, self.node, session.output);
+        let Some((model, _)) = session.known_nodes()? else {
+            return Ok(Exit::Findings);
+        };
+        ensure!(model.nodes.contains_key(node), "no node is named {node}");
+        let wanted = defined(session, &model)?;
+        let members = wanted.as_ref().map(|all| all.of(component));
+        if members.is_none_or(|(nodes, _)| nodes.is_empty()) {
+            bail!(
+                "no node of this checkout has a component {component} with `members`: run `windlass check`"
+            );
+        }
+        session.ssh_key().map_err(anyhow::Error::msg)?;
+        stop::on_signals(session.cancel.clone(), output.clone());
+        let (nodes, machines) = (session.nodes(&model)?, Machines::from_model(&model));
+        let observed = observe::glance(&*nodes, &machines.order).await;
+        let mut look =
+            ComponentLook::new(component, (&machines, &observed), members, Timestamp::now());
+        if look.standing(true, &[]).machines.is_empty() {
+            bail!("no machine that answers has a component {component} with `members`");
+        }
+        let (shown, decision) = (states(&look), self.decide(&mut look));
+        let (Ok(message) | Err(message)) = &decision;
+        output.error(output.layout_of_errors().message(message).trim_end());
+        if decision.is_err() || !self.is_confirmed(session).await {
+            return Ok(Exit::Findings);
+        }
+        // The operator may have thought for long.
+        let observed = observe::glance(&*nodes, &machines.order).await;
+        let mut look =
+            ComponentLook::new(component, (&machines, &observed), members, Timestamp::now());
+        if states(&look) != shown || self.decide(&mut look).is_err() {
+            bail!("the members' state has changed, so nothing was done: run the command again");
+        }
+        self.record(&nodes, &mut look).await?;
+        let kept = keep(session, (&nodes, &model), wanted.as_ref()).await?;
+        output.result(&kept.standings, || {
+            kept.text(output).trim_start().to_owned()
+        })?;
+        Ok(kept.exit())
+    }
+
+    /// What will happen, or why it is refused.
+    fn decide(&self, look: &mut ComponentLook<'_>) -> Result<Message, Message> {
+        let (standing, node) = (look.standing(true, &[]), self.node);
+        match self.method {
+            Method::Bootstrap => match look.choose(node) {
+                Some(erased) => Ok(recovery_text::bootstrap(look, &standing, node, &erased)),
+                None => Err(recovery_text::no_bootstrap(look, &standing, node)),
+            },
+            Method::Resync => match look.resync(node) {
+                Ok(()) => Ok(recovery_text::resync(&standing, node)),
+                Err(refusal) => Err(recovery_text::no_resync(&standing, node, refusal)),
+            },
+        }
+    }
+
+    async fn is_confirmed(&self, session: &Checkout<'_>) -> bool {
+        let word = match self.method {
+            Method::Bootstrap => self.component.as_str(),
+            Method::Resync => self.node.as_str(),
+        };
+        let typed = match self.confirm {
+            Some(typed) => Some(typed.to_owned()),
+            None => session.typed(format!("Type {word} to continue:")).await,
+        };
+        let is_confirmed = typed.as_deref() == Some(word);
+        if !is_confirmed {
+            session.output.error(&format!(
+                "Nothing was done. Without a terminal, give --confirm {word}."
+            ));
+        }
+        is_confirmed
+    }
+
+    async fn record(&self, nodes: &Nodes, look: &mut ComponentLook<'_>) -> anyhow::Result<()> {
+        let failed = write_notes(nodes, look).await;
+        if let Some((_, error)) = failed.iter().find(|(node, _)| node == self.node) {
+            bail!("cannot record it: {error}; try again");
+        }
+        if self.method == Method::Resync
+            && let Some(script) = look.allow_start(self.node)
+        {
+            nodes.run(self.node, &script, SCRIPT_SECONDS).await?;
+        }
+        Ok(())
+    }
+}
+
+fn states(look: &ComponentLook<'_>) -> Vec<Option<AnswerWord>> {
+    let answers = look.answers().values();
+    answers.map(|answer| Some(answer.as_ref()?.word)).collect()
+}

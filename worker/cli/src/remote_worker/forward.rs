@@ -1,0 +1,114 @@
+//! Runs the commands that need the worker's state on its machine, when they are typed in a checkout.
+
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::Path;
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result};
+use windlass_report::report::escape::clean_lines;
+
+use super::link::WorkerLink;
+use super::workers::{self, ROLE};
+use crate::args::CliCommand;
+use crate::cert::CertCommand;
+use crate::session::Checkout;
+use crate::typed;
+
+/// `Exit::Usage`: the command printed no result.
+const NO_RESULT: u8 = 2;
+
+/// `None`: the command runs on this machine.
+pub(crate) fn forward(session: &Checkout<'_>, command: &CliCommand) -> Result<Option<ExitCode>> {
+    use CliCommand::{AcceptRewind, Cert, Event, Forge, Health, Notify, Retry, Status};
+    let needs_worker = matches!(
+        command,
+        Status
+            | Retry { .. }
+            | AcceptRewind { .. }
+            | Health { .. }
+            | Cert(_)
+            | Event(_)
+            | Forge(_)
+            | Notify(_)
+    );
+    let arguments = std::env::args_os().skip(1);
+    let words = typed::without_given(arguments.map(|word| word.to_string_lossy().into_owned()));
+    let names_config = std::env::var_os("WINDLASS_CONFIG").is_some()
+        || words.iter().any(|word| word.starts_with("--config"));
+    if !needs_worker || names_config || !has_worker(session) {
+        return Ok(None);
+    }
+    let link = WorkerLink::open(session);
+    let status = match command {
+        Status => return Ok(status(session, link, &words)),
+        Cert(command) => cert(session, &link?, command, words)?,
+        _ => link?.windlass(&words)?,
+    };
+    Ok(Some(status.into()))
+}
+
+/// False on the worker's machine, whose mirror has no working tree.
+pub(crate) fn has_worker(session: &Checkout<'_>) -> bool {
+    session.repo().join("components").join(ROLE).is_dir()
+        && workers::usable_model(session)
+            .is_ok_and(|model| !workers::defined(&model).is_ok_and(|hosts| hosts.is_empty()))
+}
+
+/// The status matters most when the worker is down, so the checkout takes over then.
+fn status(session: &Checkout<'_>, link: Result<WorkerLink>, words: &[String]) -> Option<ExitCode> {
+    let output = session.output;
+    match link.and_then(|link| link.windlass(words)) {
+        Ok(NO_RESULT) => {}
+        Ok(status) => return Some(status.into()),
+        Err(error) => output.error(&clean_lines(&format!("warning: {error:#}"))),
+    }
+    output.error("Querying the nodes from this checkout instead.");
+    None
+}
+
+/// The files of `import` and `export` are on this machine.
+fn cert(
+    session: &Checkout<'_>,
+    link: &WorkerLink,
+    command: &CertCommand,
+    mut words: Vec<String>,
+) -> Result<u8> {
+    let given = command.cluster_option().cluster.as_ref();
+    let cluster = format!("--cluster={}", given.unwrap_or(&link.cluster));
+    match command {
+        CertCommand::Import { file, name, .. } => {
+            let unreadable = || format!("cannot read {}", file.display());
+            let pem = File::open(file).with_context(unreadable)?;
+            let base = file.file_name().with_context(unreadable)?.to_string_lossy();
+            let mut words = vec!["cert".into(), "import".into(), cluster, format!("./{base}")];
+            words.extend(name.iter().map(|name| format!("--name={name}")));
+            link.windlass_with_file(&words, &base, pem)
+        }
+        CertCommand::Export {
+            name,
+            out: Some(folder),
+            ..
+        } => {
+            let words = ["cert", "export", "--stdout", &cluster, name].map(str::to_owned);
+            let pem = link.windlass_output(&words)?;
+            let path = folder.join(format!("{name}.pem"));
+            write_private(folder, &path, &pem)
+                .with_context(|| format!("cannot write {}", path.display()))?;
+            session.output.text(&format!("{}\n", path.display()));
+            Ok(0)
+        }
+        _ => {
+            words.extend(given.is_none().then_some(cluster));
+            link.windlass(&words)
+        }
+    }
+}
+
+fn write_private(folder: &Path, path: &Path, text: &str) -> std::io::Result<()> {
+    fs::create_dir_all(folder)?;
+    let mut file = tempfile::NamedTempFile::new_in(folder)?;
+    file.write_all(text.as_bytes())?;
+    file.persist(path)?;
+    Ok(())
+}

@@ -1,0 +1,138 @@
+//! `windlass secret make` and `renew`: make the keys that components and definitions declare. Only `renew` replaces one.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, bail};
+use windlass_adapters::secrets::{self, generate};
+use windlass_model::encrypted_secrets::{path_of, public_path_of};
+use windlass_model::model::{self, SecretRecipe};
+use windlass_model::secrets::SecretText;
+use windlass_model::snapshot::Snapshot;
+use windlass_render::component::{self, secret_entry::KeyKind};
+use windlass_report::report::message::{Level, Message, Text};
+
+use super::shelf::{CheckoutSecrets, counted};
+use crate::Exit;
+use crate::session::Checkout;
+
+pub(crate) struct WantedSecret {
+    pub(crate) kind: KeyKind,
+    is_password: bool,
+}
+
+impl WantedSecret {
+    pub(crate) fn generate(&self, name: &str) -> anyhow::Result<SecretText> {
+        if self.is_password {
+            generate::password()
+        } else {
+            generate::secret(self.kind, name)
+        }
+    }
+}
+
+pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
+    let checkout = CheckoutSecrets::all(session)?;
+    let (given, _) = secrets::load(&session.directories())?;
+    let (mut made, mut halves) = (Vec::new(), Vec::new());
+    let wanted = wanted(&checkout.snapshot)?;
+    for (name, recipe) in &wanted {
+        let kind = recipe.kind;
+        let public = public_path_of(name);
+        let has_half = kind.has_public_half() && checkout.snapshot.file(&public).is_some();
+        let lacks_half = kind.has_public_half() && !has_half;
+        let secret = match (given.secrets.get(name), checkout.find(name)) {
+            // Nodes may know that half, and the worker may have the secret as a file.
+            (None, None) if has_half => bail!(
+                "{public} exists without {}: restore the secret, or delete this file too to get a new pair",
+                path_of(name)
+            ),
+            (None, None) => {
+                let secret = recipe.generate(name)?;
+                made.push((name.as_str(), secret.clone()));
+                secret
+            }
+            (Some(secret), _) if lacks_half => secret.clone(),
+            (None, Some(encrypted)) if lacks_half => checkout.read(&encrypted)?,
+            _ => continue,
+        };
+        let half = generate::public_half(kind, &secret)
+            .with_context(|| format!("cannot derive {public} from the secret {name}"))?;
+        halves.extend(half.map(|half| (name.as_str(), half)));
+    }
+    checkout.write(&made)?;
+    checkout.write_halves(&halves)?;
+    let names: Vec<&str> = made.iter().map(|(name, _)| *name).collect();
+    let message = message(&names, halves.len(), checkout.recipients.len());
+    let output = session.output;
+    output.text(&output.layout().message(&message));
+    Ok(Exit::Done)
+}
+
+pub(super) fn renew(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> {
+    let checkout = CheckoutSecrets::all(session)?;
+    let wanted = wanted(&checkout.snapshot)?;
+    let Some(recipe) = wanted.get(name) else {
+        let names: Vec<&str> = wanted.keys().map(String::as_str).collect();
+        bail!(
+            "Windlass makes no key {name:?}; it makes: {}",
+            names.join(", ")
+        );
+    };
+    let (given, _) = secrets::load(&session.directories())?;
+    if given.secrets.contains_key(name) {
+        bail!("{name} is given as a file, which would still be used: remove that first");
+    }
+    let secret = recipe.generate(name)?;
+    let half = generate::public_half(recipe.kind, &secret)?.map(|half| (name, half));
+    checkout.write(&[(name, secret)])?;
+    checkout.write_halves(half.as_slice())?;
+    let message = message(&[name], half.iter().len(), checkout.recipients.len());
+    let output = session.output;
+    output.text(&output.layout().message(&message));
+    checkout.warn_of_databases(name);
+    Ok(Exit::Done)
+}
+
+/// The secrets with `make` of definitions and of the components that some node has, by their stored names.
+pub(crate) fn wanted(snapshot: &Snapshot) -> anyhow::Result<BTreeMap<String, WantedSecret>> {
+    let (components, broken) = component::load(snapshot);
+    let model = model::load(snapshot).model;
+    let model = model.filter(|_| !broken.has_errors()).context(
+        "the definitions have errors, so it is not known which keys they need: `windlass check` shows them",
+    )?;
+    let mut wanted = BTreeMap::new();
+    for (name, recipe) in model.secrets_to_make() {
+        let (kind, is_password) = (KeyKind::Random, recipe == SecretRecipe::Password);
+        wanted.insert(name.to_owned(), WantedSecret { kind, is_password });
+    }
+    for folder in components.iter() {
+        for (name, entry) in folder.declared_secrets(&model) {
+            if let Some(kind) = entry.make {
+                let is_password = folder.makes_password(entry);
+                wanted.insert(name, WantedSecret { kind, is_password });
+            }
+        }
+    }
+    Ok(wanted)
+}
+
+fn message(made: &[&str], halves: usize, recipients: usize) -> Message {
+    let headline = match (made.len(), halves) {
+        (0, 0) => {
+            let headline = "No key is missing that Windlass can make.";
+            return Message::new(Level::Fine, headline);
+        }
+        (0, _) => Text::from(format!("Derived {}.", counted(halves, "public key"))),
+        (count, _) => Text::from(format!(
+            "Made {} for {}: {}.",
+            counted(count, "secret"),
+            counted(recipients, "recipient"),
+            made.join(", ")
+        )),
+    };
+    Message::new(Level::Fine, headline).about(match (made.len(), halves) {
+        (0, _) => "Commit keys/.",
+        (_, 0) => "Commit secrets/.",
+        _ => "Commit secrets/ and keys/.",
+    })
+}

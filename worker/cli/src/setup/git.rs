@@ -1,0 +1,48 @@
+//! Runs the owner's `git`, so that their identity, signing key and hooks apply to our commits.
+
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context as _, Result, ensure};
+use windlass_adapters::git::checkout;
+
+/// Returns the standard output.
+pub(crate) fn run(dir: &Path, words: &[&str]) -> Result<String> {
+    let mut git = Command::new("git");
+    let ended = git.arg("-C").arg(dir).args(words).output();
+    let ended = ended.context("cannot run `git` (Debian package git)")?;
+    let errors = String::from_utf8_lossy(&ended.stderr);
+    ensure!(
+        ended.status.success(),
+        "git failed ({}): {}",
+        ended.status,
+        errors.trim()
+    );
+    Ok(String::from_utf8_lossy(&ended.stdout).trim_end().to_owned())
+}
+
+pub(super) fn on_paths(dir: &Path, words: &[&str], paths: &[&str]) -> Result<String> {
+    run(dir, &[words, &["--"], paths].concat())
+}
+
+/// Commits these paths alone, whatever else is staged. A failure unstages them.
+pub(super) fn commit(dir: &Path, subject: &str, paths: &[&str]) -> Result<()> {
+    let mut words = Vec::new();
+    let roles = ["GIT_AUTHOR_IDENT", "GIT_COMMITTER_IDENT"];
+    if roles.iter().any(|role| run(dir, &["var", role]).is_err()) {
+        words.extend(["-c", "user.name=Windlass"]);
+        words.extend(["-c", "user.email=windlass@localhost"]);
+    }
+    words.extend(["commit", "--quiet", "--message", subject]);
+    let before = checkout::head(dir);
+    // Global ignore files often name `secrets/` or `*.pem`; ours are encrypted or public.
+    let added = on_paths(dir, &["add", "--force"], paths);
+    match added.and_then(|_| on_paths(dir, &words, paths)) {
+        // Ctrl-C also reaches git, possibly after it has committed.
+        Err(error) if checkout::head(dir) == before => {
+            drop(on_paths(dir, &["reset", "--quiet"], paths));
+            Err(error)
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,90 @@
+//! `windlass worker`, and the commands that query it or leave it a request: `health`, `retry` and
+//! `accept-rewind`.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use windlass_service::config::{self, Config};
+use windlass_service::daemon;
+use windlass_service::telemetry;
+
+use super::Exit;
+use super::output::Output;
+
+/// The worker mostly waits for the network, so that few threads are enough and keep it small.
+const THREADS: usize = 2;
+
+/// In a shell, the service's configuration is read with the service's credentials.
+pub(super) fn read(path: &Path) -> anyhow::Result<Config> {
+    require_worker(path)?;
+    let given = std::env::var_os("CREDENTIALS_DIRECTORY").map(PathBuf::from);
+    let of_service = Some(Path::new(config::SERVICE_CREDENTIALS))
+        .filter(|folder| path == Path::new(config::SERVICE_CONFIG) && folder.is_dir());
+    Ok(config::read(path, given.as_deref().or(of_service))?)
+}
+
+/// For commands that only use the worker's database. They need no key, and an operator's shell has
+/// no credentials directory.
+pub(super) fn read_without_keys(path: &Path) -> anyhow::Result<Config> {
+    require_worker(path)?;
+    Ok(config::read(path, Some(Path::new(config::CREDENTIALS)))?)
+}
+
+fn require_worker(path: &Path) -> anyhow::Result<()> {
+    anyhow::ensure!(
+        path != Path::new(config::SERVICE_CONFIG) || path.try_exists().unwrap_or(true),
+        "this command works on the worker's machine, and this machine has no {}: run it there, or give --config FILE",
+        path.display()
+    );
+    Ok(())
+}
+
+pub(super) fn runtime() -> anyhow::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(THREADS)
+        .enable_all()
+        .build()
+        .context("cannot start the runtime")
+}
+
+pub(super) fn worker(path: &Path) -> anyhow::Result<Exit> {
+    let config = read(path)?;
+    telemetry::init(&config.log)?;
+    runtime()?.block_on(daemon::run(config))?;
+    Ok(Exit::Done)
+}
+
+pub(super) fn health(output: &Output, path: &Path) -> anyhow::Result<Exit> {
+    let config = read_without_keys(path)?;
+    Ok(match runtime()?.block_on(daemon::health::query(&config))? {
+        Ok(reply) => {
+            output.text(&format!("{reply}\n"));
+            Exit::Done
+        }
+        Err(why) => {
+            output.error(&why);
+            Exit::Findings
+        }
+    })
+}
+
+pub(super) fn retry(output: &Output, path: &Path, cluster: &str) -> anyhow::Result<Exit> {
+    let (config, cluster) = (read_without_keys(path)?, cluster.parse()?);
+    let reply = runtime()?.block_on(daemon::operator_requests::retry(&config, &cluster))?;
+    output.text(&output.layout().message(&reply));
+    Ok(Exit::Done)
+}
+
+pub(super) fn accept_rewind(
+    output: &Output,
+    path: &Path,
+    cluster: &str,
+    commit: &str,
+) -> anyhow::Result<Exit> {
+    let (config, cluster) = (read_without_keys(path)?, cluster.parse()?);
+    let reply = runtime()?.block_on(daemon::operator_requests::accept_rewind(
+        &config, &cluster, commit,
+    ))?;
+    output.text(&output.layout().message(&reply));
+    Ok(Exit::Done)
+}

@@ -1,0 +1,24 @@
+//! What a commit changes for the outside: sites, DNS records, ports open to everyone, certificates.
+//! People read this before any file.
+
+mod change;
+#[cfg(any(test, feature = "fixtures"))]
+pub mod fixtures;
+mod listening;
+mod permissions;
+mod ports;
+mod records;
+mod shown;
+mod surface;
+
+pub use change::{Extent, PublicChange, PublicThing, SitePort};
+pub use listening::new_ports;
+pub(crate) use ports::by_definition;
+pub(crate) use records::absolute;
+pub use records::upwards;
+pub use shown::shown_between;
+pub use shown::{ShownChange, ShownChangeKind, StoredEffects};
+pub use surface::{Surface, between};
+
+#[cfg(test)]
+mod tests;

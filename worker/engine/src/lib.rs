@@ -1,0 +1,11 @@
+//! Plans, the steps of a roll, membership and regressions.
+//!
+//! Internal to Windlass: only what `windlass-core` re-exports is stable.
+
+pub mod effects;
+pub mod members;
+pub mod observed;
+pub mod outcome;
+pub mod plan;
+pub mod regression;
+pub mod roll;

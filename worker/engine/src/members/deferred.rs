@@ -1,0 +1,240 @@
+//! Judges what a turn left for later. Such a step runs outside of any roll and cannot be rolled
+//! back, so it counts as done only once the gates pass. Until then its mark stays on the node, with
+//! the gates that failed before it ran. A retry only probes, and does not excuse what the step broke.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use windlass_model::gate::{Gate, Probe};
+use windlass_model::ids::{Digest, NodeName};
+use windlass_model::release::{Command, STATE_SECONDS};
+use windlass_render::render::shell_quote;
+
+use super::job::{Job, JobKind};
+use super::look::ComponentLook;
+use super::shell;
+use super::standing::FailedStep;
+use crate::observed::{DueMark, NodeState};
+
+/// The first line of a mark that lists excused gates. A turn writes an empty one.
+const HAS_RUN: &str = "ran";
+/// The first line of a mark that says why the step's last attempt failed.
+const HAS_FAILED: &str = "failed";
+/// Begins the lines of `read_mark` that name a gate which is never excused.
+const AWAITED: &str = "awaited ";
+
+#[derive(Debug)]
+pub struct DeferredStep<'a> {
+    job: Job,
+    mark: DueMark,
+    /// The component's own on that node, and the sites on all nodes.
+    gates: Vec<(&'a NodeName, &'a Gate)>,
+    /// Digests of labels.
+    excused: BTreeSet<Digest>,
+    /// The same of the site gates that a turn left to this step.
+    awaited: BTreeSet<Digest>,
+}
+
+fn key(label: &str) -> Digest {
+    Digest::of(label.as_bytes())
+}
+
+impl<'a> ComponentLook<'a> {
+    /// `None` for a member's step, which its `state` judges, and where there is no gate.
+    #[doc(hidden)]
+    pub fn deferred(&self, node: &NodeName, kind: &JobKind) -> Option<DeferredStep<'a>> {
+        let mark = match kind {
+            JobKind::Once => DueMark::Once,
+            JobKind::Apply if self.heard.get(node)?.members().is_none() => DueMark::Apply,
+            _ => return None,
+        };
+        let mut gates = Vec::new();
+        for (name, heard) in &self.heard {
+            let state: &'a NodeState = heard.state;
+            let release = state.current.iter().filter(|_| !state.is_changing());
+            for gate in release.flat_map(|release| &release.gates) {
+                let is_own = *name == node && gate.component == *self.component;
+                if (is_own || matches!(gate.probe, Probe::Http(_)))
+                    && !gate.before
+                    && gate.needs.is_empty()
+                    && self.machines.may_probe(name, gate)
+                {
+                    gates.push((*name, gate));
+                }
+            }
+        }
+        let job = self.job(node, kind.clone())?;
+        (!gates.is_empty()).then_some(DeferredStep {
+            job,
+            mark,
+            gates,
+            excused: BTreeSet::new(),
+            awaited: BTreeSet::new(),
+        })
+    }
+
+    fn mark_file(&self, kind: &JobKind) -> Option<String> {
+        let mark = match kind {
+            JobKind::Once => DueMark::Once,
+            JobKind::Apply => DueMark::Apply,
+            _ => return None,
+        };
+        Some(shell::mark_file(self.component, mark))
+    }
+
+    /// Shell text that notes in the mark why a deferred step failed, for `windlass status`.
+    #[doc(hidden)]
+    pub fn note_failure(&self, kind: &JobKind, why: &str) -> Option<String> {
+        let (file, why) = (self.mark_file(kind)?, shell_quote(&why.replace('\n', " ")));
+        Some(format!(
+            "[ ! -e {file} ] || grep -qx {HAS_RUN} {file} || printf '%s\\n' {HAS_FAILED} {why} >{file}\n"
+        ))
+    }
+
+    /// Shell text that prints what `note_failure` noted.
+    #[doc(hidden)]
+    pub fn read_failure(&self, kind: &JobKind) -> Option<String> {
+        Some(format!("head -n 2 {}", self.mark_file(kind)?))
+    }
+
+    /// `printed`: by the text of `read_failure`.
+    #[doc(hidden)]
+    pub fn noted_failure(node: &NodeName, kind: &JobKind, printed: &str) -> Option<FailedStep> {
+        let why = printed.strip_prefix(HAS_FAILED)?.trim();
+        Some(FailedStep {
+            step: kind.words(node),
+            why: why.to_owned(),
+            again: None,
+        })
+    }
+
+    #[doc(hidden)]
+    pub fn set_release_fences(&mut self, fences: BTreeMap<NodeName, u64>) {
+        self.release_fences = fences;
+    }
+
+    /// Whether a node that confirmed a later roll has other files for the component's `once`.
+    /// Running it here would then downgrade the cluster; it waits until this node has caught up.
+    pub(super) fn is_behind(&self, node: &NodeName, state: &NodeState) -> bool {
+        self.differs_from_newer(node, state, |state| {
+            let release = state.current.iter();
+            let files = release.flat_map(|release| release.once_files(self.component));
+            // A file that is made from the node's definition differs between nodes anyway.
+            let node = state.current.as_ref().map(|release| &release.node);
+            let definition = node.map(|node| format!("nodes/{node}.yaml"));
+            files
+                .filter(|(_, file)| !file.inputs.iter().any(|it| Some(it) == definition.as_ref()))
+                .map(|(path, file)| (path.clone(), file.digest))
+                .collect::<Vec<_>>()
+        })
+    }
+
+    /// Whether `once: first` is left out of the node's deferred actions. That is safe, because a
+    /// node that is ahead runs it, so files that differ between nodes count too, by their sources.
+    pub(super) fn skips_first(&self, node: &NodeName, state: &NodeState) -> bool {
+        self.is_behind(node, state)
+            || self.differs_from_newer(node, state, |state| {
+                let release = state.current.as_ref()?;
+                let files = release.once_files(self.component).into_values();
+                let sources = files
+                    .flat_map(|file| &file.inputs)
+                    .filter(|input| !input.starts_with("nodes/"))
+                    .filter_map(|input| release.sources.get(input).copied());
+                Some(sources.collect::<BTreeSet<Digest>>())
+            })
+    }
+
+    fn differs_from_newer<T: PartialEq>(
+        &self,
+        node: &NodeName,
+        state: &NodeState,
+        files: impl Fn(&NodeState) -> T,
+    ) -> bool {
+        // An older agent recorded no fence with the release.
+        let fence_of = |node: &NodeName, state: &NodeState| {
+            let recorded = self.release_fences.get(node).copied();
+            recorded.or_else(|| state.confirmed_fence())
+        };
+        let Some(fence) = fence_of(node, state) else {
+            return false;
+        };
+        let mut holders = self.heard.iter().filter(|(_, heard)| heard.held.is_some());
+        holders.any(|(name, other)| {
+            fence_of(name, other.state) > Some(fence) && files(other.state) != files(state)
+        })
+    }
+}
+
+impl<'a> DeferredStep<'a> {
+    /// The step itself, which leaves its mark in place.
+    pub fn job(&self) -> Job {
+        Job {
+            clears: Vec::new(),
+            ..self.job.clone()
+        }
+    }
+
+    /// Shell text that prints the mark, and the gates that a turn left to this step.
+    pub fn read_mark(&self) -> String {
+        let mark = shell::mark_file(&self.job.component, self.mark);
+        let awaited = shell::awaited_gates_file(&self.job.component);
+        format!("cat {mark}\n[ ! -f {awaited} ] || sed 's/^/{AWAITED}/' {awaited}\n")
+    }
+
+    /// Returns whether the mark says which gates are excused, as it does once the step has run.
+    pub fn restore(&mut self, mark: &str) -> bool {
+        let mut lines = mark.lines();
+        let has_run = lines.next() == Some(HAS_RUN);
+        self.excused = lines.filter_map(|line| line.parse().ok()).collect();
+        self.awaited = mark
+            .lines()
+            .filter_map(|line| line.strip_prefix(AWAITED)?.parse().ok())
+            .collect();
+        has_run
+    }
+
+    /// Excuses a gate that fails before the first run. A component's own gates cannot pass before
+    /// it was applied, nor can those of its new sites, so they always count for that step.
+    pub fn excuse(&mut self, label: &str) {
+        let is_own = |gate: &Gate| gate.label == label && gate.component == self.job.component;
+        let counts =
+            self.awaited.contains(&key(label)) || self.gates.iter().any(|(_, gate)| is_own(gate));
+        if self.mark == DueMark::Once || !counts {
+            self.excused.insert(key(label));
+        }
+    }
+
+    /// The gates that count.
+    pub fn gates(&self) -> Vec<(&'a NodeName, &'a Gate)> {
+        let gates = self.gates.iter().copied();
+        gates
+            .filter(|(_, gate)| !self.excused.contains(&key(&gate.label)))
+            .collect()
+    }
+
+    /// The job that ends it: removes the mark if the gates pass, else notes the excused ones in it.
+    pub fn conclusion(&self, passed: bool) -> Job {
+        let excused: Vec<String> = self.excused.iter().map(Digest::to_string).collect();
+        let file = shell::mark_file(&self.job.component, self.mark);
+        let note = Command {
+            component: self.job.component.clone(),
+            label: "note that gates fail".to_owned(),
+            run: format!("printf '%s\\n' {HAS_RUN} {} >{file}\n", excused.join(" ")),
+            timeout: STATE_SECONDS,
+        };
+        let command = if passed {
+            (self.mark == DueMark::Apply && !self.awaited.is_empty()).then(|| Command {
+                label: "note that the sites answer".to_owned(),
+                run: format!("rm -f {}\n", shell::awaited_gates_file(&note.component)),
+                ..note.clone()
+            })
+        } else {
+            Some(note)
+        };
+        Job {
+            expects: None,
+            commands: Vec::from_iter(command),
+            clears: Vec::from_iter(passed.then_some(self.mark)),
+            ..self.job.clone()
+        }
+    }
+}

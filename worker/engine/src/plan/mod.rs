@@ -1,0 +1,68 @@
+//! Plans a roll by comparing a bundle with what the nodes hold. The plan decides everything (files,
+//! actions, gates, order, skipped nodes), so that a roll only carries it out. It is a value:
+//! serialisable, never changed.
+
+mod actions;
+#[cfg(test)]
+mod again_tests;
+mod cautions;
+mod changes;
+mod cluster_wide;
+mod context;
+mod departing_nodes;
+mod guards;
+mod held_addresses;
+#[cfg(test)]
+mod held_tests;
+mod input;
+mod instance_probe;
+mod limits;
+mod member_gates;
+mod members;
+#[cfg(test)]
+mod members_tests;
+mod once;
+mod once_first;
+#[cfg(test)]
+mod once_tests;
+mod outline;
+mod planner;
+mod port_probe;
+mod quarantine;
+mod remote_gates;
+mod renaming;
+mod retry;
+mod review;
+mod rollback;
+pub mod rolling_task;
+mod shared_ports;
+mod site_gates;
+mod takeover;
+mod value;
+mod waves;
+
+#[cfg(any(test, feature = "fixtures"))]
+pub mod fixtures;
+#[cfg(test)]
+mod goes_tests;
+#[cfg(test)]
+mod tests;
+#[cfg(test)]
+mod turn_tests;
+
+pub use changes::BY_HAND;
+pub use held_addresses::ExpectedAddress;
+pub use input::{Adopt, Input, RollbackCount, base_commit};
+pub use outline::{Inventory, Outline};
+pub use planner::make;
+pub(crate) use port_probe::DIAL;
+pub use quarantine::{RETRIED, settled_by};
+pub use renaming::{claimed, refuse};
+pub use review::{Merge, ReviewState};
+pub use rollback::{TakingBack, taken_back};
+pub use value::{ChangeKind, FileChange, KnownGates, Plan, Skipped, Timing, Turn};
+pub use windlass_model::model::{OnFailure, OnNewerCommit};
+pub use {
+    context::PlanningContext, instance_probe::InstanceProbe, planner::make_with,
+    port_probe::PortProbe,
+};

@@ -1,0 +1,273 @@
+//! Decides what is probed before a roll and in each turn, and which differences count.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use windlass_model::ids::NodeName;
+use windlass_model::model::Model;
+use windlass_model::model::regressions::{OnRegression, RegressionKind as Kind, RegressionPolicy};
+use windlass_model::release::Bundle;
+use windlass_render::component::Components;
+use windlass_render::render;
+
+use super::commit::Commit;
+use super::difference::Regression;
+use super::expectation::ExpectedBehaviour;
+use super::intent::{Intents, intents};
+use super::machine::MachineFacts;
+use super::names::{self, NameRule};
+use super::ports::{self, PortRule};
+use super::query::{Behaviour, ProbeQuery, TimedQuery};
+use super::sites::{SiteExpectations, SiteRule};
+use crate::plan::Plan;
+
+/// Long enough for a lost first packet to be sent again: a port that is taken for closed by mistake
+/// would seem to open later.
+const BASELINE_LIMIT: Duration = Duration::from_millis(1300);
+/// Every turn waits so long for the ports that a firewall drops.
+const SILENCE_LIMIT: Duration = Duration::from_millis(400);
+/// For services to start and tunnels to reconnect.
+const RECOVERY_SECONDS: u32 = 30;
+/// A mere warning is not worth a long wait.
+const WARNING_SECONDS: u32 = 5;
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Comparison {
+    policy: RegressionPolicy,
+    intents: Intents,
+    tunnel_turns: Vec<NodeName>,
+    names: Vec<ExpectedBehaviour<NameRule>>,
+    sites: SiteExpectations,
+}
+
+/// Where the roll stands when a node is compared.
+#[derive(Debug, Clone)]
+pub struct TurnScope {
+    pub node: NodeName,
+    /// They are not in service with their new release yet.
+    pending: BTreeSet<NodeName>,
+    /// Those of them in the same wave, which may be drained or restarting.
+    changing: BTreeSet<NodeName>,
+}
+
+impl TurnScope {
+    pub fn new(plan: &Plan, node: &NodeName, pending: BTreeSet<NodeName>) -> Self {
+        let wave = plan
+            .waves
+            .iter()
+            .filter(|wave| wave.contains(node))
+            .flatten();
+        Self {
+            node: node.clone(),
+            changing: wave.filter(|it| pending.contains(*it)).cloned().collect(),
+            pending,
+        }
+    }
+
+    fn includes<R>(&self, expectation: &ExpectedBehaviour<R>) -> bool {
+        expectation.nodes().any(|node| *node == self.node)
+            && !expectation.nodes().any(|node| self.changing.contains(node))
+            && !expectation
+                .needs
+                .iter()
+                .any(|node| self.pending.contains(node))
+    }
+}
+
+/// What a turn can make worse.
+struct Due<'a> {
+    ports: Vec<ExpectedBehaviour<PortRule<'a>>>,
+    names: Vec<&'a ExpectedBehaviour<NameRule>>,
+    sites: Vec<&'a ExpectedBehaviour<SiteRule>>,
+}
+
+impl Comparison {
+    /// For what must answer. Much longer than before the roll, so that a busy node does not fail.
+    pub const ANSWER_LIMIT: Duration = Duration::from_secs(4);
+    /// For the baseline's second try of what failed.
+    pub const RETRY_LIMIT: Duration = Duration::from_secs(2);
+
+    pub fn new(model: &Model, components: &Components, bundle: &Bundle, plan: &Plan) -> Self {
+        let policy = model.cluster.further.regressions.clone();
+        if policy.on_regression == OnRegression::Ignore {
+            return Self::default();
+        }
+        let commit = Commit {
+            model: &render::typed_model(model, components),
+            written: model,
+            components,
+            bundle,
+            plan,
+        };
+        let (intents, tunnel_turns) = (intents(&commit), commit.tunnel_turns());
+        Self {
+            policy,
+            names: names::expectations(&commit, &intents),
+            sites: SiteExpectations::new(&commit, &intents, &tunnel_turns),
+            intents,
+            tunnel_turns,
+        }
+    }
+
+    pub fn refuses(&self) -> bool {
+        self.policy.on_regression == OnRegression::Refuse
+    }
+
+    /// For how long a regression that may recover is probed again before it counts.
+    pub fn recovery_time(&self, plan: &Plan) -> Duration {
+        let seconds = if self.refuses() {
+            RECOVERY_SECONDS
+        } else {
+            WARNING_SECONDS
+        };
+        Duration::from_secs(seconds.min(plan.timing.healthy_deadline).into())
+    }
+
+    pub fn nodes(&self) -> impl Iterator<Item = &NodeName> {
+        self.intents.keys()
+    }
+
+    /// Its output is for `MachineFacts::parse`. `None` for a node that is not compared.
+    pub fn machine_script(&self, node: &NodeName) -> Option<String> {
+        Some(MachineFacts::script(&self.intents.get(node)?.services))
+    }
+
+    /// `before` has the machines' facts already.
+    pub fn baseline_queries(&self, plan: &Plan, before: &Behaviour) -> Vec<TimedQuery> {
+        fn of<'a, R>(
+            all: &'a [ExpectedBehaviour<R>],
+            plan: &'a Plan,
+        ) -> impl Iterator<Item = &'a ProbeQuery> {
+            all.iter()
+                .filter(|it| it.nodes().any(|node| plan.turns.contains_key(node)))
+                .map(|it| &it.query)
+        }
+        let is_listening = |query: &&ProbeQuery| {
+            let both = self
+                .intents
+                .get(&query.node)
+                .zip(before.machines.get(&query.node));
+            both.is_some_and(|(intent, facts)| {
+                intent
+                    .addresses
+                    .iter()
+                    .any(|it| facts.ports_at(it.held).contains(&query.to.port()))
+            })
+        };
+        let ports = ports::expectations(&self.intents, &self.tunnel_turns, before, before);
+        of(&ports, plan)
+            .chain(of(&self.sites.all, plan))
+            .chain(of(&self.names, plan).filter(is_listening))
+            .filter(|query| {
+                query
+                    .from
+                    .iter()
+                    .chain([&query.node])
+                    .all(|it| before.machines.contains_key(it))
+            })
+            .map(|query| (query.clone(), BASELINE_LIMIT))
+            .collect()
+    }
+
+    fn due(&self, scope: &TurnScope, before: &Behaviour, after: &Behaviour) -> Due<'_> {
+        let mut due = Due {
+            ports: ports::expectations(&self.intents, &self.tunnel_turns, before, after),
+            names: self.names.iter().collect(),
+            sites: self.sites.all.iter().collect(),
+        };
+        due.ports
+            .retain(|it| scope.includes(it) && it.rule.can_worsen(&it.query, before));
+        due.names
+            .retain(|it| scope.includes(it) && it.rule.can_worsen(&it.query, before));
+        due.sites
+            .retain(|it| scope.includes(it) && it.rule.can_worsen(&it.query, before));
+        due
+    }
+
+    /// What `after` still lacks. The node's facts add the ports that are new.
+    pub fn queries(
+        &self,
+        scope: &TurnScope,
+        before: &Behaviour,
+        after: &Behaviour,
+    ) -> Vec<TimedQuery> {
+        let due = self.due(scope, before, after);
+        let ports = due
+            .ports
+            .iter()
+            .map(|it| (&it.query, it.rule.expects_silence()));
+        ports
+            .chain(due.sites.iter().map(|it| (&it.query, false)))
+            .chain(due.names.iter().map(|it| (&it.query, false)))
+            .filter(|(query, _)| !after.answers.contains_key(*query))
+            .map(|(query, is_silent)| {
+                (
+                    query.clone(),
+                    if is_silent {
+                        SILENCE_LIMIT
+                    } else {
+                        Self::ANSWER_LIMIT
+                    },
+                )
+            })
+            .collect()
+    }
+
+    /// The changes for the worse that are neither explained nor accepted, causes before effects.
+    pub fn regressions(
+        &self,
+        scope: &TurnScope,
+        before: &Behaviour,
+        after: &Behaviour,
+    ) -> Vec<Regression> {
+        let due = self.due(scope, before, after);
+        let now = |query: &ProbeQuery| after.answers.get(query);
+        let mut found = self
+            .on_machine(&scope.node, before, after)
+            .unwrap_or_default();
+        found.extend(
+            due.ports
+                .iter()
+                .filter_map(|it| it.rule.judge(&it.query, now(&it.query)?)),
+        );
+        found.extend(
+            due.names
+                .iter()
+                .filter_map(|it| it.rule.judge(&it.query, before, now(&it.query)?)),
+        );
+        found.extend(
+            due.sites
+                .iter()
+                .filter_map(|it| self.sites.judge(it, before, now(&it.query)?)),
+        );
+        found.retain(|it| {
+            !self
+                .policy
+                .accept
+                .iter()
+                .any(|entry| it.is_accepted_by(entry))
+        });
+        found.sort_by(|one, other| (&one.id, &one.query).cmp(&(&other.id, &other.query)));
+        found
+    }
+
+    fn on_machine(
+        &self,
+        node: &NodeName,
+        before: &Behaviour,
+        after: &Behaviour,
+    ) -> Option<Vec<Regression>> {
+        let (was, now) = (before.machines.get(node)?, after.machines.get(node)?);
+        let mut found = self.intents.get(node)?.logins.regressions(node, was, now);
+        found.extend(was.running.intersection(&now.failed).map(|unit| {
+            Regression::on(
+                node,
+                Kind::ServiceFailed,
+                unit,
+                &format!("{unit} was running and has failed"),
+            )
+        }));
+        Some(found)
+    }
+}

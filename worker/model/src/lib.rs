@@ -1,0 +1,19 @@
+//! A cluster's definitions, parsed and cross-checked, and the form of a release.
+//!
+//! Internal to Windlass: only what `windlass-core` re-exports is stable.
+
+pub mod acme;
+pub mod backoff;
+pub mod codes;
+pub mod encrypted_secrets;
+pub mod fence;
+pub mod finding;
+pub mod gate;
+pub mod ids;
+pub mod model;
+pub mod percent;
+pub mod reason;
+pub mod release;
+pub mod secrets;
+pub mod snapshot;
+pub mod yaml;

@@ -1,0 +1,218 @@
+//! The model: the snapshot parsed, typed and cross-checked. Either all of it is valid or there is
+//! no model, so that no later stage works with half a cluster.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+mod accepted;
+pub mod acme;
+mod addresses;
+mod cache;
+pub mod challenge;
+pub mod clauses;
+pub mod cluster;
+mod compose;
+mod conflicts;
+mod crosscheck;
+mod custom_kinds;
+pub(crate) mod definition_secrets;
+pub mod definitions;
+pub mod derive;
+pub mod dns_provider;
+#[cfg(any(test, feature = "fixtures"))]
+pub mod example;
+mod files;
+pub mod freeze;
+mod further_keys;
+mod holders;
+pub mod http_routing;
+mod jumps;
+#[cfg_attr(not(feature = "json-schema"), path = "no_kind_schema.rs")]
+mod kind_schema;
+#[cfg(feature = "json-schema")]
+mod kind_values;
+#[cfg(feature = "json-schema")]
+mod kind_violations;
+mod load;
+mod named_secrets;
+pub mod names;
+mod placement;
+pub mod ports;
+pub mod rdata;
+pub mod recipient;
+pub mod record_set;
+mod references;
+pub mod regressions;
+mod renamed;
+pub mod retired;
+pub mod scalars;
+pub mod selector;
+mod site_certificates;
+pub mod spelling;
+mod unread_paths;
+pub mod zone;
+
+pub use acme::{Acme, Authority, Challenge, Eab, KeyType};
+pub use addresses::*;
+pub use cache::ModelCache;
+pub use cluster::{
+    Cluster, Drift, OnDivergence, OnFailure, OnNewerCommit, Policy, Unreachable, Wave,
+};
+pub use compose::changes::stack_changes;
+pub use compose::is_confidential_line;
+pub use crosscheck::caa_exclusions;
+pub use definition_secrets::SecretRecipe;
+pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placement, Site, Target};
+pub use files::{brought_folders, is_read};
+pub use files::{brought_kinds, is_taken as is_taken_kind};
+pub use holders::SitesByHost;
+pub use load::{Loaded, cluster_name, load, load_cached};
+pub use load::{ignored_inputs, load_partly};
+pub use named_secrets::SECRET_KEYS;
+pub use recipient::Recipient;
+pub use retired::Retired;
+pub use unread_paths::UnreadPaths;
+pub use zone::{Record, RecordType, Zone};
+
+use crate::finding::Location;
+use crate::ids::{ComponentName, NodeName};
+use crate::yaml::At;
+use names::{DomainName, HostName, Label};
+use selector::Selector;
+
+/// A definition with the file it came from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Defined<T> {
+    pub file: Arc<str>,
+    value: Arc<T>,
+    /// Further files that it is made from.
+    pub(crate) beside: Vec<Arc<str>>,
+    /// Only those of the repository's own kinds have any.
+    secrets: Vec<definition_secrets::NamedSecret>,
+    pub(crate) further: FurtherKeys,
+}
+
+/// What a file says beyond the fields of its public struct.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct FurtherKeys {
+    /// Of cluster.yaml: all networks of `internal`, the preferred one first.
+    pub(crate) internals: Vec<At<Label>>,
+    /// Of cluster.yaml: `components.NAME.on`.
+    pub(crate) placements: BTreeMap<ComponentName, At<Selector>>,
+    /// Of cluster.yaml.
+    pub(crate) regressions: regressions::RegressionPolicy,
+    /// Of cluster.yaml: `acme.dns`.
+    acme_dns: Box<dns_provider::WrittenChallengeZone>,
+    /// Of a site, forward or zone: the `roles` from which its list of nodes was made.
+    pub(crate) roles: Vec<At<Label>>,
+    /// Of a node: its jump nodes after the first.
+    jumps: Vec<At<NodeName>>,
+    /// Of a site: the stack in `on`. Of a forward: the stack in `to`.
+    pub(crate) stack: Option<String>,
+    /// Of a forward to a stack: the nodes that publish the port. `to.node` is the first.
+    pub(crate) instances: Vec<NodeName>,
+    /// Of a forward.
+    pub(crate) by: Option<At<ComponentName>>,
+}
+
+impl<T> Deref for Defined<T> {
+    type Target = T;
+    fn deref(&self) -> &T {
+        &self.value
+    }
+}
+
+impl<T> Defined<T> {
+    pub(crate) fn new(file: Arc<str>, value: Arc<T>) -> Self {
+        let secrets = Vec::new();
+        Self {
+            file,
+            value,
+            secrets,
+            beside: Vec::new(),
+            further: FurtherKeys::default(),
+        }
+    }
+
+    /// The place of a value in the definition's file.
+    pub fn place<V>(&self, value: &At<V>) -> Location {
+        value.location(&self.file)
+    }
+
+    /// The value, copied first if another model shares it.
+    pub(crate) fn make_mut(&mut self) -> &mut T
+    where
+        T: Clone,
+    {
+        Arc::make_mut(&mut self.value)
+    }
+
+    /// The file as a whole.
+    pub fn whole(&self) -> Location {
+        Location::file(&*self.file)
+    }
+}
+
+impl Defined<Node> {
+    /// The nodes through which the worker reaches it, in the order in which they are tried.
+    #[doc(hidden)]
+    pub fn jumps(&self) -> impl Iterator<Item = &At<NodeName>> + Clone {
+        self.ssh.jump.iter().chain(&self.further.jumps)
+    }
+}
+
+impl Defined<Forward> {
+    /// Whether the target stack has these very ports on the node. The firewall then opens them, and
+    /// no carrier listens.
+    pub(crate) fn is_direct(&self, listen: ports::PortRange, node: &NodeName) -> bool {
+        let is_same = |port: At<scalars::Port>| [listen.first, listen.last] == [port.get(); 2];
+        self.further.instances.contains(node) && self.to.port.is_none_or(is_same)
+    }
+
+    /// The node to which `listener` forwards: itself if it runs the target stack.
+    pub(crate) fn target_of(&self, listener: &NodeName) -> Option<&NodeName> {
+        let local = self.further.instances.iter().find(|node| *node == listener);
+        local.or(self.to.node.as_deref())
+    }
+}
+
+/// A whole, valid cluster repository. Handed out behind an `Arc`, never changed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Model {
+    pub cluster: Defined<Cluster>,
+    pub nodes: BTreeMap<NodeName, Defined<Node>>,
+    pub sites: BTreeMap<Label, Defined<Site>>,
+    pub zones: BTreeMap<DomainName, Defined<Zone>>,
+    pub forwards: BTreeMap<Label, Defined<Forward>>,
+    pub certificates: BTreeMap<Label, Defined<Certificate>>,
+    /// Repository-owned kinds: kind → name → value.
+    pub definitions: BTreeMap<Label, BTreeMap<Label, Defined<Value>>>,
+}
+
+/// The zone that holds a name: the longest that it ends in.
+pub fn zone_of<'a>(
+    model: &'a Model,
+    host: &HostName,
+) -> Option<(&'a DomainName, &'a Defined<Zone>)> {
+    zone_above(model, host.as_str())
+}
+
+/// The same for any name.
+pub(super) fn zone_above<'a>(
+    model: &'a Model,
+    name: &str,
+) -> Option<(&'a DomainName, &'a Defined<Zone>)> {
+    let mut rest = name;
+    loop {
+        if let Some(found) = model.zones.get_key_value(rest) {
+            return Some(found);
+        }
+        rest = rest.split_once('.')?.1;
+    }
+}
+
+#[cfg(test)]
+mod tests;

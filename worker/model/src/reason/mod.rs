@@ -1,0 +1,27 @@
+//! Reasons that decisions depend on. Nodes, databases and the JSON output keep them as text, so each
+//! has one type here that writes and parses that text, and nothing else looks into it.
+//!
+//! The written forms are stored formats: earlier releases wrote them, and other workers read them.
+//! To say something in other words, format the parsed value in `report`.
+
+mod advice;
+mod command_end;
+mod not_yet;
+mod probe;
+mod review;
+mod rollback;
+mod secret_remedy;
+mod skip;
+mod stuck;
+#[cfg(test)]
+mod tests;
+
+pub use advice::Advice;
+pub use command_end::CommandEnd;
+pub use not_yet::NotYet;
+pub use probe::{NO_ANSWER, NO_ROUTE, ProbeFailure, REFUSED, UNREACHABLE};
+pub use review::ReviewBlock;
+pub use rollback::{BY_A_PERSON, RollbackReason};
+pub use secret_remedy::SecretRemedy;
+pub use skip::SkipReason;
+pub use stuck::{KEPT_FOR_MEMBERS, StuckReason};

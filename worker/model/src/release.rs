@@ -1,0 +1,307 @@
+//! What one node should hold. A release is complete in itself: besides the files it carries what
+//! its components do when they change, and how to probe that they work, because a node may have to
+//! go back to it long after the repository moved on.
+
+mod application;
+mod directives;
+mod members;
+mod offers;
+mod remarks;
+mod remote_probe;
+mod review;
+mod steps;
+mod takeover;
+mod task;
+mod watch_options;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use globset::{GlobBuilder, GlobMatcher};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::finding::Finding;
+use crate::gate::{Gate, Sources};
+use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
+
+pub use application::ApplicationProbe;
+pub use directives::Directives;
+pub use members::{Members, STATE_SECONDS};
+pub use offers::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
+pub use remarks::Remarks;
+pub use remarks::ShownThing;
+pub use remote_probe::RemoteProbe;
+pub use review::{Reviewable, Reviewed};
+pub use steps::{Part, ReleaseStep};
+pub use takeover::Questions;
+pub use task::{ReleaseTask, TaskStage};
+pub use task::{TASK_RECORDS, TASKS_COMPONENT, TIMERS_COMPONENT};
+pub use watch_options::ValueUnit;
+pub use watch_options::WatchOptions;
+
+/// The placeholder for the SOA serial in a rendered zone file. The node replaces it at activation:
+/// with the same serial while the file's other bytes are the same, else with a higher one (RFC
+/// 1982).
+pub const SERIAL_TOKEN: &str = "@WINDLASS_SERIAL@";
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FileMeta {
+    /// Digest of the content (serial not yet bound).
+    pub digest: Digest,
+    /// Four octal digits, "0644".
+    pub mode: String,
+    /// "user:group", names as the node knows them.
+    pub owner: String,
+    pub component: ComponentName,
+    /// Never shown, diffed or logged.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub secret: bool,
+    /// The SOA serial binds late.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub serial: bool,
+    /// The content only says where the node fetches the file.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fetched: bool,
+    /// Repository files that this file was made from: its template first, then every definition file that
+    /// fed a value the template names. Answers "why does this file change?".
+    pub inputs: Vec<String>,
+}
+
+/// A shell command with its words for people. `run` is text for `sh -eu`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Command {
+    pub component: ComponentName,
+    /// "reload haproxy".
+    pub label: String,
+    pub run: String,
+    /// Seconds until it is killed and counts as failed.
+    pub timeout: u32,
+}
+
+/// A check: a program asked whether the candidate is good. Judged by `windlass_render::check::judge` from the exit
+/// status *and* the output, on the worker and on the node alike.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Check {
+    pub command: Command,
+    /// Output that means failure whatever the exit status (a regular expression of the regex crate).
+    pub fail_on: Option<String>,
+    /// Finds `file`, `line`, `message` in the output, by named groups; one finding a match.
+    pub finding: Option<String>,
+    /// Where it runs: both by default.
+    pub on: CheckOn,
+    /// Files (paths in the component's folder) that the command may run, with their content; they are placed in
+    /// the command's working directory.
+    pub scripts: BTreeMap<String, String>,
+}
+
+/// A command that only looks, on the machine as it is.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Question {
+    pub command: Command,
+    /// Files of the component's folder that the command names, with their content.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub scripts: BTreeMap<String, String>,
+    /// What it finds on its standard input. No part of what it does, so that no review shows it anew with each site.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub given: String,
+    /// Glob patterns: it is asked as well where the component is there already and a file that matches is new.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub when: Vec<String>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum CheckOn {
+    #[default]
+    Both,
+    Worker,
+    Node,
+}
+
+/// An action with the paths whose change calls for it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Apply {
+    /// Glob patterns over node paths (`**` crosses slashes); empty: any file of the component.
+    pub when: Vec<String>,
+    /// Due only where nothing else of the component has changed, and then its only action.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub alone: bool,
+    /// It runs on one node for all.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub once: bool,
+    /// The shell text already holds the action and its `verify`.
+    pub command: Command,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ReleaseComponent {
+    pub name: ComponentName,
+    pub packages: Vec<String>,
+    pub checks: Vec<Check>,
+    pub apply: Vec<Apply>,
+    pub drain: Vec<Command>,
+    pub undrain: Vec<Command>,
+    /// What to do after its files are gone because the component left the node.
+    pub remove: Vec<Command>,
+    /// systemd units whose last log lines explain a failure.
+    pub units: Vec<String>,
+    /// What a machine is asked that does not have the component yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub takeover: Vec<Question>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub members: Option<Members>,
+    /// The components with `members` that it comes after on this node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needs: Vec<ComponentName>,
+    /// Asked between rolls.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub watch: Vec<Gate>,
+}
+
+impl Apply {
+    /// `once: first`.
+    pub(crate) fn is_first(&self) -> bool {
+        self.once && Directives::of(&self.command.run).first
+    }
+}
+
+impl ReleaseComponent {
+    /// Its packages for a line that people type: of alternatives, the first.
+    #[doc(hidden)]
+    pub fn preferred_packages(&self) -> impl Iterator<Item = &str> {
+        self.packages
+            .iter()
+            .filter_map(|entry| entry.split('|').next())
+            .map(str::trim)
+    }
+
+    /// Whether something of it may be asked or run between rolls.
+    pub fn needs_looks(&self) -> bool {
+        let has_once = self.apply.iter().any(|apply| apply.once);
+        self.members.is_some() || has_once || !self.needs.is_empty() || !self.watch.is_empty()
+    }
+}
+
+impl ReleaseMeta {
+    pub fn component(&self, name: &ComponentName) -> Option<&ReleaseComponent> {
+        self.components.iter().find(|own| own.name == *name)
+    }
+
+    /// The files whose change calls for one of the component's `once` actions.
+    pub(crate) fn once_files(&self, name: &ComponentName) -> BTreeMap<&NodePath, &FileMeta> {
+        let actions = self.component(name).into_iter().flat_map(|it| &it.apply);
+        let once: Vec<&Apply> = actions.filter(|action| action.once).collect();
+        let takes_all = once.iter().any(|action| action.when.is_empty());
+        let globs: Vec<GlobMatcher> = once
+            .iter()
+            .flat_map(|action| &action.when)
+            .filter_map(|glob| GlobBuilder::new(glob).literal_separator(true).build().ok())
+            .map(|glob| glob.compile_matcher())
+            .collect();
+        self.files
+            .iter()
+            .filter(|(path, file)| {
+                (takes_all && file.component == *name)
+                    || globs.iter().any(|glob| glob.is_match(path.as_str()))
+            })
+            .collect()
+    }
+}
+
+/// Everything of a release but the contents; stored on the node as `release.json`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ReleaseMeta {
+    pub cluster: ClusterName,
+    pub node: NodeName,
+    pub digest: Digest,
+    /// The commit it was first rendered from (not part of the digest).
+    pub commit: String,
+    pub files: BTreeMap<NodePath, FileMeta>,
+    /// In the order in which they are applied.
+    pub components: Vec<ReleaseComponent>,
+    pub gates: Vec<Gate>,
+    /// Content digest of every repository file that was an input (not part of the digest).
+    pub sources: BTreeMap<String, Digest>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Release {
+    pub meta: ReleaseMeta,
+    pub contents: BTreeMap<NodePath, Arc<[u8]>>,
+}
+
+/// The releases of all nodes for one commit.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Bundle {
+    pub commit: String,
+    pub digest: Digest,
+    pub releases: BTreeMap<NodeName, Release>,
+    /// Missing certificates and secrets, for which stand-ins were rendered: such a bundle can be
+    /// checked and diffed, but not rolled.
+    pub incomplete: Vec<Finding>,
+    /// Hosts that are not yet served over TLS, because their certificate is being ordered.
+    pub pending: BTreeSet<String>,
+    /// What the components offer. It is kept outside the releases, because others read it.
+    pub ports: Vec<OfferedPort>,
+    /// What the gates follow from. It is kept outside the releases, because a line that moves
+    /// changes none of them.
+    pub sources: Sources,
+}
+
+impl Release {
+    /// What identifies a release: paths, contents, modes, owners, components and packages. Gates,
+    /// checks and provenance may change without a node's turn. What is run between rolls may not,
+    /// because it is read from the node.
+    pub fn digest_of(
+        files: &BTreeMap<NodePath, FileMeta>,
+        components: &[ReleaseComponent],
+    ) -> Digest {
+        let mut parts: Vec<String> = Vec::new();
+        for (path, file) in files {
+            parts.push(format!(
+                "{path} {} {} {} {}",
+                file.digest, file.mode, file.owner, file.component
+            ));
+        }
+        for component in components {
+            parts.push(format!(
+                "{} {}",
+                component.name,
+                component.packages.join(" ")
+            ));
+            if component.needs_looks() || component.stores_tasks() {
+                let own = component;
+                let commands = (
+                    &own.apply,
+                    &own.drain,
+                    &own.undrain,
+                    &own.remove,
+                    &own.units,
+                );
+                let all = (&own.members, &own.needs, &own.watch, commands);
+                parts.push(serde_json::to_string(&all).unwrap_or_default());
+            }
+        }
+        Digest::of_parts(parts.iter().map(String::as_bytes))
+    }
+}
+
+impl Bundle {
+    pub fn new(commit: String, releases: BTreeMap<NodeName, Release>) -> Self {
+        let parts: Vec<String> = releases
+            .iter()
+            .map(|(node, release)| format!("{node} {}", release.meta.digest))
+            .collect();
+        let digest = Digest::of_parts(parts.iter().map(String::as_bytes));
+        Self {
+            commit,
+            digest,
+            releases,
+            incomplete: Vec::new(),
+            pending: BTreeSet::new(),
+            ports: Vec::new(),
+            sources: Sources::new(),
+        }
+    }
+}

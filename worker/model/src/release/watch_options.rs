@@ -1,0 +1,73 @@
+//! What an entry of `watch` has beside its probe. `Gate` cannot get a new field, so the last line of
+//! the command carries it, as a comment.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::gate::{Gate, Probe};
+
+const MARK: &str = "\n# windlass watch: ";
+/// The agent merges both outputs of a command, so this marks the last line of its standard output.
+const VALUE: &str = "value ";
+const ABSENT: &str = "nothing to report on this node";
+
+/// What the number of a `value` means.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ValueUnit {
+    #[default]
+    Count,
+    Percent,
+    Bytes,
+    Seconds,
+    Timestamp,
+    Boolean,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct WatchOptions {
+    pub value: Option<String>,
+    pub unit: ValueUnit,
+    pub impact: Option<String>,
+    pub advice: Option<String>,
+    /// `alert: false`.
+    pub quiet: bool,
+    pub link: bool,
+}
+
+impl WatchOptions {
+    pub fn of(gate: &Gate) -> Self {
+        let Probe::Command { run, .. } = &gate.probe else {
+            return Self::default();
+        };
+        run.rsplit_once(MARK)
+            .and_then(|(_, json)| serde_json::from_str(json).ok())
+            .unwrap_or_default()
+    }
+
+    /// The command with these options. Without any it is unchanged, and so is its release's digest.
+    pub fn script(&self, command: &str) -> String {
+        if *self == Self::default() {
+            return command.to_owned();
+        }
+        let json = serde_json::to_string(self).unwrap_or_default();
+        if self.value.is_none() {
+            return format!("{command}{MARK}{json}\n");
+        }
+        format!(
+            "probe() (\nset -e\n{command}\n)\nset +e\noutput=$(probe)\nstatus=$?\n\
+             [ \"$status\" != 75 ] || {{ printf '\\n{ABSENT}\\n'; exit 0; }}\n\
+             [ -z \"$output\" ] || printf '\\n{VALUE}%s\\n' \"$(printf '%s\\n' \"$output\" | tail -n 1)\"\n\
+             exit \"$status\"{MARK}{json}\n"
+        )
+    }
+
+    /// The value and the remark in the script's last line; `None` after exit status 75.
+    pub fn read(line: &str) -> Option<(&str, &str)> {
+        match line.strip_prefix(VALUE) {
+            Some(value) => Some(value.split_once(": ").unwrap_or((value, ""))),
+            None => (line != ABSENT).then_some(("", line)),
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! `components/NAME/.origin`: which files a copy began with. It names them by Git's ids, so a file
+//! that no release contains can still be found in the owner's repository.
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::catalog::ComponentCatalog;
+use super::files::{BlobIds, FolderFiles, blob_ids};
+
+const HEADER: &str = "# The base from which `windlass component update` merges. Commit this file, and do not edit it.";
+
+/// Unknown keys are ignored: a newer program may have written them.
+#[derive(Debug, Clone, Deserialize)]
+pub(crate) struct CopyOrigin {
+    /// The newest release that the writing program contained.
+    pub(super) follows: String,
+    /// The ids of the fixes that the copy has.
+    pub(super) fixes: Vec<String>,
+    pub(super) files: BlobIds,
+    /// Unreleased files that were merged with the owner's changes. Nothing else has their text.
+    #[serde(default)]
+    pub(super) texts: BTreeMap<String, String>,
+}
+
+impl CopyOrigin {
+    pub(super) fn parse(bytes: &[u8]) -> Option<Self> {
+        serde_yaml::from_str(str::from_utf8(bytes).ok()?).ok()
+    }
+}
+
+/// The file for today's copy of a component. `merged`: what the folder holds, if not that copy.
+pub fn text(
+    catalog: &ComponentCatalog,
+    name: &str,
+    merged: Option<&FolderFiles>,
+) -> anyhow::Result<String> {
+    let today = catalog.today(name);
+    let today = today.with_context(|| format!("the program has no component {name}"))?;
+    let fixes: Vec<&str> = catalog.fixes(name).map(|fix| fix.id.as_str()).collect();
+    let follows = Value::from(catalog.latest_release());
+    let fixes = fixes.join(", ");
+    let mut text = format!("{HEADER}\nfollows: {follows}\nfixes: [{fixes}]\nfiles:\n");
+    for (path, id) in blob_ids(today.files)? {
+        text += &entry(&path, &id);
+    }
+    let unreleased = today.files.iter().filter(|(path, bytes)| {
+        let mut released = catalog.released(name);
+        merged.is_some_and(|merged| merged.get(*path) != Some(bytes))
+            && !released.any(|copy| copy.files.get(*path) == Some(bytes))
+    });
+    let texts: String = unreleased
+        .filter_map(|(path, bytes)| Some(entry(path, str::from_utf8(bytes).ok()?)))
+        .collect();
+    if !texts.is_empty() {
+        text += &format!("texts:\n{texts}");
+    }
+    Ok(text)
+}
+
+/// JSON's strings are YAML's too.
+fn entry(key: &str, value: &str) -> String {
+    format!("  {}: {}\n", Value::from(key), Value::from(value))
+}

@@ -1,0 +1,145 @@
+//! One component with the files of its folder.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use windlass_model::finding::Location;
+use windlass_model::ids::{ComponentName, Digest, NodeName};
+use windlass_model::model::clauses::{Clause, single_path};
+use windlass_model::model::{Defined, Model, Node};
+use windlass_model::yaml::At;
+
+use super::format::{Component, Selector};
+use super::gate_templates::GateTemplates;
+use super::roll_keys::RollKeys;
+use super::secret_entry::SecretEntry;
+use super::tasks::ComponentTasks;
+use super::variables::VarTypes;
+
+#[derive(Debug)]
+pub struct Folder {
+    pub definition: Component,
+    /// `components/<name>/component.yaml`.
+    pub file: String,
+    /// Path below the folder → content; without the tests.
+    pub(crate) files: BTreeMap<String, Arc<[u8]>>,
+    pub(crate) roll_keys: RollKeys,
+    /// Of everything that rendering takes from the folder.
+    pub(crate) digest: Digest,
+    pub(crate) tasks: ComponentTasks,
+    /// The gates in `definition` have placeholders for these.
+    pub(crate) gate_templates: GateTemplates,
+    /// The defaults in `definition` have the normal form of these.
+    pub(crate) var_types: VarTypes,
+    /// The secrets with `make: password`, for which `KeyKind` has only `Random`.
+    pub(crate) passwords: BTreeSet<String>,
+}
+
+impl Folder {
+    pub fn name(&self) -> &ComponentName {
+        &self.definition.name
+    }
+
+    /// As `Component::needs_looks`, with the entries of `watch` that scheduled tasks bring.
+    #[doc(hidden)]
+    pub fn needs_looks(&self) -> bool {
+        let mut tasks = self.tasks.entries.values();
+        self.definition.needs_looks() || tasks.any(|task| task.at.is_some() || task.turn)
+    }
+
+    #[doc(hidden)]
+    pub fn has_rolling_tasks(&self) -> bool {
+        self.tasks.entries.values().any(|task| task.turn)
+    }
+
+    pub fn place<T>(&self, value: &At<T>) -> Location {
+        value.location(&self.file)
+    }
+
+    /// The list of one clause of an `each`, with its place where it is written without escapes.
+    pub(crate) fn clause(&self, each: &At<String>, clause: Clause<'_>) -> At<String> {
+        let mut list = each.with(clause.list.to_owned());
+        if single_path(each).is_some() {
+            return list;
+        }
+        let bytes = self.files.get("component.yaml");
+        let text = String::from_utf8_lossy(bytes.map_or(&[][..], |bytes| bytes));
+        let written = format!("{} in {}", clause.item, clause.list);
+        let lines = (1..).zip(text.lines());
+        let lines = lines.skip((each.line as usize).saturating_sub(1));
+        let found = lines.take(each.lines().count()).find_map(|(number, line)| {
+            let start = line.find(&written)? + written.len() - clause.list.len();
+            Some((number, u32::try_from(line[..start].chars().count()).ok()?))
+        });
+        if let Some((line, before)) = found {
+            (list.line, list.column) = (line, before + 1);
+        }
+        list
+    }
+
+    /// Whether the entry says `make: password`.
+    #[doc(hidden)]
+    pub fn makes_password(&self, entry: &SecretEntry) -> bool {
+        self.passwords.contains(entry.as_str())
+    }
+
+    /// The path in the repository of a file of this folder.
+    pub(crate) fn path_of(&self, name: &str) -> String {
+        format!("components/{}/{name}", self.name())
+    }
+
+    /// Its nodes: as cluster.yaml says, else as it says itself.
+    pub(crate) fn selector<'a>(&'a self, model: &'a Model) -> &'a Selector {
+        let overridden = model.cluster.further.placements.get(self.name());
+        overridden.map_or(&self.definition.on, |on| &on.value)
+    }
+
+    /// Whether every node has it, retired ones too.
+    #[doc(hidden)]
+    pub fn is_on_all(&self, model: &Model) -> bool {
+        *self.selector(model) == Selector::All
+    }
+
+    pub(crate) fn is_on(&self, model: &Model, name: &NodeName, node: &Node) -> bool {
+        self.selector(model).covers(name, node)
+    }
+
+    /// Whether any of its files has this text.
+    pub(crate) fn mentions(&self, text: &str) -> bool {
+        let finder = memchr::memmem::Finder::new(text);
+        self.files.values().any(|own| finder.find(own).is_some())
+    }
+
+    /// The nodes that have it, by name.
+    pub(crate) fn members<'a>(
+        &'a self,
+        model: &'a Model,
+    ) -> impl Iterator<Item = (&'a NodeName, &'a Defined<Node>)> {
+        let nodes = model.nodes.iter();
+        nodes.filter(|(name, node)| self.is_on(model, name, node))
+    }
+
+    /// The names of these, in the cluster's order.
+    pub fn nodes(&self, model: &Model) -> Vec<NodeName> {
+        let own = model
+            .in_order()
+            .filter(|(name, node)| self.is_on(model, name, node));
+        own.map(|(name, _)| name.clone()).collect()
+    }
+
+    /// The secrets with `make` or `each` that its nodes need, by their stored names.
+    pub fn declared_secrets(&self, model: &Model) -> BTreeMap<String, &SecretEntry> {
+        let entries = self.definition.secrets.iter();
+        let all = entries.filter(|entry| !entry.is_plain()).flat_map(|entry| {
+            let members = self.members(model);
+            members.map(move |(node, _)| (entry.stored_name(node), entry))
+        });
+        all.collect()
+    }
+
+    /// The secrets that it only names, each with the place that names it.
+    pub fn secrets<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = (&'a str, Location)> {
+        let entries = self.definition.secrets.iter().filter(|own| own.is_plain());
+        entries.flat_map(|entry| model.named_secrets(entry, &self.file))
+    }
+}

@@ -1,0 +1,32 @@
+//! Components: how one system (haproxy, bind …) is described as data. Operators change their
+//! components, so everything in them is checked when they are loaded, with a finding for each
+//! mistake.
+
+pub mod actions;
+pub mod definition_vars;
+pub mod extended;
+mod file;
+mod folder;
+pub mod format;
+mod gate_templates;
+mod load;
+pub mod members;
+pub mod offers;
+mod order;
+pub mod placed_value;
+pub mod roll_keys;
+pub mod secret_entry;
+pub(crate) mod secret_sources;
+pub mod tasks;
+pub mod test_case;
+#[cfg(test)]
+mod tests;
+pub(crate) mod units;
+pub(crate) mod validate;
+pub mod variables;
+mod watch_keys;
+
+pub use folder::Folder;
+pub use load::ORIGIN_FILE;
+pub use load::{Components, load};
+pub use variables::{ArgumentError, TaskArguments};

@@ -1,0 +1,212 @@
+//! The secrets that a component declares, and the names under which the repository has them.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::ops::Deref;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{self, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
+use windlass_model::ids::NodeName;
+use windlass_model::yaml::{self, At};
+
+/// An entry of `secrets`: a name, or a map with `name`, `make` and `each`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SecretEntry {
+    pub name: At<String>,
+    pub make: Option<KeyKind>,
+    pub each: Option<SecretHolder>,
+}
+
+/// The kind of secret that `windlass secret make` generates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum KeyKind {
+    /// 32 random bytes in base64.
+    Random,
+    /// An hmac-sha256 key in base64.
+    Tsig,
+    /// A Curve25519 key pair in base64.
+    Wireguard,
+    /// An Ed25519 key pair in OpenSSH format.
+    Ssh,
+    /// A 3072-bit RSA key pair as PEM.
+    Rsa,
+    /// A private key and its public, self-signed certificate as PEM.
+    X509,
+}
+
+impl KeyKind {
+    pub const fn has_public_half(self) -> bool {
+        !matches!(self, Self::Random | Self::Tsig)
+    }
+}
+
+/// Who has a secret of their own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum SecretHolder {
+    /// Each node gets only its own.
+    Node,
+}
+
+/// A generated secret, or one that differs between nodes.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "SecretMap")]
+struct SecretMap<K> {
+    /// Templates read the secret as `secrets.<name>`, and its public key as `keys.<name>`.
+    name: At<String>,
+    /// What `windlass secret make` generates if the secret is missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    make: Option<K>,
+    /// Keeps separate secrets. Default: one for all nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    each: Option<SecretHolder>,
+}
+
+/// The kind of secret that `windlass secret make` generates.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "KeyKind")]
+enum WrittenKind {
+    /// 32 random bytes in base64.
+    Random,
+    /// An hmac-sha256 key in base64.
+    Tsig,
+    /// A Curve25519 key pair in base64.
+    Wireguard,
+    /// An Ed25519 key pair in OpenSSH format.
+    Ssh,
+    /// A 3072-bit RSA key pair as PEM.
+    Rsa,
+    /// A private key and its public, self-signed certificate as PEM.
+    X509,
+    /// 32 letters and digits.
+    Password,
+}
+
+impl WrittenKind {
+    const fn kind(self) -> KeyKind {
+        match self {
+            Self::Random | Self::Password => KeyKind::Random,
+            Self::Tsig => KeyKind::Tsig,
+            Self::Wireguard => KeyKind::Wireguard,
+            Self::Ssh => KeyKind::Ssh,
+            Self::Rsa => KeyKind::Rsa,
+            Self::X509 => KeyKind::X509,
+        }
+    }
+}
+
+/// The names of the entries with `make: password`. `KeyKind` cannot get a variant without breaking
+/// its users, so the file is read again for them.
+pub(super) fn passwords(entries: &[SecretEntry], file: &str, bytes: &[u8]) -> BTreeSet<String> {
+    let is_random = |entry: &SecretEntry| entry.make == Some(KeyKind::Random);
+    if !entries.iter().any(is_random) {
+        return BTreeSet::new();
+    }
+    let document: Value = yaml::parse(file, bytes).unwrap_or_default();
+    let written = match &document["secrets"] {
+        Value::Array(written) => written.as_slice(),
+        one => std::slice::from_ref(one),
+    };
+    let passwords = written.iter().filter(|entry| entry["make"] == "password");
+    passwords
+        .filter_map(|entry| Some(entry["name"].as_str()?.to_owned()))
+        .collect()
+}
+
+impl SecretEntry {
+    /// Its name in `secrets/` and `keys/`, as this node has it: `mesh.vps1` or `gossip`.
+    pub fn stored_name(&self, node: &NodeName) -> String {
+        match self.each {
+            Some(SecretHolder::Node) => format!("{}.{node}", self.name),
+            None => self.name.value.clone(),
+        }
+    }
+
+    /// Whether a secret that is stored under this name is one of the entry.
+    pub fn is_stored_as(&self, stored: &str) -> bool {
+        let (name, node) = stored.split_once('.').unzip();
+        name.unwrap_or(stored) == self.name.as_str() && node.is_some() == self.each.is_some()
+    }
+
+    /// Whether it is only a name.
+    pub const fn is_plain(&self) -> bool {
+        self.make.is_none() && self.each.is_none()
+    }
+
+    /// Its kind, if that has a public half.
+    pub fn pair(&self) -> Option<KeyKind> {
+        self.make.filter(|kind| kind.has_public_half())
+    }
+}
+
+impl Deref for SecretEntry {
+    type Target = At<String>;
+    fn deref(&self) -> &At<String> {
+        &self.name
+    }
+}
+
+enum Written {
+    Name(String),
+    Map(SecretMap<WrittenKind>),
+}
+
+impl<'de> Deserialize<'de> for Written {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Either;
+        impl<'de> Visitor<'de> for Either {
+            type Value = Written;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a name, or a map with `name`, `make` and `each`")
+            }
+            fn visit_str<E: de::Error>(self, name: &str) -> Result<Written, E> {
+                Ok(Written::Name(name.to_owned()))
+            }
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Written, A::Error> {
+                SecretMap::deserialize(MapAccessDeserializer::new(map)).map(Written::Map)
+            }
+        }
+        deserializer.deserialize_any(Either)
+    }
+}
+
+impl<'de> Deserialize<'de> for SecretEntry {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let written = At::<Written>::deserialize(deserializer)?;
+        let place = written.with(());
+        let (name, make, each) = match written.value {
+            Written::Name(name) => (place.with(name), None, None),
+            Written::Map(map) => (map.name, map.make.map(WrittenKind::kind), map.each),
+        };
+        Ok(Self { name, make, each })
+    }
+}
+
+impl Serialize for SecretEntry {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { name, make, each } = self.clone();
+        match self.is_plain() {
+            true => name.serialize(serializer),
+            false => SecretMap { name, make, each }.serialize(serializer),
+        }
+    }
+}
+
+impl JsonSchema for SecretEntry {
+    fn inline_schema() -> bool {
+        true
+    }
+    fn schema_name() -> Cow<'static, str> {
+        "SecretEntry".into()
+    }
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({ "anyOf": [{ "type": "string" }, generator.subschema_for::<SecretMap<WrittenKind>>()] })
+    }
+}

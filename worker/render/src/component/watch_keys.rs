@@ -1,0 +1,115 @@
+//! The keys that an entry of `watch` has beside those of a gate.
+
+use schemars::JsonSchema;
+use serde::de::MapAccess;
+use windlass_model::codes::components::BAD_APPLICATION;
+use windlass_model::finding::Finding;
+use windlass_model::model::clauses::clauses;
+use windlass_model::release::ValueUnit;
+use windlass_model::yaml::At;
+
+use super::extended::ExtraKeys;
+use crate::gates::GateEntry;
+
+#[derive(Debug, Default, JsonSchema)]
+#[schemars(rename = "WatchEntry")]
+pub(crate) struct WatchKeys {
+    /// With `command`: the application (template) whose health and version it reports.
+    application: Option<At<String>>,
+    /// With `command`: the name (template) of a row in `windlass status` and the web UI, and of a
+    /// `windlass_watch_value` series.
+    value: Option<At<String>>,
+    /// With `value`: the unit. `boolean` is 0 or 1; `timestamp` is Unix time, shown as an age.
+    /// Default: `count`.
+    pub(crate) unit: Option<ValueUnit>,
+    /// With `command`: a sentence (template) for the alert about the effect of a failure.
+    impact: Option<At<String>>,
+    /// With `command`: the command (template) that the alert suggests. Default: showing the log of
+    /// `units`.
+    advice: Option<At<String>>,
+    /// With `command`: `false` marks a failure in the table, without an alert or a failing exit
+    /// code. Default: `true`.
+    pub(crate) alert: Option<bool>,
+    /// With `command` and `each` over `members` or `nodes`: the entry tests the network to that
+    /// node, so its failure can explain other alerts.
+    pub(crate) link: Option<bool>,
+}
+
+impl ExtraKeys for WatchKeys {
+    const NAME: &'static str = "GateEntry";
+    const KEYS: &'static [&'static str] = &[
+        "application",
+        "value",
+        "unit",
+        "impact",
+        "advice",
+        "alert",
+        "link",
+    ];
+
+    fn read<'de, A: MapAccess<'de>>(
+        &mut self,
+        key: &'static str,
+        map: &mut A,
+    ) -> Result<(), A::Error> {
+        match key {
+            "application" => self.application = Some(map.next_value()?),
+            "value" => self.value = Some(map.next_value()?),
+            "unit" => self.unit = Some(map.next_value()?),
+            "impact" => self.impact = Some(map.next_value()?),
+            "advice" => self.advice = Some(map.next_value()?),
+            "alert" => self.alert = Some(map.next_value()?),
+            _ => self.link = Some(map.next_value()?),
+        }
+        Ok(())
+    }
+}
+
+impl WatchKeys {
+    pub(crate) fn templates(&self) -> impl Iterator<Item = (&'static str, &At<String>)> {
+        [
+            ("application", &self.application),
+            ("value", &self.value),
+            ("impact", &self.impact),
+            ("advice", &self.advice),
+        ]
+        .into_iter()
+        .filter_map(|(key, text)| Some((key, text.as_ref()?)))
+    }
+
+    /// The first key that is wrong, with its finding.
+    pub(super) fn mistake(&self, gate: &GateEntry) -> Option<(&'static str, Finding)> {
+        let first = self.templates().next().map(|(key, _)| key);
+        let first = first
+            .or_else(|| self.alert.map(|_| "alert"))
+            .or_else(|| self.link.map(|_| "link"));
+        let is_over_nodes = gate.each.as_ref().is_some_and(|each| {
+            clauses(each).any(|clause| matches!(clause.start(), "members" | "nodes"))
+        });
+        let (key, problem, hint) = match first {
+            Some(key) if gate.command.is_none() => (
+                key,
+                "needs `command`",
+                "write the check as a command, or remove the key",
+            ),
+            _ if self.value.is_some() && self.application.is_some() => (
+                "value",
+                "cannot be combined with `application`",
+                "write two entries",
+            ),
+            _ if self.unit.is_some() && self.value.is_none() => (
+                "unit",
+                "needs `value`",
+                "name the value; systemd units belong in `units`",
+            ),
+            _ if self.link == Some(true) && !is_over_nodes => (
+                "link",
+                "needs `each` over nodes",
+                "add `each: other in members`",
+            ),
+            _ => return None,
+        };
+        let finding = Finding::error(BAD_APPLICATION, format!("`{key}` {problem}"));
+        Some((key, finding.hint(hint)))
+    }
+}

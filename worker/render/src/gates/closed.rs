@@ -1,0 +1,34 @@
+//! A TCP port that must not be reachable from the worker.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use windlass_model::finding::{Finding, Location};
+use windlass_model::gate::Probe;
+use windlass_model::model::names::Label;
+use windlass_model::model::scalars::Port;
+use windlass_model::yaml::At;
+
+use super::kind::{GateKind, ResolvedProbe};
+use super::node::GateNode;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ClosedGate {
+    /// The port.
+    pub tcp: At<Port>,
+    /// The network of the node's address to probe. Default: the edge network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on: Option<At<Label>>,
+}
+
+impl GateKind for ClosedGate {
+    fn place(&self, file: &str) -> Option<Location> {
+        Some(self.tcp.location(file))
+    }
+
+    fn resolve(&self, node: &GateNode<'_>) -> Result<Vec<ResolvedProbe>, Finding> {
+        let connect = node.socket(self.on.as_ref(), &self.tcp, self.tcp.get())?;
+        let label = format!("{connect} is closed");
+        Ok(vec![ResolvedProbe::new(label, Probe::Closed { connect })])
+    }
+}

@@ -1,0 +1,63 @@
+//! The certificate that a node serves.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use windlass_model::finding::{Finding, Location};
+use windlass_model::gate::Probe;
+use windlass_model::model::names::Label;
+use windlass_model::model::scalars::Port;
+use windlass_model::yaml::At;
+
+use super::kind::{GateKind, ResolvedProbe};
+use super::node::GateNode;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TlsGate {
+    /// A certificate's name, or `every`. It must be served for each host of the sites that use it.
+    pub certificate: At<String>,
+    /// The TLS port.
+    #[serde(default = "https")]
+    pub port: At<Port>,
+    /// The certificate must stay valid for this many days. Default: 7, or a quarter of a shorter
+    /// lifetime; 0 if the worker orders it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub days_left: Option<u32>,
+    /// The network of the node's address to probe. Default: the edge network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on: Option<At<Label>>,
+}
+
+impl GateKind for TlsGate {
+    fn place(&self, file: &str) -> Option<Location> {
+        Some(self.certificate.location(file))
+    }
+
+    fn resolve(&self, node: &GateNode<'_>) -> Result<Vec<ResolvedProbe>, Finding> {
+        let at = &self.certificate;
+        let known = node.model.certificates.keys().map(|name| name.as_str());
+        let is_chosen = node.chosen("certificate", at, known)?;
+        let connect = node.socket(self.on.as_ref(), at, self.port.get())?;
+        let sites = node.model.sites.values();
+        let hosts = sites.flat_map(|site| site.held().map(move |host| (site, host)));
+        let served =
+            hosts.filter_map(|(site, host)| Some((host, node.rendering.certificate(site, host)?)));
+        // An expired certificate is reported elsewhere. A gate for it would only make unrelated
+        // rolls fail.
+        let asked = served.filter(|(_, own)| is_chosen(own) && !node.is_over(own));
+        let probes = asked.map(|(host, own)| {
+            let probe = Probe::Tls {
+                connect,
+                name: host.example().into_owned(),
+                days_left: self.days_left.unwrap_or_else(|| node.days_left(own)),
+                serial: node.rendering.facts(own).map(|facts| facts.serial.clone()),
+            };
+            ResolvedProbe::new(format!("certificate for {host}"), probe)
+        });
+        Ok(probes.collect())
+    }
+}
+
+fn https() -> At<Port> {
+    At::nowhere(Port::new(443))
+}

@@ -1,0 +1,44 @@
+//! `gates` as templates see it, so that monitoring asks what rolls ask.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+use windlass_model::gate::Gate;
+use windlass_model::ids::NodeName;
+use windlass_model::release::{RemoteProbe, WatchOptions};
+
+use super::values::{Named, from_json};
+
+/// A gate or an entry of `watch`, with the file that defines it.
+pub(super) struct Promise<'a> {
+    pub(super) node: &'a NodeName,
+    pub(super) gate: Gate,
+    pub(super) is_watched: bool,
+    pub(super) file: &'a str,
+}
+
+pub(super) fn gates(promises: &[Promise<'_>]) -> Arc<Named> {
+    // Monitoring would probe a gate with `from` in the wrong place.
+    let lasting = promises
+        .iter()
+        .filter(|own| !own.gate.before && RemoteProbe::of(&own.gate.probe).is_none());
+    let all = lasting.map(|own| {
+        let mut value = json!({
+            "component": own.gate.component,
+            "node": own.node,
+            "label": own.gate.label,
+            "watch": own.is_watched,
+            "alert": !WatchOptions::of(&own.gate).quiet,
+        });
+        // `{ "tcp": { "connect": … } }` becomes `kind` and `connect`.
+        if let (Value::Object(value), Value::Object(probe)) = (&mut value, json!(own.gate.probe)) {
+            for (kind, fields) in probe {
+                value.insert("kind".to_owned(), Value::from(kind));
+                value.extend(fields.as_object().cloned().unwrap_or_default());
+            }
+        }
+        (from_json(&value), Arc::from([Arc::from(own.file)]))
+    });
+    let (values, files) = all.unzip();
+    Named::list(values, files)
+}

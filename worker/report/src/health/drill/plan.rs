@@ -1,0 +1,224 @@
+//! Single points of failure, from the definitions alone.
+
+use std::collections::BTreeSet;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+use windlass_model::ids::NodeName;
+use windlass_model::model::names::HostName;
+use windlass_model::model::{Defined, Model, Site, Zone, edge_networks, zone_of};
+use windlass_render::component::Components;
+
+use super::subject::DrillSubject;
+use crate::report::terminal::Layout;
+
+// Roles of the starter, whose dependencies no definition spells out.
+const INTERCONNECT: &str = "interconnect";
+const VPN_SERVER: &str = "vpn-server";
+const DATABASE: &str = "galera";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum SoleDependency {
+    Instance,
+    Edge,
+    NameServer,
+    Database,
+    Quorum,
+    Tunnel,
+    Jump,
+}
+
+/// Something that fails with one node.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct SinglePoint {
+    pub(super) node: NodeName,
+    pub(super) subject: DrillSubject,
+    pub(super) reason: SoleDependency,
+}
+
+impl SinglePoint {
+    pub fn all(model: &Model, components: &Components, node: &NodeName) -> Vec<Self> {
+        let loss = NodeLoss::new(model, node);
+        let mut found = Vec::new();
+        for (name, site) in &model.sites {
+            found.push((DrillSubject::Site(name.to_string()), loss.site(site)));
+        }
+        for (name, zone) in &model.zones {
+            found.push((
+                DrillSubject::Zone(name.as_str().to_owned()),
+                loss.zone(zone),
+            ));
+        }
+        for (name, forward) in &model.forwards {
+            let listening = model.nodes_of(&forward.on);
+            let mut target =
+                Vec::from_iter(listening.iter().filter_map(|node| forward.target_of(node)));
+            target.dedup();
+            let listeners = loss.takes(&listening);
+            let reason = loss
+                .takes(&target)
+                .or_else(|| listeners.and(Some(SoleDependency::Edge)));
+            found.push((DrillSubject::Forward(name.to_string()), reason));
+        }
+        for (name, stack) in stacks(model) {
+            found.push((
+                DrillSubject::Application(name.to_owned()),
+                loss.stack(stack),
+            ));
+        }
+        for folder in components.iter() {
+            let is_clustered = folder.definition.members.is_some();
+            let nodes = folder.nodes(model);
+            let nodes = Vec::from_iter(&nodes);
+            let reason = if is_clustered && loss.breaks_quorum(&nodes) {
+                Some(SoleDependency::Quorum)
+            } else {
+                loss.takes(&nodes)
+                    .filter(|_| is_clustered || !folder.is_on_all(model))
+            };
+            found.push((DrillSubject::Service(folder.name().to_string()), reason));
+        }
+        for (name, other) in model.in_order().filter(|(name, _)| *name != node) {
+            let jumps = Vec::from_iter(other.jumps().map(|it| &it.value));
+            let reason = loss
+                .takes(&[name])
+                .or_else(|| loss.takes(&jumps).and(Some(SoleDependency::Jump)));
+            found.push((DrillSubject::Node(name.to_string()), reason));
+        }
+        found
+            .into_iter()
+            .filter_map(|(subject, reason)| {
+                Some(Self {
+                    node: node.clone(),
+                    subject,
+                    reason: reason?,
+                })
+            })
+            .collect()
+    }
+
+    /// `only`: the node that they are limited to.
+    pub fn text(points: &[Self], only: Option<&NodeName>, layout: &Layout) -> String {
+        if points.is_empty() {
+            let node = only.map_or("one node", |node| node.as_str());
+            return format!("Nothing in the definitions depends on {node} alone.\n");
+        }
+        let rows = points.iter().map(|point| {
+            let reason = match point.reason {
+                SoleDependency::Instance => "it runs only there",
+                SoleDependency::Edge => "no other node accepts its clients",
+                SoleDependency::NameServer => "it has no other name server",
+                SoleDependency::Database => "its database fails",
+                SoleDependency::Quorum => "no majority remains",
+                SoleDependency::Tunnel => "the VPSs have no other route to it",
+                SoleDependency::Jump => "it has no other jump node for SSH",
+            };
+            [
+                point.node.to_string(),
+                point.subject.to_string(),
+                reason.to_owned(),
+            ]
+        });
+        layout.table(["WITHOUT", "YOU LOSE", "BECAUSE"], &Vec::from_iter(rows))
+    }
+}
+
+/// The cluster without one node.
+pub(super) struct NodeLoss<'a> {
+    model: &'a Model,
+    node: &'a NodeName,
+    /// The nodes at home, if all tunnels end at the lost node.
+    cut_off: BTreeSet<&'a NodeName>,
+}
+
+impl<'a> NodeLoss<'a> {
+    pub(super) fn new(model: &'a Model, node: &'a NodeName) -> Self {
+        let ends = [INTERCONNECT, VPN_SERVER].map(|role| with_role(model, role));
+        let has_all_tunnels = ends.iter().any(|nodes| *nodes == [node]);
+        let at_home = model.in_order().filter(|(name, other)| {
+            has_all_tunnels
+                && *name != node
+                && !other.has_role(VPN_SERVER)
+                && !edge_networks(model).any(|network| other.addresses.contains_key(network))
+        });
+        let cut_off = at_home.map(|(name, _)| name).collect();
+        Self {
+            model,
+            node,
+            cut_off,
+        }
+    }
+
+    /// Whether no side keeps a majority. A single member keeps its own.
+    pub(super) fn breaks_quorum(&self, members: &[&NodeName]) -> bool {
+        let others = members.iter().filter(|it| **it != self.node).count();
+        let cut_off = members
+            .iter()
+            .filter(|it| self.cut_off.contains(**it))
+            .count();
+        members.len() > 1 && 2 * cut_off.max(others - cut_off) <= members.len()
+    }
+
+    pub(super) fn spares(&self, node: &NodeName) -> bool {
+        node != self.node && !self.cut_off.contains(node)
+    }
+
+    /// Why none of these nodes remains.
+    fn takes(&self, nodes: &[&NodeName]) -> Option<SoleDependency> {
+        if nodes == [self.node] {
+            return Some(SoleDependency::Instance);
+        }
+        let are_lost = !nodes.iter().any(|it| self.spares(it));
+        (are_lost && !nodes.is_empty()).then_some(SoleDependency::Tunnel)
+    }
+
+    fn site(&self, site: &Defined<Site>) -> Option<SoleDependency> {
+        let model = self.model;
+        let stack = stacks(model).find(|(name, _)| site.further.stack.as_deref() == Some(*name));
+        let edges = with_role(model, model.cluster.edge.role.as_str());
+        self.takes(&model.instances(site))
+            .or_else(|| self.stack(stack?.1))
+            .or_else(|| self.takes(&edges).and(Some(SoleDependency::Edge)))
+            .or_else(|| {
+                site.names()
+                    .filter_map(|name| name.example().parse::<HostName>().ok())
+                    .find_map(|host| self.zone(zone_of(model, &host)?.1))
+            })
+    }
+
+    fn zone(&self, zone: &Zone) -> Option<SoleDependency> {
+        self.takes(&self.model.nodes_of(zone.answering()))?;
+        zone.secondaries
+            .address
+            .is_empty()
+            .then_some(SoleDependency::NameServer)
+    }
+
+    /// A stack needs each service that runs all the time, and its database.
+    fn stack(&self, stack: &Value) -> Option<SoleDependency> {
+        let pinned = stack["services"]
+            .as_object()?
+            .values()
+            .filter(|service| service["kind"] == "published" || service["kind"] == "internal")
+            .find_map(|service| {
+                let nodes: Vec<NodeName> = serde_json::from_value(service["nodes"].clone()).ok()?;
+                self.takes(&Vec::from_iter(&nodes))
+            });
+        let members = with_role(self.model, DATABASE);
+        let loses_database = stack["database"].is_string()
+            && (self.takes(&members).is_some() || self.breaks_quorum(&members));
+        pinned.or_else(|| loses_database.then_some(SoleDependency::Database))
+    }
+}
+
+pub(super) fn with_role<'a>(model: &'a Model, role: &str) -> Vec<&'a NodeName> {
+    let nodes = model.in_order().filter(|(_, node)| node.has_role(role));
+    nodes.map(|(name, _)| name).collect()
+}
+
+fn stacks(model: &Model) -> impl Iterator<Item = (&str, &Value)> {
+    let stacks = model.definitions.get("stacks").into_iter().flatten();
+    stacks.map(|(name, stack)| (name.as_str(), &**stack))
+}

@@ -1,0 +1,145 @@
+//! The version and health of each application on each node.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+use windlass_model::ids::NodeName;
+use windlass_model::release::ApplicationProbe;
+
+use super::escape::clean;
+use super::terminal::Layout;
+
+const LONGEST_NAME: usize = 80;
+const LONGEST_REASON: usize = 300;
+
+/// The worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum ApplicationHealth {
+    Unhealthy,
+    /// The node did not answer, or is in its turn.
+    Unknown,
+    Healthy,
+}
+
+/// One application on one node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ApplicationState {
+    pub health: ApplicationHealth,
+    /// Null where the node reported none.
+    pub version: Option<String>,
+    /// Why it is not healthy.
+    pub reason: Option<String>,
+}
+
+impl ApplicationState {
+    pub const UNKNOWN: Self = Self {
+        health: ApplicationHealth::Unknown,
+        version: None,
+        reason: None,
+    };
+
+    /// `exit`: `None` if the command timed out.
+    pub fn of_probe(exit: Option<i32>, output: &str) -> Self {
+        let (version, reason) = ApplicationProbe::read(output);
+        let (health, reason) = match exit {
+            Some(0) => (ApplicationHealth::Healthy, ""),
+            Some(_) => (ApplicationHealth::Unhealthy, reason),
+            None => (ApplicationHealth::Unhealthy, "its check timed out"),
+        };
+        Self {
+            health,
+            version: shown(version, LONGEST_NAME),
+            reason: shown(reason, LONGEST_REASON),
+        }
+    }
+
+    /// "1.4.2 healthy".
+    pub fn words(&self) -> String {
+        let health = match self.health {
+            ApplicationHealth::Unhealthy => "unhealthy",
+            ApplicationHealth::Unknown => "unknown",
+            ApplicationHealth::Healthy => "healthy",
+        };
+        match &self.version {
+            Some(version) => format!("{version} {health}"),
+            None => health.to_owned(),
+        }
+    }
+}
+
+/// A node's text, cut and without hidden characters; `None` if it is empty.
+fn shown(text: &str, longest: usize) -> Option<String> {
+    let mut characters = text.trim().chars();
+    let mut start: String = characters.by_ref().take(longest).collect();
+    start.extend(characters.next().map(|_| '…'));
+    (!start.is_empty()).then(|| clean(&start))
+}
+
+/// By application, then by node. A node that does not run an application is left out.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct ApplicationTable(BTreeMap<String, BTreeMap<NodeName, ApplicationState>>);
+
+impl ApplicationTable {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Of several entries for one application on one node, the worst counts.
+    pub fn add(&mut self, name: &str, node: &NodeName, state: ApplicationState) {
+        let name = shown(name, LONGEST_NAME).unwrap_or_default();
+        let row = self.0.entry(name).or_default();
+        if row
+            .get(node)
+            .is_none_or(|known| state.health < known.health)
+        {
+            row.insert(node.clone(), state);
+        }
+    }
+
+    /// An unreachable node may run any application, also one that only `earlier` still names.
+    pub fn add_unreachable(&mut self, nodes: &[&NodeName], earlier: &Self) {
+        for (name, row) in &earlier.0 {
+            if nodes.iter().any(|node| row.contains_key(*node)) {
+                self.0.entry(name.clone()).or_default();
+            }
+        }
+        let unknown = |node: &&NodeName| ((*node).clone(), ApplicationState::UNKNOWN);
+        for row in self.0.values_mut() {
+            row.extend(nodes.iter().map(unknown));
+        }
+    }
+
+    pub fn rows(&self) -> &BTreeMap<String, BTreeMap<NodeName, ApplicationState>> {
+        &self.0
+    }
+
+    /// The nodes that have a cell, in this order.
+    pub fn columns<'n>(&self, order: &'n [NodeName]) -> Vec<&'n NodeName> {
+        let has_cell = |node: &&NodeName| self.0.values().any(|row| row.contains_key(*node));
+        order.iter().filter(has_cell).collect()
+    }
+
+    /// How many applications are healthy on all their nodes.
+    pub fn healthy(&self) -> usize {
+        let is_healthy = |state: &ApplicationState| state.health == ApplicationHealth::Healthy;
+        let rows = self.0.values();
+        rows.filter(|row| row.values().all(is_healthy)).count()
+    }
+
+    pub fn text(&self, order: &[NodeName], layout: &Layout) -> String {
+        let columns = self.columns(order);
+        let mut head = vec!["APPLICATION".to_owned()];
+        head.extend(columns.iter().map(ToString::to_string));
+        let mut lines = vec![head];
+        for (name, row) in &self.0 {
+            let cells = columns.iter().map(|node| row.get(*node));
+            let cells = cells.map(|state| state.map(ApplicationState::words).unwrap_or_default());
+            lines.push(std::iter::once(name.clone()).chain(cells).collect());
+        }
+        layout.grid(&lines)
+    }
+}

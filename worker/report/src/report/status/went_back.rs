@@ -1,0 +1,61 @@
+//! Why the last roll went back, from what the nodes say. Whoever asks may not have rolled, and then
+//! knows no outcome.
+
+use windlass_engine::observed::{Attempt, AttemptPhase, NodeState, Observed};
+use windlass_engine::outcome::RollFailure;
+use windlass_engine::roll::TurnAction;
+use windlass_model::fence::generation;
+use windlass_model::gate::subject;
+use windlass_model::reason::{NotYet, RollbackReason};
+
+use crate::report::failure::rolled_back;
+use crate::report::message::Text;
+
+/// As a sentence; `None` where the last roll stands, or a person ended it.
+pub(super) fn went_back(observed: &Observed) -> Option<Text> {
+    let attempts = || observed.states().filter_map(changed);
+    let last = attempts().map(|attempt| generation(attempt.fence)).max()?;
+    attempts()
+        .filter(|attempt| generation(attempt.fence) == last)
+        .filter(|attempt| attempt.phase == AttemptPhase::RolledBack)
+        .find_map(|attempt| {
+            sentence(RollbackReason::parse(
+                &attempt.reason,
+                observed.nodes.keys(),
+            ))
+        })
+}
+
+fn sentence(reason: RollbackReason<'_>) -> Option<Text> {
+    match reason {
+        RollbackReason::Cancelled(detail) => {
+            let NotYet(why) = NotYet::parse(detail)?;
+            let text = Text::from("The last roll had to wait: ");
+            Some(text.join(Text::told(why)).ended())
+        }
+        RollbackReason::Manual => None,
+        RollbackReason::Failed {
+            what,
+            node,
+            message,
+        } => {
+            let is_gate = subject(what, node) != what;
+            let step = if is_gate {
+                TurnAction::Gates.word()
+            } else {
+                what
+            };
+            Some(rolled_back(&RollFailure::new(node, step, what, message)))
+        }
+        RollbackReason::OnNode(reason) => {
+            let text = Text::from("The last roll was rolled back: ");
+            Some(text.join(Text::told(reason)).ended())
+        }
+    }
+}
+
+/// The latest attempt that changed something.
+fn changed(state: &NodeState) -> Option<&Attempt> {
+    let attempt = state.standing.as_ref().or(state.attempt.as_ref());
+    attempt.filter(|attempt| attempt.phase != AttemptPhase::Staged)
+}

@@ -1,0 +1,43 @@
+//! The credentials for one authority: roots, secrets and contact addresses.
+
+use windlass_model::ids::Digest;
+use windlass_model::model::{Authority, Challenge};
+use windlass_model::secrets::SecretText;
+
+use super::ca_file::further;
+
+/// What the worker needs to connect to one authority.
+#[derive(Debug, Clone)]
+pub struct AcmeCredentials {
+    /// PEM, if the repository names the roots of the directory's certificate.
+    pub root: Option<String>,
+    /// Also trust this machine's roots.
+    pub machines: bool,
+    /// The key of the external account binding, if the authority requires one.
+    pub eab: Option<SecretText>,
+    /// The key that signs updates of the challenge zone, in base64.
+    pub zone_key: Option<SecretText>,
+    pub contact: Vec<String>,
+}
+
+impl AcmeCredentials {
+    /// A digest of all settings that the authority's reply depends on: a failure under other
+    /// settings does not delay an order.
+    pub fn settings(&self, authority: &Authority, challenge: Challenge) -> Digest {
+        let secret = |secret: &Option<SecretText>| {
+            let own = secret.as_ref().map(|own| own.reveal().as_bytes().to_vec());
+            own.unwrap_or_default()
+        };
+        let key_id = authority.eab.as_ref().map(|eab| eab.key_id.clone());
+        let parts = [
+            format!("{challenge:?}").into_bytes(),
+            self.root.clone().unwrap_or_default().into_bytes(),
+            further().unwrap_or_default(),
+            key_id.unwrap_or_default().into_bytes(),
+            secret(&self.eab),
+            secret(&self.zone_key),
+            self.contact.join(" ").into_bytes(),
+        ];
+        Digest::of_parts(parts.iter().map(Vec::as_slice))
+    }
+}

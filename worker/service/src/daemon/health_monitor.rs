@@ -1,0 +1,380 @@
+//! Checks a cluster's health between rolls, for the web UI, notifications and metrics. Every worker
+//! does so for itself. It only reads: the drift check decides about sweeps.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use futures_util::future::join_all;
+use jiff::Timestamp;
+use tokio::sync::Mutex;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, timeout};
+use windlass_adapters::node::{Nodes, SshTarget};
+use windlass_adapters::ports::NodeWriter as _;
+use windlass_engine::members::{Standing, Wait};
+use windlass_engine::observed::{AttemptPhase, NodeState, Observed};
+use windlass_model::gate::{Gate, Probe};
+use windlass_model::ids::{NodeName, is_full_commit};
+use windlass_model::model::Drift;
+use windlass_model::release::Bundle;
+use windlass_report::health::{HealthFacts, HealthTopology};
+use windlass_report::report::site_health::SiteHealth;
+use windlass_report::report::status::{ClusterFacts, RolledBy};
+
+use super::deploy_handler::DeployHandler;
+use super::health_history::HealthHistory;
+use super::heap;
+use super::history_digest::HistoryDigest;
+use super::rolled_commit::{LoadedCommit, RolledCommit};
+use crate::deploy::fleet::{Fleet as _, SshFleet};
+use crate::health::{HealthCheck, hand_changes, node_system};
+use crate::members::Wanted;
+use crate::periodic::PeriodicTask;
+use crate::roll::cluster_survey::{CommitCredit, Lasting, NodeSurvey, SurveyCache, SurveyFault};
+use crate::roll::{Probes, observe};
+
+/// Between two checks, unless `sweep` is shorter.
+const INTERVAL: Duration = Duration::from_secs(60);
+/// While an alert is urgent, or may be about to open.
+const INCIDENT_INTERVAL: Duration = Duration::from_secs(15);
+/// Until a result that may be chance is checked again.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// While members start, they need the nodes' processors: checks get a quarter of the time.
+const REST_FACTOR: u32 = 3;
+/// A slower rendering continues in the background, so that it delays no alert.
+const RENDER_WAIT: Duration = Duration::from_secs(3);
+/// How often it is checked whether a roll has ended.
+const TICK: Duration = Duration::from_millis(500);
+
+pub(super) struct HealthMonitor {
+    deployer: Arc<DeployHandler<SshFleet>>,
+    rolled: RolledCommit,
+    surveys: SurveyCache,
+    interval: Duration,
+    querying: Arc<Mutex<()>>,
+    history: HistoryDigest,
+    health: HealthHistory,
+    defined: Option<Definitions>,
+    due: Instant,
+    /// The latest report at the last check.
+    checked_after: Option<i64>,
+}
+
+/// What a commit says about the nodes, with connections that stay between checks.
+struct Definitions {
+    commit: String,
+    topology: Arc<HealthTopology>,
+    wanted: Option<Wanted>,
+    nodes: Arc<Nodes>,
+    rendering: Option<JoinHandle<Option<Arc<Bundle>>>>,
+    is_rendered: bool,
+    /// Empty until it is rendered.
+    site_gates: BTreeMap<NodeName, Vec<Gate>>,
+}
+
+impl PeriodicTask for HealthMonitor {
+    const NAME: &'static str = "health";
+
+    async fn run_once(&mut self, now: Timestamp) -> anyhow::Result<Duration> {
+        let reconciler = &self.deployer.reconciler;
+        let mut commits = self
+            .history
+            .follow(&reconciler.store, &reconciler.cluster)
+            .await?;
+        let rolling = reconciler.roller.live.trace(&reconciler.cluster);
+        commits.extend(rolling.map(|trace| trace.commit.clone()));
+        self.credit(commits).await;
+        let is_news = self.checked_after != self.history.stored_last;
+        if self.is_busy() {
+            self.health.tracker.interrupt(now);
+        } else if is_news || Instant::now() >= self.due {
+            self.define().await?;
+            self.checked_after = self.history.stored_last;
+            let began = Instant::now();
+            let mut delay = Box::pin(self.check(now)).await.unwrap_or(RECHECK_INTERVAL);
+            if self.health.tracker.only_awaits_members() {
+                delay = delay.max(began.elapsed() * REST_FACTOR);
+            }
+            self.due = Instant::now() + delay.min(self.interval);
+            // Rendering is not to slow down a push that follows a roll.
+            if !is_news {
+                self.render().await;
+                heap::trim();
+            }
+        }
+        Ok(TICK)
+    }
+}
+
+impl HealthMonitor {
+    pub(super) fn new(
+        deployer: Arc<DeployHandler<SshFleet>>,
+        rolled: RolledCommit,
+        sweep: Duration,
+        querying: Arc<Mutex<()>>,
+    ) -> Self {
+        let (reconciler, interval) = (&deployer.reconciler, sweep.min(INTERVAL));
+        Self {
+            surveys: reconciler.roller.live.surveys().clone(),
+            health: HealthHistory::new(&reconciler.cluster, &reconciler.roller.state, interval),
+            deployer,
+            rolled,
+            interval,
+            querying,
+            history: HistoryDigest::default(),
+            defined: None,
+            due: Instant::now(),
+            checked_after: None,
+        }
+    }
+
+    /// While this worker changes nodes, their answers say little.
+    fn is_busy(&self) -> bool {
+        let reconciler = &self.deployer.reconciler;
+        let (_, details) = self.surveys.with_details(&reconciler.cluster);
+        details.rollback.is_some() || reconciler.roller.live.trace(&reconciler.cluster).is_some()
+    }
+
+    async fn credit(&self, mut commits: BTreeSet<String>) {
+        let reconciler = &self.deployer.reconciler;
+        let known = self.surveys.get(&reconciler.cluster).credits;
+        commits.retain(|commit| is_full_commit(commit) && !known.contains_key(commit));
+        if commits.is_empty() {
+            return;
+        }
+        let found = reconciler
+            .pipeline
+            .source
+            .credits(commits.iter().cloned().collect());
+        let mut credits: BTreeMap<_, _> = commits
+            .into_iter()
+            .map(|id| (id, CommitCredit::default()))
+            .collect();
+        for (commit, author, title) in found.await.unwrap_or_default() {
+            credits.insert(commit, CommitCredit { author, title });
+        }
+        self.surveys.change(&reconciler.cluster, |survey| {
+            Arc::make_mut(&mut survey.credits).extend(credits);
+        });
+    }
+
+    /// Returns the delay until the next check; `None` without a result.
+    async fn check(&mut self, at: Timestamp) -> Option<Duration> {
+        let defined = self.defined.as_ref()?;
+        let observed = observe::all(&defined.nodes, defined.topology.order.clone()).await;
+        if observed.states().count() < observed.nodes.len() {
+            self.render().await;
+        }
+        let (defined, reconciler) = (self.defined.as_ref()?, &self.deployer.reconciler);
+        let (before, details) = self.surveys.with_details(&reconciler.cluster);
+        let systems = node_system::of_all(&defined.nodes, &observed, &details.systems).await;
+        let check = HealthCheck {
+            probes: Probes {
+                nodes: &*defined.nodes,
+                prober: &*reconciler.roller.fleet.prober,
+            },
+            topology: &defined.topology,
+            wanted: defined.wanted.as_ref(),
+            roller: RolledBy::Worker,
+            rendered: self.history.is_settled().then_some(&defined.site_gates),
+            records: self
+                .history
+                .held(&observed, &before.credits)
+                .map(|_| &defined.topology.published),
+            querying: &self.querying,
+        };
+        let mut facts = check.run(observed).await;
+        if let Some(members) = &before.members {
+            add_failures(&mut facts.standings, &members.standings);
+        }
+        let survey = self.survey(defined, &facts, at).await;
+        if self.is_busy() {
+            return None;
+        }
+        let is_unsure = facts.observed.states().any(NodeState::is_changing)
+            || survey.faults.values().any(|fault| !fault.is_sure());
+        let applications = facts.applications(&details.applications);
+        let snapshot = self.health.add(facts).await;
+        self.surveys
+            .change_with_details(&reconciler.cluster, |all, details| {
+                all.nodes = Some(Arc::new(survey));
+                details.systems = Arc::new(systems);
+                details.applications = Arc::new(applications);
+                details.health = Some(Arc::new(snapshot));
+            });
+        let tracker = &self.health.tracker;
+        Some(if is_unsure || tracker.is_unsettled() {
+            RECHECK_INTERVAL
+        } else if tracker
+            .alerts
+            .values()
+            .any(|it| it.is_urgent || !it.is_open)
+        {
+            INCIDENT_INTERVAL
+        } else {
+            INTERVAL
+        })
+    }
+
+    /// Which commit the nodes run, and their drift.
+    async fn survey(
+        &self,
+        defined: &Definitions,
+        health: &HealthFacts,
+        at: Timestamp,
+    ) -> NodeSurvey {
+        let (cluster, model) = (&self.deployer.reconciler.cluster, &defined.topology.model);
+        let (before, observed) = (self.surveys.get(cluster), &health.observed);
+        let drifted = observed.nodes.keys().filter_map(|node| {
+            let state = observed
+                .state(node)
+                .filter(|state| !state.drift.is_empty())?;
+            Some(hand_changes::of_node(&defined.nodes, node, state))
+        });
+        let changes = join_all(drifted).await.into_iter().flatten().collect();
+        let (known, sites) = (
+            before.nodes.as_ref().map(|it| &it.faults),
+            health.site_health(),
+        );
+        let faults = Lasting::carry_on(known, faults(observed, &sites), at);
+        let mut earlier = known.into_iter().flatten();
+        if earlier.any(|(fault, was)| was.is_sure() && !faults.contains_key(fault)) {
+            // A refusal or a skipped node may have waited for it.
+            self.deployer.behind.notify_one();
+        }
+        let facts = ClusterFacts {
+            order: defined.topology.order.clone(),
+            logins: SshTarget::logins(&SshTarget::all(model)),
+            held: self.history.held(observed, &before.credits),
+            roller: RolledBy::Worker,
+            retry: RolledBy::Worker.retry(cluster.as_str()),
+            overwrites: model.cluster.policy.drift == Drift::Overwrite,
+            observed: observed.clone(),
+            sites,
+            ..ClusterFacts::default()
+        };
+        NodeSurvey {
+            at,
+            after: self.history.stored_last,
+            model: Arc::clone(model),
+            facts,
+            changes,
+            faults,
+            changed: self.history.changed.clone(),
+        }
+    }
+
+    /// A commit that cannot be read yet leaves the earlier one in place.
+    async fn define(&mut self) -> anyhow::Result<()> {
+        let known = self.defined.as_ref().map(|defined| defined.commit.as_str());
+        let Some(commit) = self
+            .history
+            .defining()
+            .filter(|commit| Some(*commit) != known)
+        else {
+            return Ok(());
+        };
+        let reconciler = &self.deployer.reconciler;
+        let is_wanted = |rolled: &Option<LoadedCommit>| rolled.iter().any(|it| it.id == commit);
+        let shared = timeout(TICK, self.rolled.wait_for(is_wanted))
+            .await
+            .ok()
+            .and_then(|rolled| rolled.ok()?.clone());
+        let loaded = match shared {
+            Some(loaded) => Some(loaded),
+            // Until a roll succeeds, the nodes are known only from a commit that was planned.
+            None => LoadedCommit::load(&self.deployer, commit.to_owned())
+                .await
+                .ok(),
+        };
+        let loading = tokio::task::spawn_blocking(move || {
+            let loaded = loaded?;
+            let (model, components) = (loaded.model?, loaded.components);
+            let wanted = Wanted::new(&model, &components, Timestamp::UNIX_EPOCH);
+            let logins = SshTarget::logins(&SshTarget::all(&model));
+            Some((HealthTopology::new(model, &components, logins), wanted))
+        });
+        if let Some((topology, wanted)) = loading.await? {
+            let nodes = reconciler.roller.fleet.nodes(&topology.model);
+            self.defined = Some(Definitions {
+                commit: commit.to_owned(),
+                nodes: Arc::new(nodes.context("cannot set up ssh")?),
+                topology: Arc::new(topology),
+                wanted,
+                rendering: None,
+                is_rendered: false,
+                site_gates: BTreeMap::new(),
+            });
+        }
+        Ok(())
+    }
+
+    /// For the ports, and for the sites of a node that does not answer.
+    async fn render(&mut self) {
+        let Some(defined) = self.defined.as_mut().filter(|own| !own.is_rendered) else {
+            return;
+        };
+        let (deployer, commit) = (Arc::clone(&self.deployer), defined.commit.clone());
+        let rendering = defined.rendering.get_or_insert_with(|| {
+            tokio::spawn(async move { deployer.reconciler.pipeline.bundle_of(&commit).await })
+        });
+        let Ok(rendered) = timeout(RENDER_WAIT, rendering).await else {
+            return;
+        };
+        defined.is_rendered = true;
+        let (reconciler, bundle) = (&self.deployer.reconciler, rendered.ok().flatten());
+        let releases = bundle.iter().flat_map(|own| &own.releases);
+        let gates = releases.map(|(node, release)| {
+            let gates = release.meta.gates.iter();
+            // What only the node itself can reach says nothing while it does not answer.
+            let gates = gates.filter(|gate| {
+                let Probe::Http(http) = &gate.probe else {
+                    return false;
+                };
+                let jumped = defined.nodes.jumped(http.connect.ip());
+                jumped.is_none_or(|own| own.is_published)
+            });
+            (node.clone(), gates.cloned().collect())
+        });
+        defined.site_gates = gates.collect();
+        let ports = Arc::new(bundle.map(|own| own.ports.clone()).unwrap_or_default());
+        self.surveys
+            .change(&reconciler.cluster, |own| own.ports = ports);
+    }
+}
+
+/// Only the membership task knows which of its steps failed, and that it vetoed a bootstrap.
+fn add_failures(standings: &mut [Standing], of_task: &[Standing]) {
+    for standing in standings.iter_mut().filter(|it| !it.is_well()) {
+        let Some(known) = of_task.iter().find(|it| it.component == standing.component) else {
+            continue;
+        };
+        if standing.failed.is_empty() {
+            standing.failed.clone_from(&known.failed);
+        }
+        if standing.is_down() && matches!(known.wait, Some(Wait::Unconnected(_))) {
+            standing.wait.clone_from(&known.wait);
+        }
+    }
+}
+
+fn faults(observed: &Observed, sites: &SiteHealth) -> Vec<SurveyFault> {
+    let of_node = |node: &NodeName| {
+        let Some(state) = observed.state(node) else {
+            return Some(SurveyFault::Away(node.clone()));
+        };
+        match state.attempt.as_ref().map(|attempt| attempt.phase) {
+            Some(AttemptPhase::Stuck) => Some(SurveyFault::Stuck(node.clone())),
+            _ => (!state.drift.is_empty()).then(|| SurveyFault::Drift(node.clone())),
+        }
+    };
+    let sites = (!sites.down.is_empty()).then_some(SurveyFault::SitesDown);
+    observed
+        .nodes
+        .keys()
+        .filter_map(of_node)
+        .chain(sites)
+        .collect()
+}

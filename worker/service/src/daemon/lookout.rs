@@ -1,0 +1,176 @@
+//! Looks after a cluster's members between rolls. It needs neither the Git server nor the broker, which
+//! may be waiting for the very database that it is to bring back.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use jiff::{Timestamp, Zoned};
+use tokio::sync::Mutex;
+use windlass_adapters::node::Nodes;
+use windlass_engine::members::{Machines, Standing};
+use windlass_model::ids::{ClusterName, ComponentName};
+use windlass_model::model::Model;
+use windlass_report::report;
+
+use super::deploy_handler::DeployHandler;
+use super::rolled_commit::RolledCommit;
+use crate::deploy::fleet::{Fleet as _, SshFleet};
+use crate::deploy::report::short;
+use crate::members::{Keeper, Listener, Memory, Round, Wanted};
+use crate::periodic::PeriodicTask;
+use crate::roll::Probes;
+
+/// Without clustered services, only another commit gives the task work.
+const IDLE_PAUSE: Duration = Duration::from_secs(60);
+
+pub(super) struct Lookout {
+    deployer: Arc<DeployHandler<SshFleet>>,
+    rolled: RolledCommit,
+    commit: Option<String>,
+    /// `None` where nothing needs looks.
+    looks: Option<(Arc<Model>, Wanted)>,
+    /// The connections to the nodes of the known commit.
+    nodes: Option<Nodes>,
+    memory: Memory,
+    /// The sentences that were logged last.
+    told: BTreeMap<ComponentName, String>,
+}
+
+impl Lookout {
+    pub(super) fn new(
+        deployer: Arc<DeployHandler<SshFleet>>,
+        rolled: RolledCommit,
+        querying: Arc<Mutex<()>>,
+    ) -> Self {
+        Self {
+            deployer,
+            rolled,
+            commit: None,
+            looks: None,
+            nodes: None,
+            memory: Memory::beside_health_monitor(querying),
+            told: BTreeMap::new(),
+        }
+    }
+
+    fn follow_rolled_commit(&mut self) {
+        let Some(commit) = self.rolled.borrow_and_update().clone() else {
+            return;
+        };
+        self.looks = commit.model.and_then(|model| {
+            let wanted = Wanted::new(&model, &commit.components, commit.confirmed)?;
+            Some((model, wanted))
+        });
+        if self.commit.as_ref() != Some(&commit.id) {
+            self.memory.forget_failures();
+            (self.commit, self.nodes) = (Some(commit.id), None);
+            if self.looks.is_none() {
+                self.publish(&Round::default());
+            }
+        }
+    }
+
+    /// `None` where nothing needs looks.
+    async fn look(&mut self) -> anyhow::Result<Option<Round>> {
+        let Some((model, wanted)) = &self.looks else {
+            return Ok(None);
+        };
+        let reconciler = &self.deployer.reconciler;
+        let nodes = match self.nodes.take() {
+            Some(nodes) => nodes,
+            None => reconciler
+                .roller
+                .fleet
+                .nodes(model)
+                .context("cannot set up ssh")?,
+        };
+        let keeper = Keeper {
+            probes: Probes {
+                nodes: &*self.nodes.insert(nodes),
+                prober: &*reconciler.roller.fleet.prober(),
+            },
+            machines: &Machines::from_model(model),
+            wanted: Some(wanted),
+            rolling: &self.deployer.rolling,
+            listener: &Log(&reconciler.cluster),
+        };
+        Ok(Some(keeper.round(&mut self.memory).await))
+    }
+
+    /// For the health monitor, which cannot see on the nodes which steps failed.
+    fn publish(&self, round: &Round) {
+        let reconciler = &self.deployer.reconciler;
+        let surveys = reconciler.roller.live.surveys();
+        let (cluster, now) = (&reconciler.cluster, Timestamp::now());
+        match round.is_busy {
+            true => surveys.put_some_standings(cluster, &round.standings, now),
+            false => surveys.put_standings(cluster, &round.standings, now),
+        }
+    }
+
+    fn is_rolling(&self) -> bool {
+        let reconciler = &self.deployer.reconciler;
+        reconciler.roller.live.trace(&reconciler.cluster).is_some()
+    }
+
+    /// Once for each change. The health monitor decides what is an alert.
+    fn tell(&mut self, standing: &Standing) {
+        let (cluster, component) = (&self.deployer.reconciler.cluster, &standing.component);
+        let state = report::members::message(standing, &Zoned::now())
+            .headline
+            .plain();
+        if self.told.insert(component.clone(), state.clone()).as_ref() != Some(&state) {
+            tracing::info!(%cluster, %component, "{state}");
+        }
+    }
+}
+
+/// At a stop, a step that is under way goes on on its node.
+impl PeriodicTask for Lookout {
+    const NAME: &'static str = "membership";
+    const RETRY: Duration = Duration::from_secs(60);
+
+    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+        self.follow_rolled_commit();
+        let was_rolling = self.is_rolling();
+        let Some(round) = self.look().await? else {
+            return Ok(IDLE_PAUSE);
+        };
+        if round.changed {
+            // Turns may have waited for it.
+            self.deployer.behind.notify_one();
+        }
+        self.publish(&round);
+        // A node in its turn is not queried, and would be logged as down. A check may outlast the roll.
+        if was_rolling || self.is_rolling() {
+            return Ok(round.pause);
+        }
+        for standing in round.standings.iter().filter(|it| !it.machines.is_empty()) {
+            self.tell(standing);
+        }
+        Ok(round.pause)
+    }
+
+    async fn woken(&mut self) {
+        _ = self.rolled.changed().await;
+    }
+}
+
+struct Log<'a>(&'a ClusterName);
+
+impl Listener for Log<'_> {
+    fn begins(&self, component: &ComponentName, step: &str) {
+        tracing::info!(cluster = %self.0, %component, "{component}: {step}");
+    }
+
+    fn done(&self, component: &ComponentName, step: &str) {
+        tracing::info!(cluster = %self.0, %component, "{component}: {step}");
+    }
+
+    fn failed(&self, component: &ComponentName, step: &str, why: &str) {
+        let why = short(why);
+        tracing::warn!(cluster = %self.0, %component, step, why, "a step failed, and is retried later");
+    }
+}

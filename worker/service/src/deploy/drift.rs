@@ -1,0 +1,60 @@
+//! Compares the nodes with the newest commit: all stages up to the plan. It changes nothing itself,
+//! because a roll may begin beside it: a difference leads to a sweep in the cluster's own lane,
+//! which checks again before it acts.
+
+use windlass_engine::outcome::Outcome;
+
+use super::report::Reports;
+use super::results::{PlanResult, ReportDraft};
+use crate::pipeline::error::EventError;
+
+/// What the comparison showed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DriftStatus {
+    /// Nothing beyond the latest report. `behind`: a node is still unreachable.
+    AsKnown { behind: bool },
+    /// There is something to roll or to report.
+    Differs(String),
+}
+
+/// Compares the result of planning with the latest report, and stores the answer for operators.
+pub(super) async fn compare<N>(
+    planned: PlanResult<N>,
+    reports: Reports<'_>,
+) -> Result<DriftStatus, EventError> {
+    let ended = match planned {
+        PlanResult::Nothing => return Ok(DriftStatus::AsKnown { behind: false }),
+        PlanResult::Ended(ended) => *ended,
+        PlanResult::Planned(planned) if planned.plan.turns.is_empty() => {
+            let skipped = planned.plan.skipped.clone();
+            ReportDraft::of_plan(&planned.plan, Outcome::Unchanged { skipped })
+        }
+        PlanResult::Planned(planned) => {
+            let nodes = planned.plan.turns.keys();
+            let nodes: Vec<&str> = nodes.map(|node| node.as_str()).collect();
+            let words = format!("to be brought up to date: {}", nodes.join(", "));
+            return store(DriftStatus::Differs(words), reports).await;
+        }
+    };
+    let outcome = &ended.outcome;
+    let compared = if reports.is_reported(&ended.commit, outcome).await? {
+        let behind = match outcome {
+            Outcome::Unchanged { skipped } => !skipped.is_empty(),
+            _ => false,
+        };
+        DriftStatus::AsKnown { behind }
+    } else {
+        DriftStatus::Differs(format!("{} would be new", outcome.word()))
+    };
+    store(compared, reports).await
+}
+
+async fn store(compared: DriftStatus, reports: Reports<'_>) -> Result<DriftStatus, EventError> {
+    let words = match &compared {
+        DriftStatus::AsKnown { behind: false } => "as it was told last",
+        DriftStatus::AsKnown { behind: true } => "a node is still away",
+        DriftStatus::Differs(words) => words,
+    };
+    reports.store.compared(reports.cluster, words).await?;
+    Ok(compared)
+}

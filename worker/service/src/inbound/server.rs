@@ -1,0 +1,81 @@
+//! The routes of the worker's HTTP server: webhooks, health, metrics, the API, the page and HTTP-01
+//! challenges. Everything but the webhooks, the API's commands and the page's buttons only reads.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::{get, post};
+use windlass_adapters::ports::forge::ForgeKind;
+
+use super::acme_challenge;
+use super::commands::{self, CommandApi};
+use super::forge_webhooks::{self, ForgeHook};
+use super::git_hook::{self, Hook};
+use super::page::{self, access::PageAccess};
+use crate::config::PageConfig;
+use crate::http01_tokens::Http01Tokens;
+use crate::web::api::{self, Api};
+use crate::web::{certificates, metrics, previews, summary};
+
+pub fn router(
+    api: Arc<Api>,
+    commands: Arc<CommandApi>,
+    hooks: Option<Hooks>,
+    challenges: Http01Tokens,
+) -> Router {
+    router_behind(None, api, commands, hooks, challenges)
+}
+
+/// The same, with a proxy that may name who reads the page.
+pub fn router_behind(
+    proxy: Option<PageConfig>,
+    api: Arc<Api>,
+    commands: Arc<CommandApi>,
+    hooks: Option<Hooks>,
+    challenges: Http01Tokens,
+) -> Router {
+    let token = commands.token().cloned();
+    let page = page::router(Arc::clone(&api), PageAccess { token, proxy });
+    let previews = previews::router(api.store.clone());
+    let reading = Router::new()
+        .route("/healthz", get(api::healthz))
+        .route("/readyz", get(api::readyz))
+        .route("/metrics", get(metrics::metrics))
+        .route("/api/v1/clusters", get(api::clusters))
+        .route("/api/v1/clusters/{cluster}", get(api::cluster))
+        .route(
+            "/api/v1/clusters/{cluster}/certificates",
+            get(certificates::of_cluster),
+        )
+        .route("/api/v1/summary", get(summary::summary))
+        .route("/api/v1/rolls", get(api::rolls))
+        .route("/api/v1/rolls/{id}", get(api::roll))
+        .route("/api/v1/events", get(api::events))
+        .route("/api/v1/events/{id}", get(api::event))
+        .with_state(api)
+        .merge(commands::router(commands))
+        .merge(page)
+        .merge(previews)
+        .merge(acme_challenge::router(challenges));
+    match hooks {
+        Some(hooks) => reading.merge(posts(hooks)),
+        None => reading,
+    }
+}
+
+/// The webhooks of bare repositories and of forges.
+pub struct Hooks {
+    pub git: Arc<Hook>,
+    pub forges: Arc<forge_webhooks::WebhookContext>,
+}
+
+fn posts(hooks: Hooks) -> Router {
+    let git = Router::new().route("/hooks/git", post(git_hook::git));
+    ForgeKind::ALL
+        .into_iter()
+        .fold(git.with_state(hooks.git), |router, sender| {
+            let hook = Arc::new(ForgeHook::new(sender, Arc::clone(&hooks.forges)));
+            let route = Router::new().route(sender.path(), post(forge_webhooks::receive));
+            router.merge(route.with_state(hook))
+        })
+}

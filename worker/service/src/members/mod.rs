@@ -1,0 +1,12 @@
+//! Looks after components between rolls: asks their members, and carries out what
+//! `windlass_engine::members` decides.
+
+mod jobs;
+mod keeper;
+mod memory;
+mod probing;
+
+pub use jobs::write_notes;
+pub(crate) use keeper::membership;
+pub use keeper::{Keeper, Listener, Round, Wanted, standings, standings_with};
+pub use memory::Memory;

@@ -1,0 +1,72 @@
+//! The sentences that only notifications have.
+
+use jiff::SignedDuration;
+use windlass_adapters::store::latest_roll::ROLLBACK;
+use windlass_adapters::store::reports::Report;
+use windlass_report::report::message::{Level, Message, Text};
+use windlass_report::report::roll::{self, RollSubject};
+
+use super::notification::NotificationChange;
+use super::printed::unquote;
+use crate::overview::known::rollback_message;
+
+/// Why an open alert is announced again.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum ReminderReason {
+    Due,
+    Urgent,
+    Eased,
+    Changed,
+}
+
+pub(super) fn reminder(
+    mut message: Message,
+    reason: ReminderReason,
+    age: SignedDuration,
+) -> Message {
+    let opening = match reason {
+        ReminderReason::Due => "Still open: ",
+        ReminderReason::Urgent => "Now urgent: ",
+        ReminderReason::Eased => "No longer urgent: ",
+        ReminderReason::Changed => "Changed: ",
+    };
+    message.headline = Text::from(opening).join(message.headline);
+    message
+        .about
+        .insert(0, format!("It began {} ago.", length(age)).into());
+    message
+}
+
+pub(super) fn resolved(headline: &str, age: SignedDuration) -> Message {
+    Message::new(Level::Fine, format!("Resolved: {headline}"))
+        .about(format!("The alert was open for {}.", length(age)))
+}
+
+pub(super) fn report_message(report: &Report, change: NotificationChange) -> Message {
+    let of = RollSubject {
+        commit: &report.commit,
+        subject: &report.subject,
+        retry: &format!("windlass retry {}", report.cluster),
+        ..RollSubject::default()
+    };
+    let mut outcome = report.outcome.clone();
+    unquote(&mut outcome);
+    let mut message = match report.trigger == ROLLBACK {
+        true => rollback_message(report, &outcome),
+        false => roll::message(&outcome, &of),
+    };
+    if change == NotificationChange::Resolved {
+        message.headline = Text::from("Resolved. ").join(message.headline);
+    }
+    message
+}
+
+fn length(age: SignedDuration) -> String {
+    match age.as_mins() {
+        ..1 => "less than a minute".to_owned(),
+        1 => "1 minute".to_owned(),
+        minutes @ 2..120 => format!("{minutes} minutes"),
+        minutes @ 120..2880 => format!("{} hours", minutes / 60),
+        minutes => format!("{} days", minutes / 1440),
+    }
+}

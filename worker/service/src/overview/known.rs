@@ -1,0 +1,187 @@
+//! What is known of one cluster at one moment, read from the database and the memory.
+
+use std::sync::Arc;
+
+use jiff::{SignedDuration, Zoned};
+use windlass_adapters::store::StoreError;
+use windlass_adapters::store::clusters::ClusterRecord;
+use windlass_adapters::store::latest_roll::ROLLBACK;
+use windlass_adapters::store::reports::Report;
+use windlass_engine::outcome::Outcome;
+use windlass_model::ids::ClusterName;
+use windlass_report::preview::repeats;
+use windlass_report::report::message::{Level, Message, Text};
+use windlass_report::report::refusal::hinted;
+use windlass_report::report::roll::{self, RollSubject};
+use windlass_report::report::rollback::TakenCommit;
+use windlass_report::report::status::RolledBy;
+
+use super::latest::went_back;
+use crate::certificates::CertificateStatus;
+use crate::roll::cluster_survey::{ClusterSurvey, NodeSurvey};
+use crate::roll::survey_details::SurveyDetails;
+use crate::roll::trace::RollTrace;
+use crate::worker_state::Api;
+
+/// How far back the rollback is looked for that a refusal repeats.
+const LOOK_BACK: u32 = 20;
+const RECENT: SignedDuration = SignedDuration::from_hours(1);
+
+#[derive(Debug, Clone)]
+pub struct KnownCluster {
+    pub cluster: ClusterName,
+    pub now: Zoned,
+    pub record: ClusterRecord,
+    /// The latest report; in the place of one that only repeats a rollback, that rollback's.
+    pub latest: Option<Report>,
+    /// The latest report, if it is of a rollback that was refused a short time ago.
+    pub refused_rollback: Option<Report>,
+    /// The id of the report that was stored last.
+    pub stored_last: Option<i64>,
+    pub survey: ClusterSurvey,
+    pub(crate) details: SurveyDetails,
+    pub rolling: Option<Arc<RollTrace>>,
+    pub certificates: Option<CertificateStatus>,
+}
+
+impl KnownCluster {
+    pub(crate) async fn read(api: &Api, cluster: &ClusterName) -> Result<Self, StoreError> {
+        let store = &api.store;
+        let rolling = api.live.trace(cluster);
+        let mut latest = store.reports(Some(cluster), 1).await?.pop();
+        let now = Zoned::now();
+        let refused_rollback = latest.take_if(|own| own.is_refused_rollback());
+        if refused_rollback.is_some() {
+            let earlier = store.reports(Some(cluster), LOOK_BACK).await?;
+            latest = earlier.into_iter().find(|own| !own.is_refused_rollback());
+        }
+        if let Some(refusal) = latest.as_ref().filter(|own| repeats(&own.outcome)) {
+            let earlier = store.reports(Some(cluster), LOOK_BACK).await?;
+            let cause = earlier.into_iter().find(|own| {
+                let is_back = match own.outcome {
+                    Outcome::RolledBack { .. } => own.outcome.quarantines(),
+                    Outcome::TakenBack { .. } => true,
+                    Outcome::Stuck { .. } => own.trigger == ROLLBACK,
+                    _ => false,
+                };
+                is_back && own.commit == refusal.commit
+            });
+            latest = cause.or(latest);
+        }
+        let (record, stored_last) = (
+            store.cluster(cluster).await?,
+            store.report_stored_last(cluster).await?,
+        );
+        let (survey, details) = api.live.surveys().with_details(cluster);
+        Ok(Self {
+            cluster: cluster.clone(),
+            refused_rollback: refused_rollback
+                .filter(|own| now.timestamp().duration_since(own.ended) < RECENT),
+            now,
+            record,
+            latest,
+            stored_last,
+            survey,
+            details,
+            rolling,
+            certificates: api.status_cache.get(cluster),
+        })
+    }
+
+    /// A rollback that got half way counts as done once a person has taken the rest back.
+    pub(super) fn finish_rollback(&mut self) {
+        let latest = self.latest.as_ref().filter(|own| own.trigger == ROLLBACK);
+        let (Some(Outcome::Stuck { nodes, .. }), Some(survey)) =
+            (latest.map(|own| &own.outcome), self.fresh_nodes())
+        else {
+            return;
+        };
+        let nodes: Vec<_> = nodes.iter().map(|own| own.node.clone()).collect();
+        let is_back = |node| survey.facts.observed.state(node).is_some_and(went_back);
+        if nodes.iter().all(is_back)
+            && let Some(report) = &mut self.latest
+        {
+            report.outcome = Outcome::TakenBack { nodes };
+        }
+    }
+
+    /// The latest report, if its roll was taken back by a person.
+    pub fn taken_back(&self) -> Option<&Report> {
+        let latest = self.latest.as_ref();
+        latest.filter(|own| matches!(own.outcome, Outcome::TakenBack { .. }))
+    }
+
+    /// A roll or a rollback is under way at this worker.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.rolling.is_some() || self.details.rollback.is_some()
+    }
+
+    pub fn nodes(&self) -> Option<&NodeSurvey> {
+        self.survey.nodes.as_deref()
+    }
+
+    /// The survey, if no roll has ended since it began.
+    pub fn fresh_nodes(&self) -> Option<&NodeSurvey> {
+        self.nodes().filter(|own| own.after == self.stored_last)
+    }
+
+    /// The address of one of the cluster's views.
+    pub fn path(&self, view: &str) -> String {
+        match view {
+            "" => format!("/clusters/{}", self.cluster),
+            view => format!("/clusters/{}/{view}", self.cluster),
+        }
+    }
+
+    pub fn roll_path(&self, report: &Report) -> String {
+        self.path(&format!("rolls/{}", report.id))
+    }
+
+    /// The request's title where the commit merges one.
+    pub fn title<'a>(&'a self, commit: &str, subject: &'a str) -> &'a str {
+        let credit = self.survey.credits.get(commit);
+        credit
+            .and_then(|own| own.title.as_deref())
+            .unwrap_or(subject)
+    }
+
+    pub fn author(&self, commit: &str) -> Option<&str> {
+        let author = &self.survey.credits.get(commit)?.author;
+        Some(author.as_str()).filter(|author| !author.is_empty())
+    }
+
+    /// An outcome of this report's commit in the words of the terminal.
+    pub fn told(&self, report: &Report, outcome: &Outcome) -> Message {
+        if report.trigger == ROLLBACK {
+            return rollback_message(report, outcome);
+        }
+        let of = RollSubject {
+            commit: &report.commit,
+            subject: self.title(&report.commit, &report.subject),
+            nodes: self.nodes().map_or(0, |own| own.facts.order.len()),
+            roll: None,
+            retry: &RolledBy::Worker.retry(self.cluster.as_str()),
+            sites: None,
+        };
+        roll::message(outcome, &of)
+    }
+}
+
+/// How a rollback ended that was asked for on the page.
+pub(crate) fn rollback_message(report: &Report, outcome: &Outcome) -> Message {
+    // Only a worker refuses one for another reason than a node.
+    if let Outcome::Refused { findings } = outcome
+        && let Some(finding) = findings.iter().find(|own| own.node.is_none())
+    {
+        let mut message = Message::new(Level::Attention, Text::sentence(&finding.message));
+        message.steps.extend(finding.hint.as_deref().map(hinted));
+        return message;
+    }
+    let taken = TakenCommit {
+        commit: Some((report.commit.clone(), report.subject.clone())),
+        retry: RolledBy::Worker.retry(report.cluster.as_str()),
+        typed: "windlass rollback".to_owned(),
+        ..TakenCommit::default()
+    };
+    taken.message(outcome)
+}

@@ -1,0 +1,318 @@
+//! Which concerns follow from what is known, and which of them silence others.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jiff::{SignedDuration, Timestamp, Zoned};
+use serde_json::json;
+use windlass_adapters::store::reports::Report;
+use windlass_engine::observed::NodeObservation;
+use windlass_engine::outcome::{Outcome, StuckNode};
+use windlass_model::acme::served::ServedStatus;
+use windlass_model::codes::{Code, checks, plan};
+use windlass_model::finding::{Finding, Findings};
+use windlass_model::ids::NodeName;
+use windlass_model::model::Model;
+use windlass_model::snapshot::Snapshot;
+use windlass_report::health::{
+    AlertTracker, Availability, HealthFacts, HealthGrid, HealthReport, HealthTopology,
+};
+use windlass_report::report::status::ClusterFacts;
+
+use super::Overview;
+use super::concern::ConcernKind::{
+    self, BrokerAway, Certificate, NodeAway, Refused, RepositoryAway, Stuck,
+};
+use super::known::KnownCluster;
+use crate::certificates::fixture::{defined, in_use, served_by};
+use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
+use crate::roll::cluster_survey::{ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyFault};
+use crate::roll::survey_details::{HealthSnapshot, RollbackTurn, SurveyDetails};
+
+fn vps1() -> NodeName {
+    "vps1".parse().unwrap()
+}
+
+fn model() -> Arc<Model> {
+    let files = [
+        (
+            "cluster.yaml",
+            "name: demo\norder: [vps1]\ndomain: example.org\nnetworks: { public: 10.0.0.0/24 }\nedge: { role: edge, network: public }\n",
+        ),
+        (
+            "nodes/vps1.yaml",
+            "roles: [edge]\naddresses: { public: 10.0.0.1 }\nssh: { network: public, host_keys: [\"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\"] }\n",
+        ),
+    ];
+    let snapshot = Snapshot::of_texts("a", files);
+    let loaded = windlass_model::model::load(&snapshot);
+    loaded
+        .model
+        .unwrap_or_else(|| panic!("{:?}", loaded.findings))
+}
+
+fn checked(nodes: &ClusterFacts, checks: u32) -> Arc<HealthSnapshot> {
+    let (components, _) = windlass_render::component::load(&Snapshot::default());
+    let facts = HealthFacts {
+        now: Zoned::now(),
+        topology: Arc::new(HealthTopology::new(model(), &components, BTreeMap::new())),
+        roller: nodes.roller,
+        observed: nodes.observed.clone(),
+        vitals: BTreeMap::new(),
+        watches: Vec::new(),
+        standings: Vec::new(),
+        choices: BTreeMap::new(),
+        zones: Vec::new(),
+        sites: Vec::new(),
+    };
+    let mut tracker = AlertTracker::default();
+    for _ in 0..checks {
+        tracker.advance(
+            &HealthReport::of(&facts),
+            Timestamp::now(),
+            SignedDuration::from_mins(1),
+        );
+    }
+    Arc::new(HealthSnapshot {
+        grid: HealthGrid::of(&facts),
+        facts,
+        tracker,
+        availability: Availability::default(),
+    })
+}
+
+/// Each fault with the seconds and the surveys for which it has lasted.
+fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
+    let now = Zoned::now();
+    let mut facts = ClusterFacts {
+        order: vec![vps1()],
+        ..ClusterFacts::default()
+    };
+    let why = "Connection timed out (ssh to 10.0.0.1 port 22: check it)".to_owned();
+    facts
+        .observed
+        .nodes
+        .insert(vps1(), NodeObservation::Unreachable(why));
+    let health = faults.first().map(|(.., checks)| checked(&facts, *checks));
+    let faults = faults.iter().map(|(fault, seconds, surveys)| {
+        let since = now.timestamp() - SignedDuration::from_secs(*seconds);
+        (
+            fault.clone(),
+            Lasting {
+                since,
+                surveys: *surveys,
+            },
+        )
+    });
+    let nodes = NodeSurvey {
+        at: now.timestamp(),
+        after: Some(1),
+        model: model(),
+        facts,
+        changes: Vec::new(),
+        faults: faults.collect(),
+        changed: BTreeMap::new(),
+    };
+    KnownCluster {
+        cluster: "demo".parse().unwrap(),
+        now,
+        record: serde_json::from_value(json!({ "rolled": "a" })).unwrap(),
+        latest: None,
+        refused_rollback: None,
+        stored_last: Some(1),
+        survey: ClusterSurvey {
+            nodes: Some(Arc::new(nodes)),
+            ..ClusterSurvey::default()
+        },
+        details: SurveyDetails {
+            health,
+            ..SurveyDetails::default()
+        },
+        rolling: None,
+        certificates: None,
+    }
+}
+
+fn refused(mut known: KnownCluster, code: Code, trigger: &str) -> KnownCluster {
+    let findings = Findings::from_iter([Finding::error(code, "it cannot be")]);
+    known.latest = Some(Report {
+        id: 1,
+        roll: None,
+        cluster: known.cluster.clone(),
+        commit: "b".to_owned(),
+        subject: String::new(),
+        bundle: None,
+        reviewed: None,
+        trigger: trigger.to_owned(),
+        started: Timestamp::UNIX_EPOCH,
+        ended: Timestamp::UNIX_EPOCH,
+        outcome: Outcome::Refused { findings },
+    });
+    known
+}
+
+/// With whether each is urgent.
+fn needs(known: KnownCluster) -> Vec<(ConcernKind, bool)> {
+    Overview::new(known)
+        .needs()
+        .map(|own| (own.kind, own.urgent))
+        .collect()
+}
+
+#[test]
+fn a_node_that_blinks_needs_nobody() {
+    let away = |surveys| known(&[(SurveyFault::Away(vps1()), 10, surveys)]);
+    assert_eq!(needs(away(2)), []);
+    assert_eq!(needs(away(3)), [(NodeAway, false)]);
+}
+
+#[test]
+fn nothing_of_an_unreachable_node_is_shown_as_healthy() {
+    let health = known(&[(SurveyFault::Away(vps1()), 10, 3)])
+        .details
+        .health
+        .unwrap();
+    let cells = health
+        .grid
+        .rows()
+        .map(|(_, row)| row[&vps1()].text.as_str());
+    assert_eq!(Vec::from_iter(cells), ["unknown", "unknown"]);
+}
+
+#[test]
+fn a_refusal_is_silenced_only_by_its_own_cause() {
+    let away = || known(&[(SurveyFault::Away(vps1()), 60, 3)]);
+    for code in [plan::QUORUM, plan::NODE_DOWN, plan::UNUSABLE] {
+        assert_eq!(needs(refused(away(), code, "push")), [(NodeAway, false)]);
+    }
+    assert_eq!(
+        needs(refused(away(), plan::FROZEN, "push")),
+        [(NodeAway, false), (Refused, false)]
+    );
+    assert_eq!(
+        needs(refused(known(&[]), plan::QUORUM, "push")),
+        [(Refused, false)]
+    );
+    assert_eq!(needs(refused(known(&[]), plan::FROZEN, "rollback")), []);
+}
+
+#[test]
+fn nothing_about_nodes_counts_as_resolved_until_they_were_asked_after_the_last_roll() {
+    let mut known = known(&[]);
+    assert!(
+        !Overview::new(known.clone())
+            .concerns
+            .unknown
+            .contains(&NodeAway)
+    );
+    known.stored_last = Some(2);
+    assert!(Overview::new(known).concerns.unknown.contains(&NodeAway));
+}
+
+#[test]
+fn a_node_that_a_rollback_did_not_reach_needs_a_person_until_it_went_back() {
+    let with = |phase: &str| {
+        let mut known = refused(known(&[]), plan::FROZEN, "rollback");
+        let (why, mend) = ("the connection broke".to_owned(), String::new());
+        known.latest.as_mut().unwrap().outcome = Outcome::Stuck {
+            nodes: vec![StuckNode {
+                node: vps1(),
+                why,
+                mend,
+            }],
+            failure: None,
+        };
+        let turn = json!({
+            "token": "t", "fence": 1, "base": null, "target": "0".repeat(64), "phase": phase, "reason": "",
+        });
+        let state = json!({ "state": {
+            "boot_id": "b", "clock": 0, "cluster": "demo", "fence": 1, "holder": "h", "current": null,
+            "previous": null, "attempt": turn, "drift": {}, "rolled_back": [],
+        }});
+        let survey = Arc::make_mut(known.survey.nodes.as_mut().unwrap());
+        let state = serde_json::from_value(state).unwrap();
+        survey.facts.observed.nodes.insert(vps1(), state);
+        let overview = Overview::new(known);
+        (overview.known.taken_back().is_some(), needs(overview.known))
+    };
+    assert_eq!(with("confirmed"), (false, vec![(Stuck, true)]));
+    assert_eq!(with("rolled-back"), (true, vec![]));
+}
+
+/// `days_left`: `None` before its first order.
+fn with_certificate(mut known: KnownCluster, code: Code, days_left: Option<i64>) -> KnownCluster {
+    let at = known.now.timestamp();
+    let view = CertificateView {
+        in_use: days_left.map(|days_left| in_use(at, days_left)),
+        findings: Findings::from_iter([Finding::warning(code, "it is in danger")]),
+        ..defined("shop", CertificateSource::Ordered)
+    };
+    let certificates = vec![view];
+    known.certificates = Some(CertificateStatus { at, certificates });
+    known
+}
+
+#[test]
+fn a_certificate_needs_a_person_when_waiting_will_not_do() {
+    use checks::{CERTIFICATE_ALERT, CERTIFICATE_BEHIND, CERTIFICATE_ORDER};
+    let of = |code, days| needs(with_certificate(known(&[]), code, days));
+    assert_eq!(of(CERTIFICATE_ORDER, Some(29)), []);
+    assert_eq!(of(CERTIFICATE_ORDER, None), [(Certificate, false)]);
+    assert_eq!(of(CERTIFICATE_ALERT, Some(3)), [(Certificate, false)]);
+    assert_eq!(of(CERTIFICATE_ALERT, Some(2)), [(Certificate, true)]);
+    assert_eq!(of(CERTIFICATE_BEHIND, Some(80)), [(Certificate, false)]);
+    let away = known(&[(SurveyFault::Away(vps1()), 60, 3)]);
+    let behind = with_certificate(away, CERTIFICATE_BEHIND, Some(80));
+    assert_eq!(needs(behind), [(NodeAway, false)]);
+}
+
+#[test]
+fn the_broker_and_the_git_server_are_not_called_well_before_they_were_asked() {
+    let mut known = known(&[]);
+    let unknown = Overview::new(known.clone()).concerns.unknown;
+    assert!(unknown.contains(&BrokerAway) && unknown.contains(&RepositoryAway));
+    let (cache, now) = (SurveyCache::default(), known.now.timestamp());
+    let mut after = |seconds, why: Option<&str>| {
+        cache.put_poll(&known.cluster, why.map(str::to_owned), now);
+        known.details = cache.with_details(&known.cluster).1;
+        known.survey.broker_away = Some(now - SignedDuration::from_secs(seconds));
+        needs(known.clone())
+    };
+    assert_eq!(after(5, Some("refused")), []);
+    assert_eq!(after(30, Some("timed out")), [(BrokerAway, false)]);
+    assert_eq!(after(5, Some("refused")), [(RepositoryAway, false)]);
+    assert_eq!(after(5, None), []);
+    assert_eq!(after(5, Some("refused")), []);
+}
+
+#[test]
+fn a_rollback_under_way_comes_before_what_it_may_mend() {
+    let mut known = refused(known(&[]), plan::FROZEN, "push");
+    known.details.rollback = Some(RollbackTurn {
+        commit: "b".repeat(40),
+        node: vps1(),
+        back: Vec::new(),
+    });
+    let overview = Overview::new(known);
+    assert_eq!(overview.needs().count(), 1);
+    assert_eq!(
+        super::headline::headline(&overview)
+            .message
+            .headline
+            .plain(),
+        "bbbbbbb is being rolled back; vps1 has its turn."
+    );
+}
+
+#[test]
+fn the_nodes_that_a_certificate_is_about_are_told_from_those_that_do_not_answer() {
+    let mut known = with_certificate(known(&[]), checks::CERTIFICATE_BEHIND, Some(80));
+    known.certificates.as_mut().unwrap().certificates[0].served = vec![
+        served_by("vps1", ServedStatus::Behind),
+        served_by("vps2", ServedStatus::Silent),
+        served_by("vps3", ServedStatus::Current),
+    ];
+    let (overview, key) = (Overview::new(known), (Certificate, "shop".to_owned()));
+    assert_eq!(json!(overview.parts()[&key]), json!(["vps1"]));
+    assert_eq!(json!(overview.silent_parts()[&key]), json!(["vps2"]));
+}

@@ -1,0 +1,67 @@
+//! Plans without querying nodes, as if each held what the base renders to. It has the findings of a
+//! pull request's plan, except those that only nodes can cause.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
+use windlass_engine::plan::{self, Inventory, Outline, Plan};
+use windlass_model::release::Release;
+
+use super::prepare::RenderedCommit;
+
+/// The plan of merging `head` into `base`.
+pub fn plan(base: &RenderedCommit, head: &RenderedCommit, subject: &str) -> Plan {
+    let now = Timestamp::now();
+    let renamed = base.model.renamed_in(&head.model);
+    let nodes = base.bundle.releases.iter();
+    let nodes = nodes.map(|(name, release)| (renamed.get(name).unwrap_or(name), release));
+    let nodes = nodes.filter(|(name, _)| head.bundle.releases.contains_key(*name));
+    let nodes = nodes.map(|(name, release)| {
+        (
+            name.clone(),
+            NodeObservation::State(Box::new(assumed_state(release, now))),
+        )
+    });
+    let mut outline = Outline::from_model(&head.model);
+    if base.model.cluster.name == head.model.cluster.name {
+        // No node was asked whether it has the new name.
+        outline.renamed_from = None;
+    }
+    let observed = Observed {
+        nodes: nodes.collect(),
+        found: BTreeMap::new(),
+    };
+    let before = Inventory::before(&base.model, &head.model);
+    let (bundle, before) = (&head.bundle, Some(&before));
+    let context = plan::PlanningContext::new(&head.model, Some(&head.components));
+    let mut plan = plan::make_with(
+        &plan::Input {
+            // Without the keys of secrets a plan is still useful; it is never rolled.
+            incomplete: false,
+            ..plan::Input::new(&outline, bundle, subject, &observed, before, now)
+        },
+        &context,
+    );
+    plan.add_cautions(&head.remarks());
+    plan
+}
+
+fn assumed_state(release: &Release, now: Timestamp) -> NodeState {
+    NodeState {
+        boot_id: String::new(),
+        clock: now.as_second(),
+        cluster: Some(release.meta.cluster.clone()),
+        fence: 0,
+        holder: String::new(),
+        current: Some(release.meta.clone()),
+        previous: None,
+        attempt: None,
+        standing: None,
+        drift: BTreeMap::new(),
+        rolled_back: Vec::new(),
+        components: BTreeMap::new(),
+        failed: Vec::new(),
+        addresses: HeldAddresses::default(),
+    }
+}

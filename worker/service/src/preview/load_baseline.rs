@@ -1,0 +1,141 @@
+//! Renders the watched branch, keeps the result until the branch moves, and queries its nodes. The
+//! queries begin while a request is still being fetched and rendered, which saves time; if the
+//! branch has moved by then, their answers are dropped.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use tokio::task::JoinSet;
+use windlass_model::encrypted_secrets;
+use windlass_model::finding::Findings;
+use windlass_model::ids::{Digest, is_full_commit};
+use windlass_model::model::Model;
+use windlass_model::release::{Bundle, Remarks};
+
+use super::baseline::{Baseline, PendingObservations, first};
+use super::read_only_fleet::ReadOnlyFleet;
+use super::sandbox_protocol::RenderResponse;
+use super::setup::{Failed, PreviewRunner, error_text, load};
+use super::stand_ins::StandIns;
+use crate::roll::observe;
+
+/// A commit of the branch, rendered without any request.
+struct Read {
+    model: Option<Arc<Model>>,
+    bundle: Option<Bundle>,
+    remarks: Remarks,
+    broken: Option<String>,
+    findings: Findings,
+    secrets: BTreeMap<String, Digest>,
+    /// The sandbox failed, not the commit. So the result must not be cached.
+    passes: bool,
+}
+
+impl<R: ReadOnlyFleet> PreviewRunner<R> {
+    /// Begins to query the nodes of the last preview's base: most requests have the same one.
+    pub(super) fn ask_early(&self) -> Option<PendingObservations<R::Nodes>> {
+        let last = self.baseline.lock();
+        let last = last.clone()?;
+        self.query_nodes(last).ok()
+    }
+
+    /// The nodes of the base itself.
+    pub(super) async fn observe_baseline(
+        &self,
+        early: Option<PendingObservations<R::Nodes>>,
+        commit: &str,
+        stand_ins: &StandIns,
+    ) -> Result<PendingObservations<R::Nodes>, Failed> {
+        match early {
+            Some(early) if early.baseline.is_of(commit, stand_ins) => Ok(early),
+            _ => self.query_nodes(self.base(commit, stand_ins).await?),
+        }
+    }
+
+    fn query_nodes(&self, base: Arc<Baseline>) -> Result<PendingObservations<R::Nodes>, Failed> {
+        let Some(model) = &base.model else {
+            return Ok(PendingObservations {
+                baseline: base,
+                nodes: None,
+                observations: JoinSet::new(),
+            });
+        };
+        let nodes = self.fleet.readers(model).map_err(error_text)?;
+        let names = model.nodes.keys().cloned();
+        let queries = names.map(|name| observe::one(Arc::clone(&nodes), name));
+        let observations = queries.collect();
+        let nodes = Some(nodes);
+        Ok(PendingObservations {
+            baseline: base,
+            nodes,
+            observations,
+        })
+    }
+
+    async fn base(&self, commit: &str, stand_ins: &StandIns) -> Result<Arc<Baseline>, Failed> {
+        let known = || self.baseline.lock();
+        let kept = known().clone();
+        if let Some(base) = kept.filter(|base| base.is_of(commit, stand_ins)) {
+            return Ok(base);
+        }
+        let mut read = self.read(commit, stand_ins).await?;
+        if let Some(why) = &read.broken {
+            tracing::warn!(cluster = %self.cluster, commit, error = why, "cannot render the watched branch; previews compare with the commit rolled out last");
+            if let Some(rolled) = self.rolled().await.filter(|rolled| rolled != commit)
+                && let Ok(last) = self.read(&rolled, stand_ins).await
+            {
+                // The branch's own model has the nodes' latest addresses, so it is used if it
+                // loads.
+                read.model = read.model.or(last.model);
+                (read.bundle, read.remarks) = (last.bundle, last.remarks);
+            }
+        }
+        let base = Arc::new(Baseline {
+            commit: commit.to_owned(),
+            stand_ins: stand_ins.clone(),
+            model: read.model,
+            bundle: read.bundle,
+            remarks: read.remarks,
+            broken: read.broken,
+            findings: read.findings,
+            secrets: read.secrets,
+        });
+        if !read.passes {
+            *known() = Some(Arc::clone(&base));
+        }
+        Ok(base)
+    }
+
+    async fn read(&self, commit: &str, stand_ins: &StandIns) -> Result<Read, Failed> {
+        let snapshot = self.source.snapshot(commit).await.map_err(error_text)?;
+        let rendered = match self.renderer.start().await {
+            Ok(begun) => self.renderer.render(begun, &snapshot, stand_ins).await,
+            Err(error) => Err(error),
+        };
+        let (answer, failed) = match rendered {
+            Ok(answer) => (answer, None),
+            Err(error) => (RenderResponse::default(), Some(error.to_string())),
+        };
+        let passes = failed.is_some();
+        let broken = answer.bundle.is_none();
+        let broken = broken.then(|| failed.unwrap_or_else(|| first(&answer.findings)));
+        Ok(Read {
+            model: load(&snapshot).await?,
+            bundle: answer.bundle,
+            remarks: answer.remarks,
+            broken,
+            findings: answer.findings,
+            secrets: encrypted_secrets::all(&snapshot)
+                .map(|secret| (secret.name.to_owned(), Digest::of(secret.armored)))
+                .collect(),
+            passes,
+        })
+    }
+
+    /// The commit rolled out last, according to this worker's database.
+    async fn rolled(&self) -> Option<String> {
+        let store = self.store()?;
+        let record = store.cluster(&self.cluster).await.ok()?;
+        record.rolled.filter(|commit| is_full_commit(commit))
+    }
+}

@@ -1,0 +1,142 @@
+//! Observes how the cluster behaves, from the worker and from the nodes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::join_all;
+use jiff::Timestamp;
+use tokio::sync::Semaphore;
+use tokio::time::{Duration, timeout};
+use windlass_adapters::ports::{NodeWriter, Prober};
+use windlass_engine::plan::{Plan, PortProbe};
+use windlass_engine::regression::{
+    Behaviour, Comparison, MachineFacts, ProbeAnswer, ProbeQuery, RollBaseline, TimedQuery,
+    node_answers, node_script,
+};
+use windlass_model::ids::NodeName;
+
+use super::jumped_gates::Probes;
+
+const QUERIES_AT_ONCE: usize = 128;
+const SCRIPT_SECONDS: u32 = 12;
+
+type Answers = Vec<(ProbeQuery, ProbeAnswer)>;
+
+impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
+    /// Adds the first part of what each turn is compared with: the machines' facts, which staging
+    /// may change by installing packages.
+    pub(crate) async fn add_baseline(
+        &self,
+        plan: &mut Plan,
+        comparison: impl FnOnce(&Plan) -> Comparison,
+    ) {
+        let is_rolled = !plan.turns.is_empty() && !plan.findings.has_errors();
+        if is_rolled && self.prober.vantage().is_some() {
+            let comparison = comparison(plan);
+            let facts = Box::pin(self.facts(&comparison)).await;
+            RollBaseline::new(comparison, facts, String::new(), Timestamp::now()).store_in(plan);
+        }
+    }
+
+    /// The plan's baseline with its second part, the probes. They mostly wait for ports that a
+    /// firewall drops, so they run while the nodes are staged.
+    pub(super) async fn probed_baseline(&self, plan: &Plan) -> Option<RollBaseline> {
+        let (stored, now) = (RollBaseline::of(plan)?, Timestamp::now());
+        let (facts, vantage) = (stored.behaviour(now)?, self.prober.vantage()?);
+        let before = self.with_answers(plan, &stored.comparison, facts).await;
+        Some(RollBaseline::new(stored.comparison, before, vantage, now))
+    }
+
+    pub(super) async fn baseline(&self, plan: &Plan, comparison: &Comparison) -> Behaviour {
+        let facts = self.facts(comparison).await;
+        self.with_answers(plan, comparison, facts).await
+    }
+
+    async fn facts(&self, comparison: &Comparison) -> Behaviour {
+        let nodes = comparison.nodes().cloned().collect();
+        self.behaviour(comparison, &nodes, &[]).await
+    }
+
+    async fn with_answers(
+        &self,
+        plan: &Plan,
+        comparison: &Comparison,
+        mut before: Behaviour,
+    ) -> Behaviour {
+        let queries = comparison.baseline_queries(plan, &before);
+        before.answers.extend(self.answers(&queries).await);
+        let again: Vec<TimedQuery> = before
+            .doubtful()
+            .map(|query| (query.clone(), Comparison::RETRY_LIMIT))
+            .collect();
+        before.answers.extend(self.answers(&again).await);
+        before
+    }
+
+    pub(super) async fn behaviour(
+        &self,
+        comparison: &Comparison,
+        nodes: &BTreeSet<NodeName>,
+        queries: &[TimedQuery],
+    ) -> Behaviour {
+        let machines = join_all(nodes.iter().map(|node| self.machine(comparison, node)));
+        let (machines, answers) = tokio::join!(machines, self.answers(queries));
+        Behaviour {
+            machines: machines.into_iter().flatten().collect(),
+            answers: answers.into_iter().collect(),
+        }
+    }
+
+    async fn machine(
+        &self,
+        comparison: &Comparison,
+        node: &NodeName,
+    ) -> Option<(NodeName, MachineFacts)> {
+        let output = self.output(node, &comparison.machine_script(node)?).await?;
+        Some((node.clone(), MachineFacts::parse(&output)?))
+    }
+
+    pub(super) async fn answers(&self, queries: &[TimedQuery]) -> Answers {
+        let permits = Semaphore::new(QUERIES_AT_ONCE);
+        let (mut direct, mut remote) = (Vec::new(), Vec::new());
+        let mut by_node: BTreeMap<&NodeName, Vec<&TimedQuery>> = BTreeMap::new();
+        for timed in queries {
+            match &timed.0.from {
+                Some(node) => by_node.entry(node).or_default().push(timed),
+                None => direct.push(self.ask_directly(timed, &permits)),
+            }
+        }
+        for (node, queries) in by_node {
+            remote.push(self.ask_through(node, queries));
+        }
+        let (direct, remote) = tokio::join!(join_all(direct), join_all(remote));
+        remote.into_iter().flatten().chain(direct).collect()
+    }
+
+    async fn ask_directly(
+        &self,
+        timed: &TimedQuery,
+        permits: &Semaphore,
+    ) -> (ProbeQuery, ProbeAnswer) {
+        let (query, limit) = timed;
+        let _permit = permits.acquire().await;
+        (query.clone(), self.prober.observe(query, *limit).await)
+    }
+
+    async fn ask_through(&self, node: &NodeName, queries: Vec<&TimedQuery>) -> Answers {
+        let mut answers = Vec::new();
+        for batch in queries.chunks(PortProbe::BATCH) {
+            let Some(output) = self.output(node, &node_script(batch)).await else {
+                break;
+            };
+            answers.extend(node_answers(batch, &output));
+        }
+        answers
+    }
+
+    async fn output(&self, node: &NodeName, script: &str) -> Option<String> {
+        let running = Box::pin(self.nodes.run(node, script, SCRIPT_SECONDS));
+        let limit = Duration::from_secs(SCRIPT_SECONDS.into());
+        let (_, output) = timeout(limit, running).await.ok()?.ok()?;
+        Some(output)
+    }
+}

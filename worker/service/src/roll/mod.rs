@@ -1,0 +1,40 @@
+//! Carries out plans. `driver` performs what `windlass_engine::roll::next` returns and decides
+//! nothing itself. `journal` stores every step before it runs, so that after a crash the next
+//! worker finishes or reverts the roll. `permit` keeps two processes from rolling one cluster.
+
+mod baseline;
+mod clock;
+pub mod cluster_survey;
+mod comparison;
+pub mod driver;
+mod error;
+mod executor;
+mod gate_pace;
+mod gates;
+mod instance_gates;
+pub mod journal;
+mod jumped_gates;
+pub mod live_status;
+pub mod observe;
+mod observer;
+pub mod permit;
+mod remote_gates;
+pub mod rolling_task;
+mod run;
+mod signals;
+mod survey;
+pub(crate) mod survey_details;
+pub mod take_back;
+pub mod trace;
+pub mod turns;
+
+#[cfg(test)]
+mod tests;
+
+pub use driver::Driver;
+pub use error::RollError;
+pub use journal::{Journal, JournalError, OpenRoll, RollId, StoreJournal};
+pub use jumped_gates::Probes;
+pub use observer::{AwaitedGate, NoObserver, Observer};
+pub use permit::RollPermit;
+pub use signals::RollSignals;

@@ -1,0 +1,124 @@
+//! Reads the state of all nodes in parallel.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use tokio::task::JoinSet;
+use windlass_adapters::ports::{NodeError, NodeReader, NodeWriter};
+use windlass_engine::observed::{Found, NodeObservation, NodeState, Observed, StateReply};
+use windlass_model::ids::NodeName;
+use windlass_model::release::{Bundle, Questions};
+
+pub async fn all<N: NodeReader + 'static>(
+    nodes: &Arc<N>,
+    names: impl IntoIterator<Item = NodeName>,
+) -> Observed {
+    let mut tasks = JoinSet::new();
+    for name in names {
+        tasks.spawn(one(Arc::clone(nodes), name));
+    }
+    Observed {
+        nodes: tasks.join_all().await.into_iter().collect(),
+        ..Observed::default()
+    }
+}
+
+/// Asks the nodes on which this bundle installs something new what they already have and run.
+pub async fn inspect<N: NodeWriter + 'static>(
+    nodes: &Arc<N>,
+    bundle: &Bundle,
+    observed: &mut Observed,
+) {
+    let mut tasks = JoinSet::new();
+    for (name, release) in &bundle.releases {
+        let Some(NodeObservation::State(state)) = observed.nodes.get(name) else {
+            continue;
+        };
+        let questions = Questions::changed(&release.meta, state.current.as_ref());
+        if questions.is_empty() {
+            continue;
+        }
+        let (nodes, name) = (Arc::clone(nodes), name.clone());
+        tasks.spawn(async move {
+            let found = nodes.inspect(&name, &questions).await;
+            let found = found.unwrap_or_else(|error| Found::Nothing(error.to_string()));
+            (name, found)
+        });
+    }
+    observed.found = tasks.join_all().await.into_iter().collect();
+    members(&**nodes, observed).await;
+}
+
+/// The fence of the roll that brought each node its release. Only components with `once` need it.
+/// A node whose release an older agent confirmed has none.
+pub async fn release_fences<N: NodeWriter>(
+    nodes: &N,
+    observed: &Observed,
+) -> BTreeMap<NodeName, u64> {
+    const SCRIPT: &str = r#"cat "${WINDLASS_ROOT:-/var/lib/windlass}/current/fence""#;
+    let asked = observed.nodes.keys().map(async |node| {
+        let components = &observed.state(node)?.current.as_ref()?.components;
+        let mut actions = components.iter().flat_map(|component| &component.apply);
+        actions.find(|action| action.once)?;
+        let (_, output) = nodes.run(node, SCRIPT, 10).await.ok()?;
+        Some((node.clone(), output.trim().parse().ok()?))
+    });
+    join_all(asked).await.into_iter().flatten().collect()
+}
+
+/// As `all` and `members`, without the drift.
+pub async fn glance<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed {
+    let mut observed = releases(nodes, names).await;
+    members(nodes, &mut observed).await;
+    observed
+}
+
+/// As `all`, without the drift.
+pub async fn releases<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed {
+    let one = async |name: &NodeName| (name.clone(), seen(nodes.glance(name).await));
+    Observed {
+        nodes: join_all(names.iter().map(one)).await.into_iter().collect(),
+        ..Observed::default()
+    }
+}
+
+/// Asks `members.state` of each component that has it, in the words of the node's confirmed release.
+pub async fn members<N: NodeWriter>(nodes: &N, observed: &mut Observed) {
+    let asked = observed.nodes.iter_mut().map(async |(node, seen)| {
+        let NodeObservation::State(state) = seen else {
+            return;
+        };
+        let state: &mut NodeState = state;
+        let is_asked = !state.is_changing();
+        let held = state.current.iter().flat_map(|own| &own.components);
+        let held: Vec<_> = held
+            .filter(|own| is_asked && own.members.is_some())
+            .collect();
+        for component in held {
+            let reply = nodes.member_state(node, component).await;
+            let own = state.components.entry(component.name.clone());
+            own.or_default().reply = Some(reply.unwrap_or_else(|error| StateReply {
+                said: Err(error.to_string()),
+                runs: false,
+                by_hand: false,
+                busy: matches!(error, NodeError::Refused { .. }),
+                awaits_turn: false,
+            }));
+        }
+    });
+    join_all(asked).await;
+}
+
+pub async fn one<N: NodeReader>(nodes: Arc<N>, name: NodeName) -> (NodeName, NodeObservation) {
+    let observation = seen(nodes.status(&name).await);
+    (name, observation)
+}
+
+fn seen(answer: Result<NodeState, NodeError>) -> NodeObservation {
+    match answer {
+        Ok(state) => NodeObservation::State(Box::new(state)),
+        Err(NodeError::Unreachable { why, .. }) => NodeObservation::Unreachable(why),
+        Err(error) => NodeObservation::Refused(error.to_string()),
+    }
+}

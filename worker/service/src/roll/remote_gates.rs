@@ -1,0 +1,64 @@
+//! Probes gates that involve another node than their own. Where that node does not answer, the
+//! gate fails, a `closed` one too.
+
+use std::net::SocketAddr;
+
+use windlass_adapters::ports::{NodeWriter, Prober};
+use windlass_engine::plan::PortProbe;
+use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::ids::NodeName;
+use windlass_model::release::RemoteProbe;
+
+use super::jumped_gates::Probes;
+
+const LOGIN_SECONDS: u32 = 10;
+
+impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
+    pub(super) async fn probe_remote(&self, gate: &Gate, remote: RemoteProbe) -> ProbeResult {
+        let (node, probe) = match remote {
+            RemoteProbe::From { node, probe } => (node, probe),
+            RemoteProbe::Login { node } => {
+                let answer = self.nodes.run(&node, "true", LOGIN_SECONDS).await;
+                return ProbeResult {
+                    ok: answer.is_ok(),
+                    seen: answer.err().map(|it| it.to_string()).unwrap_or_default(),
+                };
+            }
+        };
+        if let Some(port) = PortProbe::of(&probe)
+            && let Some(result) = self.probe_ports(&node, &[port]).await.pop()
+        {
+            return result;
+        }
+        let route = |to: SocketAddr| Some((node.clone(), to, format!("{to}, probed from {node}")));
+        let gate = Gate {
+            probe,
+            ..gate.clone()
+        };
+        self.probe_relayed(gate, route).await
+    }
+
+    /// A result for each probe.
+    pub(super) async fn probe_ports(
+        &self,
+        from: &NodeName,
+        probes: &[PortProbe],
+    ) -> Vec<ProbeResult> {
+        let mut results = Vec::new();
+        for batch in probes.chunks(PortProbe::BATCH) {
+            let script = PortProbe::script(batch);
+            match self
+                .nodes
+                .run(from, &script, PortProbe::BATCH_SECONDS)
+                .await
+            {
+                Ok((_, output)) => results.extend(PortProbe::results(batch, &output)),
+                Err(error) => {
+                    let seen = error.to_string();
+                    results.extend(vec![ProbeResult { ok: false, seen }; batch.len()]);
+                }
+            }
+        }
+        results
+    }
+}

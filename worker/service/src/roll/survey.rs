@@ -1,0 +1,101 @@
+//! Probes all gates that the nodes had before, in parallel, while the releases are staged. `Survey`
+//! in the core evaluates the results, so that a gate that failed before the roll does not revert
+//! it.
+
+use std::sync::Arc;
+
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use tokio::time::{Duration, Instant, sleep, timeout_at};
+use windlass_adapters::ports::{NodeWriter, Prober};
+use windlass_engine::roll::{RollEvent, Survey};
+use windlass_model::gate::{Gate, Probe, ProbeResult};
+use windlass_model::ids::NodeName;
+use windlass_model::reason::CommandEnd;
+use windlass_model::release::RemoteProbe;
+
+use super::executor::StepExecutor;
+use super::instance_gates::GateGroup;
+
+/// More at a time would overload small nodes.
+const PROBES_AT_ONCE: usize = 32;
+/// One failed probe may be chance, and a gate that is excused by mistake would miss what the roll
+/// breaks.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// Longer than two probes over the network. A gate without a result by then counts as if it had
+/// held.
+const TIME_LIMIT: Duration = Duration::from_secs(15);
+const COMMAND_SECONDS: u32 = 5;
+
+impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
+    pub(super) async fn survey(self: &Arc<Self>, survey: Survey) -> RollEvent {
+        let end = Instant::now() + TIME_LIMIT;
+        let probes = Arc::new(Semaphore::new(PROBES_AT_ONCE));
+        let mut tasks = JoinSet::new();
+        for group in GateGroup::all(survey.gates.iter().map(|(node, gate)| (node, gate))) {
+            let (me, probes) = (Arc::clone(self), Arc::clone(&probes));
+            tasks.spawn(timeout_at(end, async move {
+                let _turn = probes.acquire().await;
+                me.probe_twice(&group).await
+            }));
+        }
+        let mut seen = vec![None; survey.gates.len()];
+        while let Some(ended) = tasks.join_next().await {
+            for (index, result) in ended.into_iter().flatten().flatten() {
+                if let Some(slot) = seen.get_mut(index) {
+                    *slot = Some(result);
+                }
+            }
+        }
+        let event = survey.judge(&self.plan, &seen);
+        if let (RollEvent::Surveyed { failing, .. }, true) = (&event, survey.is_first) {
+            for fails in failing {
+                let (cluster, node) = (&self.plan.cluster, &fails.node);
+                tracing::warn!(%cluster, %node, gate = fails.gate, seen = fails.seen, "a gate failed before the roll; it does not count until it passes");
+            }
+        }
+        event
+    }
+
+    async fn probe_twice(&self, group: &GateGroup) -> Vec<(usize, ProbeResult)> {
+        let (mut passed, failed): (Vec<_>, Vec<_>) = self
+            .probe_all(group)
+            .await
+            .into_iter()
+            .partition(|(_, result)| result.ok);
+        if !failed.is_empty() {
+            sleep(RETRY_DELAY).await;
+            let again = group.only(failed.iter().map(|(index, _)| *index).collect());
+            passed.extend(self.probe_all(&again).await);
+        }
+        passed
+    }
+
+    async fn probe_all(&self, group: &GateGroup) -> Vec<(usize, ProbeResult)> {
+        let Some((index, gate)) = group.single() else {
+            return self.probes().probe_group(group).await;
+        };
+        let result = self.probe_once(&group.node, gate).await;
+        Vec::from_iter(result.map(|result| (index, result)))
+    }
+
+    /// `None` if the command takes longer than a survey may wait.
+    async fn probe_once(&self, node: &NodeName, gate: &Gate) -> Option<ProbeResult> {
+        if let Some(remote) = RemoteProbe::of(&gate.probe) {
+            return Some(self.probes().probe_remote(gate, remote).await);
+        }
+        let Probe::Command { run, timeout } = &gate.probe else {
+            return Some(self.probes().probe_network(gate).await);
+        };
+        let (ok, seen) = match self
+            .nodes
+            .run(node, run, (*timeout).min(COMMAND_SECONDS))
+            .await
+        {
+            Ok((None, _)) => return None,
+            Ok((Some(exit), _)) => (exit == 0, CommandEnd::Exit(exit).to_string()),
+            Err(error) => (false, error.to_string()),
+        };
+        Some(ProbeResult { ok, seen })
+    }
+}

@@ -1,0 +1,67 @@
+//! The state of each cluster and its nodes, from `overview`, so that alerts and the page agree.
+
+use windlass_model::ids::ClusterName;
+
+use super::exposition::Family;
+use super::nodes;
+use crate::overview::concern::{ConcernKind, Concerns};
+use crate::overview::concerns;
+use crate::web::api::Api;
+
+/// Each is there also while nothing of it is open.
+const KINDS: [(ConcernKind, &str); 11] = [
+    (ConcernKind::Stuck, "stuck"),
+    (ConcernKind::SiteDown, "site-down"),
+    (ConcernKind::Members, "members"),
+    (ConcernKind::RolledBack, "rolled-back"),
+    (ConcernKind::NodeAway, "node-away"),
+    (ConcernKind::BrokerAway, "broker-away"),
+    (ConcernKind::Drift, "drift"),
+    (ConcernKind::Refused, "refused"),
+    (ConcernKind::Certificate, "certificate"),
+    (ConcernKind::DeadEvents, "dead-events"),
+    (ConcernKind::RepositoryAway, "repository-away"),
+];
+
+pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
+    let help = "Whether a roll is in progress at this worker.";
+    let mut active = Family::new(text, "windlass_roll_active", "gauge", help);
+    for cluster in &api.clusters {
+        let is_active = api.live.get(cluster).is_some();
+        active.sample(&[("cluster", cluster.as_str())], u8::from(is_active));
+    }
+    let help = "When this worker last compared the nodes with the newest commit; 0 if never.";
+    let mut compared = Family::new(text, "windlass_compared_timestamp_seconds", "gauge", help);
+    for cluster in &api.clusters {
+        let at = api.store.cluster(cluster).await?.compared_at;
+        let at = at.map_or(0, |at| at.as_second());
+        compared.sample(&[("cluster", cluster.as_str())], at);
+    }
+    let help = "Open alerts, by kind; absent while a kind is not known.";
+    let mut open = Family::new(text, "windlass_concerns", "gauge", help);
+    for cluster in &api.clusters {
+        of_concerns(&mut open, cluster, &concerns(api, cluster).await?);
+    }
+    let surveys = api.clusters.iter().filter_map(|cluster| {
+        let survey = api.live.surveys().get(cluster).nodes?;
+        Some((cluster.as_str(), survey))
+    });
+    let surveys: Vec<_> = surveys.collect();
+    let found = surveys
+        .iter()
+        .map(|(name, own)| (*name, own.at, &own.facts));
+    nodes::write(text, &found.collect::<Vec<_>>());
+    Ok(())
+}
+
+pub(super) fn of_concerns(family: &mut Family<'_>, cluster: &ClusterName, concerns: &Concerns) {
+    for (kind, word) in KINDS {
+        let mut open = concerns.open.iter().filter(|it| it.kind == kind);
+        let count = open.clone().filter(|it| !it.silenced).count();
+        // Members are not judged during a roll or just after a start; a 0 would end their alert.
+        let is_pending = kind == ConcernKind::Members && open.next().is_some();
+        if count > 0 || !(is_pending || concerns.unknown.contains(&kind)) {
+            family.sample(&[("cluster", cluster.as_str()), ("kind", word)], count);
+        }
+    }
+}

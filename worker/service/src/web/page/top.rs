@@ -1,0 +1,142 @@
+//! The top of every view: the sentence that answers its question, what follows from it, and what to
+//! do.
+
+use serde::Serialize;
+use windlass_report::report::escape::clean;
+use windlass_report::report::message::{Level, Message, Step, Text};
+
+use super::html::{escaped, sentence};
+use super::layout::Template;
+use super::view::PageView;
+use crate::overview::concern::{Concern, ConcernKind};
+use crate::overview::headline::StateMark;
+
+static TOP: Template = Template::new(include_str!("top.html"));
+static CONCERN: Template = Template::new(include_str!("concern.html"));
+
+/// Further things that need a person are counted.
+const MOST_CONCERNS: usize = 20;
+
+/// The fields that end in `html` are markup.
+#[derive(Default, Serialize)]
+pub(super) struct Top {
+    mark: &'static str,
+    headline_html: String,
+    pub(super) lead_html: String,
+    steps: Vec<StepRow>,
+    pub(super) buttons_html: String,
+    /// When it changes, the view has other blocks: a live page then offers to load it again.
+    pub(super) shape: String,
+    path: String,
+}
+
+#[derive(Serialize)]
+struct StepRow {
+    text_html: String,
+    evidence: Vec<String>,
+    command: Option<String>,
+}
+
+impl Top {
+    pub(super) fn new(mark: StateMark, message: &Message) -> Self {
+        let about: Vec<String> = message.about.iter().map(sentence).collect();
+        let headline = sentence(&message.headline);
+        Self {
+            mark: mark.class(),
+            headline_html: headline.strip_suffix('.').unwrap_or(&headline).to_owned(),
+            lead_html: about.join(" "),
+            steps: message.steps.iter().map(StepRow::new).collect(),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn plain(mark: StateMark, headline: &Text) -> Self {
+        Self::new(mark, &Message::new(Level::Fine, headline.clone()))
+    }
+
+    pub(super) fn of_concern(view: &PageView, concern: &Concern) -> Self {
+        Self {
+            buttons_html: buttons(view, concern),
+            shape: format!("{:?} {}", concern.kind, concern.subject),
+            path: concern.path.clone(),
+            ..Self::new(StateMark::of_concern(concern), &concern.message)
+        }
+    }
+
+    /// For a headline that tells no state.
+    pub(super) fn unmarked(self) -> Self {
+        Self { mark: "", ..self }
+    }
+
+    /// Adds a sentence below the headline.
+    pub(super) fn add(&mut self, html: &str) {
+        self.lead_html = format!("{} {html}", self.lead_html).trim().to_owned();
+    }
+
+    pub(super) fn render(&self) -> anyhow::Result<String> {
+        TOP.render(self)
+    }
+}
+
+impl StepRow {
+    fn new(step: &Step) -> Self {
+        Self {
+            text_html: sentence(&step.text),
+            evidence: step
+                .evidence
+                .iter()
+                .flat_map(|own| own.lines())
+                .map(clean)
+                .collect(),
+            command: step.command.as_deref().map(clean),
+        }
+    }
+}
+
+/// Each as a block of its own.
+pub(super) fn articles(view: &PageView, concerns: &[&Concern]) -> anyhow::Result<String> {
+    let shown = concerns.iter().take(MOST_CONCERNS);
+    let shown = shown.map(|concern| CONCERN.render(&Top::of_concern(view, concern)));
+    let mut html = shown.collect::<anyhow::Result<String>>()?;
+    if concerns.len() > MOST_CONCERNS {
+        html += &format!("<p>And {} more.</p>", concerns.len() - MOST_CONCERNS);
+    }
+    Ok(html)
+}
+
+/// Differs when other things need a person.
+pub(super) fn shape<'a>(concerns: impl Iterator<Item = &'a Concern>) -> String {
+    let names = concerns
+        .take(MOST_CONCERNS)
+        .map(|own| format!("{:?} {};", own.kind, own.subject));
+    names.collect()
+}
+
+pub(super) fn link(path: &str, words: &str) -> String {
+    format!(r#"<a href="{}">{}</a>"#, escaped(path), escaped(words))
+}
+
+fn buttons(view: &PageView, concern: &Concern) -> String {
+    let subject = concern.subject.as_str();
+    match concern.kind {
+        ConcernKind::RolledBack => view.button("Retry", "retry", None),
+        ConcernKind::Stuck => view.button(
+            &format!("Roll {subject} back"),
+            "roll-back",
+            Some(("node", subject)),
+        ),
+        ConcernKind::Certificate => {
+            let all = view
+                .known()
+                .certificates
+                .iter()
+                .flat_map(|own| &own.certificates);
+            let mut ordered = all.filter(|own| own.due.is_some());
+            match ordered.any(|own| own.name.as_str() == subject) {
+                true => view.button("Renew now", "renew", Some(("certificate", subject))),
+                false => String::new(),
+            }
+        }
+        _ => String::new(),
+    }
+}
