@@ -12,7 +12,7 @@ rustfmt --check --edition 2024 worker/service/src/notify/targets/*.rs
 echo "lint: shell scripts"
 {
     git ls-files '*.sh' packaging/debian
-    # Installed scripts have no suffix. Templates are not shell until they are rendered.
+    # Installed scripts have no suffix. Templates are not shell until they are rendered: see tests/shellcheck.
     git grep -nE '^#!.*[/ ](ba|da)?sh( |$)' -- ':!*.tera' | sed -n 's/:1:#!.*//p'
 } | sort -u | xargs -d '\n' shellcheck
 echo "lint: Python"

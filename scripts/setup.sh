@@ -73,7 +73,7 @@ group clock "to let clocks jump" faketime
 group mail "to test against a mail server" python3-aiosmtpd
 group page "to look at the page of a preview" chromium-headless-shell
 group monitoring "to check metrics, alert rules and dashboards" prometheus
-group scripts "to check the scripts" shellcheck python3-venv
+group scripts "to check the scripts" shellcheck python3-venv python3-yaml
 group python "to install from PyPI" python3-venv
 group package "to build the package and a repository for its trial" dpkg-dev
 group image "to build the image and to read the compose file" podman runc docker-compose

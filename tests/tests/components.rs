@@ -1,16 +1,28 @@
-//! The unit tests of the components' Python, in `tests/components`.
+//! The unit tests of the components' Python, in `tests/components`, and the check of their shell.
 
 use std::process::Command;
 
 use anyhow::Result;
-use windlass_tests::cluster::Said;
+use windlass_tests::cluster::{Said, program};
+
+fn unittest(folder: &str) -> Command {
+    let mut unittest = Command::new("/usr/bin/python3");
+    unittest.args(["-B", "-m", "unittest", "discover", "--pattern", "*_test.py"]);
+    unittest.current_dir(format!("{}/{folder}", env!("CARGO_MANIFEST_DIR")));
+    unittest
+}
 
 #[test]
 fn the_unit_tests_of_their_python_pass() -> Result<()> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/components");
-    let mut unittest = Command::new("/usr/bin/python3");
-    unittest.args(["-B", "-m", "unittest", "discover", "--pattern", "*_test.py"]);
-    Said::of(unittest.current_dir(folder))?
+    Said::of(&mut unittest("components"))?
+        .ended(0)
+        .hides("Ran 0 tests");
+    Ok(())
+}
+
+#[test]
+fn their_embedded_shell_passes_shellcheck() -> Result<()> {
+    Said::of(unittest("shellcheck").env("WINDLASS_BIN", program()?))?
         .ended(0)
         .hides("Ran 0 tests");
     Ok(())
