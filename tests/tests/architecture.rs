@@ -1,44 +1,73 @@
-//! Keeps ARCHITECTURE.md true: which module may use which, and what the core must never depend on.
+//! Keeps ARCHITECTURE.md true: which crate and module may use which, and what the pure crates must
+//! never depend on.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::fs;
 
-use sources::Sources;
+use sources::{CRATES, Sources, root};
 
+mod disguises;
 mod sources;
 
-/// In the core a module uses only modules of earlier rows (or of its own).
-const CORE_ORDER: [&[&str]; 23] = [
-    &["ids", "backoff", "percent"],
-    &["reason"],
-    &["fence"],
-    &["codes"],
-    &["finding"],
-    &["snapshot"],
-    &["encrypted_secrets"],
-    &["yaml"],
-    &["gate"],
-    &["release", "model"],
-    &["acme"],
-    &["secrets"],
-    &["gates"],
-    &["component"],
-    &["render", "check", "observed"],
-    &["members"],
-    &["plan"],
-    &["outcome", "effects"],
-    &["regression"],
-    &["roll"],
-    &["report"],
-    &["preview", "health", "import"],
-    &["schema"],
+/// The crates without I/O, clock or randomness.
+const PURE: [&str; 5] = ["model", "render", "engine", "report", "import"];
+
+/// In these crates a module uses only modules of earlier rows.
+const MODULE_ORDER: [(&str, &[&[&str]]); 4] = [
+    (
+        "model",
+        &[
+            &["ids", "backoff", "percent", "shell"],
+            &["reason"],
+            &["fence"],
+            &["codes"],
+            &["finding"],
+            &["snapshot"],
+            &["encrypted_secrets"],
+            &["yaml"],
+            &["gate"],
+            &["release", "model"],
+            &["acme"],
+            &["secrets"],
+        ],
+    ),
+    (
+        "render",
+        &[&["gates"], &["component"], &["render", "check"]],
+    ),
+    (
+        "engine",
+        &[
+            &["observed"],
+            &["probe"],
+            &["members"],
+            &["plan"],
+            &["outcome", "effects"],
+            &["regression"],
+            &["roll"],
+        ],
+    ),
+    (
+        "report",
+        &[&["report"], &["preview", "health"], &["schema"]],
+    ),
 ];
 
-/// Folders of the worker that are adapters to one outside system each, or are close to one, and
-/// what each may use of the worker. Adapters know neither each other nor their callers.
-const MAY_USE: [(&str, &[&str]); 18] = [
+/// These convert the types of several rows, so only `no_files_need_each_other` orders their files.
+const UNORDERED: [&str; 2] = ["compat", "stored"];
+
+/// The files that may use a `compat` module, because a released signature or format passes through
+/// them.
+const COMPAT_EDGES: &[&str] = &[];
+
+/// What a module of `adapters` or `service` may use of these two crates. Every adapter is listed.
+const MAY_USE: &[(&str, &[&str])] = &[
     ("ports", &[]),
-    ("git", &["ports", "telemetry"]),
+    ("dns_client", &[]),
+    ("tls_client", &[]),
+    ("secrets", &[]),
+    ("store", &["ports"]),
+    ("git", &["ports"]),
     ("check", &["ports"]),
     ("node", &["ports", "secrets"]),
     ("probe", &["ports", "secrets", "dns_client"]),
@@ -118,37 +147,82 @@ const MAY_USE: [(&str, &[&str]); 18] = [
     ),
 ];
 
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
-}
-
-fn core() -> Sources {
-    Sources::read(&root().join("worker/core/src"))
-}
-
-fn worker() -> Sources {
-    Sources::read(&root().join("worker/src"))
+/// The packages in those tables of a crate's manifest whose names are accepted.
+fn dependencies(folder: &str, is_wanted: fn(&str) -> bool) -> Vec<String> {
+    let manifest = root().join("worker").join(folder).join("Cargo.toml");
+    let manifest = fs::read_to_string(manifest).expect("a manifest");
+    let tables = manifest
+        .split("\n[")
+        .filter_map(|table| table.split_once("]\n"));
+    let names: Vec<String> = tables
+        .filter(|(name, _)| name.ends_with("dependencies") && is_wanted(name))
+        .flat_map(|(_, entries)| entries.lines())
+        .filter_map(|entry| Some(entry.split_once(['.', ' '])?.0.to_owned()))
+        .collect();
+    assert!(!names.is_empty(), "found no dependencies of {folder}");
+    names
 }
 
 #[test]
-fn in_the_core_data_flows_one_way() {
-    let rank: BTreeMap<&str, usize> = CORE_ORDER
-        .iter()
-        .enumerate()
-        .flat_map(|(rank, modules)| modules.iter().map(move |module| (*module, rank)))
+fn every_crate_has_its_place() {
+    let entries = fs::read_dir(root().join("worker")).expect("a folder");
+    let internal: BTreeSet<String> = entries
+        .map(|entry| entry.expect("an entry"))
+        .filter(|entry| entry.path().join("Cargo.toml").is_file() && entry.file_name() != "core")
+        .map(|entry| entry.file_name().display().to_string())
         .collect();
-    let sources = core();
+    assert_eq!(internal, CRATES.map(str::to_owned).into());
+}
+
+/// This includes their tests, which would otherwise be rebuilt after an edit in a later crate.
+#[test]
+fn a_crate_uses_only_earlier_ones_and_no_facade() {
+    for (index, folder) in CRATES.into_iter().enumerate() {
+        let mut misplaced = dependencies(folder, |_| true);
+        misplaced.retain(|package| match package.strip_prefix("windlass-") {
+            // The lab and the fakes are built on the pure crates.
+            Some("tests") => PURE.contains(&folder),
+            Some(other) => !CRATES[..index].contains(&other),
+            None => package == "windlass",
+        });
+        assert!(misplaced.is_empty(), "{folder} depends on {misplaced:?}");
+    }
+}
+
+#[test]
+fn only_the_command_line_parses_arguments_and_uses_the_terminal() {
+    for folder in CRATES.into_iter().filter(|folder| *folder != "cli") {
+        let mut misplaced = dependencies(folder, |_| true);
+        misplaced.retain(|package| ["anstream", "clap", "console"].contains(&package.as_str()));
+        assert!(misplaced.is_empty(), "{folder} depends on {misplaced:?}");
+    }
+}
+
+/// The top-level module that contains `module`, if it is an ordered one of these crates.
+fn top_module<'a>(module: &'a [String], crates: &[&str]) -> Option<&'a str> {
+    let top = module.get(1)?.as_str();
+    (crates.contains(&module[0].as_str()) && !UNORDERED.contains(&top)).then_some(top)
+}
+
+#[test]
+fn in_the_pure_crates_data_flows_one_way() {
+    let sources = Sources::product();
+    let uses = sources.uses();
     let mut broken = BTreeSet::new();
-    for (module, used) in sources.uses() {
-        let Some(own) = module.first() else { continue };
-        let Some(own_rank) = rank.get(own.as_str()) else {
-            broken.insert(format!("{own} has no place in CORE_ORDER"));
-            continue;
-        };
-        for other in used.iter().filter_map(|used| used.first()) {
-            let other_rank = rank.get(other.as_str());
-            if other != own && other_rank.is_none_or(|rank| rank >= own_rank) {
-                broken.insert(format!("{} uses {other}", sources.file(module).display()));
+    for (folder, rows) in MODULE_ORDER {
+        let rank = |name| rows.iter().position(|row| row.contains(&name));
+        for (module, used) in &uses {
+            let Some(top) = top_module(module, &[folder]) else {
+                continue;
+            };
+            if rank(top).is_none() {
+                broken.insert(format!("{folder}::{top} has no place in MODULE_ORDER"));
+                continue;
+            }
+            for other in used.iter().filter_map(|used| top_module(used, &[folder])) {
+                if other != top && rank(other) >= rank(top) {
+                    broken.insert(format!("{} uses {other}", sources.file(module)));
+                }
             }
         }
     }
@@ -157,59 +231,70 @@ fn in_the_core_data_flows_one_way() {
 
 #[test]
 fn adapters_do_not_know_each_other() {
-    let sources = worker();
+    let crates = ["adapters", "service"];
+    let sources = Sources::product();
     let mut broken = BTreeSet::new();
     for (module, used) in sources.uses() {
-        let own = module.first().map_or("", String::as_str);
-        let Some((_, allowed)) = MAY_USE.iter().find(|(name, _)| *name == own) else {
+        let Some(top) = top_module(module, &crates) else {
             continue;
         };
-        for other in used.iter().filter_map(|used| used.first()) {
-            if other != own && !allowed.contains(&other.as_str()) {
-                broken.insert(format!("{} uses {other}", sources.file(module).display()));
+        let Some((_, allowed)) = MAY_USE.iter().find(|(name, _)| *name == top) else {
+            if module[0] == "adapters" {
+                broken.insert(format!("the adapter {top} has no place in MAY_USE"));
+            }
+            continue;
+        };
+        for other in used.iter().filter_map(|used| top_module(used, &crates)) {
+            if other != top && !allowed.contains(&other) {
+                broken.insert(format!("{} uses {other}", sources.file(module)));
             }
         }
     }
     assert!(broken.is_empty(), "{broken:#?}");
 }
 
+/// A `compat` module keeps released items that have a successor.
+#[test]
+fn only_the_edges_use_compat_modules() {
+    let is_compat = |module: &[String]| module.iter().any(|name| name == "compat");
+    let sources = Sources::product();
+    let mut uses = sources.uses();
+    uses.retain(|module, used| !is_compat(module) && used.iter().any(|used| is_compat(used)));
+    let users: BTreeSet<&str> = uses.keys().map(|module| sources.file(module)).collect();
+    assert_eq!(users, COMPAT_EDGES.iter().copied().collect());
+}
+
 /// This way a file can be read with those that it uses, and they without it.
 #[test]
 fn no_files_need_each_other() {
-    for sources in [core(), worker()] {
-        let mut uses = sources.uses();
-        // A file that uses none of the rest is in no circle, and neither is one that none of the
-        // rest uses.
-        loop {
-            let left: BTreeSet<_> = uses.keys().copied().collect();
-            let used: BTreeSet<_> = uses.values().flatten().copied().collect();
-            uses.retain(|module, of| {
-                of.retain(|other| left.contains(other));
-                !of.is_empty() && used.contains(module)
-            });
-            if uses.len() == left.len() {
-                break;
-            }
+    let mut uses = Sources::product().uses();
+    // A file that uses none of the rest is in no circle, and neither is one that none of the
+    // rest uses.
+    loop {
+        let left: BTreeSet<_> = uses.keys().copied().collect();
+        let used: BTreeSet<_> = uses.values().flatten().copied().collect();
+        uses.retain(|module, of| {
+            of.retain(|other| left.contains(other));
+            !of.is_empty() && used.contains(module)
+        });
+        if uses.len() == left.len() {
+            break;
         }
-        let circles: Vec<String> = uses
-            .iter()
-            .map(|(module, of)| {
-                let of: Vec<_> = of.iter().map(|other| other.join("::")).collect();
-                format!("{} uses {}", module.join("::"), of.join(", "))
-            })
-            .collect();
-        assert!(circles.is_empty(), "{circles:#?}");
     }
+    let circles: Vec<String> = uses
+        .iter()
+        .map(|(module, of)| {
+            let of: Vec<_> = of.iter().map(|other| other.join("::")).collect();
+            format!("{} uses {}", module.join("::"), of.join(", "))
+        })
+        .collect();
+    assert!(circles.is_empty(), "{circles:#?}");
 }
 
 /// This way a name is clear without looking up its import.
 #[test]
 fn the_name_of_a_public_type_stands_for_one_thing() {
-    let (core, worker) = (core(), worker());
-    let mut types = core.public_types();
-    for (name, files) in worker.public_types() {
-        types.entry(name).or_default().extend(files);
-    }
+    let mut types = Sources::product().public_types();
     types.retain(|_, files| files.len() > 1);
     assert!(types.is_empty(), "{types:#?}");
 }
@@ -224,33 +309,29 @@ fn only_the_program_embeds_the_starter_and_the_manual() {
     let mut folders = vec![root().join("worker"), root().join("tests")];
     let mut embedding = Vec::new();
     while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder).expect("a folder") {
+        for entry in fs::read_dir(folder).expect("a folder") {
             let path = entry.expect("an entry").path();
             if path.is_dir() {
                 folders.push(path);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
-                let text = std::fs::read_to_string(&path).expect("a source file");
+                let text = fs::read_to_string(&path).expect("a source file");
                 embedding.extend(text.lines().any(is_data).then_some(path));
             }
         }
     }
-    assert_eq!(embedding, [root().join("worker/cli/src/embedded_files.rs")]);
+    assert_eq!(embedding, [root().join("worker/src/embedded_files.rs")]);
 }
 
 #[test]
-fn the_core_depends_on_nothing_that_does_io() {
-    let core = root().join("worker/core");
-    let manifest = std::fs::read_to_string(core.join("Cargo.toml")).expect("manifest");
-    let dependencies = manifest.split("[dev-dependencies]").next();
-    let dependencies = dependencies.expect("the first part");
-    for banned in [
+fn the_pure_crates_depend_on_nothing_that_does_io() {
+    let banned = [
         "tokio", "git2", "reqwest", "openssh", "rusqlite", "tracing", "axum", "tempfile", "rand",
         "uuid",
-    ] {
-        assert!(
-            !dependencies.contains(&format!("{banned}.")),
-            "the core must not depend on {banned}"
-        );
+    ];
+    for folder in PURE {
+        let mut impure = dependencies(folder, |table| table != "dev-dependencies");
+        impure.retain(|package| banned.contains(&package.as_str()));
+        assert!(impure.is_empty(), "{folder} depends on {impure:?}");
     }
     let banned = [
         "std::fs",
@@ -259,8 +340,15 @@ fn the_core_depends_on_nothing_that_does_io() {
         "std::process",
         "SystemTime",
         "Instant::now",
+        "Timestamp::now",
         "HashMap",
     ];
-    let broken = Sources::read(&core.join("src")).naming(&banned);
+    let mut broken = Vec::new();
+    let files = Sources::product().files();
+    for file in files.filter(|file| PURE.iter().any(|folder| file.path.starts_with(folder))) {
+        let paths = file.paths.iter().map(|path| path.join("::"));
+        let impure = paths.filter(|path| banned.iter().any(|banned| path.contains(banned)));
+        broken.extend(impure.map(|path| format!("{} names {path}", file.path)));
+    }
     assert!(broken.is_empty(), "{broken:#?}");
 }

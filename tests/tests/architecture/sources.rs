@@ -1,25 +1,50 @@
-//! The files of a crate, and which of them use which. Test code does not count.
+//! The files of the internal crates, and which of them use which. Test code does not count.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
-use syn::punctuated::Punctuated;
+use proc_macro2::{TokenStream, TokenTree};
 use syn::visit::{self, Visit};
-use syn::{Attribute, Item, Token, UseTree, Visibility};
+use syn::{Attribute, Item, Lit, Member, Meta, UseTree, Visibility};
 
-/// A module's path from the root of its crate.
+/// The folders of the internal crates in `worker`. Each uses only earlier ones.
+pub(super) const CRATES: [&str; 9] = [
+    "model",
+    "render",
+    "engine",
+    "report",
+    "import",
+    "adapters",
+    "service",
+    "operations",
+    "cli",
+];
+
+pub(super) fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+/// The folder of a module's crate, then its path in that crate.
 type ModulePath = Vec<String>;
 
 /// One file.
 #[derive(Default)]
-struct Module {
-    file: PathBuf,
+pub(super) struct Module {
+    /// Below `worker`.
+    pub(super) path: String,
     children: BTreeSet<String>,
     /// Names that it imports or re-exports, with the paths that they stand for.
     imports: BTreeMap<String, Vec<String>>,
     public_types: BTreeSet<String>,
-    /// Paths that its code names, without those of its imports.
-    paths: BTreeSet<Vec<String>>,
+    /// Paths that it imports or names, as written, without those that it only re-exports.
+    pub(super) paths: BTreeSet<Vec<String>>,
+    /// Every identifier.
+    pub(super) names: BTreeSet<String>,
+    /// Fields of fields, outside macros: "known.gates".
+    pub(super) fields: BTreeSet<String>,
+    /// The values of its string literals.
+    pub(super) strings: BTreeSet<String>,
 }
 
 pub(super) struct Sources {
@@ -27,38 +52,35 @@ pub(super) struct Sources {
 }
 
 impl Sources {
-    /// All that `lib.rs` in this folder declares.
-    pub(super) fn read(src: &Path) -> Self {
-        let mut sources = Self {
-            modules: BTreeMap::new(),
-        };
-        sources.load(&src.join("lib.rs"), src, Vec::new());
-        sources
+    /// All that the crates' `lib.rs` declare.
+    pub(super) fn product() -> &'static Self {
+        static PRODUCT: LazyLock<Sources> = LazyLock::new(|| {
+            let mut sources = Sources {
+                modules: BTreeMap::new(),
+            };
+            for name in CRATES {
+                let src = format!("{name}/src");
+                sources.load(format!("{src}/lib.rs"), &src, vec![name.to_owned()]);
+            }
+            sources
+        });
+        &PRODUCT
     }
 
-    fn load(&mut self, file: &Path, folder: &Path, path: ModulePath) {
-        let text = std::fs::read_to_string(file).expect("a source file");
-        let parsed = syn::parse_file(&text).expect("Rust");
-        let mut module = Module {
-            file: file.to_path_buf(),
-            ..Module::default()
-        };
-        for item in &parsed.items {
-            if is_for_tests(attributes(item)) {
-                continue;
-            }
-            module.take(item);
-        }
+    fn load(&mut self, file: String, folder: &str, path: ModulePath) {
+        let worker = root().join("worker");
+        let text = std::fs::read_to_string(worker.join(&file)).expect(&file);
+        let module = Module::parse(file, &text);
         for child in module.children.clone() {
-            let alone = folder.join(format!("{child}.rs"));
-            let inside = folder.join(&child);
-            let file = match alone.is_file() {
+            let alone = format!("{folder}/{child}.rs");
+            let inside = format!("{folder}/{child}");
+            let file = match worker.join(&alone).is_file() {
                 true => alone,
-                false => inside.join("mod.rs"),
+                false => format!("{inside}/mod.rs"),
             };
             let mut path = path.clone();
             path.push(child);
-            self.load(&file, &inside, path);
+            self.load(file, &inside, path);
         }
         self.modules.insert(path, module);
     }
@@ -75,14 +97,18 @@ impl Sources {
         uses.collect()
     }
 
-    /// A path as this module writes it, from the root of the crate; `None` for one in another
-    /// crate.
+    /// A path as this module writes it, from its crate on; `None` in a crate that is not ours.
     fn absolute(&self, module: &ModulePath, named: &[String], depth: u8) -> Option<ModulePath> {
         let (first, rest) = named.split_first()?;
         let mut from = match first.as_str() {
-            "crate" => Vec::new(),
+            "crate" => module[..1].to_vec(),
+            name if let Some(folder) = name.strip_prefix("windlass_")
+                && CRATES.contains(&folder) =>
+            {
+                vec![folder.to_owned()]
+            }
             "self" => module.clone(),
-            "super" => module.split_last()?.1.to_vec(),
+            "super" if module.len() > 1 => module[..module.len() - 1].to_vec(),
             child if self.modules[module].children.contains(child) => {
                 let mut path = module.clone();
                 path.push(child.to_owned());
@@ -119,27 +145,20 @@ impl Sources {
         }
     }
 
-    pub(super) fn file(&self, module: &ModulePath) -> &Path {
-        &self.modules[module].file
+    pub(super) fn file(&self, module: &ModulePath) -> &str {
+        &self.modules[module].path
     }
 
-    /// Files that name one of these, and which.
-    pub(super) fn naming(&self, banned: &[&str]) -> Vec<String> {
-        let modules = self.modules.values();
-        let named = modules.flat_map(|module| {
-            let paths = module.paths.iter().map(|path| path.join("::"));
-            let found = paths.filter(|path| banned.iter().any(|banned| path.contains(banned)));
-            found.map(|path| format!("{} names {path}", module.file.display()))
-        });
-        named.collect()
+    pub(super) fn files(&self) -> impl Iterator<Item = &Module> {
+        self.modules.values()
     }
 
     /// Each name of a type that others can see, with the files that define one.
-    pub(super) fn public_types(&self) -> BTreeMap<&str, Vec<&Path>> {
-        let mut types: BTreeMap<&str, Vec<&Path>> = BTreeMap::new();
+    pub(super) fn public_types(&self) -> BTreeMap<&str, Vec<&str>> {
+        let mut types: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for module in self.modules.values() {
             for name in &module.public_types {
-                types.entry(name).or_default().push(&module.file);
+                types.entry(name).or_default().push(&module.path);
             }
         }
         types
@@ -147,6 +166,21 @@ impl Sources {
 }
 
 impl Module {
+    pub(super) fn parse(file: String, text: &str) -> Self {
+        let parsed = syn::parse_file(text).expect(&file);
+        let mut module = Self {
+            path: file,
+            ..Self::default()
+        };
+        for item in &parsed.items {
+            if is_for_tests(attributes(item)) {
+                continue;
+            }
+            module.take(item);
+        }
+        module
+    }
+
     fn take(&mut self, item: &Item) {
         let mut named = |visibility: &Visibility, name: &syn::Ident| {
             if !matches!(visibility, Visibility::Inherited) {
@@ -157,18 +191,44 @@ impl Module {
             Item::Mod(child) if child.content.is_none() => {
                 self.children.insert(child.ident.to_string());
             }
-            Item::Use(import) => {
-                let is_private = matches!(import.vis, Visibility::Inherited);
-                self.import(&mut Vec::new(), &import.tree, is_private);
-            }
             Item::Struct(it) => named(&it.vis, &it.ident),
             Item::Enum(it) => named(&it.vis, &it.ident),
             Item::Trait(it) => named(&it.vis, &it.ident),
             Item::Type(it) => named(&it.vis, &it.ident),
             _ => {}
         }
-        if !matches!(item, Item::Use(_)) {
-            self.visit_item(item);
+        self.visit_item(item);
+    }
+
+    /// The arguments of a macro have no syntax tree.
+    fn take_tokens(&mut self, tokens: TokenStream) {
+        let mut path = Vec::new();
+        let mut colons = 0;
+        for token in tokens {
+            match token {
+                TokenTree::Punct(punct) if punct.as_char() == ':' => {
+                    colons += 1;
+                    continue;
+                }
+                TokenTree::Ident(name) => {
+                    if colons != 2 {
+                        self.take_path(std::mem::take(&mut path));
+                    }
+                    self.visit_ident(&name);
+                    path.push(name.to_string());
+                }
+                TokenTree::Punct(_) => self.take_path(std::mem::take(&mut path)),
+                TokenTree::Group(group) => self.take_tokens(group.stream()),
+                TokenTree::Literal(literal) => self.visit_lit(&Lit::new(literal)),
+            }
+            colons = 0;
+        }
+        self.take_path(path);
+    }
+
+    fn take_path(&mut self, path: Vec<String>) {
+        if path.len() > 1 {
+            self.paths.insert(path);
         }
     }
 
@@ -189,7 +249,7 @@ impl Module {
             }
             UseTree::Name(name) => (name.ident.to_string(), name.ident.to_string()),
             UseTree::Rename(name) => (name.rename.to_string(), name.ident.to_string()),
-            UseTree::Glob(_) => return,
+            UseTree::Glob(_) => ("*".to_owned(), "self".to_owned()),
         };
         let mut path = before.clone();
         let name = match last.as_str() {
@@ -214,12 +274,50 @@ impl<'ast> Visit<'ast> for Module {
         }
     }
 
-    fn visit_path(&mut self, path: &'ast syn::Path) {
-        if path.segments.len() > 1 {
-            let names = path.segments.iter().map(|part| part.ident.to_string());
-            self.paths.insert(names.collect());
+    fn visit_impl_item_fn(&mut self, method: &'ast syn::ImplItemFn) {
+        if !is_for_tests(&method.attrs) {
+            visit::visit_impl_item_fn(self, method);
         }
+    }
+
+    fn visit_item_use(&mut self, import: &'ast syn::ItemUse) {
+        let is_private = matches!(import.vis, Visibility::Inherited);
+        self.import(&mut Vec::new(), &import.tree, is_private);
+        visit::visit_item_use(self, import);
+    }
+
+    fn visit_path(&mut self, path: &'ast syn::Path) {
+        let names = path.segments.iter().map(|part| part.ident.to_string());
+        self.take_path(names.collect());
         visit::visit_path(self, path);
+    }
+
+    fn visit_expr_field(&mut self, field: &'ast syn::ExprField) {
+        if let syn::Expr::Field(base) = &*field.base
+            && let (Member::Named(outer), Member::Named(inner)) = (&base.member, &field.member)
+        {
+            self.fields.insert(format!("{outer}.{inner}"));
+        }
+        visit::visit_expr_field(self, field);
+    }
+
+    fn visit_macro(&mut self, call: &'ast syn::Macro) {
+        self.visit_path(&call.path);
+        self.take_tokens(call.tokens.clone());
+    }
+
+    fn visit_ident(&mut self, name: &'ast syn::Ident) {
+        self.names.insert(name.to_string());
+    }
+
+    fn visit_lit_str(&mut self, literal: &'ast syn::LitStr) {
+        self.strings.insert(literal.value());
+    }
+
+    fn visit_attribute(&mut self, attribute: &'ast Attribute) {
+        if !attribute.path().is_ident("doc") {
+            visit::visit_attribute(self, attribute);
+        }
     }
 
     /// Who may see an item says nothing about what it uses.
@@ -242,11 +340,13 @@ fn attributes(item: &Item) -> &[Attribute] {
     }
 }
 
+/// `cfg(test)`, or `cfg(any(test, feature = …))` for the tests of later crates.
 fn is_for_tests(attributes: &[Attribute]) -> bool {
-    attributes.iter().any(|attribute| {
-        let list = Punctuated::<syn::Path, Token![,]>::parse_terminated;
-        let cfg = attribute.path().is_ident("cfg");
-        let names = cfg.then(|| attribute.parse_args_with(list).ok()).flatten();
-        names.is_some_and(|names| names.iter().any(|name| name.is_ident("test")))
+    attributes.iter().any(|attribute| match &attribute.meta {
+        Meta::List(list) if list.path.is_ident("cfg") => {
+            let condition = list.tokens.to_string().replace(' ', "");
+            condition == "test" || condition.starts_with("any(test,")
+        }
+        _ => false,
     })
 }

@@ -8,19 +8,23 @@ use tokio::sync::Mutex;
 use windlass_adapters::node::{Nodes, SshTarget};
 use windlass_adapters::probe::NetProber;
 use windlass_engine::members::Standing;
-use windlass_engine::observed::{AttemptPhase, NodeObservation, NodeState, Observed};
+use windlass_engine::observed::{AttemptPhase, NodeObservation, Observed};
 use windlass_engine::outcome::Outcome;
+use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::finding::Findings;
 use windlass_model::model::{Drift, Model};
+use windlass_operations::console::Console as _;
+use windlass_operations::examples;
+use windlass_operations::held::{correction, held_commit, rolled_model};
 use windlass_render::component;
 use windlass_report::health::{
-    AlertKind, HealthAlert, HealthFacts, HealthGrid, HealthReport, HealthTopology, published_hosts,
+    HealthFacts, HealthGrid, HealthReport, HealthTopology, published_hosts,
 };
 use windlass_report::report;
 use windlass_report::report::applications::ApplicationTable;
 use windlass_report::report::message::{Level, Message, Step};
 use windlass_report::report::refusal::finding_step;
-use windlass_report::report::status::{self, ClusterFacts, first_to_end};
+use windlass_report::report::status::{self, ClusterFacts, first_to_end, is_stuck};
 use windlass_service::certificates::{self, CertificateView};
 use windlass_service::health::HealthCheck;
 use windlass_service::json_output::{ClusterStatus, StatusAlert};
@@ -29,11 +33,10 @@ use windlass_service::overview::latest;
 use windlass_service::roll::Probes;
 
 use super::cert::report_findings;
-use super::held::{correction, held_commit, rolled_model};
-use super::session::Checkout;
-use super::{BuiltInFiles, Exit, examples, history, outdated};
+use super::session::Session;
+use super::{BuiltInFiles, Exit, history, outdated};
 
-pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow::Result<Exit> {
+pub(super) async fn run(session: &Session<'_>, files: &BuiltInFiles) -> anyhow::Result<Exit> {
     let Some((model, best)) = session.known_nodes()? else {
         return Ok(Exit::Findings);
     };
@@ -52,10 +55,10 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
         session.output.note(&text);
     }
     let health = check_health(session, probes, reachable, &observed).await?;
-    let alerts = HealthReport::of(&health).alerts;
+    let alerts = HealthReport::of(&health).into_alerts();
     let listed = alerts.iter().map(|alert| StatusAlert {
-        subject: alert.key.1.clone(),
-        urgent: alert.is_urgent(),
+        subject: alert.key.subject.clone(),
+        urgent: alert.urgent,
         title: alert.message.headline.plain(),
     });
     let history = history::read(session, &model.cluster.name).await;
@@ -79,7 +82,7 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
         let findings = status.certificates.iter().map(|view| &view.findings);
         report_findings(session.output, findings);
     }
-    let messages = messages(&facts, &alerts);
+    let messages = status::with_alerts(&facts, &alerts);
     session.output.result(&status, || {
         text(session, &messages, &facts, &status, &health)
     })?;
@@ -92,7 +95,7 @@ pub(super) async fn run(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow:
 }
 
 async fn check_health(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     probes: Probes<'_, Nodes, NetProber>,
     model: Model,
     observed: &Observed,
@@ -115,38 +118,6 @@ async fn check_health(
     Ok(check.run(observed.clone()).await)
 }
 
-/// In the order of the web UI: a stuck node, outages, a rollback, other alerts.
-fn messages(facts: &ClusterFacts, alerts: &[HealthAlert]) -> Vec<Message> {
-    // Refused logins usually have one reason, which the nodes' message gives once.
-    let is_login = |alert: &HealthAlert| {
-        let seen = facts.observed.nodes.get(alert.key.1.as_str());
-        alert.key.0 == AlertKind::Node
-            && !alert.is_urgent()
-            && seen.is_some_and(|it| {
-                !matches!(it, NodeObservation::State(_)) && !ClusterFacts::is_dark(it)
-            })
-    };
-    let shown = alerts.iter().filter(|alert| !is_login(alert));
-    let mut all: Vec<Message> = shown.map(|alert| alert.message.clone()).collect();
-    if all.is_empty() {
-        return vec![status::message(facts)];
-    }
-    let nodes = status::beside_alerts(facts);
-    let before = all
-        .iter()
-        .filter(|message| message.level >= nodes.level)
-        .count();
-    all.insert(
-        if facts.observed.states().any(is_stuck) {
-            0
-        } else {
-            before
-        },
-        nodes,
-    );
-    all
-}
-
 fn exit(status: &ClusterStatus, best: Exit) -> Exit {
     let observed = &status.observed;
     if observed.states().any(is_stuck) {
@@ -167,7 +138,7 @@ fn exit(status: &ClusterStatus, best: Exit) -> Exit {
 }
 
 /// Changes neither the JSON nor the exit code.
-fn mention_outdated(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow::Result<()> {
+fn mention_outdated(session: &Session<'_>, files: &BuiltInFiles) -> anyhow::Result<()> {
     let output = session.output;
     let mut warnings = Findings::default();
     let line = outdated::advise(files, &*session.snapshot(None)?, &mut warnings)?;
@@ -178,13 +149,8 @@ fn mention_outdated(session: &Checkout<'_>, files: &BuiltInFiles) -> anyhow::Res
     Ok(())
 }
 
-fn is_stuck(state: &NodeState) -> bool {
-    let attempt = state.attempt.as_ref();
-    attempt.is_some_and(|attempt| attempt.phase == AttemptPhase::Stuck)
-}
-
 /// Without the sites.
-async fn facts(session: &Checkout<'_>, model: &Model, status: &ClusterStatus) -> ClusterFacts {
+async fn facts(session: &Session<'_>, model: &Model, status: &ClusterStatus) -> ClusterFacts {
     let (mut observed, mut report) = (status.observed.clone(), status.latest.as_ref());
     let mut held = held_commit(session, &observed, report).await;
     if status::shows_rollback(&observed)
@@ -230,7 +196,7 @@ async fn facts(session: &Checkout<'_>, model: &Model, status: &ClusterStatus) ->
 }
 
 fn text(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     messages: &[Message],
     facts: &ClusterFacts,
     of: &ClusterStatus,

@@ -11,13 +11,12 @@ mod records;
 mod shown;
 mod surface;
 
-pub use change::{Extent, PublicChange, PublicThing, SitePort};
+pub use change::{Extent, PublicChange, PublicThing, ShownChange, ShownChangeKind, SitePort};
 pub use listening::new_ports;
 pub(crate) use ports::by_definition;
 pub(crate) use records::absolute;
 pub use records::upwards;
 pub use shown::shown_between;
-pub use shown::{ShownChange, ShownChangeKind, StoredEffects};
 pub use surface::{Surface, between};
 
 #[cfg(test)]

@@ -7,5 +7,7 @@ pub mod members;
 pub mod observed;
 pub mod outcome;
 pub mod plan;
+pub mod probe;
 pub mod regression;
 pub mod roll;
+pub mod stored;

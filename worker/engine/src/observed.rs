@@ -8,7 +8,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use windlass_model::gate::Probe;
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
-use windlass_model::release::{ReleaseComponent, ReleaseMeta, TASKS_COMPONENT};
+use windlass_model::release::{ReleaseComponent, ReleaseMeta};
+use windlass_model::stored::{Extensible as _, NotUnderstood};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeState {
@@ -108,27 +109,6 @@ impl NodeState {
         use AttemptPhase::{Activated, Activating, RollingBack};
         let phase = self.attempt.as_ref().map(|attempt| attempt.phase);
         matches!(phase, Some(Activating | Activated | RollingBack))
-    }
-
-    /// The rolling task that is under way in its cluster, as `COMPONENT.TASK`.
-    #[doc(hidden)]
-    pub fn rolling_task(&self) -> Option<&str> {
-        let reply = self.components.get(TASKS_COMPONENT)?.reply.as_ref()?;
-        reply.said.as_deref().ok()
-    }
-
-    /// This struct cannot get a new field, so it is kept under the name that is reserved for tasks.
-    #[doc(hidden)]
-    pub fn set_rolling_task(&mut self, task: &str) {
-        if let Ok(name) = TASKS_COMPONENT.parse() {
-            self.components.entry(name).or_default().reply = Some(StateReply {
-                said: Ok(task.to_owned()),
-                runs: true,
-                by_hand: false,
-                busy: false,
-                awaits_turn: false,
-            });
-        }
     }
 
     /// The hosts that its release serves over TLS, according to its gates.
@@ -232,6 +212,23 @@ pub enum NodeObservation {
     Refused(String),
 }
 
+/// A node whose release this version must not act on.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("the release on {node} cannot be used: {why}")]
+pub struct UnusableRelease {
+    node: NodeName,
+    why: NotUnderstood,
+}
+
+impl UnusableRelease {
+    pub fn of(state: &NodeState) -> Option<Self> {
+        let release = state.current.as_ref()?;
+        let why = release.understood().err()?;
+        let node = release.node.clone();
+        Some(Self { node, why })
+    }
+}
+
 impl Found {
     pub fn in_place(&self) -> impl Iterator<Item = (&NodePath, InPlace)> {
         let files = match self {
@@ -256,11 +253,6 @@ impl Observed {
             NodeObservation::State(state) => Some(state),
             NodeObservation::Unreachable(_) | NodeObservation::Refused(_) => None,
         }
-    }
-
-    #[doc(hidden)]
-    pub fn rolling_task(&self) -> Option<&str> {
-        self.states().find_map(NodeState::rolling_task)
     }
 
     pub fn highest_fence(&self) -> u64 {

@@ -2,17 +2,13 @@
 //! its components do when they change, and how to probe that they work, because a node may have to
 //! go back to it long after the repository moved on.
 
-mod application;
-mod directives;
 mod members;
 mod offers;
 mod remarks;
-mod remote_probe;
 mod review;
 mod steps;
 mod takeover;
 mod task;
-mod watch_options;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,21 +20,18 @@ use serde::{Deserialize, Serialize};
 use crate::finding::Finding;
 use crate::gate::{Gate, Sources};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
+use crate::stored::ScriptView;
+use crate::stored::{deserialize_sources, serialize_sources};
 
-pub use application::ApplicationProbe;
-pub use directives::Directives;
 pub use members::{Members, STATE_SECONDS};
 pub use offers::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
 pub use remarks::Remarks;
 pub use remarks::ShownThing;
-pub use remote_probe::RemoteProbe;
 pub use review::{Reviewable, Reviewed};
 pub use steps::{Part, ReleaseStep};
 pub use takeover::Questions;
 pub use task::{ReleaseTask, TaskStage};
-pub use task::{TASK_RECORDS, TASKS_COMPONENT, TIMERS_COMPONENT};
-pub use watch_options::ValueUnit;
-pub use watch_options::WatchOptions;
+pub use task::{TASK_RECORDS, TIMERS_COMPONENT};
 
 /// The placeholder for the SOA serial in a rendered zone file. The node replaces it at activation:
 /// with the same serial while the file's other bytes are the same, else with a higher one (RFC
@@ -159,10 +152,28 @@ pub struct ReleaseComponent {
     pub watch: Vec<Gate>,
 }
 
+pub fn empty_component(name: ComponentName) -> ReleaseComponent {
+    ReleaseComponent {
+        name,
+        packages: Vec::new(),
+        checks: Vec::new(),
+        apply: Vec::new(),
+        drain: Vec::new(),
+        undrain: Vec::new(),
+        remove: Vec::new(),
+        units: Vec::new(),
+        takeover: Vec::new(),
+        members: None,
+        needs: Vec::new(),
+        watch: Vec::new(),
+    }
+}
+
 impl Apply {
     /// `once: first`.
-    pub(crate) fn is_first(&self) -> bool {
-        self.once && Directives::of(&self.command.run).first
+    #[doc(hidden)]
+    pub fn is_first(&self) -> bool {
+        self.once && ScriptView::of(&self.command.run).directives.first
     }
 }
 
@@ -189,7 +200,8 @@ impl ReleaseMeta {
     }
 
     /// The files whose change calls for one of the component's `once` actions.
-    pub(crate) fn once_files(&self, name: &ComponentName) -> BTreeMap<&NodePath, &FileMeta> {
+    #[doc(hidden)]
+    pub fn once_files(&self, name: &ComponentName) -> BTreeMap<&NodePath, &FileMeta> {
         let actions = self.component(name).into_iter().flat_map(|it| &it.apply);
         let once: Vec<&Apply> = actions.filter(|action| action.once).collect();
         let takes_all = once.iter().any(|action| action.when.is_empty());
@@ -222,6 +234,8 @@ pub struct ReleaseMeta {
     pub components: Vec<ReleaseComponent>,
     pub gates: Vec<Gate>,
     /// Content digest of every repository file that was an input (not part of the digest).
+    #[serde(serialize_with = "serialize_sources")]
+    #[serde(deserialize_with = "deserialize_sources")]
     pub sources: BTreeMap<String, Digest>,
 }
 
@@ -247,44 +261,6 @@ pub struct Bundle {
     /// What the gates follow from. It is kept outside the releases, because a line that moves
     /// changes none of them.
     pub sources: Sources,
-}
-
-impl Release {
-    /// What identifies a release: paths, contents, modes, owners, components and packages. Gates,
-    /// checks and provenance may change without a node's turn. What is run between rolls may not,
-    /// because it is read from the node.
-    pub fn digest_of(
-        files: &BTreeMap<NodePath, FileMeta>,
-        components: &[ReleaseComponent],
-    ) -> Digest {
-        let mut parts: Vec<String> = Vec::new();
-        for (path, file) in files {
-            parts.push(format!(
-                "{path} {} {} {} {}",
-                file.digest, file.mode, file.owner, file.component
-            ));
-        }
-        for component in components {
-            parts.push(format!(
-                "{} {}",
-                component.name,
-                component.packages.join(" ")
-            ));
-            if component.needs_looks() || component.stores_tasks() {
-                let own = component;
-                let commands = (
-                    &own.apply,
-                    &own.drain,
-                    &own.undrain,
-                    &own.remove,
-                    &own.units,
-                );
-                let all = (&own.members, &own.needs, &own.watch, commands);
-                parts.push(serde_json::to_string(&all).unwrap_or_default());
-            }
-        }
-        Digest::of_parts(parts.iter().map(String::as_bytes))
-    }
 }
 
 impl Bundle {

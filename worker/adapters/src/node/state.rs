@@ -9,6 +9,7 @@ use windlass_engine::observed::{
     Attempt, ComponentState, DriftKind, DueMark, Found, HeldAddresses, InPlace, NodeState,
     StateReply,
 };
+use windlass_engine::stored::set_rolling_task;
 use windlass_model::ids::{ComponentName, Digest};
 use windlass_model::release::{Questions, ReleaseMeta};
 
@@ -41,7 +42,7 @@ pub(super) fn parse(answer: &AgentResponse) -> Result<NodeState, String> {
         },
     };
     if let Some(task) = answer.one("rolling-task") {
-        state.set_rolling_task(task);
+        set_rolling_task(&mut state, task);
     }
     for values in answer.all("drift") {
         let [path, kind] = values else {

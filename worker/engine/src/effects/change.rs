@@ -71,6 +71,32 @@ pub enum PublicThing {
     },
 }
 
+/// Something that a component shows, such as an application's version.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ShownChange {
+    /// "stack shop".
+    pub what: String,
+    pub change: ShownChangeKind,
+    /// "1.4.2", "1.4.1 → 1.4.2", "(its data stays)"; may be empty.
+    pub detail: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ShownChangeKind {
+    Removed,
+    Changed,
+    Added,
+}
+
+impl ShownChange {
+    /// "stack shop 1.4.1 → 1.4.2"
+    pub fn text(&self) -> String {
+        let text = format!("{} {}", self.what, self.detail);
+        text.trim_end().to_owned()
+    }
+}
+
 /// Where a site's application must listen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SitePort {

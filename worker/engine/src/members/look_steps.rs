@@ -3,13 +3,15 @@
 use jiff::SignedDuration;
 use windlass_model::gate::Gate;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::release::{Apply, ReleaseComponent, WatchOptions};
+use windlass_model::release::{Apply, ReleaseComponent};
+use windlass_model::stored::WatchView;
 
 use super::answer::AnswerWord;
 use super::job::JobKind;
 use super::look::{ComponentLook, Heard};
 use super::table::{Decision, MemberStep, Table, Verb, Wait};
 use crate::observed::{DueMark, NodeState, StateReply};
+use crate::stored::RollingTaskView as _;
 
 /// An old copy of the note must not have a person's word carried out a second time.
 const WORD_LASTS: SignedDuration = SignedDuration::from_hours(1);
@@ -218,7 +220,7 @@ impl<'a> ComponentLook<'a> {
                     .is_some_and(|it| it.after.contains(&mesh.name))
             })
             .flat_map(|mesh| &mesh.watch)
-            .filter(|gate| WatchOptions::of(gate).link && self.machines.may_probe(node, gate))
+            .filter(|gate| WatchView::of(gate).options.link && self.machines.may_probe(node, gate))
             .filter(|gate| gate.needs.iter().any(|peer| self.is_in(peer)))
             .collect()
     }

@@ -9,6 +9,7 @@ use windlass_model::gate::{Gate, GateScope, Sources};
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::model::{Drift, Policy};
 use windlass_model::release::{Release, ReleaseMeta};
+use windlass_model::stored::Extensible as _;
 
 use super::actions::{Actions, BadGlob, actions};
 use super::changes::changes;
@@ -41,6 +42,11 @@ pub fn make_with(input: &Input<'_>, context: &PlanningContext) -> Plan {
         member_gates::fit(input, &systems, &mut plan);
         remote_gates::fit(input, context, &mut plan);
         plan.sources.append(&mut sources(input, &plan));
+        let held = input.observed.states().flat_map(|state| &state.current);
+        let targets = input.bundle.releases.values().map(|release| &release.meta);
+        for release in held.chain(targets) {
+            plan.inherit_requirements(release);
+        }
     }
     plan
 }

@@ -10,6 +10,7 @@ use windlass_model::gate::{Gate, Sources};
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use windlass_model::model::{OnFailure, OnNewerCommit};
 use windlass_model::release::{Command, Reviewed};
+use windlass_model::stored::{deserialize_sources, serialize_sources};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Plan {
@@ -29,6 +30,8 @@ pub struct Plan {
     pub known: KnownGates,
     /// What the gates of the turns follow from: a failed one leads there.
     #[serde(default, skip_serializing_if = "Sources::is_empty")]
+    #[serde(serialize_with = "serialize_sources")]
+    #[serde(deserialize_with = "deserialize_sources")]
     pub sources: Sources,
     /// Unchanged nodes that still have the cluster's old name, and are told the new one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -108,7 +111,8 @@ impl KnownGates {
         labels.insert(gate.label.clone());
     }
 
-    pub(crate) fn has(&self, node: &NodeName, gate: &Gate) -> bool {
+    #[doc(hidden)]
+    pub fn has(&self, node: &NodeName, gate: &Gate) -> bool {
         let labels = self.gates.get(node);
         !gate.before && labels.is_some_and(|labels| labels.contains(&gate.label))
     }

@@ -4,6 +4,8 @@
 //! A difference is explained by the definitions that are rolled, not by their difference to one
 //! earlier commit: nodes may run releases of several commits, or of one that is gone.
 
+pub mod answer;
+mod baseline;
 mod commit;
 mod comparison;
 mod difference;
@@ -12,18 +14,15 @@ mod intent;
 mod logins;
 mod machine;
 mod names;
-mod node_script;
 mod ports;
 mod query;
 mod sites;
-mod stored;
 
+pub use baseline::RollBaseline;
 pub use comparison::{Comparison, TurnScope};
 pub use difference::{ComparisonWarning, Regression};
 pub use machine::MachineFacts;
-pub use node_script::{node_answers, node_script};
 pub use query::{
     Behaviour, DnsPrivilege, PageAnswer, PageClient, ProbeAnswer, ProbeQuery, ProbeRequest,
     TimedQuery,
 };
-pub use stored::RollBaseline;

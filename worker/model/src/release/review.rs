@@ -1,8 +1,9 @@
 //! Identifies what a review shows of a bundle, so that the worker notices if it would roll
 //! something else.
 
-use super::{Bundle, Release, steps};
+use super::{Bundle, steps};
 use crate::ids::Digest;
+use crate::stored::release_digest;
 
 /// Identifies what a review can show of a bundle's files.
 pub type Reviewed = Digest;
@@ -46,7 +47,7 @@ impl Bundle {
             for file in files.values_mut().filter(|file| file.secret) {
                 file.digest = secret;
             }
-            let digest = Release::digest_of(&files, &release.meta.components);
+            let digest = release_digest(&release.meta, &files);
             format!("{node} {digest}")
         });
         let parts: Vec<String> = releases.collect();

@@ -2,16 +2,16 @@
 //! and still run different commands as root, so a review shows these steps, and its digest covers
 //! them.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::remote_probe::RemoteProbe;
 use super::{Check, Command, Members, ReleaseComponent, ReleaseMeta, ReleaseTask, STATE_SECONDS};
 use crate::gate::{Gate, Probe, USUAL_DAYS};
 use crate::ids::{ComponentName, Digest};
+use crate::stored::ComponentKind;
+use crate::stored::ProbeView;
 
 /// When a step is due.
 #[derive(
@@ -59,17 +59,20 @@ impl ReleaseStep {
     }
 
     /// Whether `all` gives the same for both, without describing a gate for each site.
-    pub(crate) fn are_equal(old: &ReleaseMeta, new: &ReleaseMeta) -> bool {
+    #[doc(hidden)]
+    pub fn are_equal(old: &ReleaseMeta, new: &ReleaseMeta) -> bool {
         let before = old.components.iter().flat_map(Self::of_component);
         old.gates == new.gates && before.eq(new.components.iter().flat_map(Self::of_component))
     }
 
     fn of_component(component: &ReleaseComponent) -> Vec<Self> {
-        if component.stores_tasks() {
-            return ReleaseTask::stored_in(component)
-                .map(Self::of_task)
-                .collect();
+        match ComponentKind::of(component) {
+            ComponentKind::Installed(component) => Self::of_installed(component),
+            ComponentKind::Tasks(tasks) => tasks.read().map(Self::of_task).collect(),
         }
+    }
+
+    fn of_installed(component: &ReleaseComponent) -> Vec<Self> {
         let mut steps: Vec<Self> = component.checks.iter().map(Self::of_check).collect();
         for apply in &component.apply {
             let mut step = Self::of_command(Part::Apply, &apply.command);
@@ -174,16 +177,21 @@ impl ReleaseStep {
             ("needs", needs.join(" ")),
             ("before", gate.before.to_string()),
         ];
-        let probe = match RemoteProbe::of(&gate.probe) {
-            Some(RemoteProbe::From { node, probe }) => {
+        let view = ProbeView::of(&gate.probe);
+        let (probe, runs) = match &view {
+            ProbeView::Network(probe) => (*probe, false),
+            ProbeView::From { node, probe } => {
                 settings.push(("from", node.to_string()));
-                Cow::Owned(probe)
+                (probe, false)
             }
-            _ => Cow::Borrowed(&gate.probe),
+            ProbeView::Command { timeout, .. } => {
+                settings.push(("timeout", seconds(*timeout)));
+                (&gate.probe, true)
+            }
+            ProbeView::Login { .. } | ProbeView::Instance(_) => (&gate.probe, true),
         };
         let mut varying = Vec::new();
-        match probe.as_ref() {
-            Probe::Command { timeout, .. } => settings.push(("timeout", seconds(*timeout))),
+        match probe {
             // A person set more than the usual days.
             Probe::Tls { days_left, .. } if *days_left > USUAL_DAYS => {
                 settings.push(("days_left", days_left.to_string()));
@@ -195,7 +203,7 @@ impl ReleaseStep {
             component: gate.component.clone(),
             part: Part::Gate,
             label: gate.label.clone(),
-            runs: matches!(*probe, Probe::Command { .. }),
+            runs,
             text: probe.text(),
             scripts: BTreeMap::new(),
             settings,

@@ -1,20 +1,15 @@
-//! Tasks as a release stores them. `ReleaseMeta` cannot get a new field, so they are the actions of
-//! a component of their own: never due, and a comment to a shell. Older versions pass them on unread.
+//! A task of a release.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::{Apply, Command, ReleaseComponent, ReleaseMeta};
+use super::Command;
 use crate::ids::ComponentName;
 
-/// The component of a release that stores the tasks of all others.
-pub const TASKS_COMPONENT: &str = "windlass-tasks";
-/// The one that installs their timers, so that a changed task restarts no service.
+/// The component that installs the timers of all tasks, so that a changed task restarts no service.
 pub const TIMERS_COMPONENT: &str = "windlass-timers";
 /// Where a node records scheduled runs. No release has a file there.
 pub const TASK_RECORDS: &str = "/var/lib/windlass/tasks";
-const COMMENT: &str = "# ";
-const LABEL: &str = "windlass run ";
 
 /// A command that runs before a task's own. It is stored like a task, under the same name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +22,6 @@ pub enum TaskStage {
 
 /// A task, rendered for one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ReleaseTask {
     pub component: ComponentName,
     pub name: String,
@@ -57,53 +51,13 @@ pub struct ReleaseTask {
 }
 
 impl ReleaseTask {
-    pub fn all(release: &ReleaseMeta) -> Vec<Self> {
-        release
-            .components
-            .iter()
-            .flat_map(Self::stored_in)
-            .collect()
-    }
-
-    pub(super) fn stored_in(component: &ReleaseComponent) -> impl Iterator<Item = Self> {
-        let actions = component.apply.iter().filter(|_| component.stores_tasks());
-        actions.filter_map(|action| {
-            serde_json::from_str(action.command.run.strip_prefix(COMMENT)?).ok()
-        })
-    }
-
-    pub fn stored(&self) -> Apply {
-        let json = serde_json::to_string(self).unwrap_or_default();
-        Apply {
-            when: vec![TASK_RECORDS.to_owned()],
-            alone: true,
-            once: false,
-            command: self.command(format!("{COMMENT}{json}")),
-        }
-    }
-
-    pub(super) fn command(&self, run: String) -> Command {
+    pub(crate) fn command(&self, run: String) -> Command {
         Command {
             component: self.component.clone(),
             label: self.label(),
             run,
             timeout: self.timeout.unwrap_or_default(),
         }
-    }
-
-    /// What a person types to run it.
-    pub fn label(&self) -> String {
-        let stage = match self.stage {
-            None => "",
-            Some(TaskStage::Input) => " (input)",
-            Some(TaskStage::Prepare) => " (prepare)",
-            Some(TaskStage::Plan) => " (plan)",
-        };
-        format!("{LABEL}{} {}{stage}", self.component, self.name)
-    }
-
-    pub fn is_label(label: &str) -> bool {
-        label.starts_with(LABEL)
     }
 
     /// Unique on a node; names its units and its record.
@@ -125,11 +79,5 @@ impl ReleaseTask {
             ("on_each", self.on_each.to_string()),
             ("at", self.at.clone().unwrap_or_default()),
         ]
-    }
-}
-
-impl ReleaseComponent {
-    pub(super) fn stores_tasks(&self) -> bool {
-        self.name.as_str() == TASKS_COMPONENT
     }
 }

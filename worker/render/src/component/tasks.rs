@@ -1,24 +1,20 @@
-//! The key `tasks` of component.yaml, and its lists of gates.
+//! The key `tasks` of component.yaml, and the rules for tasks and for `watch`.
 
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde::de::MapAccess;
 use serde_json::{Map, Value};
 use windlass_model::codes::components::{BAD_COMPONENT_VALUE, BAD_TASK};
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::ComponentName;
 use windlass_model::model::scalars::Seconds;
-use windlass_model::release::{TASKS_COMPONENT, TIMERS_COMPONENT};
+use windlass_model::stored::is_reserved_for_tasks;
 use windlass_model::yaml::{At, FilePlaces};
 
-use super::extended::{Extended, ExtraKeys};
 use super::format::Component;
-use super::gate_templates::GateTemplates;
 use super::variables::{argument_mistakes, has_required_argument};
 use super::watch_keys::WatchKeys;
-use crate::gates::WrittenGate;
 
 const MOST_FINDINGS: usize = 50;
 
@@ -74,38 +70,6 @@ pub(crate) struct TaskInput {
     pub(crate) plan: Option<At<String>>,
 }
 
-#[derive(Debug, Default, JsonSchema)]
-#[schemars(rename = "Component")]
-pub struct TaskKeys {
-    #[schemars(skip)]
-    before: Vec<WrittenGate>,
-    #[schemars(skip)]
-    gates: Vec<WrittenGate>,
-    /// Gates that are probed between rolls. A failure raises an alert, but blocks no roll.
-    watch: Vec<Extended<WrittenGate, WatchKeys>>,
-    /// Commands for `windlass run` and for timers, by name.
-    tasks: BTreeMap<String, TaskEntry>,
-}
-
-impl ExtraKeys for TaskKeys {
-    const NAME: &'static str = "Component";
-    const KEYS: &'static [&'static str] = &["tasks", "before", "gates", "watch"];
-
-    fn read<'de, A: MapAccess<'de>>(
-        &mut self,
-        key: &'static str,
-        map: &mut A,
-    ) -> Result<(), A::Error> {
-        match key {
-            "tasks" => self.tasks = map.next_value()?,
-            "before" => self.before = map.next_value()?,
-            "gates" => self.gates = map.next_value()?,
-            _ => self.watch = map.next_value()?,
-        }
-        Ok(())
-    }
-}
-
 #[derive(Debug)]
 pub(crate) struct ComponentTasks {
     pub(crate) entries: BTreeMap<String, TaskEntry>,
@@ -116,52 +80,35 @@ pub(crate) struct ComponentTasks {
 /// The keys that lead to a mistake, and its finding.
 type Mistake = (Vec<String>, Finding);
 
-impl TaskKeys {
-    /// Gives the component its gates, and checks the rest.
-    pub(super) fn declare(
-        self,
-        file: &str,
-        bytes: &[u8],
-        component: &mut Component,
-    ) -> Result<(ComponentTasks, GateTemplates), Findings> {
-        let mut templates = GateTemplates::default();
-        let (watch, keys): (Vec<_>, Vec<_>) =
-            self.watch.into_iter().map(|it| (it.base, it.extra)).unzip();
-        for (list, written, entries) in [
-            ("before", self.before, &mut component.before),
-            ("gates", self.gates, &mut component.gates),
-            ("watch", watch, &mut component.watch),
-        ] {
-            *entries = templates
-                .add(file, list, written)
-                .map_err(|wrong| Findings::from_iter([wrong.in_component(&component.name)]))?;
+/// `keys`: those of each entry in the component's `watch`.
+pub(super) fn declare(
+    file: &str,
+    bytes: &[u8],
+    component: &Component,
+    entries: BTreeMap<String, TaskEntry>,
+    keys: Vec<WatchKeys>,
+) -> Result<ComponentTasks, Findings> {
+    let mut mistakes = Vec::from_iter(reserved(&component.name));
+    let mut watch = BTreeMap::new();
+    for (index, (gate, extra)) in component.watch.iter().zip(keys).enumerate() {
+        if let Some((key, finding)) = extra.mistake(gate) {
+            mistakes.push((path(&["watch", &index.to_string(), key]), finding));
         }
-        let mut mistakes = Vec::from_iter(reserved(&component.name));
-        let mut watch = BTreeMap::new();
-        for (index, (gate, extra)) in component.watch.iter().zip(keys).enumerate() {
-            if let Some((key, finding)) = extra.mistake(gate) {
-                mistakes.push((path(&["watch", &index.to_string(), key]), finding));
-            }
-            watch.insert(format!("watch[{index}]"), extra);
-        }
-        for (name, task) in &self.tasks {
-            let found = task.mistakes(name).into_iter();
-            let above = path(&["tasks", name]);
-            mistakes.extend(found.map(|(below, it)| ([above.clone(), below].concat(), it)));
-        }
-        if mistakes.is_empty() {
-            let tasks = ComponentTasks {
-                entries: self.tasks,
-                watch,
-            };
-            return Ok((tasks, templates));
-        }
-        let places = FilePlaces::new(file, bytes);
-        let mistakes = mistakes.into_iter().take(MOST_FINDINGS);
-        Err(mistakes
-            .map(|(path, finding)| finding.at(places.of(&path)).in_component(&component.name))
-            .collect())
+        watch.insert(format!("watch[{index}]"), extra);
     }
+    for (name, task) in &entries {
+        let found = task.mistakes(name).into_iter();
+        let above = path(&["tasks", name]);
+        mistakes.extend(found.map(|(below, it)| ([above.clone(), below].concat(), it)));
+    }
+    if mistakes.is_empty() {
+        return Ok(ComponentTasks { entries, watch });
+    }
+    let places = FilePlaces::new(file, bytes);
+    let mistakes = mistakes.into_iter().take(MOST_FINDINGS);
+    Err(mistakes
+        .map(|(path, finding)| finding.at(places.of(&path)).in_component(&component.name))
+        .collect())
 }
 
 impl TaskEntry {
@@ -244,13 +191,11 @@ impl TaskEntry {
 }
 
 fn reserved(name: &ComponentName) -> Option<Mistake> {
-    [TASKS_COMPONENT, TIMERS_COMPONENT]
-        .contains(&name.as_str())
-        .then(|| {
-            let message = format!("the name `{name}` is reserved for the tasks of all components");
-            let finding = Finding::error(BAD_COMPONENT_VALUE, message);
-            (path(&["name"]), finding.hint("rename the component"))
-        })
+    is_reserved_for_tasks(name).then(|| {
+        let message = format!("the name `{name}` is reserved for the tasks of all components");
+        let finding = Finding::error(BAD_COMPONENT_VALUE, message);
+        (path(&["name"]), finding.hint("rename the component"))
+    })
 }
 
 fn path(keys: &[&str]) -> Vec<String> {

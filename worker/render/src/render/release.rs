@@ -10,6 +10,7 @@ use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::gate::Gate;
 use windlass_model::ids::{ComponentName, NodePath};
 use windlass_model::release::{FileMeta, Release, ReleaseComponent, ReleaseMeta};
+use windlass_model::stored::store_tasks;
 
 use super::cache::{Engines, RenderCache};
 use super::commands::{Commands, NamedUnits};
@@ -211,7 +212,7 @@ impl<'a> NodeRelease<'a> {
     }
 
     fn add_tasks(&mut self, tasks: &[RenderedTask<'_>], components: &mut Vec<ReleaseComponent>) {
-        components.extend(tasks::store(tasks));
+        store_tasks(tasks.iter().map(|rendered| &rendered.task), components);
         super::rolling_tasks::supervise(tasks, components, self.node.name);
         let Some(installer) = timers::installer(tasks) else {
             return;

@@ -3,8 +3,7 @@
 use tera::Context;
 use windlass_model::codes::components::BAD_TASK;
 use windlass_model::finding::{Finding, Findings};
-use windlass_model::ids::ComponentName;
-use windlass_model::release::{ReleaseComponent, ReleaseTask, TASKS_COMPONENT, TaskStage};
+use windlass_model::release::{ReleaseTask, TaskStage};
 
 use super::engine::Engine;
 use super::inline_templates::task_template;
@@ -89,30 +88,4 @@ fn calendar(text: &str) -> Result<String, Finding> {
     let shown: String = text.chars().take(80).collect();
     let message = format!("{shown:?} is not a systemd calendar event");
     Err(Finding::error(BAD_TASK, message).hint("write `daily`, `Sun 04:00` or `*:0/15`"))
-}
-
-/// The component that stores a node's tasks, if it has any.
-pub(super) fn store(tasks: &[RenderedTask<'_>]) -> Option<ReleaseComponent> {
-    let name = TASKS_COMPONENT.parse().ok().filter(|_| !tasks.is_empty())?;
-    Some(ReleaseComponent {
-        apply: tasks.iter().map(|it| it.task.stored()).collect(),
-        ..empty_component(name)
-    })
-}
-
-pub(super) fn empty_component(name: ComponentName) -> ReleaseComponent {
-    ReleaseComponent {
-        name,
-        packages: Vec::new(),
-        checks: Vec::new(),
-        apply: Vec::new(),
-        drain: Vec::new(),
-        undrain: Vec::new(),
-        remove: Vec::new(),
-        units: Vec::new(),
-        takeover: Vec::new(),
-        members: None,
-        needs: Vec::new(),
-        watch: Vec::new(),
-    }
 }

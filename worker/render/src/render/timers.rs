@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-use windlass_model::gate::{Gate, GateScope, Probe};
+use windlass_model::gate::{Gate, GateScope};
 use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
 use windlass_model::release::{
     Apply, Check, CheckOn, Command, FileMeta, ReleaseComponent, TASK_RECORDS, TIMERS_COMPONENT,
+    empty_component,
 };
+use windlass_model::shell::shell_quote;
+use windlass_model::stored::ProbeView;
 
-use super::filters::shell_quote;
-use super::tasks::{RenderedTask, empty_component};
+use super::tasks::RenderedTask;
 use crate::component::TaskArguments as _;
 
 const SYNC: &str = include_str!("timers/sync.sh");
@@ -106,10 +108,11 @@ pub(super) fn add_watch(component: &mut ReleaseComponent, subject: &str, run: St
     component.watch.push(Gate {
         label: format!("{}: {subject}", component.name),
         component: component.name.clone(),
-        probe: Probe::Command {
-            run,
+        probe: ProbeView::Command {
+            run: &run,
             timeout: PROBE_SECONDS,
-        },
+        }
+        .stored(),
         hold: 0,
         deadline: None,
         scope: GateScope::Node,

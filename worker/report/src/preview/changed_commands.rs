@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use windlass_engine::plan::ChangeKind;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::release::{Part, ReleaseTask};
+use windlass_model::release::Part;
+use windlass_model::stored::ReleaseStepKind;
 
 use super::words::{MOST, nodes, of_nodes, verb};
 use super::{Preview, Verdict};
@@ -41,8 +42,9 @@ pub(super) fn going(preview: &Preview) -> Text {
 /// of them.
 pub(super) fn due(preview: &Preview) -> Option<Text> {
     let changes = strongest(preview);
-    let waits = |it: &&CommandDiff| {
-        it.part == Part::Apply && it.kind != ChangeKind::Remove && !ReleaseTask::is_label(&it.label)
+    let waits = |change: &&CommandDiff| {
+        ReleaseStepKind::of(change.part, &change.label) == ReleaseStepKind::Part(Part::Apply)
+            && change.kind != ChangeKind::Remove
     };
     let has_turns = preview.roll.iter().any(|roll| !roll.turns.is_empty());
     if has_turns || !changes.iter().all(waits) {

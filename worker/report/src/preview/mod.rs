@@ -32,8 +32,9 @@ mod tests;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use windlass_engine::effects::{PublicChange, SitePort, StoredEffects};
+use windlass_engine::effects::{PublicChange, SitePort};
 use windlass_engine::plan::{RETRIED, Skipped};
+use windlass_engine::stored::EffectsView;
 use windlass_model::codes::plan::{QUARANTINED, UNFINISHED};
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::{ClusterName, Digest, NodeName, NodePath};
@@ -92,9 +93,9 @@ pub struct Preview {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<CommandDiff>,
     // What changes for the outside, and in what components show.
-    #[serde(flatten, serialize_with = "StoredEffects::serialize_all")]
-    #[serde(deserialize_with = "StoredEffects::deserialize_all")]
-    #[schemars(with = "StoredEffects")]
+    #[serde(flatten, serialize_with = "EffectsView::serialize_all")]
+    #[serde(deserialize_with = "EffectsView::deserialize_all")]
+    #[schemars(with = "EffectsView")]
     pub effects: Vec<PublicChange>,
     /// Sites that merging adds or moves, and whose port nothing answers on yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

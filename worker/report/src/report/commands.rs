@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::plan::ChangeKind;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
-use windlass_model::release::{Bundle, Part, ReleaseMeta, ReleaseStep, ReleaseTask};
+use windlass_model::release::{Bundle, Part, ReleaseMeta, ReleaseStep};
+use windlass_model::stored::ReleaseStepKind;
 
 use super::escape::clean;
 use super::node_list::node_list;
@@ -41,9 +42,12 @@ impl CommandDiff {
     /// When it is due, in words that follow its name.
     pub fn due(&self) -> String {
         let component = &self.component;
-        match self.part {
+        let part = match ReleaseStepKind::of(self.part, &self.label) {
+            ReleaseStepKind::Task => return format!("a task of {component}"),
+            ReleaseStepKind::Part(part) => part,
+        };
+        match part {
             Part::Check => format!("a check of {component}"),
-            Part::Apply if ReleaseTask::is_label(&self.label) => format!("a task of {component}"),
             Part::Apply => format!("runs when files of {component} change"),
             Part::Drain => format!("runs before files of {component} change"),
             Part::Undrain => format!("runs after files of {component} have changed"),

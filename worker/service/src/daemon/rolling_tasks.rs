@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use jiff::Timestamp;
 use windlass_adapters::ports::NodeWriter;
+use windlass_engine::observed::UnusableRelease;
 use windlass_engine::plan::rolling_task::{
     Obstacle, RollingRequest, TurnConditions, policy_obstacle,
 };
@@ -107,7 +108,7 @@ impl<F: Fleet> RollingTaskScheduler<F> {
         if let Some(open) = client.open_run(&conditions.nodes).await {
             if !open.is_driven {
                 tracing::info!(%cluster, task = open.task, "resuming a rolling task");
-                self.log(&open.task, driver.drive(&open.run).await);
+                self.log(&open.task, driver.resume(&open.run).await);
             }
             return;
         }
@@ -193,12 +194,13 @@ async fn first_due<N: NodeWriter>(
 ) -> Option<RollingRequest> {
     let mut due: BTreeMap<String, Vec<NodeName>> = BTreeMap::new();
     for node in nodes {
-        let release = client
-            .nodes
-            .glance(node)
-            .await
-            .ok()
-            .and_then(|it| it.current);
+        let state = client.nodes.glance(node).await.ok();
+        if let Some(unusable) = state.as_ref().and_then(UnusableRelease::of) {
+            // What is due stays due, for a version that can run it.
+            tracing::warn!(why = %unusable, "not starting rolling tasks");
+            return None;
+        }
+        let release = state.and_then(|state| state.current);
         let tasks = release.as_ref().map(ReleaseTask::all).unwrap_or_default();
         for task in tasks {
             if task.turn

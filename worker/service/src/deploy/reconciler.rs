@@ -10,6 +10,7 @@ use windlass_adapters::store::Store;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{self, Outline, Plan};
+use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::codes::plan as plan_codes;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::ClusterName;

@@ -3,6 +3,7 @@
 //! nodes.
 
 use jiff::Timestamp;
+use windlass_model::stored::Extensible as _;
 
 use super::fleet::Fleet;
 use super::report::Reports;
@@ -28,6 +29,7 @@ pub(super) async fn resume<F: Fleet>(
     let Some(open) = journal.unfinished(cluster).await? else {
         return Ok(());
     };
+    open.plan.understood()?;
     let commit = open.plan.commit.clone();
     tracing::warn!(%cluster, commit, "resuming an unfinished roll");
     let started = Timestamp::now();

@@ -8,6 +8,7 @@ use windlass_adapters::check::Cancelled;
 use windlass_adapters::git::GitError;
 use windlass_model::codes::git as codes;
 use windlass_model::finding::{Finding, Findings};
+use windlass_model::stored::NotUnderstood;
 
 /// Does not implement `Error`, so that `?` converts every error into one.
 #[derive(Debug)]
@@ -34,6 +35,11 @@ impl<E: Into<anyhow::Error>> From<E> for EventError {
         let error: anyhow::Error = error.into();
         if error.is::<Cancelled>() {
             return Self::Retry("the worker is stopping".to_owned());
+        }
+        if error.is::<NotUnderstood>() {
+            // The event must outlast this worker's upgrade, and not become a dead letter.
+            tracing::warn!(%error, "cannot continue the roll");
+            return Self::Retry(format!("cannot continue the roll: {error}"));
         }
         match error.downcast_ref() {
             Some(GitError::Away { .. }) => Self::Retry(format!("{error:#}")),

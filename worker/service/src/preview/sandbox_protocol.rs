@@ -11,6 +11,7 @@ use windlass_model::ids::{Digest, NodeName};
 use windlass_model::model::names::Label;
 use windlass_model::release::{Audience, Bundle, OfferedPort, Release, ReleaseMeta, Remarks};
 use windlass_model::snapshot::Snapshot;
+use windlass_model::stored::release_digest;
 
 use super::stand_ins::StandIns;
 use crate::pipeline::{ipc, render_protocol};
@@ -123,7 +124,7 @@ fn bundle(meta: Meta, contents: &BTreeMap<Digest, Arc<[u8]>>) -> Result<Bundle> 
     let mut releases = BTreeMap::new();
     for (node, mut meta) in meta.releases {
         meta.node = node.clone();
-        meta.digest = Release::digest_of(&meta.files, &meta.components);
+        meta.digest = release_digest(&meta, &meta.files);
         let mut held = BTreeMap::new();
         for (path, file) in &meta.files {
             let missing = || Error::new(ErrorKind::InvalidData, format!("{path} has no content"));

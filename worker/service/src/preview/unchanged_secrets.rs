@@ -3,7 +3,8 @@
 //! it counts as what the node holds.
 
 use windlass_engine::observed::{NodeObservation, Observed};
-use windlass_model::release::{Bundle, Release};
+use windlass_model::release::Bundle;
+use windlass_model::stored::release_digest;
 
 pub(super) fn keep_unchanged(head: &Bundle, base: &Bundle, observed: &Observed) -> Bundle {
     let mut releases = head.releases.clone();
@@ -26,7 +27,7 @@ pub(super) fn keep_unchanged(head: &Bundle, base: &Bundle, observed: &Observed) 
                 file.digest = held.digest;
             }
         }
-        release.meta.digest = Release::digest_of(&release.meta.files, &release.meta.components);
+        release.meta.digest = release_digest(&release.meta, &release.meta.files);
     }
     let mut bundle = Bundle::new(head.commit.clone(), releases);
     bundle.incomplete.clone_from(&head.incomplete);

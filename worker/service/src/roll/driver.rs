@@ -11,11 +11,12 @@ use windlass_engine::regression::RollBaseline;
 use windlass_engine::roll::{RollEvent, RollState};
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::release::Bundle;
+use windlass_model::stored::Extensible as _;
 
 use super::clock::Clock;
 use super::error::RollError;
 use super::executor::StepExecutor;
-use super::journal::Journal;
+use super::journal::{Journal, JournalError};
 use super::jumped_gates::Probes;
 use super::observer::Observer;
 use super::permit::RollPermit;
@@ -187,7 +188,10 @@ fn fence(plan: &Plan, holder: &str) -> Fence {
     }
 }
 
+/// Whether this worker may carry out the plan.
 pub(super) fn fits(permit: &RollPermit, plan: &Plan) -> Result<(), RollError> {
+    plan.understood()
+        .map_err(|why| JournalError::Damaged(serde::de::Error::custom(why)))?;
     if *permit.cluster() == plan.cluster {
         return Ok(());
     }

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use windlass_adapters::ports::{NodeError, NodeReader, NodeWriter};
-use windlass_engine::observed::{Found, NodeObservation, NodeState, Observed, StateReply};
+use windlass_engine::observed::{
+    Found, NodeObservation, NodeState, Observed, StateReply, UnusableRelease,
+};
 use windlass_model::ids::NodeName;
 use windlass_model::release::{Bundle, Questions};
 
@@ -115,9 +117,13 @@ pub async fn one<N: NodeReader>(nodes: Arc<N>, name: NodeName) -> (NodeName, Nod
     (name, observation)
 }
 
+/// Whatever acts on a node decides from this, so nothing acts on a release that it would misread.
 fn seen(answer: Result<NodeState, NodeError>) -> NodeObservation {
     match answer {
-        Ok(state) => NodeObservation::State(Box::new(state)),
+        Ok(state) => match UnusableRelease::of(&state) {
+            Some(unusable) => NodeObservation::Refused(unusable.to_string()),
+            None => NodeObservation::State(Box::new(state)),
+        },
         Err(NodeError::Unreachable { why, .. }) => NodeObservation::Unreachable(why),
         Err(error) => NodeObservation::Refused(error.to_string()),
     }

@@ -7,16 +7,19 @@ use jiff::Timestamp;
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::{Model, Policy};
-use windlass_model::release::{STATE_SECONDS, TASKS_COMPONENT};
+use windlass_model::release::STATE_SECONDS;
+use windlass_model::stored::ProbeView;
 use windlass_render::component::Components;
 
 use crate::members::{AnswerWord, Machines, StoredNote};
-use crate::observed::{NodeObservation, NodeState, Observed};
+use crate::observed::{NodeObservation, NodeState, Observed, UnusableRelease};
 use crate::plan::context::PlanningContext;
 use crate::plan::guards::is_amid_a_turn;
 use crate::plan::outline::Outline;
 use crate::plan::site_gates::{gate, host_and_path};
 
+/// For the gates that a turn adds. No folder has to have this name.
+const GATE_COMPONENT: &str = "rolling-task";
 const UNITS_RUN: &str = r#"while read -r unit; do
     systemctl -q is-active -- "$unit" || { echo "$unit is not running"; exit 1; }
 done <"${WINDLASS_ROOT:-/var/lib/windlass}/rolling/run/active""#;
@@ -33,6 +36,8 @@ pub enum Obstacle {
     Unreachable(NodeName, String),
     #[error("{0} belongs to another cluster")]
     Foreign(NodeName),
+    #[error(transparent)]
+    Release(UnusableRelease),
     #[error("{0} is in a roll, or stuck")]
     InRoll(NodeName),
     #[error("{1} is not healthy on {0}")]
@@ -178,12 +183,12 @@ impl TurnConditions {
 
     /// With one more for services that have no gate of their own.
     pub fn gates_after_turn(&self, observed: &Observed, node: &NodeName) -> Vec<Gate> {
-        let probe = Probe::Command {
-            run: UNITS_RUN.to_owned(),
+        let probe = ProbeView::Command {
+            run: UNITS_RUN,
             timeout: STATE_SECONDS,
         };
         let mut gates = self.gates(observed, node);
-        gates.extend(own_gate("the units run again", node, probe));
+        gates.extend(own_gate("the units run again", node, probe.stored()));
         gates
     }
 
@@ -205,7 +210,7 @@ impl TurnConditions {
             own_gate(
                 &format!("site {site} at {address}"),
                 node,
-                request.to(address),
+                ProbeView::Instance(request.to(address)).stored(),
             )
             .filter(|_| probed.contains(&(request.host.as_str(), request.path.as_str())))
         };
@@ -222,7 +227,7 @@ impl TurnConditions {
 fn own_gate(name: &str, node: &NodeName, probe: Probe) -> Option<Gate> {
     Some(Gate {
         label: format!("{name} on {node}"),
-        ..gate(&TASKS_COMPONENT.parse().ok()?, name, node, probe)
+        ..gate(&GATE_COMPONENT.parse().ok()?, name, node, probe)
     })
 }
 

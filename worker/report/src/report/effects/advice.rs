@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use windlass_engine::effects::PublicChange;
+use windlass_engine::stored::EffectsView;
 
 use super::fact::fill;
 use super::lasting::{another, lasting};
@@ -17,8 +18,9 @@ const MOST_NAMES: usize = 3;
 /// What to do first, then what to know: "Keep mail.example.net running for another hour: senders
 /// remember the old record that long."
 pub fn advice(changes: &[PublicChange]) -> Vec<Step> {
-    let sets = changed_sets(changes);
-    let sites = SiteChanges::new(changes);
+    let view = EffectsView::of(changes);
+    let sets = changed_sets(&view);
+    let sites = SiteChanges::new(&view.effects);
     let mail = sets
         .iter()
         .filter(|((purpose, _), _)| *purpose == RecordUse::Mail);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_engine::effects::{PublicChange, PublicThing, ShownChange, ShownChangeKind};
+use windlass_engine::stored::EffectsView;
 
 use super::lasting::lasting;
 use super::place::{is_everywhere, place};
@@ -28,10 +29,9 @@ struct Row {
 /// "+ port  5432/tcp  from everywhere". Removed ones first, at most `most`, then a line that counts
 /// the rest. What components show stands above, with a limit of its own.
 pub fn lines(changes: &[PublicChange], most: usize) -> Vec<String> {
-    let shown: Vec<ShownChange> = changes.iter().filter_map(ShownChange::of).collect();
-    let others = changes.iter().filter(|it| ShownChange::of(it).is_none());
-    let mut lines = shown_lines(&shown, most);
-    lines.extend(table(&Vec::from_iter(others.cloned()), most));
+    let view = EffectsView::of(changes);
+    let mut lines = shown_lines(&view.shows, most);
+    lines.extend(table(&view.effects, most));
     lines
 }
 

@@ -3,7 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use windlass_engine::effects::{PublicChange, PublicThing, ShownChange};
+use windlass_engine::effects::PublicThing;
+use windlass_engine::stored::EffectsView;
 
 /// What records are for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,9 +68,9 @@ impl<'a> SetChange<'a> {
     }
 }
 
-pub(super) fn changed_sets(changes: &[PublicChange]) -> ChangedSets<'_> {
+pub(super) fn changed_sets(view: &EffectsView) -> ChangedSets<'_> {
     let mut sets = ChangedSets::new();
-    for change in changes.iter().filter(|it| ShownChange::of(it).is_none()) {
+    for change in &view.effects {
         let PublicThing::Record {
             rtype,
             name,

@@ -1,12 +1,12 @@
 //! Facts about what components show: applications, their versions, databases.
 
-use windlass_engine::effects::{PublicChange, ShownChange, ShownChangeKind};
+use windlass_engine::effects::{ShownChange, ShownChangeKind};
 
 use super::fact::{FactPhrase, FactWeight, PublicFact};
 use crate::report::message::Text;
 
-pub(super) fn shown(changes: &[PublicChange]) -> impl Iterator<Item = PublicFact> {
-    changes.iter().filter_map(ShownChange::of).map(|shown| {
+pub(super) fn shown(changes: &[ShownChange]) -> impl Iterator<Item = PublicFact> {
+    changes.iter().map(|shown| {
         let (weight, words) = match shown.change {
             ShownChangeKind::Removed => (
                 FactWeight::TakenAway,

@@ -9,9 +9,10 @@ mod forged;
 use windlass_engine::members::{Answer, ComponentLook, JobKind, Machines, Wait};
 use windlass_engine::observed::{DueMark, NodeObservation, Observed};
 use windlass_engine::plan::fixtures::{self, member, node, now, says};
+use windlass_engine::stored::set_rolling_task;
 use windlass_model::gate::Probe;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::release::WatchOptions;
+use windlass_model::stored::WatchView;
 
 use crate::report;
 
@@ -209,7 +210,7 @@ fn deferred_actions_wait_for_a_rolling_task_but_members_start() {
     assert_eq!(scene.due(true).len(), 1);
     for seen in scene.observed.nodes.values_mut() {
         if let NodeObservation::State(state) = seen {
-            state.set_rolling_task("upgrades.now");
+            set_rolling_task(state, "upgrades.now");
         }
     }
     scene.say(["in id=x", "in id=x", "out id=x"]);
@@ -265,14 +266,12 @@ fn links_count_only_in_the_members_mesh_and_to_those_that_are_in() {
     let mesh = |name: &str| {
         let mut mesh = fixtures::component(name, &[]);
         for (peer, link) in [("b", true), ("c", true), ("b", false)] {
-            let options = WatchOptions {
-                link,
-                ..WatchOptions::default()
-            };
+            let mut watch = WatchView::default();
+            watch.options.link = link;
             let mut gate = fixtures::gate(&format!("{name} to {peer}"), name);
             gate.needs = vec![node(peer)];
             gate.probe = Probe::Command {
-                run: options.script("ping"),
+                run: watch.script("ping"),
                 timeout: 5,
             };
             mesh.watch.push(gate);

@@ -13,7 +13,7 @@ use super::pair::Pair;
 use crate::deploy::drift::DriftStatus;
 use crate::pipeline::error::EventError;
 
-fn rollback(world: &DeployFixture, of: &Report, node: Option<&str>) -> Event {
+pub(super) fn rollback(world: &DeployFixture, of: &Report, node: Option<&str>) -> Event {
     let request = OperatorRequest::RollBack(RollbackRequest {
         roll: of.roll.clone().unwrap(),
         commit: of.commit.clone(),

@@ -15,6 +15,7 @@ use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{ClusterName, Digest, NodeName, NodePath};
 use windlass_model::model::Model;
 use windlass_model::release::{Questions, Release, ReleaseMeta};
+use windlass_model::stored::{Extensible as _, Extension};
 
 use crate::deploy::fleet::Fleet;
 
@@ -113,6 +114,13 @@ impl Memory {
         node.base = node.current.clone();
         let attempt = node.attempt.as_mut().unwrap();
         (attempt.base, attempt.phase) = (Some(attempt.target), AttemptPhase::Stuck);
+    }
+
+    /// As if a later version had rolled the node's release.
+    pub(super) fn extend_release(&self, node: &str, extension: &impl Extension) {
+        let mut inside = self.inside();
+        let release = inside.nodes.get_mut(node).unwrap().current.as_mut();
+        release.unwrap().set_extension(extension).unwrap();
     }
 
     /// Restores earlier holders at the same fence.

@@ -7,6 +7,7 @@ mod corrected;
 mod deploying;
 mod distributed_rolls;
 mod drift;
+mod extensions;
 pub(crate) mod fake_forge;
 mod fake_nodes;
 mod fake_queue;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 use windlass_adapters::ports::{NodeWriter, Prober};
+use windlass_engine::observed::UnusableRelease;
 use windlass_engine::plan::rolling_task::{
     Obstacle, RollingPhase, RollingRecord, RollingRequest, RollingStep, TurnConditions, next_step,
 };
@@ -58,7 +59,17 @@ impl<N: NodeWriter, P: Prober, S: RollingSupervisor> RollingDriver<'_, N, P, S> 
         Ok(run)
     }
 
-    /// Drives a new or an abandoned run to its end.
+    /// Drives an abandoned run to its end, or leaves it untouched for a version that can.
+    pub async fn resume(&self, run: &str) -> Result<(), RollingError> {
+        let nodes = self.conditions.nodes.iter();
+        let states = join_all(nodes.map(|node| self.client.nodes.glance(node))).await;
+        if let Some(unusable) = states.iter().flatten().find_map(UnusableRelease::of) {
+            return Err(RollingError::Stopped(Obstacle::Release(unusable)));
+        }
+        self.drive(run).await
+    }
+
+    /// Drives an open run to its end.
     pub async fn drive(&self, run: &str) -> Result<(), RollingError> {
         let mut records = Vec::new();
         // In order, as in `open`.

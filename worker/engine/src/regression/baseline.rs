@@ -1,5 +1,4 @@
-//! Keeps the baseline in the plan, so that it reaches the journal and every worker. `Plan` cannot
-//! get a new field, so it is stored among the labels of known gates, where older workers pass it on.
+//! How the cluster behaved before a roll. The plan carries it.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +9,7 @@ use windlass_model::ids::NodeName;
 use super::comparison::Comparison;
 use super::machine::MachineFacts;
 use super::query::{Behaviour, ProbeAnswer, ProbeQuery};
-use crate::plan::Plan;
 
-/// A gate's label begins with a component's name.
-const MARK: &str = "# baseline 1: ";
 /// A roll that is resumed later must not be blamed for what else has happened since.
 const MAX_AGE: SignedDuration = SignedDuration::from_mins(30);
 
@@ -42,19 +38,6 @@ impl RollBaseline {
             machines: before.machines,
             answers: before.answers.into_iter().collect(),
         }
-    }
-
-    pub fn store_in(&self, plan: &mut Plan) {
-        if let (Some(node), Ok(json)) = (plan.turns.keys().next(), serde_json::to_string(self)) {
-            let labels = plan.known.gates.entry(node.clone()).or_default();
-            labels.retain(|label| !label.starts_with(MARK));
-            labels.insert(format!("{MARK}{json}"));
-        }
-    }
-
-    pub fn of(plan: &Plan) -> Option<Self> {
-        let mut labels = plan.known.gates.values().flatten();
-        serde_json::from_str(labels.find_map(|label| label.strip_prefix(MARK))?).ok()
     }
 
     /// `None` once it is too old.

@@ -1,0 +1,295 @@
+//! One alert for each root cause, with its effects as the impact.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use windlass_engine::stored::RollingTaskView as _;
+use windlass_model::ids::NodeName;
+
+use super::advice;
+use super::causes::FaultGraph;
+use super::facts::HealthFacts;
+use super::item::HealthItem::{
+    self, Disk, Link, Node, Service, Site, Turn, Unit, Vitals, Watch, Zone,
+};
+use super::sentences::SharedFault;
+use super::state::HealthState;
+use crate::report::alert::{Alert, AlertKey, AlertKind};
+use crate::report::members;
+use crate::report::message::{Level, Message, Text};
+
+/// Further faults of one alert are counted.
+const MOST_NAMED: usize = 10;
+const MOST_ADVISED: usize = 4;
+
+/// How long a fault may last before it needs an operator.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum AlertDelay {
+    None,
+    /// It often ends unaided, as when a member restarts.
+    Short,
+    /// Windlass is working on it.
+    Converging,
+}
+
+/// An alert, with what the tracker needs to decide when it opens and ends.
+#[derive(Debug, Clone)]
+pub struct Diagnosis {
+    /// The reachable nodes of the cause are among its parts.
+    pub alert: Alert,
+    pub(super) delay: AlertDelay,
+    /// The ids of its causes, and of all its faults.
+    pub(super) roots: BTreeSet<String>,
+    pub(super) faults: BTreeSet<String>,
+    pub(super) nodes: BTreeSet<NodeName>,
+    /// Sentences for its end, each true once the item with that id is up.
+    pub(super) recoveries: Vec<(String, Text)>,
+}
+
+impl Diagnosis {
+    pub fn is_converging(&self) -> bool {
+        self.delay == AlertDelay::Converging
+    }
+}
+
+/// The conclusions from one health check.
+#[derive(Debug, Clone, Default)]
+pub struct HealthReport {
+    /// The worst first.
+    pub(super) diagnoses: Vec<Diagnosis>,
+    /// Of every item, by id.
+    pub(super) states: BTreeMap<String, HealthState>,
+    /// Nodes whose items are missing from `states`.
+    pub(super) unprobed: BTreeSet<NodeName>,
+    /// Whether a rolling task restarts nodes; `None` if no node answers.
+    pub(super) in_maintenance: Option<bool>,
+    /// How many members are not up, and how many deferred components are not applied.
+    pub(super) outstanding: usize,
+}
+
+#[derive(Default)]
+struct Group<'a> {
+    roots: Vec<HealthItem<'a>>,
+    effects: Vec<HealthItem<'a>>,
+}
+
+impl HealthReport {
+    pub fn of(facts: &HealthFacts) -> Self {
+        let mut items = HealthItem::all(facts);
+        let states = items.iter().map(|item| match item {
+            Disk(_, disk) if disk.is_borderline() => (item.id(), HealthState::Unknown),
+            _ => (item.id(), item.state(facts)),
+        });
+        let states = states.collect();
+        items.retain(|item| item.state(facts).is_failing());
+        let graph = FaultGraph::new(facts, &items);
+        let mut groups: BTreeMap<AlertKey, Group<'_>> = BTreeMap::new();
+        for fault in items {
+            let root = graph.root_of(fault);
+            if let Some(key) = key(root.unwrap_or(fault), &graph, facts) {
+                let group = groups.entry(key).or_default();
+                match root {
+                    Some(_) => group.effects.push(fault),
+                    None => group.roots.push(fault),
+                }
+            }
+        }
+        let mut diagnoses: Vec<Diagnosis> = groups
+            .into_iter()
+            .filter_map(|(key, group)| group.diagnose(key, facts))
+            .collect();
+        diagnoses.sort_by_key(|diagnosis| !diagnosis.alert.urgent);
+        let task = facts.observed.rolling_task();
+        let remark = task.map(|task| Text::fill("The rolling task {} is in progress.", [task]));
+        for Diagnosis { alert, .. } in &mut diagnoses {
+            alert.message.about.extend(remark.clone());
+        }
+        let nodes = facts.topology.order.iter();
+        Self {
+            in_maintenance: facts.observed.states().next().map(|_| task.is_some()),
+            outstanding: facts
+                .standings
+                .iter()
+                .map(|it| facts.missing(it).len())
+                .sum(),
+            diagnoses,
+            states,
+            unprobed: nodes
+                .filter(|node| facts.vitals_of(node).is_none())
+                .cloned()
+                .collect(),
+        }
+    }
+
+    /// The worst first, however briefly they have lasted.
+    pub fn into_alerts(self) -> Vec<Alert> {
+        self.diagnoses
+            .into_iter()
+            .map(|found| found.alert)
+            .collect()
+    }
+}
+
+fn key(root: HealthItem<'_>, graph: &FaultGraph<'_>, facts: &HealthFacts) -> Option<AlertKey> {
+    Some(match root {
+        Turn(_) => return None,
+        Node(node) => AlertKind::NodeAway.about(node.as_str()),
+        Vitals(node) => AlertKind::Vitals.about(format!("check/{node}")),
+        Disk(node, _) => AlertKind::Disk.about(format!("disk/{node}")),
+        Unit(_, unit) if graph.serves_visitors(&unit.component) => {
+            AlertKind::PublicUnit.about(format!("unit/{}", unit.name))
+        }
+        Unit(_, unit) => AlertKind::Unit.about(format!("unit/{}", unit.name)),
+        Zone(_) => AlertKind::Dns.about("dns"),
+        Site(_) => AlertKind::SiteDown.about("sites"),
+        Service(standing) => AlertKind::Component.about(standing.component.as_str()),
+        Link(reading) | Watch(reading) => {
+            let component = &reading.component;
+            let mut clustered = facts.standings.iter().filter(|it| !it.machines.is_empty());
+            match &reading.application {
+                Some((name, _)) => AlertKind::Application.about(format!("application/{name}")),
+                // A lasting failure of an entry must not hide the loss of a member.
+                None if clustered.any(|it| it.component == *component) => {
+                    AlertKind::Watch.about(format!("watch/{component}"))
+                }
+                None => AlertKind::Component.about(component.as_str()),
+            }
+        }
+    })
+}
+
+impl<'a> Group<'a> {
+    fn faults(&self) -> impl Iterator<Item = HealthItem<'a>> {
+        self.roots.iter().chain(&self.effects).copied()
+    }
+
+    fn diagnose(&self, key: AlertKey, facts: &'a HealthFacts) -> Option<Diagnosis> {
+        let roots = SharedFault::all(&self.roots, facts);
+        let effects = SharedFault::all(&self.effects, facts);
+        let (first, others) = roots.split_first()?;
+        let mut message = Message::new(self.level(facts), first.problem());
+        let mut recoveries = vec![(first.item.id(), first.recovery())];
+        if let Node(node) = first.item
+            && facts.may_be_cut_off_from(node)
+        {
+            message.headline = Text::fill(
+                "{} and all other public nodes are unreachable: they are DOWN, or the local network is offline.",
+                [node.as_str()],
+            );
+        } else if let Some(effect) = effects.first().filter(|_| !first.item.is_outage(facts))
+            && let Some((outage, recovery)) = effect.outage()
+        {
+            message.headline = outage.words(": ").join(message.headline);
+            recoveries.push((effect.item.id(), recovery));
+        }
+        message.about = first.details();
+        for fault in others.iter().chain(&effects).take(MOST_NAMED) {
+            message.about.push(fault.problem());
+            message.about.extend(fault.details());
+        }
+        if let more @ 1.. = (others.len() + effects.len()).saturating_sub(MOST_NAMED) {
+            message.about.push(format!("And {more} more.").into());
+        }
+        if !facts.sites.is_empty() && facts.sites.iter().all(|it| it.state == HealthState::Up) {
+            message.about.push("All sites are up.".into());
+        }
+        for root in roots.iter().take(MOST_ADVISED) {
+            message.steps.extend(advice::steps(root.item, facts));
+        }
+        message.steps.dedup();
+        let has_last_resort = self.add_services(&mut message, first.item, facts);
+        let nodes: BTreeSet<NodeName> = self
+            .roots
+            .iter()
+            .flat_map(|root| root.nodes(facts))
+            .cloned()
+            .collect();
+        let mut parts = self.parts(facts);
+        let reachable = nodes
+            .iter()
+            .filter(|node| facts.observed.state(node).is_some());
+        parts.extend(reachable.map(NodeName::to_string));
+        parts.extend(has_last_resort.then(|| "last resort".to_owned()));
+        Some(Diagnosis {
+            alert: Alert {
+                parts,
+                ..Alert::new(key, message)
+            },
+            delay: self.delay(first.item, facts),
+            roots: self.roots.iter().map(|root| root.id()).collect(),
+            faults: self.faults().map(HealthItem::id).collect(),
+            nodes,
+            recoveries,
+        })
+    }
+
+    /// Returns whether a step discards data. Such steps come last.
+    fn add_services(
+        &self,
+        message: &mut Message,
+        root: HealthItem<'_>,
+        facts: &HealthFacts,
+    ) -> bool {
+        let mut last = Vec::new();
+        for fault in self.faults() {
+            let Service(standing) = fault else { continue };
+            if matches!(root, Service(_) | Node(_)) {
+                message.about.extend(members::outlook(standing));
+            }
+            if fault.id() != root.id() && (standing.is_down() || !standing.failed.is_empty()) {
+                message.steps.extend(advice::steps(fault, facts));
+            }
+            if matches!(root, Disk(..)) {
+                message.steps.push(advice::after_full_disk(standing));
+            }
+            last.extend(advice::last_resort(standing, root, facts));
+        }
+        let has_any = !last.is_empty();
+        message.steps.extend(last);
+        has_any
+    }
+
+    fn level(&self, facts: &HealthFacts) -> Level {
+        let is_urgent = self.faults().any(|fault| match fault {
+            Disk(_, disk) => disk.state() == HealthState::Down,
+            _ => fault.is_outage(facts),
+        });
+        if is_urgent {
+            Level::Trouble
+        } else {
+            Level::Attention
+        }
+    }
+
+    /// The causes, and the effects that clients notice.
+    fn parts(&self, facts: &HealthFacts) -> BTreeSet<String> {
+        let effects = self
+            .effects
+            .iter()
+            .filter(|it| matches!(it, Service(_) | Zone(_) | Site(_)));
+        let part = |fault: &HealthItem<'_>| {
+            let is_down = fault.is_outage(facts) || fault.state(facts) == HealthState::Down;
+            format!(
+                "{} {}",
+                fault.id(),
+                if is_down { "down" } else { "degraded" }
+            )
+        };
+        self.roots.iter().chain(effects).map(part).collect()
+    }
+
+    fn delay(&self, root: HealthItem<'_>, facts: &HealthFacts) -> AlertDelay {
+        // While members start, it is not known yet whom they will wait for.
+        let is_starting = self.faults().any(|fault| {
+            matches!(fault, Service(standing) if standing.is_down()
+                && facts.any_reply(standing, |reply| reply.said.is_err()))
+        });
+        match root {
+            Service(standing) if facts.is_converging(standing) => AlertDelay::Converging,
+            Service(_) | Vitals(_) => AlertDelay::Short,
+            Zone(zone) if zone.not_answering().is_empty() => AlertDelay::Short,
+            Link(_) | Watch(_) if self.level(facts) != Level::Trouble => AlertDelay::Short,
+            _ if is_starting => AlertDelay::Short,
+            _ => AlertDelay::None,
+        }
+    }
+}
