@@ -15,5 +15,7 @@ pub mod percent;
 pub mod reason;
 pub mod release;
 pub mod secrets;
+pub mod shell;
 pub mod snapshot;
+pub mod stored;
 pub mod yaml;

@@ -3,7 +3,8 @@
 use std::process::Command;
 
 use windlass_model::ids::NodeName;
-use windlass_model::release::{ApplicationProbe, ReleaseMeta, ReleaseTask};
+use windlass_model::release::{ReleaseMeta, ReleaseTask};
+use windlass_model::stored::{ProbeView, WatchView};
 use windlass_render::component::ArgumentError;
 use windlass_render::component::TaskArguments as _;
 use windlass_report::report::applications::{ApplicationState, ApplicationTable};
@@ -144,9 +145,11 @@ fn probed(command: &str) -> ApplicationState {
     );
     let release = release(&keys, "vps1");
     let gate = &release.component(&"mine".parse().unwrap()).unwrap().watch[0];
-    let probe = ApplicationProbe::of(gate).unwrap();
-    assert_eq!(probe.name, "shop");
-    let script = format!("exec 2>&1\n{}", probe.run);
+    assert_eq!(WatchView::of(gate).application.unwrap(), "shop");
+    let ProbeView::Command { run, .. } = ProbeView::of(&gate.probe) else {
+        panic!("no command");
+    };
+    let script = format!("exec 2>&1\n{run}");
     let output = Command::new("sh").args(["-euc", &script]).output().unwrap();
     ApplicationState::of_probe(
         output.status.code(),

@@ -5,7 +5,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::reason::{CommandEnd, NotYet};
-use windlass_model::release::Directives;
+use windlass_model::stored::ScriptView;
 
 use crate::ports::NodeError;
 
@@ -83,7 +83,7 @@ impl AgentResponse {
 
     /// What the failed step's `finding` finds in its output, which the agent has scrubbed.
     fn finding(&self) -> Option<String> {
-        let directives = Directives::of(&text_of(self.one("directives")?)?);
+        let directives = ScriptView::of(&text_of(self.one("directives")?)?).directives;
         let message = directives.finding_in(&self.log().join("\n"))?;
         Some(message.chars().take(LONGEST_LINE).collect())
     }

@@ -1,38 +1,32 @@
-//! Probes gates from the worker: exactly the address that the plan names, one attempt at a time,
-//! with a short text on the result. The roll decides how long a gate must hold and how long to
-//! wait.
+//! Probes exactly one address from the worker. `tcp`, `tls`, `http` and `dns` observe and judge
+//! nothing. `gate` and `behaviour` choose what to observe, and pass it to `windlass_engine`.
 
 mod behaviour;
-mod certificate;
 mod dns;
-mod expired_certificate;
+mod gate;
 mod http;
+mod http_response;
 mod site_health;
 mod tcp;
 mod tls;
 mod trust;
-mod visitor;
+mod verifier;
 
-use std::future::Future;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
-use windlass_model::gate::{Gate, Probe, ProbeResult};
+use windlass_engine::probe::{DnsAnswer, OpenPort, ProbeError, verdict};
+use windlass_engine::regression::{ProbeAnswer, ProbeQuery, answer};
+use windlass_model::gate::{Gate, ProbeResult};
 
 use crate::ports::Prober;
-pub use certificate::ServedCertificate;
-pub use site_health::site_health;
-pub use site_health::{own_site_health, site_answers};
+pub use site_health::{own_site_health, site_answers, site_health};
+pub use tls::ServedCertificate;
 use trust::Trust;
 
 /// The longest time for one attempt; the roll repeats it until the gate's deadline.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// A port that does not answer for this long counts as closed. The time is short, because a
-/// firewall that drops packets makes every probe of a closed port take all of it.
-const SILENCE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Probes over the network.
 #[derive(Debug, Clone)]
@@ -66,8 +60,17 @@ impl NetProber {
         connect: SocketAddr,
         host: &str,
     ) -> Result<ServedCertificate, String> {
-        certificate::fetch_certificate(connect, host, &self.trust.now(), self.timeout).await
+        let served = tls::served(connect, host, &self.trust.now(), self.timeout).await;
+        served.map_err(|error| error.to_string())
     }
+}
+
+pub async fn open_port(to: SocketAddr) -> Result<OpenPort, ProbeError> {
+    tcp::open_port(to, ATTEMPT_TIMEOUT).await
+}
+
+pub async fn lookup(server: SocketAddr, name: &str, rtype: &str) -> Result<DnsAnswer, ProbeError> {
+    Box::pin(dns::lookup(server, name, rtype, ATTEMPT_TIMEOUT)).await
 }
 
 impl Prober for NetProber {
@@ -76,55 +79,18 @@ impl Prober for NetProber {
     }
 
     async fn observe(&self, query: &ProbeQuery, limit: Duration) -> ProbeAnswer {
-        Box::pin(behaviour::observe(query, &self.trust, limit)).await
+        let observed = Box::pin(behaviour::observe(query, &self.trust, limit)).await;
+        observed.unwrap_or_else(|error| answer::of_error(&query.request, &error))
     }
 
     async fn serial(&self, server: SocketAddr, zone: &str) -> Option<u32> {
-        dns::serial_of(server, zone, self.timeout).await.ok()
+        let answer = lookup(server, zone, "SOA").await.ok()?;
+        answer.authoritative_serial().ok()
     }
 
-    fn probe(&self, gate: &Gate) -> impl Future<Output = ProbeResult> + Send {
-        let probe = gate.probe.clone();
-        async move {
-            let seen = match &probe {
-                Probe::Http(wanted) => http::probe(wanted, &self.trust.now(), self.timeout).await,
-                Probe::Tls {
-                    connect,
-                    name,
-                    days_left,
-                    serial,
-                } => {
-                    // A certificate that was ordered need only be this one and in force, however
-                    // soon it expires.
-                    if let (0, Some(serial)) = (days_left, serial) {
-                        self.trust.ordered.add(serial);
-                    }
-                    let wanted = tls::ExpectedCertificate {
-                        name,
-                        days_left: *days_left,
-                        serial: serial.as_deref(),
-                    };
-                    tls::probe(*connect, &wanted, &self.trust.now(), self.timeout).await
-                }
-                Probe::Tcp { connect } => tcp::open(*connect, self.timeout).await,
-                Probe::Closed { connect } => {
-                    tcp::closed(*connect, self.timeout.min(SILENCE_TIMEOUT)).await
-                }
-                Probe::Dns {
-                    server,
-                    name,
-                    rtype,
-                    expect,
-                } => dns::probe(*server, name, rtype, expect, self.timeout).await,
-                Probe::Command { .. } => {
-                    Err("commands run on the node, not on the worker".to_owned())
-                }
-            };
-            match seen {
-                Ok(seen) => ProbeResult { ok: true, seen },
-                Err(seen) => ProbeResult { ok: false, seen },
-            }
-        }
+    async fn probe(&self, gate: &Gate) -> ProbeResult {
+        let result = Box::pin(gate::probe(&gate.probe, &self.trust, self.timeout)).await;
+        result.unwrap_or_else(verdict::failed)
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use windlass_model::ids::ComponentName;
-use windlass_model::release::Directives;
+use windlass_model::stored::ScriptView;
 
 use super::job::JobKind;
 use super::look::{ComponentLook, Heard};
@@ -45,7 +45,7 @@ impl ComponentLook<'_> {
     /// Whether every release that has the component sets `members.parallel`.
     pub(super) fn is_parallel(&self) -> bool {
         let mut members = self.heard.values().filter_map(Heard::members).peekable();
-        members.peek().is_some() && members.all(|it| Directives::of(&it.state).parallel)
+        members.peek().is_some() && members.all(|it| ScriptView::of(&it.state).directives.parallel)
     }
 
     /// Directly or through others, as far as the releases record it.
@@ -80,12 +80,10 @@ mod tests {
         proxy.needs = vec!["db".parse().unwrap()];
         index.needs = vec![proxy.name.clone()];
         let mut components = vec![member("cache"), member("db"), proxy, index];
-        let directives = Directives {
-            parallel: true,
-            ..Directives::default()
-        };
         for members in components.iter_mut().filter_map(|it| it.members.as_mut()) {
-            members.state = directives.before(&members.state);
+            let mut script = ScriptView::of(&members.state);
+            script.directives.parallel = true;
+            members.state = script.stored();
         }
         components.push(member("serial"));
         let release = fixtures::release("a", "c", &[], components, vec![]);

@@ -1,7 +1,8 @@
 //! Turns a step into what the nodes note before it, and the jobs that carry it out.
 
 use windlass_model::ids::{Digest, NodeName};
-use windlass_model::release::{Apply, Command, Directives, ReleaseComponent};
+use windlass_model::release::{Apply, Command, ReleaseComponent};
+use windlass_model::stored::ScriptView;
 
 use super::job::{Job, JobKind};
 use super::look::{ComponentLook, Heard};
@@ -105,7 +106,8 @@ impl ComponentLook<'_> {
     /// They take effect only once the node is in.
     fn marks_for_dependants(&self, heard: &Heard<'_>, kind: &JobKind) -> Vec<Command> {
         let members = heard.members();
-        let reapplies = members.is_some_and(|members| Directives::of(&members.state).reapply);
+        let reapplies =
+            members.is_some_and(|members| ScriptView::of(&members.state).directives.reapply);
         if !reapplies || !matches!(kind, JobKind::Bootstrap | JobKind::Join) {
             return Vec::new();
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use windlass_model::gate::Gate;
 use windlass_model::ids::NodeName;
-use windlass_model::release::{RemoteProbe, WatchOptions};
+use windlass_model::stored::{ProbeView, WatchView};
 
 use super::answer::AnswerWord;
 use super::job::JobKind;
@@ -25,8 +25,8 @@ impl<'a> ComponentLook<'a> {
         };
         let held = asked.filter_map(|(node, own)| Some((*node, own.held?)));
         held.flat_map(|(node, held)| held.watch.iter().map(move |gate| (node, gate)))
-            .filter(|(_, gate)| RemoteProbe::origin(&gate.probe).is_none_or(can_ask))
-            .filter(|(_, gate)| !WatchOptions::of(gate).quiet)
+            .filter(|(_, gate)| ProbeView::of(&gate.probe).origin().is_none_or(can_ask))
+            .filter(|(_, gate)| !WatchView::of(gate).options.quiet)
             .collect()
     }
 

@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use windlass_model::gate::{DnsExpect, Gate, Probe};
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::Model;
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::ProbeView;
 
 /// The machines of a repository, as a look needs them.
 #[derive(Debug, Clone, Default)]
@@ -54,19 +54,17 @@ impl Machines {
     /// Whether a gate asks what a rendered one can: its own node, and a zone's primary. A gate that was
     /// read from a node could otherwise send the worker anywhere in its network.
     pub fn may_probe(&self, node: &NodeName, gate: &Gate) -> bool {
-        match RemoteProbe::of(&gate.probe) {
-            None => self.asks_only(node, &gate.probe),
+        match ProbeView::of(&gate.probe) {
+            ProbeView::Network(probe) => self.asks_only(node, probe),
+            ProbeView::Command { .. } | ProbeView::Instance(_) => true,
             // A node may ask itself at an address before NAT.
-            Some(RemoteProbe::From { node: from, probe }) => {
-                from == *node || self.asks_only(node, &probe)
-            }
-            Some(RemoteProbe::Login { .. }) => false,
+            ProbeView::From { node: from, probe } => from == *node || self.asks_only(node, &probe),
+            ProbeView::Login { .. } => false,
         }
     }
 
     fn asks_only(&self, node: &NodeName, probe: &Probe) -> bool {
         match probe {
-            Probe::Command { .. } => true,
             Probe::Http(http) => self.has(node, http.connect.ip()),
             Probe::Tls { connect, .. } | Probe::Tcp { connect } | Probe::Closed { connect } => {
                 self.has(node, connect.ip())
@@ -80,6 +78,7 @@ impl Machines {
                 };
                 is_known && self.has(node, server.ip())
             }
+            _ => false,
         }
     }
 }

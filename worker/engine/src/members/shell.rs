@@ -1,9 +1,10 @@
 //! The shell texts that Windlass puts around a component's own: is a member in, and what is left for
 //! the next look.
 
-use windlass_model::gate::{Gate, GateScope, Probe};
+use windlass_model::gate::{Gate, GateScope};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
-use windlass_model::release::{Command, Directives, Members, STATE_SECONDS};
+use windlass_model::release::{Command, Members, STATE_SECONDS};
+use windlass_model::stored::{Directives, ProbeView, ScriptView};
 use windlass_render::render::shell_quote;
 
 use crate::observed::DueMark;
@@ -25,10 +26,11 @@ pub fn is_in(component: &ComponentName, members: &Members, node: &NodeName) -> G
     Gate {
         label: format!("{component}: membership on {node}"),
         component: component.clone(),
-        probe: Probe::Command {
-            run: says(members) + ask,
+        probe: ProbeView::Command {
+            run: &(says(members) + ask),
             timeout: STATE_SECONDS + 5,
-        },
+        }
+        .stored(),
         hold: 0,
         deadline: None,
         scope: GateScope::Node,
@@ -118,12 +120,13 @@ pub fn once(command: &Command) -> Command {
     );
     let directives = Directives {
         first: false,
-        ..Directives::of(&command.run)
+        ..ScriptView::of(&command.run).directives
     };
+    let body = &format!(
+        "code=0\nsh -eu -c {run} || code=$?\n[ \"$code\" = {NOT_YET} ] || exit \"$code\"\n{mark}"
+    );
     Command {
-        run: directives.before(&format!(
-            "code=0\nsh -eu -c {run} || code=$?\n[ \"$code\" = {NOT_YET} ] || exit \"$code\"\n{mark}"
-        )),
+        run: ScriptView { directives, body }.stored(),
         ..command.clone()
     }
 }

@@ -7,9 +7,9 @@ use serde_json::Value;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::regressions::RegressionPolicy;
 use windlass_model::model::{Model, Node, Site, held_address, peer_address};
+use windlass_model::stored::HealthRequest;
 use windlass_render::component::Components;
 
-use super::instance_probe::HealthRequest;
 use super::outline::Outline;
 
 /// The variable in which an edge's component says where its node's own instances listen.
@@ -49,7 +49,7 @@ impl PlanningContext {
             |components| components.proxies(model),
         );
         let mut context = Self {
-            regressions: model.cluster.further.regressions.clone(),
+            regressions: model.cluster.further.regressions(),
             ..Self::default()
         };
         for (name, node) in &model.nodes {

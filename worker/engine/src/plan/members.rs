@@ -8,7 +8,8 @@ use windlass_model::codes::plan as codes;
 use windlass_model::finding::Finding;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::SkipReason;
-use windlass_model::release::{Command, Directives, ReleaseComponent, RemoteProbe};
+use windlass_model::release::{Command, ReleaseComponent};
+use windlass_model::stored::{ProbeView, ScriptView};
 
 use super::input::Input;
 use super::{Skipped, Turn};
@@ -282,7 +283,7 @@ impl<'a> System<'a> {
         };
         turn.gates.retain(|gate| {
             // The node that probes a gate need not be a member.
-            let origin = RemoteProbe::origin(&gate.probe);
+            let origin = ProbeView::of(&gate.probe).origin();
             let is_ready = |other: &NodeName| self.is_in(other) || origin.as_ref() == Some(other);
             !self.is(&gate.component) || gate.needs.iter().all(is_ready)
         });
@@ -349,7 +350,7 @@ pub(super) fn defer(turn: &mut Turn, name: &ComponentName, is_new: bool, label: 
 }
 
 fn undrained(turn: &mut Turn, name: &ComponentName) {
-    let stays = |it: &Command| it.component != *name || Directives::of(&it.run).always;
+    let stays = |it: &Command| it.component != *name || ScriptView::of(&it.run).directives.always;
     turn.drain.retain(stays);
     turn.undrain.retain(stays);
 }

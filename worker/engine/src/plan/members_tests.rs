@@ -2,7 +2,8 @@
 
 use windlass_model::codes::plan::{MEMBER_REMOVED, MEMBERS_LEAVE};
 use windlass_model::model::Wave;
-use windlass_model::release::{Apply, Command, Release, ReleaseComponent, RemoteProbe};
+use windlass_model::release::{Apply, Command, Release, ReleaseComponent};
+use windlass_model::stored::ProbeView;
 use windlass_model::yaml::At;
 
 use super::fixtures::{PlanFixture, bundle, component, gate, member, node, release, says, state};
@@ -72,7 +73,7 @@ fn a_members_gate_may_be_probed_from_a_node_that_is_no_member() {
     let mut remote = gate("from c", "db");
     let (origin, probe) = (node("c"), remote.probe);
     remote.needs = vec![origin.clone()];
-    remote.probe = RemoteProbe::From {
+    remote.probe = ProbeView::From {
         node: origin,
         probe,
     }

@@ -55,7 +55,6 @@ pub use held_addresses::ExpectedAddress;
 pub use input::{Adopt, Input, RollbackCount, base_commit};
 pub use outline::{Inventory, Outline};
 pub use planner::make;
-pub(crate) use port_probe::DIAL;
 pub use quarantine::{RETRIED, settled_by};
 pub use renaming::{claimed, refuse};
 pub use review::{Merge, ReviewState};
@@ -63,6 +62,6 @@ pub use rollback::{TakingBack, taken_back};
 pub use value::{ChangeKind, FileChange, KnownGates, Plan, Skipped, Timing, Turn};
 pub use windlass_model::model::{OnFailure, OnNewerCommit};
 pub use {
-    context::PlanningContext, instance_probe::InstanceProbe, planner::make_with,
+    context::PlanningContext, instance_probe::InstanceBatch, planner::make_with,
     port_probe::PortProbe,
 };

@@ -7,7 +7,7 @@ use windlass_model::codes::plan::NOT_PROBED;
 use windlass_model::finding::Finding;
 use windlass_model::gate::{Gate, GateScope};
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::ProbeView;
 
 use super::context::PlanningContext;
 use super::input::Input;
@@ -51,7 +51,7 @@ fn login(turn_of: &NodeName, node: &NodeName, deadline: u32) -> Gate {
     Gate {
         label: format!("{component}: {node} stays reachable on {turn_of}"),
         component,
-        probe: RemoteProbe::Login { node: node.clone() }.stored(),
+        probe: ProbeView::Login { node: node.clone() }.stored(),
         hold: 0,
         deadline: Some(deadline),
         scope: GateScope::Node,
@@ -65,7 +65,7 @@ fn not_probed(plan: &Plan) -> Vec<Finding> {
     let mut by_skipped: BTreeMap<&NodeName, Vec<&Gate>> = BTreeMap::new();
     for gate in gates.chain(plan.unchanged.values().flatten()) {
         if let Some(skipped) = gate.needs.iter().find(|node| plan.skips(node))
-            && RemoteProbe::origin(&gate.probe).is_some()
+            && ProbeView::of(&gate.probe).origin().is_some()
         {
             by_skipped.entry(skipped).or_default().push(gate);
         }

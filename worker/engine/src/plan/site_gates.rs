@@ -11,7 +11,8 @@ use windlass_model::finding::Location;
 use windlass_model::gate::{Gate, GateScope, Probe, Source, SourceKind};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::OnNewerCommit;
-use windlass_model::release::{Protocol, RemoteProbe};
+use windlass_model::release::Protocol;
+use windlass_model::stored::ProbeView;
 use windlass_render::gates::url;
 
 use super::context::{PlanningContext, SiteCheck};
@@ -302,7 +303,8 @@ impl<'a> SiteGates<'a> {
                 {
                     let address = SocketAddr::new(*ip, site.port);
                     let name = format!("site {} at {address}", site.name);
-                    let gate = gate(component, &name, node, check.request.to(address));
+                    let probe = ProbeView::Instance(check.request.to(address));
+                    let gate = gate(component, &name, node, probe.stored());
                     let is_known = self.is_known(site, node)
                         && !self.context.changes_probe(site.name, node, node);
                     add(plan, node, gate, site, is_known);
@@ -335,7 +337,8 @@ impl<'a> SiteGates<'a> {
                 {
                     let address = SocketAddr::new(*ip, *port);
                     let name = format!("site {} of {node} at {address}", site.name);
-                    let mut gate = gate(component, &name, edge, check.request.to(address));
+                    let probe = ProbeView::Instance(check.request.to(address));
+                    let mut gate = gate(component, &name, edge, probe.stored());
                     gate.needs.push(node.clone());
                     add(plan, edge, gate, site, is_known);
                 }
@@ -371,10 +374,13 @@ impl Turn {
         let changed: BTreeSet<_> = self.changes.iter().map(|it| &it.component).collect();
         self.gates
             .iter()
-            .filter(move |gate| {
-                changed.contains(&gate.component)
-                    && (matches!(gate.probe, Probe::Http(_))
-                        || RemoteProbe::origin(&gate.probe).is_some())
+            .filter(move |gate| changed.contains(&gate.component))
+            .filter(|gate| match ProbeView::of(&gate.probe) {
+                ProbeView::Network(probe) => matches!(probe, Probe::Http(_)),
+                ProbeView::From { .. } => true,
+                ProbeView::Command { .. } | ProbeView::Login { .. } | ProbeView::Instance(_) => {
+                    false
+                }
             })
             .flat_map(|gate| &gate.needs)
             .filter(|node| plan.turns.contains_key(*node))

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use windlass_model::ids::NodeName;
 use windlass_model::reason::{NotYet, RollbackReason, StuckReason};
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::ProbeView;
 
 use super::blame;
 use super::event::{AttemptStatus, JournalEntry, RollEvent, TurnAction};
@@ -200,7 +200,7 @@ impl RollState {
     /// last node whose turn could have done that has rolled back.
     fn retry_lost_nodes(&mut self, plan: &Plan, back: &NodeName, at: Timestamp) {
         let leads_to = |node: &NodeName, lost: &NodeName| {
-            let login = RemoteProbe::Login { node: lost.clone() }.stored();
+            let login = ProbeView::Login { node: lost.clone() }.stored();
             let turn = plan.turns.get(node);
             turn.is_some_and(|turn| turn.gates.iter().any(|gate| gate.probe == login))
         };

@@ -7,11 +7,11 @@ use windlass_model::finding::Location;
 use windlass_model::gate::{Gate, Source, SourceKind, subject};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::ProbeFailure;
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::ProbeView;
 
 use super::event::TurnAction;
 use crate::outcome::{Cause, RollFailure};
-use crate::plan::{BY_HAND, FileChange, InstanceProbe, Plan, Turn};
+use crate::plan::{BY_HAND, FileChange, Plan, Turn};
 use crate::regression::Regression;
 
 /// How many places are named. More than that lead nowhere.
@@ -33,10 +33,16 @@ pub(super) fn of_gate(
         .get(subject(label, node))
         .map_or(&[][..], Vec::as_slice);
     let gate = find_gate(plan, node, label);
-    if label == Regression::FAILURE || gate.is_some_and(|gate| RemoteProbe::is_login(&gate.probe)) {
+    if label == Regression::FAILURE {
         return of_turn(plan, turn_of);
     }
-    let is_instance = gate.is_some_and(|gate| InstanceProbe::of(&gate.probe).is_some());
+    let is_instance = match gate.map(|gate| ProbeView::of(&gate.probe)) {
+        Some(ProbeView::Login { .. }) => return of_turn(plan, turn_of),
+        Some(ProbeView::Instance(_)) => true,
+        Some(ProbeView::Network(_) | ProbeView::Command { .. } | ProbeView::From { .. }) | None => {
+            false
+        }
+    };
     let seen = match ProbeFailure::parse(&failure.message) {
         // An edge would have answered so in its place.
         seen if is_instance && seen.is_silent() => ProbeFailure::Status(503),
@@ -118,9 +124,10 @@ fn port_of(plan: &Plan, sources: &[Source]) -> Option<u16> {
     plan.turns.values().find_map(|turn| {
         turn.gates.iter().find_map(|gate| {
             let sources = plan.sources.get(gate.subject(&turn.node))?;
-            InstanceProbe::of(&gate.probe)
-                .filter(|_| sources.contains(line))?
-                .port()
+            let ProbeView::Instance(instance) = ProbeView::of(&gate.probe) else {
+                return None;
+            };
+            sources.contains(line).then_some(instance.address.port())
         })
     })
 }

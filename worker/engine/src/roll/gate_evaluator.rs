@@ -4,7 +4,7 @@
 
 use jiff::Timestamp;
 use windlass_model::gate::{Probe, ProbeResult};
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::ProbeView;
 
 use super::step::{Hold, HoldPurpose};
 
@@ -52,7 +52,7 @@ pub enum GateVerdict {
 impl GateEvaluator {
     pub fn new(hold: Hold, now: Timestamp) -> Self {
         let gates = hold.gates.iter().map(|watched| Record {
-            is_login: RemoteProbe::is_login(&watched.gate.probe),
+            is_login: matches!(ProbeView::of(&watched.gate.probe), ProbeView::Login { .. }),
             ..Record::default()
         });
         let gates = gates.collect();
@@ -251,7 +251,7 @@ mod tests {
             hold: 0,
             deadline: 60,
         });
-        login.gates[0].gate.probe = RemoteProbe::Login { node: node("b") }.stored();
+        login.gates[0].gate.probe = ProbeView::Login { node: node("b") }.stored();
         both.gates.extend(login.gates);
         let mut evaluator = GateEvaluator::new(both, at(0));
         evaluator.note(0, &result(false), at(1), at(1));

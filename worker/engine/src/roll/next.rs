@@ -8,12 +8,12 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::RollbackReason;
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::ProbeView;
 
 use super::event::{RollEvent, TurnAction};
 use super::state::{NodeRoll, RollState, TurnPhase};
 use super::step::{Hold, HoldPurpose, RollStep, WatchedGate, extend_seconds, turn_deadline};
-use crate::plan::{InstanceProbe, OnFailure, Plan, Turn};
+use crate::plan::{OnFailure, Plan, Turn};
 
 /// For how long a gate of a confirmed node may fail during the other nodes' turns. A service that
 /// restarts now and then must not undo the roll; one that stays down must.
@@ -329,8 +329,8 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
         let gates = other.gates.iter();
         // The turns that could cut a node off have a gate of their own for it.
         gates
-            .filter(|gate| !RemoteProbe::is_login(&gate.probe))
             .filter(move |gate| is_confirmed || gate.needs.contains(&turn.node))
+            .filter(|gate| !matches!(ProbeView::of(&gate.probe), ProbeView::Login { .. }))
             .map(move |gate| (name, gate))
     });
     let unchanged = plan.unchanged.iter();
@@ -368,9 +368,11 @@ fn purpose_elsewhere(
 ) -> HoldPurpose {
     let is_changing =
         |node| (TurnPhase::Reached..TurnPhase::Confirmed).contains(&state.place(node));
-    let crosses_nodes = matches!(gate.probe, Probe::Http(_))
-        || InstanceProbe::of(&gate.probe).is_some()
-        || RemoteProbe::origin(&gate.probe).is_some();
+    let crosses_nodes = match ProbeView::of(&gate.probe) {
+        ProbeView::Network(probe) => matches!(probe, Probe::Http(_)),
+        ProbeView::From { .. } | ProbeView::Instance(_) => true,
+        ProbeView::Command { .. } | ProbeView::Login { .. } => false,
+    };
     match must {
         // It could not hold before that node's turn.
         _ if gate.needs.iter().any(is_changing) => must,

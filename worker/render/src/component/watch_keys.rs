@@ -1,68 +1,46 @@
 //! The keys that an entry of `watch` has beside those of a gate.
 
 use schemars::JsonSchema;
-use serde::de::MapAccess;
+use serde::{Deserialize, Deserializer};
 use windlass_model::codes::components::BAD_APPLICATION;
+use windlass_model::extra_keys;
 use windlass_model::finding::Finding;
 use windlass_model::model::clauses::clauses;
-use windlass_model::release::ValueUnit;
+use windlass_model::stored::ValueUnit;
 use windlass_model::yaml::At;
 
-use super::extended::ExtraKeys;
 use crate::gates::GateEntry;
 
-#[derive(Debug, Default, JsonSchema)]
-#[schemars(rename = "WatchEntry")]
-pub(crate) struct WatchKeys {
-    /// With `command`: the application (template) whose health and version it reports.
-    application: Option<At<String>>,
-    /// With `command`: the name (template) of a row in `windlass status` and the web UI, and of a
-    /// `windlass_watch_value` series.
-    value: Option<At<String>>,
-    /// With `value`: the unit. `boolean` is 0 or 1; `timestamp` is Unix time, shown as an age.
-    /// Default: `count`.
-    pub(crate) unit: Option<ValueUnit>,
-    /// With `command`: a sentence (template) for the alert about the effect of a failure.
-    impact: Option<At<String>>,
-    /// With `command`: the command (template) that the alert suggests. Default: showing the log of
-    /// `units`.
-    advice: Option<At<String>>,
-    /// With `command`: `false` marks a failure in the table, without an alert or a failing exit
-    /// code. Default: `true`.
-    pub(crate) alert: Option<bool>,
-    /// With `command` and `each` over `members` or `nodes`: the entry tests the network to that
-    /// node, so its failure can explain other alerts.
-    pub(crate) link: Option<bool>,
+extra_keys! {
+    #[derive(Debug, Default, JsonSchema)]
+    #[schemars(rename = "WatchEntry")]
+    pub(crate) struct WatchKeys {
+        /// With `command`: the application (template) whose health and version it reports.
+        application: Option<At<String>> => not_null,
+        /// With `command`: the name (template) of a row in `windlass status` and the web UI, and of a
+        /// `windlass_watch_value` series.
+        value: Option<At<String>> => not_null,
+        /// With `value`: the unit. `boolean` is 0 or 1; `timestamp` is Unix time, shown as an age.
+        /// Default: `count`.
+        pub(crate) unit: Option<ValueUnit> => not_null,
+        /// With `command`: a sentence (template) for the alert about the effect of a failure.
+        impact: Option<At<String>> => not_null,
+        /// With `command`: the command (template) that the alert suggests. Default: showing the log of
+        /// `units`.
+        advice: Option<At<String>> => not_null,
+        /// With `command`: `false` marks a failure in the table, without an alert or a failing exit
+        /// code. Default: `true`.
+        pub(crate) alert: Option<bool> => not_null,
+        /// With `command` and `each` over `members` or `nodes`: the entry tests the network to that
+        /// node, so its failure can explain other alerts.
+        pub(crate) link: Option<bool> => not_null,
+    }
 }
 
-impl ExtraKeys for WatchKeys {
-    const NAME: &'static str = "GateEntry";
-    const KEYS: &'static [&'static str] = &[
-        "application",
-        "value",
-        "unit",
-        "impact",
-        "advice",
-        "alert",
-        "link",
-    ];
-
-    fn read<'de, A: MapAccess<'de>>(
-        &mut self,
-        key: &'static str,
-        map: &mut A,
-    ) -> Result<(), A::Error> {
-        match key {
-            "application" => self.application = Some(map.next_value()?),
-            "value" => self.value = Some(map.next_value()?),
-            "unit" => self.unit = Some(map.next_value()?),
-            "impact" => self.impact = Some(map.next_value()?),
-            "advice" => self.advice = Some(map.next_value()?),
-            "alert" => self.alert = Some(map.next_value()?),
-            _ => self.link = Some(map.next_value()?),
-        }
-        Ok(())
-    }
+fn not_null<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+    from: D,
+) -> Result<Option<T>, D::Error> {
+    T::deserialize(from).map(Some)
 }
 
 impl WatchKeys {

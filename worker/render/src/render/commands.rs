@@ -7,21 +7,20 @@ use tera::Context;
 use windlass_model::codes::components as codes;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::ComponentName;
-use windlass_model::release::{
-    Apply, Check, Command, Directives, Members, Question, ReleaseComponent,
-};
+use windlass_model::release::{Apply, Check, Command, Members, Question, ReleaseComponent};
+use windlass_model::shell::shell_quote;
+use windlass_model::stored::{Directives, ScriptView};
 use windlass_model::yaml::At;
 
 use super::context::Scope;
 use super::each::EachLoop;
 use super::engine::Engine;
-use super::filters::shell_quote;
 use super::inputs::Inputs;
 use super::{fetched, scripts};
 use crate::component::Folder;
 use crate::component::actions::{Action, CheckEntry, QuestionEntry};
+use crate::component::keys::ActionKeys;
 use crate::component::members::MembersEntry;
-use crate::component::roll_keys::ActionKeys;
 use crate::component::validate::{bad_glob, bad_unit};
 
 type UnitScript = fn(&str) -> String;
@@ -120,12 +119,21 @@ impl<'a> Commands<'a> {
         let command = |key| Some(self.command(String::from(key), run(key)?, entry.deadline.get()));
         let after = self.folder.definition.after.iter();
         let directives = Directives {
-            reapply: self.folder.roll_keys.reapply,
-            parallel: self.folder.roll_keys.parallel,
+            reapply: self
+                .folder
+                .keys
+                .of_members()
+                .is_some_and(|keys| keys.reapply),
+            parallel: self
+                .folder
+                .keys
+                .of_members()
+                .is_some_and(|keys| keys.parallel),
             ..Directives::default()
         };
+        let body = &run("state").unwrap_or_default();
         Ok(Members {
-            state: directives.before(&run("state").unwrap_or_default()),
+            state: ScriptView { directives, body }.stored(),
             address: texts.get("address").map_or("", |own| own.trim()).to_owned(),
             bootstrap,
             invite: command("invite"),
@@ -226,7 +234,7 @@ impl<'a> Commands<'a> {
 
     fn units(&self) -> Result<Vec<At<String>>, Finding> {
         let mut units = Vec::new();
-        for (index, unit) in self.folder.roll_keys.units.iter().enumerate() {
+        for (index, unit) in self.folder.keys.units.iter().enumerate() {
             let entry = format!("units[{index}]");
             let named = self.for_each(&entry, unit.each.as_ref(), |of| {
                 let holds = of.engine.holds(&format!("{entry}.when"), of.context)?;
@@ -272,13 +280,9 @@ impl<'a> Commands<'a> {
         interrupted: &mut Vec<At<String>>,
     ) -> Result<Vec<Apply>, Finding> {
         let (entry, none) = (format!("{list}[{index}]"), ActionKeys::default());
-        let keys = self
-            .folder
-            .roll_keys
-            .of_action(list, index)
-            .unwrap_or(&none);
+        let keys = self.folder.keys.of_action(list, index).unwrap_or(&none);
         self.for_each(&entry, keys.each.as_ref(), |of| {
-            let globs = keys.globs.iter().enumerate().map(|(number, glob)| {
+            let globs = keys.globs().iter().enumerate().map(|(number, glob)| {
                 Ok(of
                     .checked(&format!("{entry}.when[{number}]"), glob, bad_glob)?
                     .value)
@@ -337,7 +341,11 @@ impl<'a> Commands<'a> {
             finding: keys.finding.as_ref().map(|at| at.value.clone()),
             ..Directives::default()
         };
-        Ok(self.command(label, directives.before(&run), action.timeout.get()))
+        let script = ScriptView {
+            directives,
+            body: &run,
+        };
+        Ok(self.command(label, script.stored(), action.timeout.get()))
     }
 
     fn render(&self, name: &str) -> Result<String, Finding> {

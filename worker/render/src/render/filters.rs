@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use serde_json::json;
 use tera::{Kwargs, State, Tera, Value};
 use windlass_model::release::{PortRange, SERIAL_TOKEN};
+use windlass_model::shell::shell_quote;
 
 use super::network_filters;
 use super::values::{lines_of, texts};
@@ -99,11 +100,6 @@ fn txt_quote(text: &str) -> String {
     }
     let quoted: Vec<String> = chunks.iter().map(|chunk| format!("\"{chunk}\"")).collect();
     quoted.join(" ")
-}
-
-/// One word for a POSIX shell, whatever it holds.
-pub fn shell_quote(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]

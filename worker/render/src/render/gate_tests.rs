@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use windlass_model::gate::Gate;
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::{HealthRequest, ProbeView};
 
 use super::RenderCache;
 use super::example::{FILE, edited, errors, rendered};
@@ -122,12 +122,33 @@ fn a_template_may_give_a_whole_list_and_sees_the_items_of_each() {
 }
 
 #[test]
+fn an_owners_command_with_the_text_of_another_probe_stays_a_command() {
+    let node = "vps2".parse().unwrap();
+    let request = HealthRequest {
+        scheme: Default::default(),
+        host: "a.example.org".to_owned(),
+        path: "/".to_owned(),
+        forwarded_https: false,
+        statuses: Vec::new(),
+    };
+    let instance = request.to("192.0.2.1:81".parse().unwrap());
+    for view in [ProbeView::Login { node }, ProbeView::Instance(instance)] {
+        let stored = serde_json::json!(view.stored());
+        let text = &stored["command"]["run"];
+        let gates = added(&format!("  - command: {text}\n"));
+        let run = text.as_str().unwrap();
+        let command = ProbeView::Command { run, timeout: 30 };
+        assert_eq!(ProbeView::of(&gates[0].probe), command);
+    }
+}
+
+#[test]
 fn a_gate_from_another_node_waits_for_that_node() {
     let gates = added(
         "  - { each: \"name in ['vps1', 'vps2', 'worker']\", closed: { tcp: 24 }, from: \"{{ name }}\" }\n",
     );
     let shown = gates.iter().map(|gate| {
-        let origin = RemoteProbe::origin(&gate.probe).map(String::from);
+        let origin = ProbeView::of(&gate.probe).origin().map(String::from);
         (gate.label.as_str(), origin, gate.needs.len())
     });
     let from = |name: &str| Some(name.to_owned());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 use windlass_model::gate::Gate;
 use windlass_model::ids::NodeName;
-use windlass_model::release::{RemoteProbe, WatchOptions};
+use windlass_model::stored::{ProbeView, WatchView};
 
 use super::values::{Named, from_json};
 
@@ -17,18 +17,25 @@ pub(super) struct Promise<'a> {
     pub(super) file: &'a str,
 }
 
+fn is_monitored(gate: &Gate) -> bool {
+    match ProbeView::of(&gate.probe) {
+        ProbeView::Network(_) | ProbeView::Command { .. } => !gate.before,
+        // Monitoring would probe these in the wrong place.
+        ProbeView::From { .. } | ProbeView::Login { .. } | ProbeView::Instance(_) => false,
+    }
+}
+
 pub(super) fn gates(promises: &[Promise<'_>]) -> Arc<Named> {
-    // Monitoring would probe a gate with `from` in the wrong place.
     let lasting = promises
         .iter()
-        .filter(|own| !own.gate.before && RemoteProbe::of(&own.gate.probe).is_none());
+        .filter(|promise| is_monitored(&promise.gate));
     let all = lasting.map(|own| {
         let mut value = json!({
             "component": own.gate.component,
             "node": own.node,
             "label": own.gate.label,
             "watch": own.is_watched,
-            "alert": !WatchOptions::of(&own.gate).quiet,
+            "alert": !WatchView::of(&own.gate).options.quiet,
         });
         // `{ "tcp": { "connect": … } }` becomes `kind` and `connect`.
         if let (Value::Object(value), Value::Object(probe)) = (&mut value, json!(own.gate.probe)) {

@@ -7,13 +7,13 @@ use tera::value::Key;
 use tera::{Context, Value};
 use windlass_model::codes::components::BAD_APPLICATION;
 use windlass_model::finding::{Finding, Findings, Location};
-use windlass_model::gate::{Gate, Probe};
+use windlass_model::gate::Gate;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Site;
 use windlass_model::model::clauses::clauses;
 use windlass_model::model::names::HostName;
-use windlass_model::release::{ApplicationProbe, RemoteProbe, WatchOptions};
 use windlass_model::secrets::CertificateFacts;
+use windlass_model::stored::{ProbeView, WatchOptions, WatchView};
 use windlass_model::yaml::At;
 
 use super::context::Scope;
@@ -156,14 +156,20 @@ impl<'a> Gates<'a> {
             target = target.asked_from(from)?;
         }
         let mut found = entry.resolve(&target)?;
-        for own in &mut found {
-            if let Probe::Command { run, .. } = &mut own.probe {
-                *run = scripts::brought(self.folder, std::mem::take(run));
+        let watch = self.watch_keys(&rendering, &entry)?;
+        for resolved in &mut found {
+            if let ProbeView::Command { run, timeout } = ProbeView::of(&resolved.probe) {
+                let run = &watch.script(&scripts::brought(self.folder, run.to_owned()));
+                resolved.probe = ProbeView::Command { run, timeout }.stored();
+                if let Some(name) = &watch.options.value {
+                    resolved.label.clone_from(name);
+                } else if let Some(name) = &watch.application {
+                    resolved.label = format!("application {name}");
+                }
             } else if let Some(from) = target.from {
-                ask_from(own, from, node);
+                ask_from(resolved, from, node);
             }
         }
-        self.add_watch_keys(&rendering, &entry, &mut found)?;
         if entry.label.is_some() {
             let label = one_line(&rendering.text("label")?);
             match found.as_mut_slice() {
@@ -179,14 +185,13 @@ impl<'a> Gates<'a> {
         Ok(found.into_iter().map(|it| self.gate(&entry, it)).collect())
     }
 
-    fn add_watch_keys(
+    fn watch_keys(
         &self,
         rendering: &GateRendering<'_>,
         entry: &GateEntry,
-        probes: &mut [ResolvedProbe],
-    ) -> Result<(), Finding> {
+    ) -> Result<WatchView, Finding> {
         let Some(keys) = self.folder.tasks.watch.get(rendering.prefix) else {
-            return Ok(());
+            return Ok(WatchView::default());
         };
         let mut texts = BTreeMap::new();
         for (key, _) in keys.templates() {
@@ -208,20 +213,10 @@ impl<'a> Gates<'a> {
             quiet: keys.alert == Some(false),
             link: keys.link == Some(true),
         };
-        for found in probes {
-            let Probe::Command { run, .. } = &mut found.probe else {
-                continue;
-            };
-            if let Some(name) = &application {
-                *run = ApplicationProbe::script(name, run);
-                found.label = format!("application {name}");
-            }
-            if let Some(name) = &options.value {
-                found.label.clone_from(name);
-            }
-            *run = options.script(run);
-        }
-        Ok(())
+        Ok(WatchView {
+            application,
+            options,
+        })
     }
 
     fn gate(&self, entry: &GateEntry, found: ResolvedProbe) -> Gate {
@@ -239,7 +234,7 @@ impl<'a> Gates<'a> {
 }
 
 fn ask_from(found: &mut ResolvedProbe, from: &NodeName, node: &NodeName) {
-    let remote = RemoteProbe::From {
+    let remote = ProbeView::From {
         node: from.clone(),
         probe: found.probe.clone(),
     };

@@ -75,8 +75,8 @@ mod zone_values;
 
 pub use bundle::{RenderResult, render};
 pub use cache::RenderCache;
-pub use filters::shell_quote;
 pub use inputs::Inputs;
 pub use remarks::remarks;
 pub use typed_vars::typed_model;
 pub use vars::var;
+pub use windlass_model::shell::shell_quote;

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::filters::shell_quote;
+use windlass_model::shell::shell_quote;
+
 use crate::component::Folder;
 
 fn words(run: &str) -> impl Iterator<Item = &str> {

@@ -2,10 +2,10 @@
 
 use jiff::Timestamp;
 use windlass_engine::observed::Observed;
-use windlass_model::gate::{Gate, Probe, ProbeResult};
+use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::CommandEnd;
-use windlass_model::release::{ApplicationProbe, ValueUnit, WatchOptions};
+use windlass_model::stored::{ProbeView, ValueOutput, ValueUnit, WatchOptions, WatchView};
 
 use super::state::HealthState;
 use super::vitals::is_deferred;
@@ -46,6 +46,10 @@ impl WatchReading {
     }
 
     pub fn unknown(node: &NodeName, gate: &Gate) -> Self {
+        let WatchView {
+            application,
+            options,
+        } = WatchView::of(gate);
         let subject = gate.subject(node);
         let prefix = format!("{}: ", gate.component);
         Self {
@@ -54,9 +58,8 @@ impl WatchReading {
             label: gate.label.clone(),
             name: subject.strip_prefix(&prefix).unwrap_or(subject).to_owned(),
             peer: gate.needs.first().cloned(),
-            options: WatchOptions::of(gate),
-            application: ApplicationProbe::of(gate)
-                .map(|probe| (probe.name.to_owned(), ApplicationState::UNKNOWN)),
+            options,
+            application: application.map(|name| (name, ApplicationState::UNKNOWN)),
             state: HealthState::Unknown,
             seen: String::new(),
             value: String::new(),
@@ -83,7 +86,7 @@ impl WatchReading {
         exit: Option<i32>,
         output: &str,
     ) -> Option<Self> {
-        let Probe::Command { timeout, .. } = gate.probe else {
+        let ProbeView::Command { timeout, .. } = ProbeView::of(&gate.probe) else {
             return None;
         };
         let line = output
@@ -100,7 +103,7 @@ impl WatchReading {
             *state = ApplicationState::of_probe(exit, output);
         }
         if reading.options.value.is_some() {
-            let (value, remark) = WatchOptions::read(line)?;
+            let ValueOutput { value, remark } = ValueOutput::parse(line)?;
             reading.value = value.trim().chars().take(LONGEST_VALUE).collect();
             reading.remark = remark.trim().chars().take(LONGEST_REMARK).collect();
             if reading.value.is_empty() {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 use windlass_model::ids::NodeName;
-use windlass_model::release::ApplicationProbe;
+use windlass_model::stored::ApplicationOutput;
 
 use super::escape::clean;
 use super::terminal::Layout;
@@ -16,7 +16,6 @@ const LONGEST_REASON: usize = 300;
 /// The worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum ApplicationHealth {
     Unhealthy,
     /// The node did not answer, or is in its turn.
@@ -26,7 +25,6 @@ pub enum ApplicationHealth {
 
 /// One application on one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
-#[non_exhaustive]
 pub struct ApplicationState {
     pub health: ApplicationHealth,
     /// Null where the node reported none.
@@ -44,7 +42,7 @@ impl ApplicationState {
 
     /// `exit`: `None` if the command timed out.
     pub fn of_probe(exit: Option<i32>, output: &str) -> Self {
-        let (version, reason) = ApplicationProbe::read(output);
+        let ApplicationOutput { version, reason } = ApplicationOutput::parse(output);
         let (health, reason) = match exit {
             Some(0) => (ApplicationHealth::Healthy, ""),
             Some(_) => (ApplicationHealth::Unhealthy, reason),

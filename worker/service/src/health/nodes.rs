@@ -8,10 +8,10 @@ use windlass_adapters::ports::NodeWriter as _;
 use windlass_adapters::probe::NetProber;
 use windlass_engine::members::Machines;
 use windlass_engine::observed::{NodeState, Observed};
-use windlass_model::gate::{Gate, Probe, ProbeResult};
+use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::ProbeView;
 use windlass_report::health::{NodeVitals, WatchReading};
 
 use crate::roll::Probes;
@@ -104,20 +104,23 @@ impl NodeQuery<'_> {
         if !WatchReading::is_meaningful(node, gate, self.observed) {
             return Some(WatchReading::unknown(node, gate));
         }
-        let result = match &gate.probe {
+        let result = match ProbeView::of(&gate.probe) {
             _ if !self.machines.may_probe(node, gate) => ProbeResult {
                 ok: false,
                 seen: format!(
                     "not asked: the definitions do not give {node} the address that its release names"
                 ),
             },
-            Probe::Command { run, timeout } if RemoteProbe::of(&gate.probe).is_none() => {
-                return match self.probes.nodes.run(node, run, *timeout).await {
+            ProbeView::Command { run, timeout } => {
+                return match self.probes.nodes.run(node, run, timeout).await {
                     Ok((exit, output)) => WatchReading::of_command(node, gate, exit, &output),
                     Err(_) => Some(WatchReading::unknown(node, gate)),
                 };
             }
-            _ => self.probes.probe(node, gate).await,
+            ProbeView::Network(_)
+            | ProbeView::From { .. }
+            | ProbeView::Login { .. }
+            | ProbeView::Instance(_) => self.probes.probe(node, gate).await,
         };
         Some(WatchReading::of_probe(node, gate, result))
     }

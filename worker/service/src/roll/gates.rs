@@ -1,31 +1,25 @@
-//! Probes gates until all have held or one has failed. Each gate has a loop of its own, so that a
-//! slow one delays no other. `GateEvaluator` in the core evaluates the results.
+//! The gates of a roll's turn, and the logs that explain their failure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use tokio::sync::{Semaphore, mpsc};
-use tokio::task::JoinSet;
+use futures_util::future::BoxFuture;
 use tokio::time::{Duration, timeout};
+use tokio_util::task::AbortOnDropHandle;
 use windlass_adapters::ports::{NodeWriter, Prober};
-use windlass_engine::roll::gate_evaluator::{GateEvaluator, GateVerdict};
-use windlass_engine::roll::{Hold, HoldPurpose, RollEvent};
-use windlass_model::gate::{Gate, Probe, ProbeResult};
+use windlass_engine::roll::gate_evaluator::GateEvaluator;
+use windlass_engine::roll::{Hold, RollEvent};
+use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::reason::{CommandEnd, ProbeFailure};
-use windlass_model::release::RemoteProbe;
+use windlass_model::reason::CommandEnd;
+use windlass_model::stored::ProbeView;
 use windlass_report::report::log_excerpt::excerpt;
 
 use super::executor::StepExecutor;
-use super::gate_pace::{GatePace, NodeQueue};
+use super::gate_loop::{self, GateWatcher};
 use super::instance_gates::GateGroup;
 use super::jumped_gates::Probes;
 use super::observer::AwaitedGate;
-
-/// More at a time would overload small nodes.
-const PROBES_AT_ONCE: usize = 32;
-/// Deadlines are checked this often, even while every probe hangs.
-const TICK: Duration = Duration::from_millis(250);
 
 /// For each unit: how many lines are searched for errors, and how many are kept.
 const SEARCHED_LINES: u32 = 300;
@@ -33,68 +27,16 @@ const LOG_LINES: usize = 20;
 const MAX_LOG_LINES: usize = 60;
 const LOG_TIMEOUT: Duration = Duration::from_secs(10);
 
-impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
-    pub(super) async fn watch_gates(self: &Arc<Self>, hold: Hold) -> RollEvent {
-        self.drop_old_logins(&hold).await;
-        let (sender, mut results) = mpsc::channel(PROBES_AT_ONCE);
-        let probes = Arc::new(Semaphore::new(PROBES_AT_ONCE));
-        let mut loops = JoinSet::new();
-        let gates = hold
-            .gates
-            .iter()
-            .map(|watched| (&watched.node, &watched.gate));
-        let mut queues: BTreeMap<NodeName, NodeQueue> = BTreeMap::new();
-        for group in GateGroup::all(gates) {
-            let mut pace = pace_of(&group, &hold, queues.entry(group.node.clone()).or_default());
-            let (me, probes, sender) = (Arc::clone(self), Arc::clone(&probes), sender.clone());
-            loops.spawn(async move {
-                let mut place = None;
-                loop {
-                    let Ok(turn) = probes.acquire().await else {
-                        return;
-                    };
-                    let began = me.clock.now();
-                    let results = me.probes().probe_group(&group).await;
-                    drop((turn, place));
-                    let passed = results.iter().all(|(_, result)| result.ok);
-                    for (index, result) in results {
-                        if sender.send((index, result, began)).await.is_err() {
-                            return;
-                        }
-                    }
-                    place = pace.wait(passed).await;
-                }
-            });
-        }
-        let mut evaluator = GateEvaluator::new(hold, self.clock.now());
-        loop {
-            match evaluator.verdict(self.clock.now()) {
-                GateVerdict::Pending => {}
-                GateVerdict::Held => {
-                    let Hold { node, act, .. } = evaluator.hold().clone();
-                    return RollEvent::Done { node, act };
-                }
-                GateVerdict::Failed { index, seen } => {
-                    return self.gate_failed(&evaluator, index, seen).await;
-                }
-            }
-            if let Ok(Some((index, result, began))) = timeout(TICK, results.recv()).await {
-                evaluator.note(index, &result, began, self.clock.now());
-                self.notify_observer(&evaluator);
-            }
-        }
+impl<N: NodeWriter + 'static, P: Prober + 'static> GateWatcher for Arc<StepExecutor<N, P>> {
+    /// In a task, so that the TLS handshakes of many sites use all cores.
+    fn probe(&self, group: Arc<GateGroup>) -> BoxFuture<'_, Vec<(usize, ProbeResult)>> {
+        let executor = Self::clone(self);
+        let probing = async move { executor.probes().probe_group(&group).await };
+        let task = AbortOnDropHandle::new(tokio::spawn(probing));
+        Box::pin(async { task.await.unwrap_or_default() })
     }
 
-    /// An open connection may outlive a change that lets no new one through.
-    async fn drop_old_logins(&self, hold: &Hold) {
-        for watched in &hold.gates {
-            if let Some(RemoteProbe::Login { node }) = RemoteProbe::of(&watched.gate.probe) {
-                self.nodes.disconnect(&node).await;
-            }
-        }
-    }
-
-    fn notify_observer(&self, evaluator: &GateEvaluator) {
+    fn progress(&self, evaluator: &GateEvaluator) {
         self.observer.stalls(evaluator.is_stalled(self.clock.now()));
         let hold = evaluator.hold();
         let awaited = evaluator.waiting_for().and_then(|(index, seen)| {
@@ -107,39 +49,40 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         });
         self.observer.waiting(&hold.node, awaited.as_ref());
     }
+}
 
-    pub(super) fn probes(&self) -> Probes<'_, N, P> {
-        Probes {
-            nodes: &self.nodes,
-            prober: &self.prober,
-        }
-    }
-
-    async fn gate_failed(
-        &self,
-        evaluator: &GateEvaluator,
-        index: usize,
-        seen: String,
-    ) -> RollEvent {
-        let Hold {
-            node, act, gates, ..
-        } = evaluator.hold().clone();
-        let Some(watched) = gates.get(index) else {
+impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
+    pub(super) async fn watch_gates(self: &Arc<Self>, hold: Hold) -> RollEvent {
+        self.drop_old_logins(&hold).await;
+        let (node, act) = (hold.node.clone(), hold.act);
+        let Some((watched, seen)) = gate_loop::first_failure(hold, self.clock, self).await else {
             return RollEvent::Done { node, act };
         };
         let component = &watched.gate.component;
         let log = self.logs(&watched.node, |name| name == component).await;
         RollEvent::Failed {
-            culprit: (watched.node != node).then(|| watched.node.clone()),
-            what: watched.gate.label.clone(),
-            message: if seen.is_empty() {
-                format!("{} before the deadline", ProbeFailure::TimedOut)
-            } else {
-                seen
-            },
+            culprit: (watched.node != node).then_some(watched.node),
+            what: watched.gate.label,
+            message: seen,
             node,
             act,
             log,
+        }
+    }
+
+    /// An open connection may outlive a change that lets no new one through.
+    async fn drop_old_logins(&self, hold: &Hold) {
+        for watched in &hold.gates {
+            if let ProbeView::Login { node } = ProbeView::of(&watched.gate.probe) {
+                self.nodes.disconnect(&node).await;
+            }
+        }
+    }
+
+    pub(super) fn probes(&self) -> Probes<'_, N, P> {
+        Probes {
+            nodes: &self.nodes,
+            prober: &self.prober,
         }
     }
 
@@ -183,19 +126,25 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     /// Probes a gate of this node once.
     pub async fn probe(&self, node: &NodeName, gate: &Gate) -> ProbeResult {
-        if let Some(remote) = RemoteProbe::of(&gate.probe) {
-            return self.probe_remote(gate, remote).await;
+        match ProbeView::of(&gate.probe) {
+            ProbeView::Network(_) => self.probe_network(gate).await,
+            ProbeView::Command { run, timeout } => self.probe_command(node, run, timeout).await,
+            ProbeView::From { node, probe } => self.probe_from(&node, gate, probe).await,
+            ProbeView::Login { node } => self.probe_login(&node).await,
+            ProbeView::Instance(instance) => {
+                self.probe_instances(node, &[instance]).await.remove(0)
+            }
         }
-        let Probe::Command { run, timeout } = &gate.probe else {
-            return self.probe_network(gate).await;
-        };
-        match self.nodes.run(node, run, *timeout).await {
+    }
+
+    async fn probe_command(&self, node: &NodeName, run: &str, timeout: u32) -> ProbeResult {
+        match self.nodes.run(node, run, timeout).await {
             Ok((Some(0), output)) => ProbeResult {
                 ok: true,
                 seen: last_line(&output).to_owned(),
             },
             Ok((exit, output)) => {
-                let exit = exit.map_or(CommandEnd::GateTimeout(*timeout), CommandEnd::Exit);
+                let exit = exit.map_or(CommandEnd::GateTimeout(timeout), CommandEnd::Exit);
                 let seen = format!("{exit}: {}", last_line(&output));
                 ProbeResult { ok: false, seen }
             }
@@ -205,20 +154,6 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
             },
         }
     }
-}
-
-fn pace_of(group: &GateGroup, hold: &Hold, queue: &NodeQueue) -> GatePace {
-    let command = group
-        .single()
-        .and_then(|(index, _)| hold.gates.get(index))
-        .filter(|it| matches!(it.gate.probe, Probe::Command { .. }))
-        .filter(|it| RemoteProbe::of(&it.gate.probe).is_none());
-    let seconds = match command.map(|it| &it.purpose) {
-        Some(HoldPurpose::Must { hold, .. }) => *hold,
-        _ => 0,
-    };
-    let queue = command.map(|_| Arc::clone(queue));
-    GatePace::new(queue, Duration::from_secs(seconds.into()))
 }
 
 fn last_line(output: &str) -> &str {

@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_adapters::ports::{NodeWriter, Prober};
-use windlass_engine::plan::{InstanceProbe, PortProbe};
+use windlass_engine::plan::{InstanceBatch, PortProbe};
 use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::NodeName;
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::{InstanceProbe, ProbeView};
 
 use super::jumped_gates::Probes;
 
@@ -16,92 +16,109 @@ use super::jumped_gates::Probes;
 pub(super) struct GateGroup {
     /// For ports, the node that connects; else the gates' own.
     pub(super) node: NodeName,
-    kind: GroupKind,
-    gates: Vec<(usize, Gate)>,
+    probes: GroupedProbes,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum GroupKind {
-    Instances,
-    Ports,
-    Single(usize),
+#[derive(Clone)]
+enum GroupedProbes {
+    Instances(Vec<(usize, InstanceProbe)>),
+    Ports(Vec<(usize, PortProbe)>),
+    Single(usize, Box<Gate>),
 }
 
 impl GateGroup {
     pub(super) fn all<'a>(gates: impl Iterator<Item = (&'a NodeName, &'a Gate)>) -> Vec<Self> {
-        let mut groups: BTreeMap<_, Vec<(usize, Gate)>> = BTreeMap::new();
+        let mut instances: BTreeMap<NodeName, Vec<_>> = BTreeMap::new();
+        let mut ports: BTreeMap<NodeName, Vec<_>> = BTreeMap::new();
+        let mut singles = Vec::new();
         for (index, (node, gate)) in gates.enumerate() {
-            let key = match (port_probe(gate), InstanceProbe::of(&gate.probe)) {
-                (Some((from, _)), _) => (GroupKind::Ports, from),
-                (_, Some(_)) => (GroupKind::Instances, node.clone()),
-                _ => (GroupKind::Single(index), node.clone()),
+            let single = || {
+                (
+                    node.clone(),
+                    GroupedProbes::Single(index, Box::new(gate.clone())),
+                )
             };
-            groups.entry(key).or_default().push((index, gate.clone()));
+            match ProbeView::of(&gate.probe) {
+                ProbeView::Instance(probe) => {
+                    let of_node = instances.entry(node.clone()).or_default();
+                    of_node.push((index, probe));
+                }
+                ProbeView::From { node: from, probe } => match PortProbe::of(&probe) {
+                    Some(port) => ports.entry(from).or_default().push((index, port)),
+                    None => singles.push(single()),
+                },
+                ProbeView::Network(_) | ProbeView::Command { .. } | ProbeView::Login { .. } => {
+                    singles.push(single());
+                }
+            }
         }
-        let group = |((kind, node), gates)| Self { node, kind, gates };
-        groups.into_iter().map(group).collect()
+        let instances = instances
+            .into_iter()
+            .map(|(node, probes)| (node, GroupedProbes::Instances(probes)));
+        let ports = ports
+            .into_iter()
+            .map(|(node, probes)| (node, GroupedProbes::Ports(probes)));
+        let groups = instances.chain(ports).chain(singles);
+        groups.map(|(node, probes)| Self { node, probes }).collect()
     }
 
     /// The gate, if it shares no command with others.
     pub(super) fn single(&self) -> Option<(usize, &Gate)> {
-        let (index, gate) = self.gates.first()?;
-        matches!(self.kind, GroupKind::Single(_)).then_some((*index, gate))
+        match &self.probes {
+            GroupedProbes::Single(index, gate) => Some((*index, gate)),
+            GroupedProbes::Instances(_) | GroupedProbes::Ports(_) => None,
+        }
     }
 
+    /// `indexes` names at least one of its gates.
     pub(super) fn only(&self, indexes: BTreeSet<usize>) -> Self {
-        let gates = self
-            .gates
-            .iter()
-            .filter(|(index, _)| indexes.contains(index));
-        Self {
-            node: self.node.clone(),
-            kind: self.kind,
-            gates: gates.cloned().collect(),
+        let (node, mut probes) = (self.node.clone(), self.probes.clone());
+        match &mut probes {
+            GroupedProbes::Instances(all) => all.retain(|(index, _)| indexes.contains(index)),
+            GroupedProbes::Ports(all) => all.retain(|(index, _)| indexes.contains(index)),
+            GroupedProbes::Single(..) => {}
         }
+        Self { node, probes }
     }
 }
 
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     /// Probes each gate of the group once.
     pub(super) async fn probe_group(&self, group: &GateGroup) -> Vec<(usize, ProbeResult)> {
-        if let Some((index, gate)) = group.single() {
-            return vec![(index, self.probe(&group.node, gate).await)];
-        }
-        if group.kind == GroupKind::Ports {
-            let ports = group.gates.iter();
-            let (indexes, probes): (Vec<usize>, Vec<PortProbe>) = ports
-                .filter_map(|(index, gate)| Some((*index, port_probe(gate)?.1)))
-                .unzip();
-            let seen = self.probe_ports(&group.node, &probes).await;
-            return indexes.into_iter().zip(seen).collect();
-        }
+        let node = &group.node;
+        let (indexes, results) = match &group.probes {
+            GroupedProbes::Single(index, gate) => {
+                (vec![*index], vec![self.probe(node, gate).await])
+            }
+            GroupedProbes::Ports(ports) => {
+                let (indexes, probes): (Vec<_>, Vec<_>) = ports.iter().copied().unzip();
+                (indexes, self.probe_ports(node, &probes).await)
+            }
+            GroupedProbes::Instances(instances) => {
+                let (indexes, probes): (Vec<_>, Vec<_>) = instances.iter().cloned().unzip();
+                (indexes, self.probe_instances(node, &probes).await)
+            }
+        };
+        indexes.into_iter().zip(results).collect()
+    }
+
+    /// A result for each probe.
+    pub(super) async fn probe_instances(
+        &self,
+        from: &NodeName,
+        probes: &[InstanceProbe],
+    ) -> Vec<ProbeResult> {
         let mut results = Vec::new();
-        for batch in group.gates.chunks(InstanceProbe::BATCH) {
-            let probes: Vec<InstanceProbe<'_>> = batch
-                .iter()
-                .filter_map(|(_, gate)| InstanceProbe::of(&gate.probe))
-                .collect();
-            let script = InstanceProbe::script(&probes);
-            let seen = match self
-                .nodes
-                .run(&group.node, &script, InstanceProbe::BATCH_SECONDS)
-                .await
-            {
-                Ok((_, output)) => InstanceProbe::results(&probes, &output),
+        for batch in InstanceBatch::all(probes) {
+            let script = batch.script();
+            match self.nodes.run(from, &script, InstanceBatch::SECONDS).await {
+                Ok((_, output)) => results.extend(batch.results(&output)),
                 Err(error) => {
                     let seen = error.to_string();
-                    vec![ProbeResult { ok: false, seen }; probes.len()]
+                    results.extend(vec![ProbeResult { ok: false, seen }; batch.probes.len()]);
                 }
-            };
-            results.extend(batch.iter().map(|(index, _)| *index).zip(seen));
+            }
         }
         results
     }
-}
-
-fn port_probe(gate: &Gate) -> Option<(NodeName, PortProbe)> {
-    let RemoteProbe::From { node, probe } = RemoteProbe::of(&gate.probe)? else {
-        return None;
-    };
-    Some((node, PortProbe::of(&probe)?))
 }

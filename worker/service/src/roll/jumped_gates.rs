@@ -10,7 +10,8 @@ use tokio::net::{TcpListener, UdpSocket};
 use tokio::task::JoinSet;
 use tokio::time::{Duration, timeout};
 use windlass_adapters::ports::{NodeWriter, Prober, SiteProber};
-use windlass_model::gate::{DnsExpect, Gate, NO_ANSWER, Probe, ProbeResult, REFUSED};
+use windlass_engine::probe::{ProbeError, verdict};
+use windlass_model::gate::{DnsExpect, Gate, Probe, ProbeResult, REFUSED};
 use windlass_model::ids::NodeName;
 
 /// Includes a login over both hops.
@@ -25,7 +26,7 @@ pub struct Probes<'a, N, P> {
 }
 
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
-    /// Probes any gate but a command.
+    /// Probes a gate whose connections the worker makes.
     pub(super) async fn probe_network(&self, gate: &Gate) -> ProbeResult {
         if let Probe::Closed { connect } = gate.probe
             && let Some(jumped) = self.nodes.jumped(connect.ip())
@@ -36,14 +37,30 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
             let seen = "the worker has no route to this address".to_owned();
             return ProbeResult { ok: true, seen };
         }
-        let through_itself = |address: SocketAddr| {
-            let jumped = self.nodes.jumped(address.ip());
-            let jumped = jumped.filter(|own| !(own.is_published && has_route(address)))?;
-            let held = SocketAddr::new(jumped.held, address.port());
-            let name = format!("{held}, probed on {} itself", jumped.node);
-            Some((jumped.node.clone(), held, name))
-        };
-        self.probe_relayed(gate.clone(), through_itself).await
+        let route = |address| self.through_itself(address);
+        self.probe_relayed(gate.clone(), route).await
+    }
+
+    fn through_itself(&self, address: SocketAddr) -> Option<(NodeName, SocketAddr, String)> {
+        let jumped = self.nodes.jumped(address.ip())?;
+        if jumped.is_published && has_route(address) {
+            return None;
+        }
+        let held = SocketAddr::new(jumped.held, address.port());
+        let name = format!("{held}, probed on {} itself", jumped.node);
+        Some((jumped.node.clone(), held, name))
+    }
+
+    /// Where the worker connects to reach `address`, for as long as it keeps the tasks.
+    pub(crate) async fn way_to(
+        &self,
+        mut address: SocketAddr,
+    ) -> Result<(SocketAddr, JoinSet<()>), ProbeError> {
+        let mut relays = JoinSet::new();
+        if let Some((node, held, name)) = self.through_itself(address) {
+            address = Box::pin(self.relay(&node, held, &name, &mut relays)).await?;
+        }
+        Ok((address, relays))
     }
 
     /// `route` gives for an address: the node that connects, where to, and how errors name that.
@@ -59,12 +76,9 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
             let Some((node, held, name)) = route(*address) else {
                 continue;
             };
-            match self.relay(&node, held, &mut relays).await {
+            match self.relay(&node, held, &name, &mut relays).await {
                 Ok(local) => *address = local,
-                Err(why) => {
-                    let seen = format!("{why} ({name})");
-                    return ProbeResult { ok: false, seen };
-                }
+                Err(error) => return verdict::failed(error),
             }
             names.push((address.to_string(), held.to_string()));
         }
@@ -80,15 +94,17 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         &self,
         node: &NodeName,
         held: SocketAddr,
+        name: &str,
         relays: &mut JoinSet<()>,
-    ) -> Result<SocketAddr, String> {
+    ) -> Result<SocketAddr, ProbeError> {
+        let failed = |why: String| ProbeError::NotRelayed(format!("{why} ({name})"));
         let stream = timeout(CONNECT_TIMEOUT, self.nodes.connect(node, held))
             .await
-            .map_err(|_| format!("{NO_ANSWER} within {} s", CONNECT_TIMEOUT.as_secs()))?
-            .map_err(|why| why.replace("Connection refused", REFUSED))?;
+            .map_err(|_| failed(ProbeError::TimedOut(CONNECT_TIMEOUT).to_string()))?
+            .map_err(|why| failed(why.replace("Connection refused", REFUSED)))?;
         let (local, tcp, udp) = local_port()
             .await
-            .map_err(|error| format!("cannot listen on the worker's loopback: {error}"))?;
+            .map_err(|error| failed(format!("cannot listen on the worker's loopback: {error}")))?;
         relays.spawn(pass_on(tcp, stream));
         relays.spawn(send_to_tcp(udp));
         Ok(local)
@@ -112,7 +128,7 @@ fn asked(probe: &mut Probe) -> Vec<&mut SocketAddr> {
             ..
         } => vec![server, primary],
         Probe::Dns { server, .. } => vec![server],
-        Probe::Closed { .. } | Probe::Command { .. } => Vec::new(),
+        _ => Vec::new(),
     }
 }
 

@@ -5,28 +5,33 @@ use std::net::SocketAddr;
 
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::PortProbe;
-use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
-use windlass_model::release::RemoteProbe;
 
 use super::jumped_gates::Probes;
 
 const LOGIN_SECONDS: u32 = 10;
 
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
-    pub(super) async fn probe_remote(&self, gate: &Gate, remote: RemoteProbe) -> ProbeResult {
-        let (node, probe) = match remote {
-            RemoteProbe::From { node, probe } => (node, probe),
-            RemoteProbe::Login { node } => {
-                let answer = self.nodes.run(&node, "true", LOGIN_SECONDS).await;
-                return ProbeResult {
-                    ok: answer.is_ok(),
-                    seen: answer.err().map(|it| it.to_string()).unwrap_or_default(),
-                };
-            }
-        };
+    pub(super) async fn probe_login(&self, node: &NodeName) -> ProbeResult {
+        let answer = self.nodes.run(node, "true", LOGIN_SECONDS).await;
+        ProbeResult {
+            ok: answer.is_ok(),
+            seen: answer
+                .err()
+                .map(|error| error.to_string())
+                .unwrap_or_default(),
+        }
+    }
+
+    pub(super) async fn probe_from(
+        &self,
+        node: &NodeName,
+        gate: &Gate,
+        probe: Probe,
+    ) -> ProbeResult {
         if let Some(port) = PortProbe::of(&probe)
-            && let Some(result) = self.probe_ports(&node, &[port]).await.pop()
+            && let Some(result) = self.probe_ports(node, &[port]).await.pop()
         {
             return result;
         }

@@ -9,10 +9,10 @@ use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::roll::{RollEvent, Survey};
-use windlass_model::gate::{Gate, Probe, ProbeResult};
+use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::ProbeView;
 
 use super::executor::StepExecutor;
 use super::instance_gates::GateGroup;
@@ -81,15 +81,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
 
     /// `None` if the command takes longer than a survey may wait.
     async fn probe_once(&self, node: &NodeName, gate: &Gate) -> Option<ProbeResult> {
-        if let Some(remote) = RemoteProbe::of(&gate.probe) {
-            return Some(self.probes().probe_remote(gate, remote).await);
-        }
-        let Probe::Command { run, timeout } = &gate.probe else {
-            return Some(self.probes().probe_network(gate).await);
+        let ProbeView::Command { run, timeout } = ProbeView::of(&gate.probe) else {
+            return Some(self.probes().probe(node, gate).await);
         };
         let (ok, seen) = match self
             .nodes
-            .run(node, run, (*timeout).min(COMMAND_SECONDS))
+            .run(node, run, timeout.min(COMMAND_SECONDS))
             .await
         {
             Ok((None, _)) => return None,

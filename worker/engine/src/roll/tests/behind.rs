@@ -2,7 +2,7 @@
 
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::model::{example, load};
-use windlass_model::release::RemoteProbe;
+use windlass_model::stored::ProbeView;
 
 use super::*;
 use crate::members::Machines;
@@ -59,7 +59,7 @@ fn take_offline(fixture: &mut PlanFixture, name: &str) {
 }
 
 fn closed_from(origin: &str, address: &str) -> Gate {
-    let remote = RemoteProbe::From {
+    let remote = ProbeView::From {
         node: node(origin),
         probe: Probe::Closed {
             connect: address.parse().unwrap(),

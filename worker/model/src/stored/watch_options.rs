@@ -1,10 +1,7 @@
-//! What an entry of `watch` has beside its probe. `Gate` cannot get a new field, so the last line of
-//! the command carries it, as a comment.
+//! The options of an entry of `watch`, as a comment in the last line of its command.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::gate::{Gate, Probe};
 
 const MARK: &str = "\n# windlass watch: ";
 /// The agent merges both outputs of a command, so this marks the last line of its standard output.
@@ -37,17 +34,14 @@ pub struct WatchOptions {
 }
 
 impl WatchOptions {
-    pub fn of(gate: &Gate) -> Self {
-        let Probe::Command { run, .. } = &gate.probe else {
-            return Self::default();
-        };
+    pub(super) fn decode(run: &str) -> Self {
         run.rsplit_once(MARK)
             .and_then(|(_, json)| serde_json::from_str(json).ok())
             .unwrap_or_default()
     }
 
     /// The command with these options. Without any it is unchanged, and so is its release's digest.
-    pub fn script(&self, command: &str) -> String {
+    pub(super) fn encode(&self, command: &str) -> String {
         if *self == Self::default() {
             return command.to_owned();
         }
@@ -62,12 +56,23 @@ impl WatchOptions {
              exit \"$status\"{MARK}{json}\n"
         )
     }
+}
 
-    /// The value and the remark in the script's last line; `None` after exit status 75.
-    pub fn read(line: &str) -> Option<(&str, &str)> {
-        match line.strip_prefix(VALUE) {
-            Some(value) => Some(value.split_once(": ").unwrap_or((value, ""))),
-            None => (line != ABSENT).then_some(("", line)),
-        }
+/// What an entry with `value` printed. Each part may be empty.
+#[derive(Debug, Clone, Copy)]
+pub struct ValueOutput<'a> {
+    pub value: &'a str,
+    pub remark: &'a str,
+}
+
+impl<'a> ValueOutput<'a> {
+    /// `None` after exit status 75.
+    pub fn parse(last_line: &'a str) -> Option<Self> {
+        let (value, remark) = match last_line.strip_prefix(VALUE) {
+            Some(value) => value.split_once(": ").unwrap_or((value, "")),
+            None if last_line == ABSENT => return None,
+            None => ("", last_line),
+        };
+        Some(Self { value, remark })
     }
 }

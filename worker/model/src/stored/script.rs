@@ -24,10 +24,19 @@ pub struct Directives {
     pub always: bool,
 }
 
-impl Directives {
-    pub fn of(script: &str) -> Self {
-        let mut directives = Self::default();
-        for line in script.lines().map_while(|line| line.strip_prefix(PREFIX)) {
+/// An action, or `members.state`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ScriptView<'a> {
+    pub directives: Directives,
+    pub body: &'a str,
+}
+
+impl<'a> ScriptView<'a> {
+    pub fn of(stored: &'a str) -> Self {
+        let mut directives = Directives::default();
+        let mut body = stored;
+        for line in stored.lines().map_while(|line| line.strip_prefix(PREFIX)) {
+            body = body.split_once('\n').map_or("", |(_, rest)| rest);
             directives.first |= line == FIRST;
             directives.reapply |= line == REAPPLY;
             directives.parallel |= line == PARALLEL;
@@ -36,23 +45,25 @@ impl Directives {
                 directives.finding = serde_json::from_str(quoted).ok();
             }
         }
-        directives
+        Self { directives, body }
     }
 
-    /// The script with these settings.
-    pub fn before(&self, script: &str) -> String {
-        let quoted = self.finding.as_deref().map(serde_json::Value::from);
+    pub fn stored(&self) -> String {
+        let directives = &self.directives;
+        let quoted = directives.finding.as_deref().map(serde_json::Value::from);
         let lines = [
-            self.first.then(|| FIRST.to_owned()),
+            directives.first.then(|| FIRST.to_owned()),
             quoted.map(|pattern| format!("{FINDING}{pattern}")),
-            self.reapply.then(|| REAPPLY.to_owned()),
-            self.parallel.then(|| PARALLEL.to_owned()),
-            self.always.then(|| ALWAYS.to_owned()),
+            directives.reapply.then(|| REAPPLY.to_owned()),
+            directives.parallel.then(|| PARALLEL.to_owned()),
+            directives.always.then(|| ALWAYS.to_owned()),
         ];
         let header = lines.iter().flatten().map(|line| [PREFIX, line, "\n"]);
-        header.flatten().chain([script]).collect()
+        header.flatten().chain([self.body]).collect()
     }
+}
 
+impl Directives {
     /// The last message that `finding` finds in a script's output, on one line.
     pub fn finding_in(&self, output: &str) -> Option<String> {
         let regex = RegexBuilder::new(self.finding.as_ref()?)
