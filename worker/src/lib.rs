@@ -11,6 +11,7 @@ use embedded_files::FILES;
 #[cfg(feature = "checkout-files")]
 use windlass_cli::checkout_files::FILES;
 
+/// Orders certificates through ACME.
 pub mod acme {
     pub use windlass_service::acme::{
         AcmeCredentials, CertificateFiles, Dns01Records, Http01Preflight, LeafCertificate,
@@ -20,6 +21,7 @@ pub mod acme {
     };
 }
 
+/// A cluster's certificates: their status, and what operators do with them.
 pub mod certificates {
     pub use windlass_service::certificates::{
         CertificateManager, CertificateSource, CertificateStatus, CertificateView,
@@ -32,6 +34,7 @@ pub mod certificates {
     pub mod scheduler {}
 }
 
+/// Runs the components' checks in a sandbox.
 pub mod check {
     pub use windlass_adapters::check::{
         Cancelled, CheckCache, Checker, Program, ProgramError, Progress, RunningProgram, Sandbox,
@@ -39,6 +42,7 @@ pub mod check {
     };
 }
 
+/// The command line.
 pub mod cli {
     pub use windlass_cli::Exit;
 
@@ -48,15 +52,15 @@ pub mod cli {
     }
 
     pub mod args {
-        pub use windlass_cli::args::{
-            Cli, CliCommand, DeadCommand, EventCommand, RollArgs, WakeKind,
-        };
+        pub use windlass_cli::args::{DeadCommand, EventCommand, RollArgs, WakeKind};
+        pub use windlass_cli::compat::{Cli, CliCommand};
     }
     pub mod cert {
         pub use windlass_cli::cert::CertCommand;
     }
 }
 
+/// The worker's configuration, `worker.yaml`.
 pub mod config {
     pub use windlass_service::config::{
         AcmeConfig, ApiConfig, BrokerConfig, CREDENTIALS, ClusterConfig, Config, ConfigError,
@@ -66,6 +70,7 @@ pub mod config {
     };
 }
 
+/// `windlass worker`, and the requests that commands send to it.
 pub mod daemon {
     pub use windlass_service::daemon::run;
     pub mod certificates {
@@ -85,6 +90,7 @@ pub mod daemon {
     }
 }
 
+/// Handles one event of a cluster: plan, roll and report.
 pub mod deploy {
     pub mod abandoned_roll {}
     pub mod active_roll {
@@ -136,10 +142,12 @@ pub mod deploy {
     }
 }
 
+/// Clients for GitHub, Gitea, Forgejo and GitLab.
 pub mod forge {
     pub use windlass_adapters::forge::{ForgeAddress, ForgeClient};
 }
 
+/// Reads definitions from Git's objects.
 pub mod git {
     pub use windlass_adapters::git::{GitError, trust_also};
     pub mod checkout {
@@ -166,10 +174,12 @@ pub mod git {
     }
 }
 
+/// The answers to HTTP-01 challenges.
 pub mod http01_tokens {
     pub use windlass_service::http01_tokens::{Http01Tokens, TokenGuard};
 }
 
+/// HTTP requests that wake the worker.
 pub mod inbound {
     pub mod acme_challenge {
         pub use windlass_service::inbound::acme_challenge::router;
@@ -201,18 +211,21 @@ pub mod inbound {
     }
 }
 
+/// Carries out membership checks.
 pub mod members {
     pub use windlass_service::members::{
         Keeper, Listener, Memory, Round, Wanted, standings, standings_with, write_notes,
     };
 }
 
+/// Reaches the nodes over SSH.
 pub mod node {
     pub use windlass_adapters::node::{
         CONNECT_TIMEOUT, JumpNode, Nodes, SshLogin, SshTarget, finding,
     };
 }
 
+/// The settings of notifications.
 pub mod notify {
     pub mod quiet_hours {
         pub use windlass_service::notify::quiet_hours::QuietHours;
@@ -222,13 +235,15 @@ pub mod notify {
     }
 }
 
+/// A cluster's open alerts.
 pub mod overview {
-    pub use windlass_service::overview::{Overview, concerns};
+    pub use windlass_service::overview::compat::{Overview, concerns};
     pub mod concern {
-        pub use windlass_service::overview::concern::{Concern, ConcernKind, Concerns};
+        pub use windlass_service::overview::compat::{Concern, ConcernKind, Concerns};
     }
 }
 
+/// From a commit to a plan.
 pub mod pipeline {
     pub mod branch {
         pub use windlass_service::pipeline::branch::Pipeline;
@@ -255,6 +270,7 @@ pub mod pipeline {
     }
 }
 
+/// The traits that the adapters implement.
 pub mod ports {
     pub use windlass_adapters::ports::{
         CheckOutput, Claimed, Fence, LockedStore, NodeError, NodeReader, NodeWriter, Prober,
@@ -269,6 +285,7 @@ pub mod ports {
     }
 }
 
+/// Previews what merging a pull request would do.
 pub mod preview {
     pub mod added_findings {}
     pub mod assemble {
@@ -303,10 +320,12 @@ pub mod preview {
     pub mod unchanged_secrets {}
 }
 
+/// Probes gates from the worker.
 pub mod probe {
     pub use windlass_adapters::probe::{NetProber, ServedCertificate, site_health};
 }
 
+/// Comments, statuses and commands on pull requests.
 pub mod pull_request {
     pub mod comment_commands {
         pub use windlass_service::pull_request::comment_commands::CommentCommand;
@@ -337,6 +356,7 @@ pub mod pull_request {
     pub mod sticky_comment {}
 }
 
+/// The event queue, in SQLite or RabbitMQ.
 pub mod queue {
     pub use windlass_adapters::queue::{
         BulkResult, CertificateDue, CertificatesIssued, Content, Event, EventKind, EventQueue,
@@ -344,6 +364,7 @@ pub mod queue {
         QueueFigures, QueueState, RejectedEvent, ReplicationEvent, RequestChanged, RollEnded,
         RollbackRequest, Selection, Unreadable,
     };
+    #[cfg(feature = "rabbitmq")]
     pub mod amqp {
         pub use windlass_adapters::queue::amqp::{AmqpQueue, BadUrl, BrokerSharedStore, Settings};
     }
@@ -368,6 +389,7 @@ pub mod queue {
     }
 }
 
+/// Carries out plans.
 pub mod roll {
     pub use windlass_service::roll::{
         AwaitedGate, Driver, Journal, JournalError, NoObserver, Observer, OpenRoll, Probes,
@@ -404,10 +426,12 @@ pub mod roll {
     }
 }
 
+/// The JSON Schemas of the worker's types.
 pub mod schema {
     pub use windlass_service::schema::{all, own};
 }
 
+/// Reads, decrypts and generates secrets and keys.
 pub mod secrets {
     pub use windlass_adapters::secrets::{
         AtRest, Directories, by_secret, examine, fits, load, ordered, shelf, usable,
@@ -433,6 +457,7 @@ pub mod secrets {
     }
 }
 
+/// The worker's SQLite database.
 pub mod store {
     pub use windlass_adapters::store::{Store, StoreError};
     pub mod clusters {
@@ -464,10 +489,12 @@ pub mod store {
     }
 }
 
+/// Sets up the log.
 pub mod telemetry {
     pub use windlass_service::telemetry::init;
 }
 
+/// The web UI, the API and the metrics.
 pub mod web {
     pub mod api {
         pub use windlass_service::web::api::{

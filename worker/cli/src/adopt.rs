@@ -8,14 +8,15 @@ use windlass_engine::observed::{InPlace, Observed};
 use windlass_engine::plan::Adopt;
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::model::Model;
+use windlass_operations::console::Console as _;
+use windlass_operations::shell_word::quoted;
 use windlass_report::report::message::Text;
 use windlass_service::pipeline::plan::PlanOptions;
 
 use super::Exit;
 use super::candidate::{Looked, candidate};
 use super::roll::{Begun, broken, carry_out};
-use super::session::Checkout;
-use super::typed::quoted;
+use super::session::Session;
 
 /// Further files are counted, not named.
 const MOST_NAMED: usize = 8;
@@ -29,7 +30,7 @@ pub(super) struct Allowed<'a> {
 }
 
 pub(super) async fn adopt(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     allowed: &Allowed<'_>,
     yes: bool,
 ) -> anyhow::Result<Exit> {
@@ -55,7 +56,7 @@ pub(super) async fn adopt(
 }
 
 /// Says what the roll may replace, before the question whether it should begin.
-fn announce(session: &Checkout<'_>, paths: &BTreeSet<(NodeName, NodePath)>) {
+fn announce(session: &Session<'_>, paths: &BTreeSet<(NodeName, NodePath)>) {
     let mut nodes: BTreeMap<&NodeName, Vec<&str>> = BTreeMap::new();
     for (node, path) in paths {
         nodes.entry(node).or_default().push(path.as_str());

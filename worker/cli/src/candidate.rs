@@ -23,7 +23,7 @@ use windlass_service::roll::{Probes, observe};
 
 use super::members::{self, Kept};
 use super::outlook::Outlook;
-use super::session::Checkout;
+use super::session::Session;
 use super::{silent_ports, stack_warnings};
 
 /// What is rolled unless another revision is named.
@@ -56,7 +56,7 @@ pub(super) enum Looked {
     Broken(PreparedCommit),
 }
 
-pub(super) fn candidate(session: &Checkout<'_>, rev: &str) -> anyhow::Result<Looked> {
+pub(super) fn candidate(session: &Session<'_>, rev: &str) -> anyhow::Result<Looked> {
     let mut prepared = session.render(Some(rev))?;
     if rev == HEAD {
         prepared
@@ -87,7 +87,7 @@ impl Candidate {
     /// a check has found errors.
     pub(super) async fn examine(
         &mut self,
-        session: &Checkout<'_>,
+        session: &Session<'_>,
     ) -> anyhow::Result<Option<Observed>> {
         let Some(mut observed) = self.check_and_observe(session).await? else {
             return Ok(None);
@@ -124,7 +124,7 @@ impl Candidate {
         Ok(Some(observed))
     }
 
-    fn defined(&self, session: &Checkout<'_>, commit: &str) -> Option<Arc<Model>> {
+    fn defined(&self, session: &Session<'_>, commit: &str) -> Option<Arc<Model>> {
         if commit == self.prepared.snapshot.commit {
             return Some(Arc::clone(&self.rendered.model));
         }
@@ -133,7 +133,7 @@ impl Candidate {
 
     async fn check_and_observe(
         &mut self,
-        session: &Checkout<'_>,
+        session: &Session<'_>,
     ) -> anyhow::Result<Option<Observed>> {
         let Self {
             prepared,
@@ -207,7 +207,7 @@ impl Candidate {
 
     pub(super) fn outlook(
         &self,
-        session: &Checkout<'_>,
+        session: &Session<'_>,
         plan: &Plan,
         observed: &Observed,
     ) -> Outlook {
@@ -226,7 +226,7 @@ impl Candidate {
     /// After a roll that ended well, does what is due for the members.
     pub(super) async fn keep(
         &self,
-        session: &Checkout<'_>,
+        session: &Session<'_>,
         outcome: &Outcome,
     ) -> anyhow::Result<Kept> {
         let is_out = matches!(
@@ -244,7 +244,7 @@ impl Candidate {
     /// Whether a site is down after a roll. `None` where nobody asks or nothing was changed.
     pub(super) async fn sites(
         &self,
-        session: &Checkout<'_>,
+        session: &Session<'_>,
         prober: &NetProber,
         outcome: &Outcome,
     ) -> Option<SiteHealth> {

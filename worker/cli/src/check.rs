@@ -1,13 +1,15 @@
 //! `windlass check`: loads, cross-checks and renders everything, and runs the checks, which ask the
 //! real programs.
 
+use windlass_operations::checkout::bundle_of;
+use windlass_operations::console::Console as _;
 use windlass_report::report::check;
 
-use super::session::{Checkout, bundle_of};
+use super::session::Session;
 use super::{BuiltInFiles, Exit, outdated, stack_warnings};
 
 pub(super) async fn run(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     files: &BuiltInFiles,
     rev: Option<&str>,
 ) -> anyhow::Result<Exit> {

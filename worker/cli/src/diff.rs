@@ -9,6 +9,7 @@ use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{Inventory, Plan};
 use windlass_model::finding::Severity;
 use windlass_model::ids::NodeName;
+use windlass_operations::console::Console as _;
 use windlass_report::preview::{
     Against, CommentLimits, ForgeKind, Preview, Request, Verdict, describe_merge,
 };
@@ -23,7 +24,7 @@ use windlass_service::pipeline::offline_plan;
 use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit};
 use windlass_service::preview::assemble;
 
-use super::session::Checkout;
+use super::session::Session;
 use super::{BuiltInFiles, Exit, outdated, stack_warnings};
 
 /// Further changes for the outside are counted.
@@ -32,7 +33,7 @@ const MOST_CHANGES: usize = 12;
 type Diffs = BTreeMap<NodeName, Vec<FileDiff>>;
 
 pub(super) async fn run(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     files: &BuiltInFiles,
     base: Option<&str>,
     head: Option<&str>,
@@ -171,7 +172,7 @@ fn text(preview: &Preview, (diffs, nodes): (&Diffs, &NodeAddresses), layout: &La
 }
 
 fn conflicted(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     mut preview: Preview,
     files: Vec<String>,
     diffs: &[ConflictDiff],
@@ -191,7 +192,7 @@ fn conflicted(
 }
 
 fn refused(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     mut preview: Preview,
     new: &PreparedCommit,
 ) -> anyhow::Result<Exit> {

@@ -13,6 +13,7 @@ use windlass_model::model::Model;
 use windlass_model::reason::SecretRemedy;
 use windlass_model::release::{Bundle, CheckOn};
 use windlass_model::secrets::refusal;
+use windlass_operations::console::Console as _;
 use windlass_render::check::needed_program;
 use windlass_report::report::doctor::{self, DoctorCheck, Examined, Lack, Purpose};
 use windlass_report::report::findings;
@@ -20,7 +21,7 @@ use windlass_report::report::message::{Step, Text};
 use windlass_service::pipeline::prepare::PreparedCommit;
 
 use super::Exit;
-use super::session::Checkout;
+use super::session::Session;
 
 /// What was seen; where it is not fine, also what a person does about it.
 type Tried = Result<String, (String, Vec<Lack>)>;
@@ -52,7 +53,7 @@ impl Examination {
     }
 }
 
-pub(super) async fn run(session: &Checkout<'_>, ask_nodes: bool) -> anyhow::Result<Exit> {
+pub(super) async fn run(session: &Session<'_>, ask_nodes: bool) -> anyhow::Result<Exit> {
     let mut all = Examination::default();
     all.add(("sandbox", "sandbox"), Purpose::Check, sandbox().await);
     let ssh = program("ssh", "apt install openssh-client", "openssh-client");
@@ -88,7 +89,7 @@ pub(super) async fn run(session: &Checkout<'_>, ask_nodes: bool) -> anyhow::Resu
     })
 }
 
-async fn nodes(session: &Checkout<'_>, model: &Model, all: &mut Examination) -> anyhow::Result<()> {
+async fn nodes(session: &Session<'_>, model: &Model, all: &mut Examination) -> anyhow::Result<()> {
     let nodes = session.nodes(model)?;
     for (node, state) in session.observe(&nodes, model).await.nodes {
         let result = match state {
@@ -115,7 +116,7 @@ fn definitions(prepared: &PreparedCommit) -> Tried {
     Err((format!("{words}: `windlass check` shows them"), vec![lack]))
 }
 
-fn text(session: &Checkout<'_>, shown: &[Examined], ask_nodes: bool) -> String {
+fn text(session: &Session<'_>, shown: &[Examined], ask_nodes: bool) -> String {
     let layout = session.output.layout();
     let mut message = doctor::message(shown);
     if !ask_nodes {
@@ -130,7 +131,7 @@ fn text(session: &Checkout<'_>, shown: &[Examined], ask_nodes: bool) -> String {
 }
 
 /// Checks the keys. False if the SSH key rules out a login to the nodes.
-fn keys(session: &Checkout<'_>, all: &mut Examination) -> bool {
+fn keys(session: &Session<'_>, all: &mut Examination) -> bool {
     let key = session.ssh_key();
     let usable = key.is_ok();
     let well = |()| "can be used".to_owned();

@@ -8,17 +8,18 @@ use clap::Args;
 use futures_util::{StreamExt as _, stream};
 use hickory_proto::rr::{self, RData};
 use windlass_model::model::RecordType;
+use windlass_operations::console::Console as _;
+use windlass_operations::setup::dns_records::{self, OwnerRecords};
 use windlass_report::report::doctor::DoctorCheck;
 use windlass_report::report::message::{Level, Message, Text};
 use windlass_service::acme::{DnsLookup, Resolver};
 
 use super::Exit;
-use super::session::Checkout;
-use super::setup::dns_records::{self, OwnerRecords};
+use super::session::Session;
 
 const QUERIES_AT_ONCE: usize = 16;
 
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Args)]
 pub(super) struct DnsCheckArgs {
     /// Check the records at your DNS provider or registrar instead, and list those to change.
     #[arg(long, conflicts_with = "nodes")]
@@ -34,7 +35,7 @@ fn name_server(text: &str) -> Result<SocketAddr, AddrParseError> {
 }
 
 #[tokio::main]
-pub(super) async fn run(session: &Checkout<'_>, args: &DnsCheckArgs) -> anyhow::Result<Exit> {
+pub(super) async fn run(session: &Session<'_>, args: &DnsCheckArgs) -> anyhow::Result<Exit> {
     let Some(model) = session.model()? else {
         return Ok(Exit::Findings);
     };

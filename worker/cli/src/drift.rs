@@ -5,14 +5,15 @@ use windlass_adapters::node::Nodes;
 use windlass_engine::observed::{Drifted, NodeObservation, Observed};
 use windlass_model::ids::NodeName;
 use windlass_model::model::Drift;
+use windlass_operations::console::Console as _;
 use windlass_report::report::drift::{self, HandChange};
 use windlass_report::report::escape::clean;
 use windlass_service::health::hand_changes;
 
 use super::Exit;
-use super::session::Checkout;
+use super::session::Session;
 
-pub(super) async fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
+pub(super) async fn run(session: &Session<'_>) -> anyhow::Result<Exit> {
     let Some((model, best)) = session.known_nodes()? else {
         return Ok(Exit::Findings);
     };
@@ -59,7 +60,7 @@ pub(super) async fn changes(nodes: &Nodes, observed: &Observed) -> Vec<HandChang
 }
 
 fn text(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     changes: &[HandChange],
     silent: &[&NodeName],
     observed: &Observed,

@@ -4,6 +4,8 @@
 use anyhow::bail;
 use jiff::Zoned;
 use windlass_adapters::queue::{BulkResult, EventKind, Selection};
+use windlass_operations::console::Console as _;
+use windlass_operations::runtime::runtime;
 use windlass_service::config::Config;
 use windlass_service::daemon::queue_admin::{self, QueueAdmin};
 
@@ -11,7 +13,7 @@ use super::Exit;
 use super::args::{DeadCommand, EventCommand, WakeKind};
 use super::event_list::{listed, whole};
 use super::output::Output;
-use super::worker::{read, read_without_keys, runtime};
+use super::worker::{read, read_without_keys};
 
 /// Events in the JSON, unless another number is asked for.
 const MOST_LISTED: u32 = 50;

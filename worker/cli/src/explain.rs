@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use windlass_model::codes::{self, CodeEntry};
+use windlass_operations::console::Console as _;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::Exit;

@@ -1,13 +1,15 @@
 //! `windlass forge`: checks and sets up what the worker needs at a Git server.
 
 use clap::Subcommand;
+use windlass_operations::console::Console as _;
+use windlass_operations::runtime::runtime;
 use windlass_report::report::message::{Level, Text};
 use windlass_service::daemon::forge_setup::{self, Use};
 
 use super::Exit;
 use super::options::ConfigArg;
 use super::output::Output;
-use super::worker::{read, runtime};
+use super::worker::read;
 
 #[derive(Debug, Subcommand)]
 pub enum ForgeCommand {

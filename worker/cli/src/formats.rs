@@ -3,11 +3,11 @@
 
 use clap::error::ErrorKind;
 
-use super::args::{CliCommand, DeadCommand, EventCommand};
+use super::args::{DeadCommand, EventCommand};
 use super::cert::CertCommand;
 use super::component::ComponentCommand;
 use super::options::Format;
-use super::program::{AnyCommand, CommandLine, command_line};
+use super::program::{CommandLine, ProgramCommand, command_line};
 use super::secret::SecretCommand;
 
 /// What a command prints.
@@ -23,16 +23,7 @@ enum Prints {
 /// The command line, unless it asks for a format that its command does not have.
 pub(super) fn accept(cli: CommandLine) -> Result<CommandLine, clap::Error> {
     let format = cli.global.format;
-    let prints = match &cli.command {
-        AnyCommand::Public(command) => prints(command),
-        AnyCommand::Drill(_) | AnyCommand::Import(_) => Prints::Value,
-        AnyCommand::Component(ComponentCommand::List) | AnyCommand::Resync(_) => Prints::Value,
-        AnyCommand::Component(_)
-        | AnyCommand::Node(_)
-        | AnyCommand::Rebuild(_)
-        | AnyCommand::Run(_) => Prints::Words,
-    };
-    let why = match (prints, format) {
+    let why = match (prints(&cli.command), format) {
         (_, Format::Text)
         | (Prints::Value | Prints::Findings, Format::Json)
         | (Prints::Findings, _) => return Ok(cli),
@@ -44,44 +35,52 @@ pub(super) fn accept(cli: CommandLine) -> Result<CommandLine, clap::Error> {
     Err(command_line().error(ErrorKind::ArgumentConflict, why))
 }
 
-fn prints(command: &CliCommand) -> Prints {
+fn prints(command: &ProgramCommand) -> Prints {
     match command {
-        CliCommand::Check { .. } | CliCommand::Diff { .. } => Prints::Findings,
-        CliCommand::Render { .. }
-        | CliCommand::Plan { .. }
-        | CliCommand::Roll { .. }
-        | CliCommand::Rollback { .. }
-        | CliCommand::Bootstrap { .. }
-        | CliCommand::Status
-        | CliCommand::Drift
-        | CliCommand::Adopt { .. }
-        | CliCommand::Schema { .. }
-        | CliCommand::Doctor { .. }
-        | CliCommand::Explain { .. }
-        | CliCommand::Secret(SecretCommand::Check)
-        | CliCommand::Cert(
+        ProgramCommand::Check { .. } | ProgramCommand::Diff { .. } => Prints::Findings,
+        ProgramCommand::Render { .. }
+        | ProgramCommand::Plan { .. }
+        | ProgramCommand::Roll { .. }
+        | ProgramCommand::Rollback { .. }
+        | ProgramCommand::Bootstrap { .. }
+        | ProgramCommand::Status
+        | ProgramCommand::Drift
+        | ProgramCommand::Adopt { .. }
+        | ProgramCommand::Schema { .. }
+        | ProgramCommand::Doctor { .. }
+        | ProgramCommand::Explain { .. }
+        | ProgramCommand::Drill(_)
+        | ProgramCommand::Import(_)
+        | ProgramCommand::Resync(_)
+        | ProgramCommand::Component(ComponentCommand::List)
+        | ProgramCommand::Secret(SecretCommand::Check)
+        | ProgramCommand::Cert(
             CertCommand::List { .. } | CertCommand::Show { .. } | CertCommand::Plan { .. },
         )
-        | CliCommand::Event(
+        | ProgramCommand::Event(
             EventCommand::List { .. }
             | EventCommand::Show { .. }
             | EventCommand::Dead(DeadCommand::List { .. }),
         ) => Prints::Value,
-        CliCommand::Init { .. }
-        | CliCommand::Secret(_)
-        | CliCommand::Completions { .. }
-        | CliCommand::HelpTopic { .. }
-        | CliCommand::Man { .. }
-        | CliCommand::Worker { .. }
-        | CliCommand::Health { .. }
-        | CliCommand::RenderTrial
-        | CliCommand::RenderRequest
-        | CliCommand::Forge(_)
-        | CliCommand::Notify(_)
-        | CliCommand::Cert(_)
-        | CliCommand::Event(_)
-        | CliCommand::Retry { .. }
-        | CliCommand::AcceptRewind { .. } => Prints::Words,
+        ProgramCommand::Init(_)
+        | ProgramCommand::Component(_)
+        | ProgramCommand::Node(_)
+        | ProgramCommand::Rebuild(_)
+        | ProgramCommand::Run(_)
+        | ProgramCommand::Secret(_)
+        | ProgramCommand::Completions { .. }
+        | ProgramCommand::HelpTopic { .. }
+        | ProgramCommand::Man { .. }
+        | ProgramCommand::Worker { .. }
+        | ProgramCommand::Health { .. }
+        | ProgramCommand::RenderTrial
+        | ProgramCommand::RenderRequest
+        | ProgramCommand::Forge(_)
+        | ProgramCommand::Notify(_)
+        | ProgramCommand::Cert(_)
+        | ProgramCommand::Event(_)
+        | ProgramCommand::Retry { .. }
+        | ProgramCommand::AcceptRewind { .. } => Prints::Words,
     }
 }
 

@@ -11,12 +11,13 @@ use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::Plan;
 use windlass_model::ids::{ClusterName, Digest};
+use windlass_operations::console::Console as _;
 use windlass_service::daemon::operator_requests::DATABASE;
 use windlass_service::json_output::Unfinished;
 use windlass_service::pipeline::prepare::RenderedCommit;
 use windlass_service::roll::{Journal as _, StoreJournal};
 
-use super::session::Checkout;
+use super::session::Session;
 
 /// The database of rolls by hand, with their journal.
 const BY_HAND: &str = "rolls.db";
@@ -60,7 +61,7 @@ pub(super) fn open(state: &Path) -> anyhow::Result<Store> {
 
 /// The roll has ended in any case, so an error is only printed.
 pub(super) async fn store_report(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     store: &Store,
     of: ReportSubject,
     outcome: Outcome,
@@ -98,7 +99,7 @@ pub(super) async fn was_rolled_last(store: &Store, rendered: &RenderedCommit) ->
 }
 
 /// An unreadable history is only printed as an error, so that `status` still shows the nodes.
-pub(super) async fn read(session: &Checkout<'_>, cluster: &ClusterName) -> History {
+pub(super) async fn read(session: &Session<'_>, cluster: &ClusterName) -> History {
     let history = match session.existing_state() {
         Some(state) => read_history(&state, cluster).await,
         None => return History::default(),

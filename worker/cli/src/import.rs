@@ -15,14 +15,15 @@ use windlass_import::{
 };
 use windlass_model::model::names::{CertName, DomainName};
 use windlass_model::snapshot::{MAX_FILE_BYTES, Snapshot, SnapshotEntry};
+use windlass_operations::console::Console as _;
+use windlass_operations::setup::change::RepoChange;
 use windlass_render::check::{by_hand, located};
 use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_service::json_output::ImportSummary;
 use windlass_service::pipeline::prepare::PreparedCommit;
 
 use super::Exit;
-use super::session::Checkout;
-use super::setup::change::RepoChange;
+use super::session::Session;
 
 /// Leaving out one record can make another invalid.
 const MAX_ROUNDS: usize = 10;
@@ -61,11 +62,11 @@ enum Input {
     },
 }
 
-pub(super) fn run(session: &Checkout<'_>, args: &ImportArgs) -> anyhow::Result<Exit> {
+pub(super) fn run(session: &Session<'_>, args: &ImportArgs) -> anyhow::Result<Exit> {
     import(session, args).context("nothing was imported")
 }
 
-fn import(session: &Checkout<'_>, args: &ImportArgs) -> anyhow::Result<Exit> {
+fn import(session: &Session<'_>, args: &ImportArgs) -> anyhow::Result<Exit> {
     let mut change = RepoChange::open(session)?;
     let mut sources = ImportSources::new(open);
     let mut draft = ImportDraft::default();
@@ -142,7 +143,7 @@ fn refuse_unwritable(repo: &Path, draft: &ImportDraft) -> anyhow::Result<()> {
 /// Renders and checks the repository with the draft, and leaves out what is refused.
 #[tokio::main]
 async fn check(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     before: &Snapshot,
     draft: &mut ImportDraft,
 ) -> anyhow::Result<PreparedCommit> {
@@ -204,7 +205,7 @@ fn open(path: &str, main: Option<&str>) -> Result<(String, Vec<u8>), String> {
     Ok((found.display().to_string(), bytes))
 }
 
-fn describe(session: &Checkout<'_>, summary: &ImportSummary) -> String {
+fn describe(session: &Session<'_>, summary: &ImportSummary) -> String {
     let lost = summary
         .notes
         .iter()

@@ -4,12 +4,10 @@
 
 mod adopt;
 pub mod args;
-mod built_in;
 mod candidate;
 pub mod cert;
 mod check;
-#[cfg(any(test, feature = "checkout-files"))]
-pub mod checkout_files;
+pub mod compat;
 mod component;
 mod diff;
 mod doctor;
@@ -18,12 +16,9 @@ mod drift;
 mod drill;
 mod event;
 mod event_list;
-mod examples;
-mod exit;
 mod explain;
 mod forge;
 mod formats;
-mod held;
 mod history;
 mod import;
 mod init;
@@ -51,7 +46,6 @@ mod schema;
 mod screen;
 mod secret;
 mod session;
-mod setup;
 mod silent_ports;
 mod stack_warnings;
 mod status;
@@ -62,22 +56,26 @@ mod typed;
 mod worker;
 mod worker_checkout;
 
-pub use built_in::BuiltInFiles;
-pub use exit::Exit;
 pub use program::command_line;
+#[cfg(any(test, feature = "checkout-files"))]
+pub use windlass_operations::checkout_files;
+pub use windlass_operations::{BuiltInFiles, Exit};
 
 use std::process::ExitCode;
 
 use windlass_adapters::git::libgit2;
+use windlass_operations as operations;
+use windlass_operations::console::Console as _;
+use windlass_operations::setup::owner_keys;
 use windlass_report::report::escape::clean_lines;
 use windlass_service::pipeline::render_guard;
 use windlass_service::preview::sandbox_child;
 
 use adopt::Allowed;
-use args::CliCommand;
+use options::Global;
 use output::Output;
-use program::{AnyCommand, CommandLine};
-use session::Checkout;
+use program::{CommandLine, ProgramCommand};
+use session::Session;
 use worker_checkout::WorkerCheckout;
 
 /// Runs the program as the command line says.
@@ -99,13 +97,14 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     };
     if !matches!(
         cli.command,
-        AnyCommand::Public(CliCommand::RenderTrial | CliCommand::RenderRequest)
+        ProgramCommand::RenderTrial | ProgramCommand::RenderRequest
     ) {
         libgit2::start_without_ca_bundle();
-        setup::owner_keys::add_defaults(&mut cli.global);
+        let Global { repo, access, .. } = &mut cli.global;
+        owner_keys::add_defaults(repo, &mut access.identity, &mut access.age_identities);
     }
     let output = Output::new(&cli.global);
-    match run(&cli, &output, files) {
+    match run(cli, &output, files) {
         Ok(code) => code,
         Err(error) => {
             // It may quote a node, a forge or a file.
@@ -115,112 +114,112 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     }
 }
 
-fn run(cli: &CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Result<ExitCode> {
+fn run(cli: CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Result<ExitCode> {
     let mirror = WorkerCheckout::find(&cli.global, cli.command.mirror_purpose(), output)?;
     let session = &match &mirror {
-        Some(mirror) => Checkout::of_worker(mirror, output),
-        None => Checkout::new(&cli.global, output),
+        Some(mirror) => Session::of_worker(mirror, output),
+        None => Session::new(&cli.global, output),
     };
-    if let Some(command) = &cli.worker {
-        return remote_worker::run(session, files, command);
+    match remote_worker::forward(session, &cli.command)? {
+        Some(exit) => Ok(exit),
+        None => run_here(cli.command, &cli.global, session, files),
     }
-    if let AnyCommand::Public(command) = &cli.command
-        && let Some(exit) = remote_worker::forward(session, command)?
-    {
-        return Ok(exit);
-    }
-    let exit = match &cli.command {
-        AnyCommand::Public(command) => run_public(cli, command, session, files),
-        AnyCommand::Node(command) => node::run(session, command),
-        AnyCommand::Drill(args) => drill::run(session, args),
-        AnyCommand::Import(args) => import::run(session, args),
-        AnyCommand::Rebuild(args) => rebuild::run(session, files, args),
-        AnyCommand::Resync(args) => recovery::resync(session, args),
-        AnyCommand::Component(command) => component::run(output, files, &cli.global.repo, command),
-        AnyCommand::Run(args) => return task::run(session, args),
-    };
-    exit.map(ExitCode::from)
 }
 
-fn run_public(
-    cli: &CommandLine,
-    command: &CliCommand,
-    session: &Checkout<'_>,
+fn run_here(
+    command: ProgramCommand,
+    global: &Global,
+    session: &Session<'_>,
     files: &BuiltInFiles,
-) -> anyhow::Result<Exit> {
+) -> anyhow::Result<ExitCode> {
     let output = session.output;
-    match command {
-        CliCommand::Init { dir } => init::run(session, files, dir, &cli.init),
-        CliCommand::Doctor { .. } if cli.doctor.dns => doctor_dns::run(session, &cli.doctor),
-        CliCommand::Schema { out, name } => {
-            let schemas = schema::with_variables(output, &cli.global.repo, &files.starter)?;
+    let exit = match command {
+        ProgramCommand::Init(args) => operations::init::run(session, files, &(*args).into()),
+        ProgramCommand::Node(command) => node::run(session, command),
+        ProgramCommand::Drill(args) => drill::run(session, &args),
+        ProgramCommand::Import(args) => import::run(session, &args),
+        ProgramCommand::Rebuild(args) => rebuild::run(session, files, args),
+        ProgramCommand::Resync(args) => recovery::resync(session, &args),
+        ProgramCommand::Component(command) => component::run(output, files, &global.repo, &command),
+        ProgramCommand::Run(args) => return operations::task::run(session, &args.into()),
+        ProgramCommand::Doctor { dns_check, .. } if dns_check.dns => {
+            doctor_dns::run(session, &dns_check)
+        }
+        ProgramCommand::Schema { out, name } => {
+            let schemas = schema::with_variables(output, &global.repo, &files.starter)?;
             schema::run(output, &schemas, out.as_deref(), name.as_deref())
         }
-        CliCommand::Explain { code } => explain::run(output, code.as_deref()),
-        CliCommand::HelpTopic { topic } => Ok(manual::topic(output, files, topic)),
-        CliCommand::Man { out } => manual::man(output, out),
-        CliCommand::Completions { shell } => {
+        ProgramCommand::Explain { code } => explain::run(output, code.as_deref()),
+        ProgramCommand::HelpTopic { topic } => Ok(manual::topic(output, files, &topic)),
+        ProgramCommand::Man { out } => manual::man(output, &out),
+        ProgramCommand::Completions { shell } => {
             let mut script = Vec::new();
-            clap_complete::generate(*shell, &mut command_line(), "windlass", &mut script);
+            clap_complete::generate(shell, &mut command_line(), "windlass", &mut script);
             output.text(&String::from_utf8_lossy(&script));
             Ok(Exit::Done)
         }
-        CliCommand::Worker { config } => worker::worker(&config.config),
-        CliCommand::Health { config } => worker::health(output, &config.config),
-        CliCommand::RenderTrial => {
-            render_guard::render(std::io::stdin().lock(), &cli.global.access.directories())?;
+        ProgramCommand::Worker { config, command } => match command {
+            Some(command) => return remote_worker::run(session, files, command),
+            None => worker::worker(&config.config),
+        },
+        ProgramCommand::Health { config } => worker::health(output, &config.config),
+        ProgramCommand::RenderTrial => {
+            render_guard::render(std::io::stdin().lock(), &global.access.directories())?;
             Ok(Exit::Done)
         }
-        CliCommand::Forge(command) => forge::run(output, command),
-        CliCommand::Notify(command) => notify::run(output, command),
-        CliCommand::Cert(command) => cert::run(output, command),
-        CliCommand::RenderRequest => {
+        ProgramCommand::Forge(command) => forge::run(output, &command),
+        ProgramCommand::Notify(command) => notify::run(output, &command),
+        ProgramCommand::Cert(command) => cert::run(output, &command),
+        ProgramCommand::RenderRequest => {
             sandbox_child::run(std::io::stdin().lock(), std::io::stdout().lock())?;
             Ok(Exit::Done)
         }
-        CliCommand::Event(command) => event::run(output, command),
-        CliCommand::Retry { cluster, config } => worker::retry(output, &config.config, cluster),
-        CliCommand::AcceptRewind {
+        ProgramCommand::Event(command) => event::run(output, &command),
+        ProgramCommand::Retry { cluster, config } => {
+            worker::retry(output, &config.config, &cluster)
+        }
+        ProgramCommand::AcceptRewind {
             cluster,
             commit,
             config,
-        } => worker::accept_rewind(output, &config.config, cluster, commit),
-        command => on_checkout(command, session, files),
-    }
+        } => worker::accept_rewind(output, &config.config, &cluster, &commit),
+        command => on_checkout(&command, session, files),
+    };
+    exit.map(ExitCode::from)
 }
 
 /// The commands that read a cluster repository; they need the asynchronous runtime.
 #[tokio::main]
 async fn on_checkout(
-    command: &CliCommand,
-    session: &Checkout<'_>,
+    command: &ProgramCommand,
+    session: &Session<'_>,
     files: &BuiltInFiles,
 ) -> anyhow::Result<Exit> {
     if !changes_something(command) {
         stop::at_once(session.output.clone());
     }
     match command {
-        CliCommand::Check { rev } => check::run(session, files, rev.as_deref()).await,
-        CliCommand::Render {
+        ProgramCommand::Check { rev } => check::run(session, files, rev.as_deref()).await,
+        ProgramCommand::Render {
             out,
             node,
             with_secrets,
             rev,
         } => render::run(session, out, node.as_deref(), *with_secrets, rev.as_deref()),
-        CliCommand::Diff { base, head } => {
+        ProgramCommand::Diff { base, head } => {
             diff::run(session, files, base.as_deref(), head.as_deref()).await
         }
-        CliCommand::Plan { what, diff } => plan::plan(session, what, *diff).await,
-        CliCommand::Roll { what, yes } => roll::roll(session, what, *yes).await,
-        CliCommand::Rollback { nodes, yes } => rollback::run(session, nodes, *yes).await,
-        CliCommand::Bootstrap {
+        ProgramCommand::Plan { what, diff } => plan::plan(session, what, *diff).await,
+        ProgramCommand::Roll { what, yes } => roll::roll(session, what, *yes).await,
+        ProgramCommand::Rollback { nodes, yes } => rollback::run(session, nodes, *yes).await,
+        ProgramCommand::Bootstrap {
             component,
             node,
             confirm,
         } => recovery::bootstrap(session, component, node, confirm.as_deref()).await,
-        CliCommand::Status => status::run(session, files).await,
-        CliCommand::Drift => drift::run(session).await,
-        CliCommand::Adopt {
+        ProgramCommand::Status => status::run(session, files).await,
+        ProgramCommand::Drift => drift::run(session).await,
+        ProgramCommand::Adopt {
             node,
             paths,
             all,
@@ -231,20 +230,20 @@ async fn on_checkout(
             let (what, all) = (&what, *all);
             adopt::adopt(session, &Allowed { what, all, end }, *yes).await
         }
-        CliCommand::Secret(command) => secret::run(session, command).await,
-        CliCommand::Doctor { nodes } => doctor::run(session, *nodes).await,
+        ProgramCommand::Secret(command) => secret::run(session, command).await,
+        ProgramCommand::Doctor { nodes, .. } => doctor::run(session, *nodes).await,
         other => anyhow::bail!("{other:?} does not work on a checkout"),
     }
 }
 
 /// Those have their own answer to Ctrl-C.
-fn changes_something(command: &CliCommand) -> bool {
+fn changes_something(command: &ProgramCommand) -> bool {
     matches!(
         command,
-        CliCommand::Roll { .. }
-            | CliCommand::Rollback { .. }
-            | CliCommand::Bootstrap { .. }
-            | CliCommand::Adopt { .. }
-            | CliCommand::Secret(_)
+        ProgramCommand::Roll { .. }
+            | ProgramCommand::Rollback { .. }
+            | ProgramCommand::Bootstrap { .. }
+            | ProgramCommand::Adopt { .. }
+            | ProgramCommand::Secret(_)
     )
 }

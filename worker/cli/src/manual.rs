@@ -6,11 +6,12 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use include_dir::{Dir, File};
+use windlass_operations::console::Console as _;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
+use super::BuiltInFiles;
 use super::Exit;
 use super::args::TOPIC_COMMAND;
-use super::built_in::BuiltInFiles;
 use super::output::Output;
 use super::program::command_line;
 

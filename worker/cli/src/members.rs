@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use jiff::{Timestamp, Zoned};
+use jiff::Zoned;
 use serde::Serialize;
 use tokio::sync::Mutex;
 use windlass_adapters::node::Nodes;
@@ -12,7 +12,7 @@ use windlass_engine::members::{Machines, Standing};
 use windlass_engine::outcome::Outcome;
 use windlass_model::ids::ComponentName;
 use windlass_model::model::Model;
-use windlass_render::component;
+use windlass_operations::console::Console as _;
 use windlass_report::report;
 use windlass_report::report::message::Text;
 use windlass_service::members::{Keeper, Listener, Memory, Wanted};
@@ -20,7 +20,7 @@ use windlass_service::roll::Probes;
 
 use super::Exit;
 use super::output::Output;
-use super::session::Checkout;
+use super::session::Session;
 
 /// For so long a command waits for answers that keep changing, while no step is done.
 const PATIENCE: Duration = Duration::from_secs(10 * 60);
@@ -64,15 +64,9 @@ impl Listener for Shown<'_> {
     }
 }
 
-/// Who has which component in the working tree, which need not be rolled out.
-pub(super) fn defined(session: &Checkout<'_>, model: &Model) -> anyhow::Result<Option<Wanted>> {
-    let (components, _) = component::load(&*session.snapshot(None)?);
-    Ok(Wanted::new(model, &components, Timestamp::UNIX_EPOCH))
-}
-
 /// Does the steps that are due. One that fails is not tried again.
 pub(super) async fn keep(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     (nodes, model): (&Arc<Nodes>, &Model),
     wanted: Option<&Wanted>,
 ) -> anyhow::Result<Kept> {

@@ -5,6 +5,8 @@ use clap::Subcommand;
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use jiff::Timestamp;
+use windlass_operations::console::Console as _;
+use windlass_operations::runtime::runtime;
 use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_service::notify::attempt::{NotifyError, SendOptions, SendRetry};
 use windlass_service::notify::heartbeat;
@@ -13,7 +15,7 @@ use windlass_service::notify::notification::Notification;
 use super::Exit;
 use super::options::ConfigArg;
 use super::output::Output;
-use super::worker::{read, runtime};
+use super::worker::read;
 
 const HEARTBEAT: &str = "heartbeat";
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use windlass_adapters::secrets::Directories;
 use windlass_model::ids::{ComponentName, NodeName};
+use windlass_operations::setup::host_key::HostKeyTrust;
 
 #[derive(Debug, Clone, Args)]
 pub struct Global {
@@ -110,4 +111,23 @@ pub(super) struct ResyncArgs {
     /// The node's name again, to skip the confirmation prompt.
     #[arg(long, value_name = "NODE")]
     pub(super) confirm: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct TrustArgs {
+    /// Trust the host key with this fingerprint instead of asking; once for each machine.
+    #[arg(long = "fingerprint", value_name = "SHA256:…")]
+    fingerprints: Vec<String>,
+    /// Trust the host key that the machine shows, unless your known_hosts has another.
+    #[arg(long, conflicts_with = "fingerprints")]
+    accept_host_key: bool,
+}
+
+impl From<TrustArgs> for HostKeyTrust {
+    fn from(args: TrustArgs) -> Self {
+        Self {
+            fingerprints: args.fingerprints,
+            accept_host_key: args.accept_host_key,
+        }
+    }
 }

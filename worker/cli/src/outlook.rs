@@ -14,7 +14,7 @@ use windlass_report::report::plan::{self, PlanSubject};
 use windlass_report::report::terminal::Layout;
 use windlass_service::pipeline::prepare::RenderedCommit;
 
-use super::session::Checkout;
+use super::session::Session;
 
 #[derive(Debug, Default)]
 pub(super) struct Outlook {
@@ -26,7 +26,7 @@ pub(super) struct Outlook {
 impl Outlook {
     /// `head`: the plan's snapshot if it is the newest commit, which lacks what is not committed.
     pub(super) fn new(
-        session: &Checkout<'_>,
+        session: &Session<'_>,
         plan: &Plan,
         rendered: &RenderedCommit,
         observed: &Observed,
@@ -67,7 +67,7 @@ impl Outlook {
 
 /// `None` where it is not known what the nodes hold.
 fn effects(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     rendered: &RenderedCommit,
     observed: &Observed,
 ) -> Option<Vec<PublicChange>> {
@@ -84,7 +84,7 @@ fn effects(
 }
 
 /// Files that Windlass would read, and that are not as in this commit.
-fn uncommitted(session: &Checkout<'_>, head: &Snapshot) -> Vec<String> {
+fn uncommitted(session: &Session<'_>, head: &Snapshot) -> Vec<String> {
     let Ok(worktree) = session.snapshot(None) else {
         return Vec::new();
     };

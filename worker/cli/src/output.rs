@@ -10,6 +10,7 @@ use anstream::{AutoStream, ColorChoice};
 use serde::Serialize;
 use windlass_adapters::git::checkout;
 use windlass_model::finding::Findings;
+use windlass_operations::console::Console;
 use windlass_report::report::escape::clean;
 use windlass_report::report::machine::{self, github, junit, sarif};
 use windlass_report::report::message::Text;
@@ -70,27 +71,6 @@ impl Output {
         }
     }
 
-    /// How texts for standard output are laid out.
-    pub(super) fn layout(&self) -> Layout {
-        let size = console::Term::stdout().size_checked();
-        Layout {
-            width: size.map(|(_, columns)| usize::from(columns)),
-            colour: self.colours(),
-            given: GIVEN.as_str(),
-        }
-    }
-
-    /// The same for standard error.
-    pub(super) fn layout_of_errors(&self) -> Layout {
-        let size = console::Term::stderr().size_checked();
-        Layout {
-            width: size.map(|(_, columns)| usize::from(columns)),
-            // `error` takes the colour out where none is wanted.
-            colour: true,
-            given: GIVEN.as_str(),
-        }
-    }
-
     /// A result: `text` for people, `value` for programs.
     ///
     /// A reader that has gone away (`windlass plan | head`) is not an error.
@@ -125,52 +105,6 @@ impl Output {
         Ok(true)
     }
 
-    /// A result that is text in every format.
-    pub(super) fn text(&self, text: &str) {
-        self.settle();
-        self.screen.aside(|| {
-            let mut stdout = AutoStream::new(std::io::stdout(), self.colour);
-            drop(
-                stdout
-                    .write_all(text.as_bytes())
-                    .and_then(|()| stdout.flush()),
-            );
-        });
-    }
-
-    /// Progress and hints, which `--quiet` hides.
-    pub(super) fn note(&self, text: &str) {
-        if !self.quiet {
-            self.error(text);
-        }
-    }
-
-    /// What must be seen, also with `--quiet`.
-    pub(super) fn error(&self, text: &str) {
-        self.screen.aside(|| {
-            let mut stderr = AutoStream::new(std::io::stderr(), self.colour);
-            drop(writeln!(stderr, "{text}"));
-        });
-    }
-
-    /// Prints a step that is over, with the time. `column`: whom it concerns.
-    pub(super) fn step(&self, column: &str, text: &Text) {
-        self.screen.restart();
-        let head = format!("{}  {column}", screen::time());
-        let line = self.layout_of_errors().beside(&head, text);
-        self.note(line.trim_end());
-    }
-
-    /// Shows what is waited for until something is printed as a result, or `settle` is called.
-    pub(super) fn wait_for(&self, words: &str) {
-        self.screen.wait_for(clean(words));
-    }
-
-    /// Nothing is waited for.
-    pub(super) fn settle(&self) {
-        self.screen.clear();
-    }
-
     /// Shows that something is done, and how far it has come.
     pub(super) fn progress(&self, what: &'static str) -> Counter {
         self.wait_for(what);
@@ -186,9 +120,69 @@ impl Output {
         self.error(question);
         console::Term::stderr().read_secure_line()
     }
+}
 
-    /// Asks on the terminal; without one the answer is no.
-    pub(super) fn confirm(&self, question: &str) -> bool {
+impl Console for Output {
+    fn layout(&self) -> Layout {
+        let size = console::Term::stdout().size_checked();
+        Layout {
+            width: size.map(|(_, columns)| usize::from(columns)),
+            colour: self.colours(),
+            given: GIVEN.as_str(),
+        }
+    }
+
+    fn layout_of_errors(&self) -> Layout {
+        let size = console::Term::stderr().size_checked();
+        Layout {
+            width: size.map(|(_, columns)| usize::from(columns)),
+            // `error` takes the colour out where none is wanted.
+            colour: true,
+            given: GIVEN.as_str(),
+        }
+    }
+
+    fn text(&self, text: &str) {
+        self.settle();
+        self.screen.aside(|| {
+            let mut stdout = AutoStream::new(std::io::stdout(), self.colour);
+            drop(
+                stdout
+                    .write_all(text.as_bytes())
+                    .and_then(|()| stdout.flush()),
+            );
+        });
+    }
+
+    fn note(&self, text: &str) {
+        if !self.quiet {
+            self.error(text);
+        }
+    }
+
+    fn error(&self, text: &str) {
+        self.screen.aside(|| {
+            let mut stderr = AutoStream::new(std::io::stderr(), self.colour);
+            drop(writeln!(stderr, "{text}"));
+        });
+    }
+
+    fn step(&self, column: &str, text: &Text) {
+        self.screen.restart();
+        let head = format!("{}  {column}", screen::time());
+        let line = self.layout_of_errors().beside(&head, text);
+        self.note(line.trim_end());
+    }
+
+    fn wait_for(&self, words: &str) {
+        self.screen.wait_for(clean(words));
+    }
+
+    fn settle(&self) {
+        self.screen.clear();
+    }
+
+    fn confirm(&self, question: &str) -> bool {
         if !std::io::stdin().is_terminal() {
             self.error("Cannot ask for confirmation, because standard input is not a terminal: give --yes.");
             return false;
@@ -197,8 +191,7 @@ impl Output {
         answer.is_some_and(|answer| matches!(answer.to_lowercase().as_str(), "y" | "yes"))
     }
 
-    /// A line from the terminal, if there is one.
-    pub(super) fn ask(&self, question: &str) -> Option<String> {
+    fn ask(&self, question: &str) -> Option<String> {
         if !std::io::stdin().is_terminal() {
             return None;
         }
@@ -210,6 +203,10 @@ impl Output {
         let mut answer = String::new();
         std::io::stdin().read_line(&mut answer).ok()?;
         Some(answer.trim().to_owned())
+    }
+
+    fn is_interactive(&self) -> bool {
+        std::io::stdin().is_terminal() && std::io::stdout().is_terminal()
     }
 }
 

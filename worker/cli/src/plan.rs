@@ -2,6 +2,7 @@
 
 use windlass_engine::observed::{Found, Observed};
 use windlass_engine::plan::Plan;
+use windlass_operations::console::Console as _;
 use windlass_report::report;
 use windlass_report::report::diff::Fingerprints;
 use windlass_report::report::message::Step;
@@ -10,11 +11,11 @@ use windlass_service::pipeline::plan::{self, PlanOptions};
 use super::args::RollArgs;
 use super::candidate::{Candidate, Looked, candidate};
 use super::roll_driver::typed;
-use super::session::Checkout;
+use super::session::Session;
 use super::{Exit, drift};
 
 pub(super) async fn plan(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     what: &RollArgs,
     diff: bool,
 ) -> anyhow::Result<Exit> {
@@ -64,7 +65,7 @@ fn next_commands(what: &RollArgs, plan: &Plan, diff: bool) -> Vec<Step> {
 
 /// The differences of the plan's files, and the edits made on the nodes.
 async fn differences(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     candidate: &Candidate,
     plan: &Plan,
     observed: &Observed,

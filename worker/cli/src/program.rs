@@ -1,21 +1,25 @@
-//! The whole command line. `args::CliCommand` is public and can be matched exhaustively, so commands
-//! that are newer than that enum are added here.
+//! The command line: every command and option, with the words that `--help` shows.
 
 use std::ffi::OsString;
+use std::path::PathBuf;
 
-use clap::builder::ArgPredicate;
-use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use windlass_model::ids::{ComponentName, NodeName};
 
-use super::args::{AFTER_HELP, CliCommand};
+use super::args::{AFTER_HELP, EventCommand, RollArgs, TOPIC_COMMAND};
+use super::cert::CertCommand;
 use super::component::ComponentCommand;
 use super::doctor_dns::DnsCheckArgs;
 use super::drill::DrillArgs;
+use super::forge::ForgeCommand;
 use super::import::ImportArgs;
 use super::init::InitArgs;
 use super::node::NodeCommand;
-use super::options::{Global, ResyncArgs};
+use super::notify::NotifyCommand;
+use super::options::{ConfigArg, Global, ResyncArgs};
 use super::rebuild::RebuildArgs;
 use super::remote_worker::args::WorkerCommand;
+use super::secret::SecretCommand;
 use super::task::RunArgs;
 use super::worker_checkout::MirrorUse;
 
@@ -27,36 +31,198 @@ pub(super) struct CommandLine {
     #[command(flatten)]
     pub(super) global: Global,
     #[command(subcommand)]
-    pub(super) command: AnyCommand,
-    #[arg(skip)]
-    pub(super) init: InitArgs,
-    #[arg(skip)]
-    pub(super) doctor: DnsCheckArgs,
-    #[arg(skip)]
-    pub(super) worker: Option<WorkerCommand>,
+    pub(super) command: ProgramCommand,
 }
 
 impl CommandLine {
-    /// Also reads the options that are newer than their command's public variant.
     pub(super) fn read(words: Vec<OsString>) -> Result<Self, clap::Error> {
-        let matches = command_line().try_get_matches_from(words)?;
-        let mut cli = Self::from_arg_matches(&matches)?;
-        match matches.subcommand() {
-            Some(("init", given)) => cli.init = InitArgs::from_arg_matches(given)?,
-            Some(("doctor", given)) => cli.doctor = DnsCheckArgs::from_arg_matches(given)?,
-            Some(("worker", given)) if given.subcommand().is_some() => {
-                cli.worker = Some(WorkerCommand::from_arg_matches(given)?);
-            }
-            _ => {}
-        }
-        Ok(cli)
+        Self::from_arg_matches(&command_line().try_get_matches_from(words)?)
     }
 }
 
 #[derive(Debug, Subcommand)]
-pub(super) enum AnyCommand {
-    #[command(flatten)]
-    Public(CliCommand),
+pub(super) enum ProgramCommand {
+    /// Creates a cluster repository: for your machines with --domain and --node, otherwise with examples.
+    Init(Box<InitArgs>),
+    /// Validates the definitions and checks the rendered files with the real programs; touches no node.
+    Check {
+        /// A revision (default: the working tree as it is, committed or not).
+        rev: Option<String>,
+    },
+    /// Renders every node's files to a folder, with one subfolder per node.
+    Render {
+        /// The output folder; must be empty or from an earlier render, which is replaced.
+        #[arg(long, value_name = "DIR")]
+        out: PathBuf,
+        /// Only this node.
+        #[arg(long)]
+        node: Option<String>,
+        /// Write real secrets instead of leaving secret files out.
+        #[arg(long)]
+        with_secrets: bool,
+        /// A revision (default: the working tree).
+        rev: Option<String>,
+    },
+    /// Shows what merging HEAD into BASE changes, like a pull request preview; contacts no node.
+    ///
+    /// Without BASE: what the working tree changes against HEAD. With BASE: the working tree merged into BASE.
+    Diff {
+        /// The revision that it would be merged into (default: HEAD).
+        base: Option<String>,
+        /// The revision that would be merged (default: the working tree).
+        head: Option<String>,
+    },
+    /// Shows what a roll would do to every node, or why it cannot be rolled out and what to type.
+    Plan {
+        #[command(flatten)]
+        what: RollArgs,
+        /// Show the differences of the files as well.
+        #[arg(long)]
+        diff: bool,
+    },
+    /// Rolls a commit out, node by node; rolls back when a gate fails.
+    ///
+    /// Ctrl-C finishes or rolls back the current node's turn, so that every node is left at its old or its
+    /// new release.
+    Roll {
+        #[command(flatten)]
+        what: RollArgs,
+        /// Do not ask before the first node is touched.
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Rolls nodes back to their previous release.
+    Rollback {
+        /// Nodes (default: all that the latest roll changed, in reverse order).
+        nodes: Vec<String>,
+        /// Do not ask before the first node is touched.
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Restarts a clustered service from the data on one node, without waiting for the others.
+    ///
+    /// Writes that only other nodes have are lost. It asks first, and is refused while others serve without NODE. For one broken member, use `resync`.
+    Bootstrap {
+        /// A component with `members`.
+        component: ComponentName,
+        /// The node whose data is kept, even if it has none.
+        node: NodeName,
+        /// The component's name again, to skip the confirmation prompt.
+        #[arg(long, value_name = "COMPONENT")]
+        confirm: Option<String>,
+    },
+    /// Shows which commit the nodes run, whether a site is down, and what needs attention.
+    Status,
+    /// Shows what was changed by hand on the nodes.
+    Drift,
+    /// Rolls HEAD out, overwriting manually edited and unmanaged files; copies are kept on the node.
+    Adopt {
+        /// The node whose files may be replaced.
+        #[arg(required_unless_present = "all")]
+        node: Option<String>,
+        /// Further nodes, and paths on them (default: every conflicting file).
+        #[arg(value_name = "NODE|PATH")]
+        paths: Vec<String>,
+        /// Every node.
+        #[arg(long)]
+        all: bool,
+        /// Accept that the machine stops serving this, as `windlass plan` names it; may be repeated.
+        #[arg(long, value_name = "NAME")]
+        end: Vec<String>,
+        /// Do not ask before the first node is touched.
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Manages the repository's encrypted secrets (`secrets/*.age`).
+    #[command(subcommand)]
+    Secret(SecretCommand),
+    /// Prints or writes the JSON Schemas of definitions, components and results.
+    Schema {
+        /// Write all schemas to this folder.
+        #[arg(long, value_name = "DIR")]
+        out: Option<PathBuf>,
+        /// Print this one.
+        name: Option<String>,
+    },
+    /// Reports whether this machine can check and roll, and what to do if not.
+    Doctor {
+        /// Check the nodes as well.
+        #[arg(long)]
+        nodes: bool,
+        #[command(flatten)]
+        dns_check: DnsCheckArgs,
+    },
+    /// Explains a finding's code, e.g. WL101; without one, lists all.
+    Explain {
+        /// The code in brackets after `error` or `warning`.
+        code: Option<String>,
+    },
+    /// Prints a page of the manual.
+    #[command(name = TOPIC_COMMAND, hide = true)]
+    HelpTopic {
+        /// As `windlass help topics` lists it.
+        topic: String,
+    },
+    /// Writes a man page for each command.
+    Man {
+        /// For yourself: ~/.local/share/man/man1.
+        #[arg(long, value_name = "DIR")]
+        out: PathBuf,
+    },
+    /// Prints completions for a shell.
+    Completions {
+        /// For bash: `windlass completions bash > /etc/bash_completion.d/windlass`.
+        shell: clap_complete::Shell,
+    },
+    /// Watches Git repositories and rolls what is pushed; the long-running service.
+    Worker {
+        #[command(flatten)]
+        config: ConfigArg,
+        #[command(subcommand)]
+        command: Option<WorkerCommand>,
+    },
+    /// Checks whether the worker on this machine is ready; exit code 0 if it is.
+    ///
+    /// Meant for the health check of a container or a monitoring agent. It queries the address that the configuration
+    /// names as `listen`, and times out after five seconds.
+    Health {
+        #[command(flatten)]
+        config: ConfigArg,
+    },
+    /// Renders the snapshot that comes in as an archive, within the limits of this process, and keeps nothing.
+    #[command(name = windlass_service::pipeline::render_guard::COMMAND, hide = true)]
+    RenderTrial,
+    /// Sets up what the worker needs at a Git server, and checks its token; see `windlass help forges`.
+    #[command(subcommand)]
+    Forge(ForgeCommand),
+    /// Tests the worker's notifications; see `windlass help notifications`.
+    #[command(subcommand)]
+    Notify(NotifyCommand),
+    /// Manages the certificates of the worker on this machine; see `windlass help certificates`.
+    #[command(subcommand)]
+    Cert(CertCommand),
+    /// Renders an untrusted snapshot inside the sandbox, and writes the result.
+    #[command(name = windlass_service::preview::sandbox_child::COMMAND, hide = true)]
+    RenderRequest,
+    /// Inspects the worker's queue and its dead letters; see `windlass help queue`.
+    #[command(subcommand)]
+    Event(EventCommand),
+    /// Lifts the quarantine, so that the worker retries a release that was rolled back.
+    Retry {
+        /// Its name in the worker's configuration.
+        cluster: String,
+        #[command(flatten)]
+        config: ConfigArg,
+    },
+    /// Lets the worker roll a commit that does not contain the one rolled out last (a rewound branch).
+    AcceptRewind {
+        /// Its name in the worker's configuration.
+        cluster: String,
+        /// The full id of the commit that the branch points at.
+        commit: String,
+        #[command(flatten)]
+        config: ConfigArg,
+    },
     /// Lists, adds and updates the repository's copies of Windlass' components; see `windlass help updating`.
     #[command(subcommand, display_order = 4)]
     Component(ComponentCommand),
@@ -88,16 +254,18 @@ pub(super) enum AnyCommand {
     Drill(DrillArgs),
 }
 
-impl AnyCommand {
+impl ProgramCommand {
     /// What the command does with a worker's mirror, if it can use one.
     pub(super) fn mirror_purpose(&self) -> Option<MirrorUse> {
-        use CliCommand::{Adopt, Bootstrap, Drift, Plan, Rollback, Status};
         match self {
-            Self::Public(Status | Drift | Bootstrap { .. } | Rollback { .. })
+            Self::Status
+            | Self::Drift
+            | Self::Bootstrap { .. }
+            | Self::Rollback { .. }
             | Self::Drill(_)
             | Self::Resync(_)
             | Self::Run(_) => Some(MirrorUse::Operate),
-            Self::Public(Adopt { .. } | Plan { .. }) => Some(MirrorUse::Adopt),
+            Self::Adopt { .. } | Self::Plan { .. } => Some(MirrorUse::Adopt),
             _ => None,
         }
     }
@@ -105,14 +273,57 @@ impl AnyCommand {
 
 /// Every command and option, for help, man pages and completions.
 pub fn command_line() -> clap::Command {
-    CommandLine::command()
-        .mut_subcommand("doctor", DnsCheckArgs::augment_args)
-        .mut_subcommand("worker", WorkerCommand::augment_subcommands)
-        .mut_subcommand("init", |init| {
-            InitArgs::augment_args(init).mut_arg("dir", |dir| {
-                dir.required(false)
-                    .required_unless_present("domain")
-                    .default_value_if("domain", ArgPredicate::IsPresent, ".")
-            })
+    // Completions and usage errors list these last, which is where `mut_subcommand` puts them.
+    ["doctor", "worker", "init"]
+        .into_iter()
+        .fold(CommandLine::command(), |line, name| {
+            line.mut_subcommand(name, std::convert::identity)
         })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_line_is_consistent() {
+        command_line().debug_assert();
+    }
+
+    /// `--help` teaches: no command, argument or option is there without a word about it.
+    #[test]
+    fn everything_on_the_command_line_is_explained() {
+        let mut commands: Vec<_> = command_line().get_subcommands().cloned().collect();
+        while let Some(command) = commands.pop() {
+            let name = command.get_name();
+            assert!(command.get_about().is_some(), "{name}");
+            for argument in command.get_arguments() {
+                let help = argument.get_help();
+                assert!(help.is_some(), "{name} {}", argument.get_id());
+            }
+            commands.extend(command.get_subcommands().cloned());
+        }
+    }
+
+    fn parse(line: &str) -> Option<ProgramCommand> {
+        let words = line.split(' ').map(OsString::from).collect();
+        CommandLine::read(words).ok().map(|cli| cli.command)
+    }
+
+    #[test]
+    fn init_needs_a_folder_or_a_domain() {
+        assert!(parse("windlass init").is_none());
+        assert!(parse("windlass init cluster").is_some());
+        assert!(parse("windlass init --domain example.org --node root@vps").is_some());
+    }
+
+    #[test]
+    fn the_worker_has_optional_subcommands() {
+        let has_subcommand = |line| match parse(line) {
+            Some(ProgramCommand::Worker { command, .. }) => command.is_some(),
+            other => panic!("{other:?}"),
+        };
+        assert!(!has_subcommand("windlass worker --config worker.yaml"));
+        assert!(has_subcommand("windlass worker install"));
+    }
 }

@@ -6,6 +6,7 @@ use windlass_engine::plan::Plan;
 use windlass_engine::regression::ComparisonWarning;
 use windlass_engine::roll::{JournalEntry, RollEvent, RollState};
 use windlass_model::ids::NodeName;
+use windlass_operations::console::Console as _;
 use windlass_report::report::node_list::WIDEST_NAME;
 use windlass_report::report::progress::{self, OfNode};
 use windlass_service::roll::{AwaitedGate, Observer};

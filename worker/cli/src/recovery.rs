@@ -7,13 +7,14 @@ use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_engine::members::{AnswerWord, ComponentLook, Machines};
 use windlass_model::ids::{ComponentName, NodeName};
+use windlass_operations::console::Console as _;
 use windlass_report::report::message::Message;
 use windlass_service::members::write_notes;
 use windlass_service::roll::observe;
 
-use super::members::{defined, keep};
+use super::members::keep;
 use super::options::ResyncArgs;
-use super::session::Checkout;
+use super::session::Session;
 use super::{Exit, recovery_text, stop};
 
 const SCRIPT_SECONDS: u32 = 10;
@@ -32,7 +33,7 @@ struct Recovery<'a> {
 }
 
 pub(super) async fn bootstrap(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     component: &ComponentName,
     node: &NodeName,
     confirm: Option<&str>,
@@ -47,7 +48,7 @@ pub(super) async fn bootstrap(
 }
 
 #[tokio::main]
-pub(super) async fn resync(session: &Checkout<'_>, args: &ResyncArgs) -> anyhow::Result<Exit> {
+pub(super) async fn resync(session: &Session<'_>, args: &ResyncArgs) -> anyhow::Result<Exit> {
     let recovery = Recovery {
         method: Method::Resync,
         component: &args.component,
@@ -58,13 +59,13 @@ pub(super) async fn resync(session: &Checkout<'_>, args: &ResyncArgs) -> anyhow:
 }
 
 impl Recovery<'_> {
-    async fn run(&self, session: &Checkout<'_>) -> anyhow::Result<Exit> {
+    async fn run(&self, session: &Session<'_>) -> anyhow::Result<Exit> {
         let (component, node, output) = (self.component, self.node, session.output);
         let Some((model, _)) = session.known_nodes()? else {
             return Ok(Exit::Findings);
         };
         ensure!(model.nodes.contains_key(node), "no node is named {node}");
-        let wanted = defined(session, &model)?;
+        let wanted = session.defined_members(&model)?;
         let members = wanted.as_ref().map(|all| all.of(component));
         if members.is_none_or(|(nodes, _)| nodes.is_empty()) {
             bail!(
@@ -116,7 +117,7 @@ impl Recovery<'_> {
         }
     }
 
-    async fn is_confirmed(&self, session: &Checkout<'_>) -> bool {
+    async fn is_confirmed(&self, session: &Session<'_>) -> bool {
         let word = match self.method {
             Method::Bootstrap => self.component.as_str(),
             Method::Resync => self.node.as_str(),

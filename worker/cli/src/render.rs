@@ -8,18 +8,19 @@ use std::path::Path;
 use anyhow::{Context as _, bail};
 use windlass_model::ids::NodeName;
 use windlass_model::release::Release;
+use windlass_operations::console::Console as _;
 use windlass_report::report::message::{Level, Message, Text};
 use windlass_report::report::node_list::node_list;
 use windlass_service::json_output::RenderSummary;
 
 use super::Exit;
-use super::session::Checkout;
+use super::session::Session;
 
 /// Marks a folder as written by `render`, so that a later run may replace it.
 const MARK: &str = ".windlass-render";
 
 pub(super) fn run(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     out: &Path,
     node: Option<&str>,
     with_secrets: bool,

@@ -15,6 +15,8 @@ use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::NodeName;
 use windlass_model::model;
 use windlass_model::release::Bundle;
+use windlass_operations::checkout::bundle_of;
+use windlass_operations::console::Console as _;
 use windlass_report::report;
 use windlass_report::report::message::Text;
 use windlass_report::report::refusal::refusal;
@@ -34,7 +36,7 @@ use super::progress::LiveProgress;
 use super::roll_driver::{
     CliDriver, driver, finish_unfinished, holder, not_wanted, stopped, typed,
 };
-use super::session::{Checkout, bundle_of};
+use super::session::Session;
 
 /// A command that rolls, and when it began.
 #[derive(Clone)]
@@ -48,7 +50,7 @@ pub(super) struct Begun {
 }
 
 pub(super) async fn roll(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     what: &RollArgs,
     yes: bool,
 ) -> anyhow::Result<Exit> {
@@ -80,7 +82,7 @@ impl Begun {
 /// Stores the refusal of a commit with errors, so that `status` shows it as the worker's API does.
 /// If not even the cluster's name is readable, there is nothing to store it for.
 pub(super) async fn broken(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     prepared: &PreparedCommit,
     begun: Begun,
 ) -> anyhow::Result<Exit> {
@@ -105,7 +107,7 @@ pub(super) async fn broken(
 /// Takes the permit before it queries the nodes: otherwise another roll of this state directory
 /// could end in between, and the plan would be stale.
 pub(super) async fn carry_out(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     mut candidate: Candidate,
     begun: Begun,
     options: impl FnOnce(&Observed) -> PlanOptions,
@@ -172,7 +174,7 @@ pub(super) async fn carry_out(
 
 /// Ends a command that has changed nodes already, before the turns that waited for members.
 fn rest_refused(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     findings: Findings,
     begun: &Begun,
     kept: &Kept,
@@ -186,7 +188,7 @@ fn rest_refused(
     Ok(Exit::from(&outcome))
 }
 
-fn rest_called_off(session: &Checkout<'_>, begun: &Begun, kept: &Kept) -> anyhow::Result<Exit> {
+fn rest_called_off(session: &Session<'_>, begun: &Begun, kept: &Kept) -> anyhow::Result<Exit> {
     let why = match session.cancel.is_cancelled() {
         true => "it was stopped",
         false => "it was not confirmed",
@@ -205,7 +207,7 @@ fn held_back(plan: &Plan, observed: &Observed) -> Vec<NodeName> {
 
 /// Shows the plan and asks, unless it would touch nothing.
 async fn agreed(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     candidate: &Candidate,
     (plan, observed): (&Plan, &Observed),
     begun: &Begun,
@@ -246,7 +248,7 @@ struct Rolled {
 }
 
 async fn carry_out_plan(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     driver: &CliDriver,
     (permit, store): (&RollPermit, &Store),
     plan: Plan,
@@ -284,7 +286,7 @@ async fn carry_out_plan(
 impl Rolled {
     fn show(
         &self,
-        session: &Checkout<'_>,
+        session: &Session<'_>,
         sites: Option<&SiteHealth>,
         kept: &Kept,
     ) -> anyhow::Result<Exit> {

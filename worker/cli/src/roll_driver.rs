@@ -9,6 +9,8 @@ use windlass_adapters::probe::NetProber;
 use windlass_adapters::store::Store;
 use windlass_model::codes::plan::CANCELLED;
 use windlass_model::finding::Finding;
+use windlass_operations::console::Console as _;
+use windlass_operations::shell_word::quoted;
 use windlass_report::report;
 use windlass_report::report::roll::RollSubject;
 use windlass_service::roll::{Driver, Journal as _, RollPermit, RollSignals, StoreJournal};
@@ -16,8 +18,7 @@ use windlass_service::roll::{Driver, Journal as _, RollPermit, RollSignals, Stor
 use super::candidate::HEAD;
 use super::history::{self, ReportSubject};
 use super::progress::LiveProgress;
-use super::session::Checkout;
-use super::typed::quoted;
+use super::session::Session;
 use super::{Exit, stop};
 
 /// "windlass roll", with the revision where it is not the newest commit.
@@ -31,7 +32,7 @@ pub(super) fn typed(verb: &str, rev: &str, retry: bool) -> String {
 }
 
 /// The operator said no, or could not be asked.
-pub(super) fn not_wanted(session: &Checkout<'_>) -> anyhow::Result<Exit> {
+pub(super) fn not_wanted(session: &Session<'_>) -> anyhow::Result<Exit> {
     if session.cancel.is_cancelled() {
         return stopped(session);
     }
@@ -42,7 +43,7 @@ pub(super) fn not_wanted(session: &Checkout<'_>) -> anyhow::Result<Exit> {
 }
 
 /// Ctrl-C before a node was touched.
-pub(super) fn stopped(session: &Checkout<'_>) -> anyhow::Result<Exit> {
+pub(super) fn stopped(session: &Session<'_>) -> anyhow::Result<Exit> {
     session.output.error("Stopped: no node was touched.");
     let finding = Finding::error(CANCELLED, "it was stopped before any node was touched");
     session.refuse(&[finding].into_iter().collect())
@@ -51,7 +52,7 @@ pub(super) fn stopped(session: &Checkout<'_>) -> anyhow::Result<Exit> {
 pub(super) type CliDriver = Driver<Nodes, NetProber, StoreJournal>;
 
 pub(super) fn driver(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     nodes: &Arc<Nodes>,
     store: &Store,
 ) -> anyhow::Result<CliDriver> {
@@ -73,7 +74,7 @@ pub(super) fn driver(
 /// Finishes a roll that a crashed command left behind, or takes it back, before anything else
 /// happens.
 pub(super) async fn finish_unfinished(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     driver: &CliDriver,
     store: &Store,
     permit: &RollPermit,
@@ -108,7 +109,7 @@ pub(super) async fn finish_unfinished(
 /// The driver for an unfinished roll, with the nodes of its own commit: in the new one a machine
 /// may have another name or address.
 fn driver_of_commit(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     driver: &CliDriver,
     commit: &str,
 ) -> anyhow::Result<CliDriver> {

@@ -15,12 +15,13 @@ use windlass_engine::plan::taken_back;
 use windlass_model::fence::next_generation;
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::Model;
+use windlass_operations::console::Console as _;
 use windlass_report::report::rollback::TakenCommit;
 use windlass_service::roll::RollPermit;
 use windlass_service::roll::take_back::{self, TakeBack};
 
 use super::history::{self, ReportSubject};
-use super::session::Checkout;
+use super::session::Session;
 use super::taken_commit::BeforeRollback;
 use super::{Exit, roll_driver, stop};
 
@@ -28,7 +29,7 @@ use super::{Exit, roll_driver, stop};
 type Turn = (NodeName, Attempt);
 
 pub(super) async fn run(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     wanted: &[String],
     yes: bool,
 ) -> anyhow::Result<Exit> {
@@ -102,7 +103,7 @@ fn subject(cluster: ClusterName, started: Timestamp, taken: &TakenCommit) -> Rep
     }
 }
 
-async fn agreed(session: &Checkout<'_>, taken: &TakenCommit, turns: &[Turn], yes: bool) -> bool {
+async fn agreed(session: &Session<'_>, taken: &TakenCommit, turns: &[Turn], yes: bool) -> bool {
     let nodes: Vec<&NodeName> = turns.iter().map(|(node, _)| node).collect();
     let effect = taken.effect(&nodes).plain();
     if yes {
@@ -114,7 +115,7 @@ async fn agreed(session: &Checkout<'_>, taken: &TakenCommit, turns: &[Turn], yes
     session.agrees(taken.question().plain()).await
 }
 
-fn show(session: &Checkout<'_>, taken: &TakenCommit, outcome: &Outcome) -> anyhow::Result<Exit> {
+fn show(session: &Session<'_>, taken: &TakenCommit, outcome: &Outcome) -> anyhow::Result<Exit> {
     let message = taken.message(outcome);
     session
         .output
@@ -142,7 +143,7 @@ fn reversed(
 /// Waits until the node has gone back. If the operator stops the command meanwhile, it prints at
 /// once that no other node follows.
 async fn wait_for_node<T>(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     node: &NodeName,
     back: impl Future<Output = T>,
 ) -> T {
@@ -160,7 +161,7 @@ async fn wait_for_node<T>(
 
 /// Takes the turns back one after the other.
 async fn take_turns_back(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     mut back: TakeBack<'_, Nodes>,
     turns: &[Turn],
 ) -> Outcome {

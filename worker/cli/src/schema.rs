@@ -7,6 +7,7 @@ use include_dir::Dir;
 use serde_json::Value;
 use windlass_adapters::git::checkout::snapshot_worktree;
 use windlass_model::snapshot::Snapshot;
+use windlass_operations::console::Console as _;
 use windlass_render::component;
 
 use super::Exit;

@@ -9,10 +9,10 @@ use windlass_model::model::{self, Model};
 use windlass_model::snapshot::Snapshot;
 use windlass_service::pipeline::prepare::PreparedCommit;
 
-use super::session::Checkout;
+use super::session::Session;
 
 /// Compares with the revision `base`, or if that has errors with the last one before it that has none.
-pub(super) fn changed_since(session: &Checkout<'_>, base: &str, new: &PreparedCommit) -> Findings {
+pub(super) fn changed_since(session: &Session<'_>, base: &str, new: &PreparedCommit) -> Findings {
     let has_stacks = |model: &Model| model.definitions.contains_key("stacks");
     let Some(rendered) = new
         .rendered
@@ -45,6 +45,6 @@ pub(super) fn of_secret(snapshot: &Snapshot, secret: &str) -> Findings {
 }
 
 /// `snapshot` stands for the working tree.
-pub(super) fn ignored(session: &Checkout<'_>, snapshot: &Snapshot) -> Findings {
+pub(super) fn ignored(session: &Session<'_>, snapshot: &Snapshot) -> Findings {
     model::ignored_inputs(snapshot, checkout::ignored_files(session.repo(), "stacks"))
 }

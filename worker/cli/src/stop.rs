@@ -6,11 +6,11 @@ use tokio_util::sync::CancellationToken;
 use windlass_engine::plan::Plan;
 use windlass_engine::roll::{RollState, TurnPhase};
 use windlass_model::ids::NodeName;
+use windlass_operations::console::Console as _;
+use windlass_operations::setup::interruption::BY_CTRL_C;
 
 use super::output::Output;
 
-/// As a shell reports it of a program that has no answer to the signal.
-pub(super) const BY_CTRL_C: i32 = 130;
 /// What a second Ctrl-C does.
 pub(super) const AGAIN: &str = "Pressing Ctrl-C again changes nothing: every node is first left at its old or its new release.";
 

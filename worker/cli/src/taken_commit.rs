@@ -15,7 +15,7 @@ use windlass_report::report::rollback::{NamedCommit, TakenCommit};
 use windlass_report::report::status::RolledBy;
 use windlass_report::report::times::when;
 
-use super::session::Checkout;
+use super::session::Session;
 
 const READ_SECONDS: u32 = 10;
 
@@ -29,7 +29,7 @@ pub(super) struct BeforeRollback<'a> {
 impl BeforeRollback<'_> {
     pub(super) async fn taken(
         &self,
-        session: &Checkout<'_>,
+        session: &Session<'_>,
         nodes: &Nodes,
         taking: &TakingBack,
     ) -> TakenCommit {
@@ -43,7 +43,7 @@ impl BeforeRollback<'_> {
     /// For a rollback that cannot begin, because a node does not answer.
     pub(super) fn refused(
         &self,
-        session: &Checkout<'_>,
+        session: &Session<'_>,
         order: &[NodeName],
         wanted: &BTreeSet<NodeName>,
     ) -> TakenCommit {
@@ -68,7 +68,7 @@ impl BeforeRollback<'_> {
     }
 
     /// The commit is the one that a node still holds; where none does, that of the latest report.
-    fn commit(&self, session: &Checkout<'_>, turns: &[(NodeName, Attempt)]) -> TakenCommit {
+    fn commit(&self, session: &Session<'_>, turns: &[(NodeName, Attempt)]) -> TakenCommit {
         let held = turns.iter().find_map(|(node, attempt)| {
             let current = self.observed.state(node)?.current.as_ref()?;
             (current.digest == attempt.target).then(|| with_subject(session, &current.commit))
@@ -87,7 +87,7 @@ impl BeforeRollback<'_> {
     /// `None` where the nodes had different commits, or it cannot be read.
     async fn before(
         &self,
-        session: &Checkout<'_>,
+        session: &Session<'_>,
         nodes: &Nodes,
         taking: &TakingBack,
     ) -> Option<NamedCommit> {
@@ -116,7 +116,7 @@ impl BeforeRollback<'_> {
     }
 }
 
-fn with_subject(session: &Checkout<'_>, commit: &str) -> NamedCommit {
+fn with_subject(session: &Session<'_>, commit: &str) -> NamedCommit {
     let snapshot = session.snapshot(Some(commit));
     let subject = snapshot.map(|snapshot| snapshot.subject.clone());
     (commit.to_owned(), subject.unwrap_or_default())

@@ -5,11 +5,12 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use clap::Parser as _;
+use windlass_operations::console::Console as _;
 use windlass_report::report::message::Text;
 use windlass_tests::terminal::Shown;
 
 use super::Output;
-use crate::args::Cli;
+use crate::program::CommandLine;
 
 const CHILD: &str = "WINDLASS_TEST_TERMINAL";
 
@@ -41,7 +42,7 @@ fn child_that_shows_a_roll() {
     let &[nodes, lines] = numbers.as_slice() else {
         panic!("{wanted}");
     };
-    let cli = Cli::parse_from(["windlass", "status"]);
+    let cli = CommandLine::parse_from(["windlass", "status"]);
     let output = Output::new(&cli.global);
     output.error("printed before");
     let bar = output.progress("checks");
@@ -69,7 +70,7 @@ fn child(nodes: usize, lines: usize) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command
         .args(["--exact", "--nocapture"])
-        .arg("cli::output::tests::child_that_shows_a_roll")
+        .arg("output::tests::child_that_shows_a_roll")
         .env(CHILD, format!("{nodes} {lines}"));
     command
 }

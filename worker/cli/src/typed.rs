@@ -2,6 +2,8 @@
 
 use std::ffi::OsString;
 
+use windlass_operations::shell_word::quoted;
+
 /// Options with a value that lead to the cluster, its state and its keys. A further command needs
 /// them too.
 const KEPT: [&str; 7] = [
@@ -59,15 +61,6 @@ pub(super) fn without_given(arguments: impl IntoIterator<Item = String>) -> Vec<
     rest
 }
 
-/// A word as a shell takes it.
-pub(super) fn quoted(word: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "/._-+~@^:,%".contains(c);
-    match word.chars().all(is_plain) && !word.is_empty() && !word.starts_with('~') {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -89,11 +82,5 @@ mod tests {
         let line = "-C a -Cb cert --state=s show --identity k --format json -- --state";
         let rest = without_given(line.split(' ').map(str::to_owned));
         assert_eq!(rest.join(" "), "cert show --format json -- --state");
-    }
-
-    #[test]
-    fn a_shell_takes_a_word_as_it_is() {
-        let words = ["HEAD~1", "my cluster", "~root", ""].map(quoted);
-        assert_eq!(words, ["HEAD~1", "'my cluster'", "'~root'", "''"]);
     }
 }

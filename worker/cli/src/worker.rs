@@ -3,16 +3,14 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
+use windlass_operations::console::Console as _;
+use windlass_operations::runtime::runtime;
 use windlass_service::config::{self, Config};
 use windlass_service::daemon;
 use windlass_service::telemetry;
 
 use super::Exit;
 use super::output::Output;
-
-/// The worker mostly waits for the network, so that few threads are enough and keep it small.
-const THREADS: usize = 2;
 
 /// In a shell, the service's configuration is read with the service's credentials.
 pub(super) fn read(path: &Path) -> anyhow::Result<Config> {
@@ -37,14 +35,6 @@ fn require_worker(path: &Path) -> anyhow::Result<()> {
         path.display()
     );
     Ok(())
-}
-
-pub(super) fn runtime() -> anyhow::Result<tokio::runtime::Runtime> {
-    tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(THREADS)
-        .enable_all()
-        .build()
-        .context("cannot start the runtime")
 }
 
 pub(super) fn worker(path: &Path) -> anyhow::Result<Exit> {

@@ -16,6 +16,8 @@ use windlass_engine::outcome::Outcome;
 use windlass_model::codes::plan::{DRIFT, ENDS, NOT_OURS};
 use windlass_model::finding::Severity;
 use windlass_model::ids::short_commit;
+use windlass_operations::console::Console as _;
+use windlass_operations::runtime::runtime;
 use windlass_service::config::{ClusterConfig, Config, SERVICE_CONFIG};
 use windlass_service::daemon::certificates::directories;
 use windlass_service::daemon::operator_requests::open_store;
@@ -69,7 +71,7 @@ impl WorkerCheckout {
             become_worker(path, &config.state)?;
         }
         let cluster = cluster(&config)?;
-        let commit = worker::runtime()?.block_on(commit(&config, cluster, purpose))?;
+        let commit = runtime()?.block_on(commit(&config, cluster, purpose))?;
         let repository = tempfile::Builder::new().prefix("windlass-").tempdir()?;
         let mirror = config.state.join(format!("{}.git", cluster.name));
         checkout::borrow(repository.path(), &mirror, &commit)?;

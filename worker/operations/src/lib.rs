@@ -2,4 +2,24 @@
 //!
 //! Internal to Windlass: only what `windlass` re-exports is stable.
 
+mod built_in;
+pub mod checkout;
+#[cfg(any(test, feature = "checkout-files"))]
+pub mod checkout_files;
+pub mod console;
 pub mod copies;
+pub mod drill;
+pub mod examples;
+mod exit;
+pub mod held;
+pub mod init;
+pub mod node;
+pub mod rebuild;
+pub mod remote_worker;
+pub mod runtime;
+pub mod setup;
+pub mod shell_word;
+pub mod task;
+
+pub use built_in::BuiltInFiles;
+pub use exit::Exit;

@@ -9,6 +9,8 @@ use windlass_adapters::probe::NetProber;
 use windlass_model::acme::places;
 use windlass_model::finding::Findings;
 use windlass_model::model::names::Label;
+use windlass_operations::console::Console as _;
+use windlass_operations::runtime::runtime;
 use windlass_report::report::escape::{clean, clean_lines};
 use windlass_report::report::message::{Level, Message, Step};
 use windlass_report::report::terminal::Layout;
@@ -22,7 +24,7 @@ use windlass_service::daemon::certificates::{open, put_in_use, renew};
 use super::args::{CertCommand, RevokeReason};
 use crate::Exit;
 use crate::output::Output;
-use crate::worker::{read, read_without_keys, runtime};
+use crate::worker::{read, read_without_keys};
 
 pub(crate) fn run(output: &Output, command: &CertCommand) -> anyhow::Result<Exit> {
     let of = command.cluster_option();

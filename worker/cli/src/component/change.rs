@@ -2,6 +2,7 @@
 
 use anyhow::{Context as _, Result};
 use windlass_adapters::git::checkout;
+use windlass_operations::console::Console as _;
 use windlass_operations::copies::advice::outdated_line;
 use windlass_operations::copies::installed::{Lineage, installed};
 use windlass_operations::copies::update::{

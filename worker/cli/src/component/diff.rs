@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
+use windlass_operations::console::Console as _;
 use windlass_operations::copies::ancestor::{self, MergeBase};
 use windlass_operations::copies::files::FolderFiles;
 use windlass_operations::copies::installed::{InstalledCopy, Lineage};

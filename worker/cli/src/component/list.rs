@@ -1,5 +1,6 @@
 //! `windlass component list`.
 
+use windlass_operations::console::Console as _;
 use windlass_operations::copies::catalog::{ComponentCatalog, FixKind};
 use windlass_operations::copies::installed::{InstalledCopy, Lineage};
 use windlass_report::report::message::{Level, Message, Step};

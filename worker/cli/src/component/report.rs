@@ -6,10 +6,9 @@ use windlass_operations::copies::catalog::{ComponentCatalog, FixKind};
 use windlass_operations::copies::installed::{InstalledCopy, Lineage};
 use windlass_operations::copies::merge::FileConflict;
 use windlass_operations::copies::update::{FolderChange, UpdateObstacle};
+use windlass_operations::shell_word::quoted;
 use windlass_render::component::format::Selector;
 use windlass_report::report::message::{Level, Message, Step, Text};
-
-use crate::typed::quoted;
 
 /// Further components are counted.
 const MOST_NAMES: usize = 20;

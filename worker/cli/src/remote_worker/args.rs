@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use windlass_operations::remote_worker::InstallOptions;
 
-use crate::setup::login::TrustArgs;
+use crate::options::TrustArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WorkerCommand {
@@ -40,13 +41,13 @@ pub(crate) enum WorkerCommand {
 pub(crate) struct InstallArgs {
     /// Nodes, or one other machine as USER@HOST (default: the installed workers, else the first node).
     #[arg(value_name = "MACHINE")]
-    pub(super) machines: Vec<String>,
+    machines: Vec<String>,
     /// Watch this repository at a forge, instead of a bare one on the worker's machine.
     #[arg(long, value_name = "URL")]
-    pub(super) repository: Option<String>,
+    repository: Option<String>,
     /// The access token for an https repository.
     #[arg(long, value_name = "FILE", requires = "repository")]
-    pub(super) token_file: Option<PathBuf>,
+    token_file: Option<PathBuf>,
     /// The host key of an ssh repository's server, as "ssh-ed25519 AAAA…"; may be given again.
     #[arg(
         long,
@@ -54,22 +55,39 @@ pub(crate) struct InstallArgs {
         requires = "repository",
         conflicts_with = "token_file"
     )]
-    pub(super) repository_host_key: Vec<String>,
+    repository_host_key: Vec<String>,
     /// The ACME directory of the certificate authority (default: as in cluster.yaml, else Let's Encrypt).
     #[arg(long, value_name = "URL", env = "WINDLASS_ACME_DIRECTORY")]
-    pub(super) acme_directory: Option<String>,
+    acme_directory: Option<String>,
     /// The name server for the worker's DNS check before an order (default: its machine's).
     #[arg(long, value_name = "ADDRESS", env = "WINDLASS_ACME_RESOLVER")]
-    pub(super) acme_resolver: Option<String>,
+    acme_resolver: Option<String>,
     /// Leave the ACME settings of cluster.yaml as they are.
     #[arg(long)]
-    pub(super) no_acme: bool,
+    no_acme: bool,
     /// The program to install, for another architecture or Debian release (default: this one).
     #[arg(long, value_name = "FILE", env = "WINDLASS_WORKER_PROGRAM")]
-    pub(super) program: Option<PathBuf>,
+    program: Option<PathBuf>,
     /// Do not ask before a machine gets root on all nodes.
     #[arg(short, long)]
-    pub(super) yes: bool,
+    yes: bool,
     #[command(flatten)]
-    pub(super) trust: TrustArgs,
+    trust: TrustArgs,
+}
+
+impl From<InstallArgs> for InstallOptions {
+    fn from(args: InstallArgs) -> Self {
+        Self {
+            machines: args.machines,
+            repository: args.repository,
+            token_file: args.token_file,
+            repository_host_key: args.repository_host_key,
+            acme_directory: args.acme_directory,
+            acme_resolver: args.acme_resolver,
+            no_acme: args.no_acme,
+            program: args.program,
+            yes: args.yes,
+            trust: args.trust.into(),
+        }
+    }
 }

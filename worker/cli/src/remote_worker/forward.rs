@@ -6,21 +6,21 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
+use windlass_operations::console::Console as _;
+use windlass_operations::remote_worker::{WorkerLink, has_worker};
 use windlass_report::report::escape::clean_lines;
 
-use super::link::WorkerLink;
-use super::workers::{self, ROLE};
-use crate::args::CliCommand;
 use crate::cert::CertCommand;
-use crate::session::Checkout;
+use crate::program::ProgramCommand;
+use crate::session::Session;
 use crate::typed;
 
 /// `Exit::Usage`: the command printed no result.
 const NO_RESULT: u8 = 2;
 
 /// `None`: the command runs on this machine.
-pub(crate) fn forward(session: &Checkout<'_>, command: &CliCommand) -> Result<Option<ExitCode>> {
-    use CliCommand::{AcceptRewind, Cert, Event, Forge, Health, Notify, Retry, Status};
+pub(crate) fn forward(session: &Session<'_>, command: &ProgramCommand) -> Result<Option<ExitCode>> {
+    use ProgramCommand::{AcceptRewind, Cert, Event, Forge, Health, Notify, Retry, Status};
     let needs_worker = matches!(
         command,
         Status
@@ -48,15 +48,8 @@ pub(crate) fn forward(session: &Checkout<'_>, command: &CliCommand) -> Result<Op
     Ok(Some(status.into()))
 }
 
-/// False on the worker's machine, whose mirror has no working tree.
-pub(crate) fn has_worker(session: &Checkout<'_>) -> bool {
-    session.repo().join("components").join(ROLE).is_dir()
-        && workers::usable_model(session)
-            .is_ok_and(|model| !workers::defined(&model).is_ok_and(|hosts| hosts.is_empty()))
-}
-
 /// The status matters most when the worker is down, so the checkout takes over then.
-fn status(session: &Checkout<'_>, link: Result<WorkerLink>, words: &[String]) -> Option<ExitCode> {
+fn status(session: &Session<'_>, link: Result<WorkerLink>, words: &[String]) -> Option<ExitCode> {
     let output = session.output;
     match link.and_then(|link| link.windlass(words)) {
         Ok(NO_RESULT) => {}
@@ -69,7 +62,7 @@ fn status(session: &Checkout<'_>, link: Result<WorkerLink>, words: &[String]) ->
 
 /// The files of `import` and `export` are on this machine.
 fn cert(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     link: &WorkerLink,
     command: &CertCommand,
     mut words: Vec<String>,

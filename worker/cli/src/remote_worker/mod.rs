@@ -1,39 +1,31 @@
-//! Workers on other machines: installs them, and reaches them from the owner's checkout over SSH.
+//! The commands that install a worker on another machine, or run there.
 
 pub(super) mod args;
-mod definitions;
 mod forward;
-mod git_remote;
-mod install;
-mod link;
-mod machine;
-mod payload;
-mod public_keys;
-mod workers;
 
 use std::process::ExitCode;
 
+use windlass_operations::remote_worker::{WorkerLink, install};
+
 use super::BuiltInFiles;
-use super::session::Checkout;
+use super::session::Session;
 use args::WorkerCommand;
-pub(super) use forward::{forward, has_worker};
-pub(super) use git_remote::push;
-use link::WorkerLink;
+pub(super) use forward::forward;
 
 pub(super) fn run(
-    session: &Checkout<'_>,
+    session: &Session<'_>,
     files: &BuiltInFiles,
-    command: &WorkerCommand,
+    command: WorkerCommand,
 ) -> anyhow::Result<ExitCode> {
     let status = match command {
         WorkerCommand::Install(args) => {
-            return install::run(session, files, args).map(ExitCode::from);
+            return install::run(session, files, &(*args).into()).map(ExitCode::from);
         }
         WorkerCommand::Ui { port, show_token } => {
-            WorkerLink::open(session)?.serve_ui(session.output, *port, *show_token)?
+            WorkerLink::open(session)?.serve_ui(session.output, port, show_token)?
         }
-        WorkerCommand::Exec { command } => WorkerLink::open(session)?.windlass(command)?,
-        WorkerCommand::Git { service } => WorkerLink::open(session)?.git(service)?,
+        WorkerCommand::Exec { command } => WorkerLink::open(session)?.windlass(&command)?,
+        WorkerCommand::Git { service } => WorkerLink::open(session)?.git(&service)?,
     };
     Ok(status.into())
 }

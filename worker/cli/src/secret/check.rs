@@ -13,15 +13,16 @@ use windlass_model::encrypted_secrets::{self, EncryptedSecret};
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::model::{self, Model};
 use windlass_model::secrets::{RenderSecrets, SecretText};
+use windlass_operations::console::Console as _;
 use windlass_render::component::{self, Components, Folder, secret_entry::KeyKind};
 use windlass_report::report::findings;
 use windlass_report::report::message::{Level, Message, Step};
 
 use super::shelf::{CheckoutSecrets, counted};
 use crate::Exit;
-use crate::session::Checkout;
+use crate::session::Session;
 
-pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
+pub(super) fn run(session: &Session<'_>) -> anyhow::Result<Exit> {
     let checkout = CheckoutSecrets::all(session)?;
     let (given, mut findings) = secrets::load(&session.directories())?;
     let mut existing: BTreeSet<&str> = given.secrets.keys().map(String::as_str).collect();

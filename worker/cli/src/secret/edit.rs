@@ -12,12 +12,13 @@ use tokio::signal::unix::{SignalKind, signal};
 use windlass_adapters::secrets::age;
 use windlass_adapters::secrets::generate::private_folder;
 use windlass_model::encrypted_secrets;
+use windlass_operations::console::Console as _;
 
 use super::shelf::CheckoutSecrets;
 use crate::Exit;
-use crate::session::Checkout;
+use crate::session::Session;
 
-pub(super) async fn run(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> {
+pub(super) async fn run(session: &Session<'_>, name: &str) -> anyhow::Result<Exit> {
     let secrets = CheckoutSecrets::open(session, name)?;
     let before = match secrets.find(name) {
         Some(encrypted) => Some(secrets.read(&encrypted)?),

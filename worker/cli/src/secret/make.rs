@@ -1,36 +1,17 @@
 //! `windlass secret make` and `renew`: make the keys that components and definitions declare. Only `renew` replaces one.
 
-use std::collections::BTreeMap;
-
 use anyhow::{Context as _, bail};
 use windlass_adapters::secrets::{self, generate};
 use windlass_model::encrypted_secrets::{path_of, public_path_of};
-use windlass_model::model::{self, SecretRecipe};
-use windlass_model::secrets::SecretText;
-use windlass_model::snapshot::Snapshot;
-use windlass_render::component::{self, secret_entry::KeyKind};
+use windlass_operations::console::Console as _;
+use windlass_operations::setup::wanted_secrets::wanted;
 use windlass_report::report::message::{Level, Message, Text};
 
 use super::shelf::{CheckoutSecrets, counted};
 use crate::Exit;
-use crate::session::Checkout;
+use crate::session::Session;
 
-pub(crate) struct WantedSecret {
-    pub(crate) kind: KeyKind,
-    is_password: bool,
-}
-
-impl WantedSecret {
-    pub(crate) fn generate(&self, name: &str) -> anyhow::Result<SecretText> {
-        if self.is_password {
-            generate::password()
-        } else {
-            generate::secret(self.kind, name)
-        }
-    }
-}
-
-pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
+pub(super) fn run(session: &Session<'_>) -> anyhow::Result<Exit> {
     let checkout = CheckoutSecrets::all(session)?;
     let (given, _) = secrets::load(&session.directories())?;
     let (mut made, mut halves) = (Vec::new(), Vec::new());
@@ -68,7 +49,7 @@ pub(super) fn run(session: &Checkout<'_>) -> anyhow::Result<Exit> {
     Ok(Exit::Done)
 }
 
-pub(super) fn renew(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> {
+pub(super) fn renew(session: &Session<'_>, name: &str) -> anyhow::Result<Exit> {
     let checkout = CheckoutSecrets::all(session)?;
     let wanted = wanted(&checkout.snapshot)?;
     let Some(recipe) = wanted.get(name) else {
@@ -91,29 +72,6 @@ pub(super) fn renew(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> 
     output.text(&output.layout().message(&message));
     checkout.warn_of_databases(name);
     Ok(Exit::Done)
-}
-
-/// The secrets with `make` of definitions and of the components that some node has, by their stored names.
-pub(crate) fn wanted(snapshot: &Snapshot) -> anyhow::Result<BTreeMap<String, WantedSecret>> {
-    let (components, broken) = component::load(snapshot);
-    let model = model::load(snapshot).model;
-    let model = model.filter(|_| !broken.has_errors()).context(
-        "the definitions have errors, so it is not known which keys they need: `windlass check` shows them",
-    )?;
-    let mut wanted = BTreeMap::new();
-    for (name, recipe) in model.secrets_to_make() {
-        let (kind, is_password) = (KeyKind::Random, recipe == SecretRecipe::Password);
-        wanted.insert(name.to_owned(), WantedSecret { kind, is_password });
-    }
-    for folder in components.iter() {
-        for (name, entry) in folder.declared_secrets(&model) {
-            if let Some(kind) = entry.make {
-                let is_password = folder.makes_password(entry);
-                wanted.insert(name, WantedSecret { kind, is_password });
-            }
-        }
-    }
-    Ok(wanted)
 }
 
 fn message(made: &[&str], halves: usize, recipients: usize) -> Message {

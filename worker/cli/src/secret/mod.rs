@@ -11,17 +11,17 @@ use std::io::{IsTerminal as _, Read as _};
 
 use anyhow::{Context as _, bail};
 use windlass_model::encrypted_secrets::{self, EncryptedSecret};
+use windlass_operations::console::Console as _;
 use windlass_report::report::message::{Level, Message};
 
 pub(super) use args::SecretCommand;
-pub(super) use make::wanted;
 use windlass_adapters::secrets::age;
 
 use super::Exit;
-use super::session::Checkout;
+use super::session::Session;
 use shelf::{CheckoutSecrets, counted};
 
-pub(super) async fn run(session: &Checkout<'_>, command: &SecretCommand) -> anyhow::Result<Exit> {
+pub(super) async fn run(session: &Session<'_>, command: &SecretCommand) -> anyhow::Result<Exit> {
     match command {
         SecretCommand::Set { name } => set(session, name),
         SecretCommand::Edit { name } => edit::run(session, name).await,
@@ -32,7 +32,7 @@ pub(super) async fn run(session: &Checkout<'_>, command: &SecretCommand) -> anyh
     }
 }
 
-fn set(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> {
+fn set(session: &Session<'_>, name: &str) -> anyhow::Result<Exit> {
     let secrets = CheckoutSecrets::open(session, name)?;
     let text = match std::io::stdin().is_terminal() {
         true => typed(session, name)?,
@@ -43,7 +43,7 @@ fn set(session: &Checkout<'_>, name: &str) -> anyhow::Result<Exit> {
 }
 
 /// Asks for it, and shows nothing of what is typed.
-fn typed(session: &Checkout<'_>, name: &str) -> anyhow::Result<String> {
+fn typed(session: &Session<'_>, name: &str) -> anyhow::Result<String> {
     let question = format!("Type or paste {name}; it is not shown:");
     let text = session.output.ask_unseen(&question)?;
     if text.is_empty() {
@@ -72,7 +72,7 @@ fn from_file(name: &str) -> String {
     format!("to take it from a file, type: windlass secret set {name} <FILE")
 }
 
-fn rotate(session: &Checkout<'_>, names: &[String]) -> anyhow::Result<Exit> {
+fn rotate(session: &Session<'_>, names: &[String]) -> anyhow::Result<Exit> {
     let secrets = CheckoutSecrets::all(session)?;
     let existing: Vec<EncryptedSecret<'_>> = encrypted_secrets::all(&secrets.snapshot).collect();
     if let Some(unknown) = names

@@ -8,27 +8,27 @@ use anyhow::{Context as _, bail};
 use windlass_adapters::secrets::{age, generate};
 use windlass_model::encrypted_secrets::{self, EncryptedSecret, public_path_of};
 use windlass_model::model::Recipient;
-use windlass_model::model::cluster::Cluster;
+use windlass_model::model::written;
 use windlass_model::secrets::SecretText;
 use windlass_model::snapshot::Snapshot;
-use windlass_model::yaml;
+use windlass_operations::console::Console as _;
 use windlass_render::component::{self, secret_entry::SecretEntry};
 use windlass_report::report::findings;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
-use crate::session::Checkout;
+use crate::session::Session;
 use crate::stack_warnings;
 
 /// The secrets of a checkout, and their recipients.
 pub(super) struct CheckoutSecrets<'a> {
-    pub(super) session: &'a Checkout<'a>,
+    pub(super) session: &'a Session<'a>,
     pub(super) snapshot: Arc<Snapshot>,
     pub(super) recipients: Vec<Recipient>,
 }
 
 impl<'a> CheckoutSecrets<'a> {
     /// For one secret. A name that no secret can have is an error.
-    pub(super) fn open(session: &'a Checkout<'_>, name: &str) -> anyhow::Result<Self> {
+    pub(super) fn open(session: &'a Session<'_>, name: &str) -> anyhow::Result<Self> {
         if !encrypted_secrets::is_stored_name(name) {
             bail!(
                 "{name:?} is not a valid name for a secret: letters, digits and `_`, no digit first"
@@ -39,13 +39,13 @@ impl<'a> CheckoutSecrets<'a> {
 
     /// Parses `cluster.yaml` alone, because a repository with unencrypted secrets has errors
     /// elsewhere and is corrected from here.
-    pub(super) fn all(session: &'a Checkout<'_>) -> anyhow::Result<Self> {
+    pub(super) fn all(session: &'a Session<'_>) -> anyhow::Result<Self> {
         const FILE: &str = "cluster.yaml";
         let snapshot = session.snapshot(None)?;
         let bytes = snapshot
             .file(FILE)
             .context("there is no cluster.yaml here: go to the cluster repository, or give -C")?;
-        let cluster = yaml::parse::<Cluster>(FILE, bytes).map_err(|wrong| {
+        let cluster = written::cluster(FILE, bytes).map_err(|wrong| {
             let text = findings::text(&wrong, &snapshot, findings::Style::Plain);
             anyhow::anyhow!("{FILE} cannot be read\n{}", text.trim_end())
         })?;

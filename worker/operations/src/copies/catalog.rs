@@ -27,7 +27,7 @@ pub struct ComponentCatalog {
 /// `catalog.yaml`, which explains the keys.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct CatalogIndex {
+pub struct CatalogIndex {
     pub(crate) init: BTreeSet<String>,
     #[serde(default)]
     pub(crate) examples: BTreeMap<String, BTreeSet<String>>,
@@ -38,14 +38,14 @@ pub(crate) struct CatalogIndex {
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ComponentFix {
-    pub(crate) id: String,
+pub struct ComponentFix {
+    pub id: String,
     pub(super) components: Vec<String>,
     pub(super) after: String,
-    pub(crate) kind: FixKind,
-    pub(crate) problem: String,
+    pub kind: FixKind,
+    pub problem: String,
     /// What the owner must do before rolling the fix out.
-    pub(crate) action: Option<String>,
+    pub action: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -60,10 +60,10 @@ pub enum FixKind {
 
 /// The keys of a `component.yaml` that say where it belongs and what it needs. All others are ignored.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub(crate) struct ComponentOutline {
+pub struct ComponentOutline {
     #[serde(default)]
-    pub(crate) description: String,
-    pub(crate) on: Selector,
+    pub description: String,
+    pub on: Selector,
     #[serde(default)]
     pub(super) after: Vec<String>,
     /// Untyped, so that a mistake here does not hide the other keys.
@@ -72,7 +72,7 @@ pub(crate) struct ComponentOutline {
 }
 
 impl ComponentOutline {
-    pub(crate) fn has_generated_secrets(&self) -> bool {
+    pub fn has_generated_secrets(&self) -> bool {
         let mut entries = self.secrets.as_array().into_iter().flatten();
         entries.any(|entry| entry.get("make").is_some())
     }
@@ -80,12 +80,12 @@ impl ComponentOutline {
 
 /// One component as a release had it, or as it is today.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct ShippedCopy<'c> {
+pub struct ShippedCopy<'c> {
     /// Orders copies by age.
     pub(super) position: usize,
     /// `None` for today's, unless a release has the same.
-    pub(crate) release: Option<&'c str>,
-    pub(crate) files: &'c FolderFiles,
+    pub release: Option<&'c str>,
+    pub files: &'c FolderFiles,
 }
 
 impl ComponentCatalog {
@@ -106,7 +106,7 @@ impl ComponentCatalog {
             release(path, bytes).with_context(|| format!("cannot read {}", path.display()))
         });
         let catalog = Self {
-            index: serde_yaml::from_str(index).context("cannot read catalog.yaml")?,
+            index: yaml::from_str(index).context("cannot read catalog.yaml")?,
             today,
             releases: releases.collect::<anyhow::Result<_>>()?,
         };

@@ -21,8 +21,8 @@ pub(crate) fn blob_ids(files: &FolderFiles) -> anyhow::Result<BlobIds> {
 
 /// A folder of `components/` in a snapshot.
 #[derive(Debug, Default)]
-pub(crate) struct FolderContent {
-    pub(crate) files: FolderFiles,
+pub struct FolderContent {
+    pub files: FolderFiles,
     pub(crate) origin: Option<Arc<[u8]>>,
     /// The repository path of a link, submodule or oversized file, whose content is not known.
     pub(crate) unread: Option<String>,

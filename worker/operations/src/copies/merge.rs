@@ -13,10 +13,10 @@ use super::files::FolderFiles;
 const LABELS: [&str; 2] = ["yours", "windlass"];
 
 #[derive(Debug, Default)]
-pub(crate) struct MergedFolder {
-    pub(crate) files: FolderFiles,
+pub struct MergedFolder {
+    pub files: FolderFiles,
     /// The files with markers.
-    pub(crate) conflicts: Vec<(String, FileConflict)>,
+    pub conflicts: Vec<(String, FileConflict)>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

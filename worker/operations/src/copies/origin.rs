@@ -14,7 +14,7 @@ const HEADER: &str = "# The base from which `windlass component update` merges. 
 
 /// Unknown keys are ignored: a newer program may have written them.
 #[derive(Debug, Clone, Deserialize)]
-pub(crate) struct CopyOrigin {
+pub struct CopyOrigin {
     /// The newest release that the writing program contained.
     pub(super) follows: String,
     /// The ids of the fixes that the copy has.
@@ -27,7 +27,7 @@ pub(crate) struct CopyOrigin {
 
 impl CopyOrigin {
     pub(super) fn parse(bytes: &[u8]) -> Option<Self> {
-        serde_yaml::from_str(str::from_utf8(bytes).ok()?).ok()
+        windlass_model::yaml::from_str(str::from_utf8(bytes).ok()?).ok()
     }
 }
 

@@ -1,0 +1,89 @@
+//! `windlass node` and its options.
+
+use std::net::IpAddr;
+
+use clap::{Args, Subcommand};
+use windlass_model::ids::NodeName;
+use windlass_model::model::names::Label;
+use windlass_operations::node::{NodeAddition, NodeRemoval, add, remove};
+use windlass_operations::setup::login::Destination;
+
+use super::Exit;
+use super::options::TrustArgs;
+use super::session::Session;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum NodeCommand {
+    /// Inspects a machine over SSH, and commits its definition, mesh address and keys.
+    ///
+    /// On the machine it only authorizes the worker's SSH key. The next roll sets it up.
+    #[command(allow_missing_positional = true)]
+    Add(NodeAddArgs),
+    /// Commits the next step of retiring a node: out of DNS, services stopped, files deleted.
+    ///
+    /// Roll each step out, then run the command again.
+    Remove(NodeRemoveArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct NodeAddArgs {
+    /// The node's name (default: the machine's host name).
+    name: Option<NodeName>,
+    /// How you log in, as root or a user with sudo; also a host of ~/.ssh/config.
+    #[arg(value_name = "USER@HOST[:PORT]")]
+    destination: Destination,
+    /// Its roles besides the mesh's (default: an edge node, if it can be one).
+    #[arg(long = "role", value_name = "ROLE", value_delimiter = ',')]
+    roles: Vec<Label>,
+    /// Its public IPv4 or IPv6 address, instead of all detected ones; may be given twice.
+    #[arg(long = "public-address", value_name = "ADDRESS")]
+    addresses: Vec<IpAddr>,
+    #[command(flatten)]
+    trust: TrustArgs,
+    /// Write the files without committing them.
+    #[arg(long)]
+    no_commit: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct NodeRemoveArgs {
+    /// The node's name.
+    name: NodeName,
+    /// The machine no longer exists, or was never rolled to: take all steps at once.
+    #[arg(long)]
+    gone: bool,
+    /// Write the files without committing them.
+    #[arg(long)]
+    no_commit: bool,
+}
+
+impl From<NodeAddArgs> for NodeAddition {
+    fn from(args: NodeAddArgs) -> Self {
+        Self {
+            name: args.name,
+            destination: args.destination,
+            roles: args.roles,
+            addresses: args.addresses,
+            trust: args.trust.into(),
+            no_commit: args.no_commit,
+        }
+    }
+}
+
+impl From<NodeRemoveArgs> for NodeRemoval {
+    fn from(args: NodeRemoveArgs) -> Self {
+        Self {
+            name: args.name,
+            gone: args.gone,
+            no_commit: args.no_commit,
+        }
+    }
+}
+
+pub(super) fn run(session: &Session<'_>, command: NodeCommand) -> anyhow::Result<Exit> {
+    match command {
+        NodeCommand::Add(args) => add::run(session, &args.into())?,
+        NodeCommand::Remove(args) => remove::run(session, &args.into())?,
+    }
+    Ok(Exit::Done)
+}

@@ -1,0 +1,39 @@
+//! How an operation tells and asks the owner. The command line implements it.
+
+use windlass_report::report::message::Text;
+use windlass_report::report::terminal::Layout;
+
+pub trait Console: Send + Sync {
+    /// How results are laid out.
+    fn layout(&self) -> Layout;
+
+    /// The same for notes and errors.
+    fn layout_of_errors(&self) -> Layout;
+
+    /// A result that is text in every format.
+    fn text(&self, text: &str);
+
+    /// Progress and hints, which `--quiet` hides.
+    fn note(&self, text: &str);
+
+    /// What must be seen, also with `--quiet`.
+    fn error(&self, text: &str);
+
+    /// Prints a step that is over, with the time. `column`: whom it concerns.
+    fn step(&self, column: &str, text: &Text);
+
+    /// Shows what is waited for until something is printed as a result, or `settle` is called.
+    fn wait_for(&self, words: &str);
+
+    /// Nothing is waited for.
+    fn settle(&self);
+
+    /// The answer is no if nobody can be asked.
+    fn confirm(&self, question: &str) -> bool;
+
+    /// `None` if nobody can be asked.
+    fn ask(&self, question: &str) -> Option<String>;
+
+    /// Whether a program on a node can talk to the owner directly.
+    fn is_interactive(&self) -> bool;
+}

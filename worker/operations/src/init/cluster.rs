@@ -1,0 +1,185 @@
+//! `windlass init --domain … --node …`: a committed repository for real machines, ready to roll.
+
+use std::fs;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
+
+use anyhow::{Context as _, Result, ensure};
+use ipnet::IpNet;
+use windlass_model::ids::ClusterName;
+use windlass_model::model::names::HostName;
+use windlass_report::report::message::{Level, Message, Step, Text};
+use windlass_report::report::terminal::Layout;
+
+use super::options::InitOptions;
+use super::{definitions, starter};
+use crate::BuiltInFiles;
+use crate::checkout::Checkout;
+use crate::setup::change::RepoChange;
+use crate::setup::dns_records::{self, OwnerRecords};
+use crate::setup::enrol::{EnrolledNode, NewMachine, NodeChoices};
+use crate::setup::owner_keys;
+use crate::shell_word::quoted;
+
+const CLUSTER: &str = "cluster.yaml";
+const ACME_PORT: u16 = 8402;
+
+pub(super) fn run(
+    session: &Checkout,
+    files: &BuiltInFiles,
+    dir: &Path,
+    domain: &HostName,
+    args: &InitOptions,
+) -> Result<()> {
+    let mut change = RepoChange::create(session, dir);
+    let name = cluster_name(domain, args)?;
+    let inspect = |to| NewMachine::inspect(session, to, &args.trust);
+    let machines: Vec<NewMachine> = args.nodes.iter().map(inspect).collect::<Result<_>>()?;
+    let (first, further) = machines.split_first().context("give a --node")?;
+    let mesh = (!args.no_mesh).then(|| free_range(&machines)).transpose()?;
+    let age_key = owner_keys::age_key(session.age_identities())?;
+    let recipient = owner_keys::recipient(&age_key)?;
+    starter::put(&mut change, files, None)?;
+    change.put(
+        CLUSTER,
+        definitions::cluster(&name, domain, mesh, &recipient),
+    );
+    let mut notes = enrol_first(session, &mut change, first, domain, args)?.notes;
+    for machine in further {
+        notes.extend(machine.enrol(&mut change, &NodeChoices::default())?.notes);
+    }
+    change.make_secrets(session)?;
+    change.verify(session)?;
+    let records = dns_records::needed(&*change.model()?);
+    change.apply(Some(&format!("Start the cluster {name}")))?;
+
+    // Commands offer either one key to all nodes, or those of the SSH agent.
+    let is_shared = further
+        .iter()
+        .all(|other| other.login.identity == first.login.identity);
+    let ssh_key = first.login.identity.as_deref().filter(|_| is_shared);
+    if let Some(key) = ssh_key {
+        owner_keys::remember_ssh_key(dir, key)?;
+    }
+    let headline = format!("Created the cluster {name}. No machine has changed yet.");
+    let backup = Text::fill(
+        "Back up {}, which decrypts its secrets.",
+        [age_key.display().to_string()],
+    );
+    let mut message = Message::new(Level::Fine, headline).about(backup);
+    message.steps.extend(
+        machines
+            .iter()
+            .filter_map(|machine| machine.key_step(ssh_key)),
+    );
+    message.steps.extend(next_steps(dir, args));
+    let layout = Layout {
+        given: "",
+        ..session.console().layout()
+    };
+    let notes: String = notes.iter().map(|note| layout.paragraph(note)).collect();
+    let table = dns_records::changes(&layout, &OwnerRecords::new(), &records);
+    session
+        .console()
+        .text(&layout.with_details(&message, &format!("{notes}\n{table}")));
+    Ok(())
+}
+
+fn cluster_name(domain: &HostName, args: &InitOptions) -> Result<ClusterName> {
+    let label = domain.as_str().split('.').next().unwrap_or_default();
+    match &args.name {
+        Some(name) => Ok(name.clone()),
+        None => label.parse().context("give the cluster a --name"),
+    }
+}
+
+/// The first node has every role, and is where the worker is expected.
+fn enrol_first(
+    session: &Checkout,
+    change: &mut RepoChange,
+    machine: &NewMachine,
+    domain: &HostName,
+    args: &InitOptions,
+) -> Result<EnrolledNode> {
+    let mut roles = vec!["edge", "web"];
+    roles.extend(args.has_zone.then_some("dns-primary"));
+    roles.extend((!args.no_mesh).then_some("wireguard"));
+    let choices = NodeChoices {
+        name: None,
+        roles: roles.into_iter().map(str::to_owned).collect(),
+        addresses: args.addresses.clone(),
+    };
+    let mut node = machine.enrol(change, &choices)?;
+    change.put("sites/www.yaml", definitions::site(domain, !args.no_https));
+    if args.has_zone {
+        let zone = definitions::zone(domain, &node.name, args.email.as_deref());
+        change.put(&format!("zones/{domain}.yaml"), zone);
+    }
+    if args.no_https {
+        return Ok(node);
+    }
+    let root = session.ca_file().filter(|_| args.acme_directory.is_some());
+    if let Some(file) = root {
+        let shown = file.display();
+        let pem = fs::read_to_string(file).with_context(|| format!("cannot read {shown}"))?;
+        ensure!(
+            !pem.contains("PRIVATE KEY"),
+            "{shown} has a private key, which must not be committed"
+        );
+        change.put(definitions::ACME_ROOT, pem);
+    }
+    let worker = node
+        .internal
+        .context("give the machine's --public-address")?;
+    let acme = definitions::acme(args, root.is_some(), SocketAddr::new(worker, ACME_PORT))?;
+    change.edit(CLUSTER, |text| Ok(format!("{text}{acme}")))?;
+    let authority = args.acme_directory.as_deref().unwrap_or("Let's Encrypt");
+    node.notes.push(Text::fill(
+        "The worker will order certificates from {}, and accept its terms for you.",
+        [authority],
+    ));
+    Ok(node)
+}
+
+/// A range for the mesh that none of the machines has a route to.
+fn free_range(machines: &[NewMachine]) -> Result<IpNet> {
+    let routes: Vec<&IpNet> = machines
+        .iter()
+        .flat_map(|machine| &machine.inspection.routes)
+        .collect();
+    [(10, 83), (172, 29)]
+        .into_iter()
+        .flat_map(|(a, b)| (0..=u8::MAX).map(move |c| Ipv4Addr::new(a, b, c, 0)))
+        .filter_map(|start| IpNet::new(start.into(), 24).ok())
+        .find(|range| {
+            !routes
+                .iter()
+                .any(|route| route.contains(range) || range.contains(*route))
+        })
+        .context("the machines' routes leave no range for a mesh: give --no-mesh")
+}
+
+fn next_steps(dir: &Path, args: &InitOptions) -> Vec<Step> {
+    let mut steps = Vec::new();
+    if dir != Path::new(".") {
+        let command = format!("cd {}", quoted(&dir.display().to_string()));
+        steps.push(Step::new("Go there:").command(command));
+    }
+    let dns = |text: &str| Step::new(text).command("windlass doctor --dns");
+    if !args.has_zone {
+        steps.push(dns("Set the DNS records below, and verify them:"));
+    }
+    if args.no_https {
+        steps.push(Step::new("Roll it out:").command("windlass roll"));
+    } else {
+        steps.push(Step::new("Install the worker:").command("windlass worker install"));
+        steps.push(Step::new("Roll it out:").command("git push"));
+    }
+    if args.has_zone {
+        steps.push(Step::new(
+            "Copy the domain's other records, such as MX, to zones/ and roll them out.",
+        ));
+        steps.push(dns("Set the records below at your registrar:"));
+    }
+    steps
+}

@@ -1,0 +1,73 @@
+//! The files that every new repository starts with.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, Result};
+use include_dir::{Dir, DirEntry};
+use windlass_render::component::ORIGIN_FILE;
+
+use crate::BuiltInFiles;
+use crate::copies::origin;
+use crate::setup::change::RepoChange;
+
+const DEFINITIONS: [&str; 4] = ["nodes/", "sites/", "zones/", "docs/examples/"];
+
+/// The template by path, with only the components of this example, or else the default ones.
+pub(super) fn files(
+    built_in: &BuiltInFiles,
+    example: Option<&str>,
+) -> Result<BTreeMap<String, Vec<u8>>> {
+    let catalog = built_in.components()?;
+    let index = &catalog.index;
+    let components = match example {
+        Some(name) => index.examples.get(name).context("no such example")?,
+        None => &index.init,
+    };
+    let mut files = below(&built_in.starter)?;
+    for name in catalog.names().filter(|name| !components.contains(*name)) {
+        let folder = format!("components/{name}/");
+        files.retain(|path, _| !path.starts_with(&folder));
+    }
+    for name in components {
+        let text = origin::text(&catalog, name, None)?;
+        files.insert(
+            format!("components/{name}/{ORIGIN_FILE}"),
+            text.into_bytes(),
+        );
+    }
+    Ok(files)
+}
+
+/// Adds the template without its nodes, sites and zones.
+pub(super) fn put(
+    change: &mut RepoChange,
+    built_in: &BuiltInFiles,
+    example: Option<&str>,
+) -> Result<()> {
+    for (path, content) in files(built_in, example)? {
+        if !DEFINITIONS.iter().any(|folder| path.starts_with(folder)) {
+            change.put(&path, content);
+        }
+    }
+    // Its last section is about those definitions.
+    change.edit("README.md", |text| {
+        Ok(text
+            .rsplit_once("\n## ")
+            .map_or(text, |(rest, _)| rest)
+            .to_owned())
+    })
+}
+
+/// All files, by their path within `dir`.
+pub(super) fn below(dir: &Dir<'_>) -> Result<BTreeMap<String, Vec<u8>>> {
+    let mut files = BTreeMap::new();
+    let mut entries: Vec<&DirEntry<'_>> = dir.entries().iter().collect();
+    while let Some(entry) = entries.pop() {
+        entries.extend(entry.children());
+        if let Some(file) = entry.as_file() {
+            let path = file.path().strip_prefix(dir.path())?;
+            files.insert(path.display().to_string(), file.contents().to_vec());
+        }
+    }
+    Ok(files)
+}

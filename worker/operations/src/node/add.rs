@@ -1,0 +1,90 @@
+//! `windlass node add`.
+
+use anyhow::{Result, bail};
+use windlass_model::model::Model;
+use windlass_report::report::message::{Level, Message, Step};
+
+use super::options::{NodeAddition, WORKER_ROLE, roll_step};
+use crate::checkout::Checkout;
+use crate::setup::change::RepoChange;
+use crate::setup::enrol::{NewMachine, NodeChoices};
+use crate::setup::{dns_records, owner_keys};
+
+/// The public SSH keys of the workers, as `worker install` records them.
+const WORKER_KEYS: &str = "keys/worker.pub";
+
+pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
+    let mut change = RepoChange::open(session)?;
+    let before = change.model()?;
+    if let Some(name) = args
+        .name
+        .as_ref()
+        .filter(|name| before.nodes.contains_key(*name))
+    {
+        bail!("there is already a node {name}");
+    }
+    let machine = NewMachine::inspect(session, &args.destination, &args.trust)?;
+    let choices = NodeChoices {
+        name: args.name.clone(),
+        roles: args.roles.iter().map(ToString::to_string).collect(),
+        addresses: args.addresses.clone(),
+    };
+    let node = machine.enrol(&mut change, &choices)?;
+    change.make_secrets(session)?;
+    change.verify(session)?;
+    let after = change.model()?;
+    if !args.no_commit {
+        change.refuse_uncommitted()?;
+    }
+    let name = &node.name;
+    let mut message = Message::new(Level::Fine, format!("Added nodes/{name}.yaml."));
+    message
+        .steps
+        .extend(machine.key_step(owner_keys::remembered_ssh_key(session.repo()).as_deref()));
+    let keys = current_keys(&after, &change.text(WORKER_KEYS).unwrap_or_default());
+    if !keys.is_empty() {
+        machine.login.authorize(&keys)?;
+        message = message.about(format!(
+            "The worker's SSH key now has root access to {name}."
+        ));
+    }
+    let subject = format!("Add the node {name}");
+    change.apply((!args.no_commit).then_some(subject.as_str()))?;
+
+    let layout = session.console().layout();
+    let (old, new) = (dns_records::needed(&before), dns_records::needed(&after));
+    message = message.step(roll_step(args.no_commit));
+    if old != new {
+        let step = Step::new("After the roll, add the DNS records below and verify them:");
+        message = message.step(step.command("windlass doctor --dns"));
+    }
+    let notes: String = node
+        .notes
+        .iter()
+        .map(|note| layout.paragraph(note))
+        .collect();
+    let details = format!("{notes}\n{}", dns_records::changes(&layout, &old, &new));
+    session
+        .console()
+        .text(&layout.with_details(&message, &details));
+    Ok(())
+}
+
+/// Without the keys of former workers, which stay listed until `worker install` revokes them.
+fn current_keys(model: &Model, listed: &str) -> String {
+    let component = model.cluster.components.get(WORKER_ROLE);
+    let machine = component.and_then(|component| component.vars.get("machine"));
+    let is_worker = |name: &str| {
+        model
+            .nodes
+            .get(name)
+            .is_some_and(|node| node.has_role(WORKER_ROLE))
+            || machine.is_some_and(|machine| machine["address"] == name)
+    };
+    let comment = format!(" {WORKER_ROLE}@");
+    let current = listed.lines().filter(|line| {
+        line.split_once(&comment)
+            .is_none_or(|(_, name)| is_worker(name))
+    });
+    Vec::from_iter(current).join("\n")
+}

@@ -1,0 +1,399 @@
+//! `windlass worker install`. The checkout changes last, so a failure leaves it as it was, and the
+//! same command continues.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use windlass_adapters::git::checkout;
+use windlass_adapters::node::SshTarget;
+use windlass_model::ids::NodeName;
+use windlass_model::model::Model;
+use windlass_report::report::escape::clean_lines;
+use windlass_report::report::message::{Level, Message, Step};
+
+use super::machine::{StepReply, WorkerMachine, run_step};
+use super::options::InstallOptions;
+use super::payload::WorkerPayload;
+use super::workers::{self, ROLE, WorkerHost};
+use super::{definitions, git_remote, public_keys};
+use crate::checkout::Checkout;
+use crate::setup::change::RepoChange;
+use crate::setup::login::{Destination, Login};
+use crate::{BuiltInFiles, Exit, examples};
+
+/// Removes the lines that have one of the keys on standard input.
+const REVOKE: &str = r#"set -e; file=$(readlink -f ~/.ssh/authorized_keys); cp -p "$file" "$file.new"
+grep -vFf - "$file" >"$file.new"; sync "$file.new"; mv "$file.new" "$file""#;
+
+struct Installation<'a> {
+    session: &'a Checkout,
+    args: &'a InstallOptions,
+    model: &'a Model,
+    branch: String,
+    /// The nodes that answer.
+    nodes: BTreeMap<NodeName, Login>,
+    /// Installed workers come first, and further ones get their shared keys from the first.
+    machines: Vec<WorkerMachine>,
+}
+
+pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InstallOptions) -> Result<Exit> {
+    let mut change = RepoChange::open(session)?;
+    let model = change.model()?;
+    let branch = git_remote::current_branch(session.repo())?;
+    if let Some(why) = examples::example_nodes(&model, &SshTarget::all(&model))
+        .values()
+        .next()
+    {
+        bail!("{why}");
+    }
+    let mut payload = WorkerPayload::gather(session, files, args, &model, &branch)?;
+    let mut hosts = workers::defined(&model)?;
+    let new = new_hosts(session, args, &model, &hosts)?;
+    hosts.extend(new.iter().cloned());
+    ensure!(
+        hosts.len() == 1 || hosts.iter().all(|host| host.node.is_some()),
+        "several workers must all be nodes; to move the worker, see `windlass help deploy-on-push`"
+    );
+    definitions::add_component(&mut change, session, files)?;
+    for host in &new {
+        definitions::add_worker(&mut change, &model, host)?;
+    }
+    let former = public_keys::former_workers(&change, &hosts);
+    let has_moved = !new.is_empty() || !former.is_empty();
+    let authority = definitions::set_up_acme(&mut change, &model, args, &hosts, has_moved)?;
+    change.verify(session)?;
+    change.refuse_uncommitted()?;
+
+    let mut installation = Installation {
+        session,
+        args,
+        model: &model,
+        branch,
+        nodes: reachable_nodes(session, &model, &hosts)?,
+        machines: Vec::new(),
+    };
+    if !installation.inspect(&hosts, payload.elf_machine)? {
+        installation.inherit(&former, &mut payload)?;
+    }
+    if !installation.is_confirmed(authority) {
+        session.console().error("Nothing was changed.");
+        return Ok(Exit::Findings);
+    }
+    let (keys, recipient) = installation.prepare(payload)?;
+    let revoked = public_keys::record(&mut change, &keys);
+    definitions::add_recipient(&mut change, session, &recipient)?;
+    change.refuse_uncommitted()?;
+    installation.authorize(&keys)?;
+    installation.revoke(&revoked)?;
+    let bare_branch = installation.start()?;
+    let subject = format!("Install the worker on {}", installation.names());
+    let committed = change.apply(Some(&subject))?;
+    installation.finish(bare_branch.as_deref(), !committed.is_empty())
+}
+
+/// The machines of the command line that the definitions do not have as workers yet.
+fn new_hosts(
+    session: &Checkout,
+    args: &InstallOptions,
+    model: &Model,
+    defined: &[WorkerHost],
+) -> Result<Vec<WorkerHost>> {
+    let targets = SshTarget::all(model);
+    let nodes: Vec<WorkerHost> = model
+        .in_order()
+        .filter(|(_, node)| !node.is_retired())
+        .filter_map(|(name, _)| {
+            Some(WorkerHost {
+                node: Some(name.clone()),
+                target: targets.get(name)?.clone(),
+            })
+        })
+        .collect();
+    if args.machines.is_empty() && defined.is_empty() {
+        return Ok(vec![
+            nodes.first().context("the cluster has no node")?.clone(),
+        ]);
+    }
+    let mut new: Vec<WorkerHost> = Vec::new();
+    for name in &args.machines {
+        let mut known = defined.iter().chain(&nodes);
+        let host = if name.contains('@') {
+            let to: Destination = name.parse().map_err(|why| anyhow!("{name}: {why}"))?;
+            let target = Login::first_contact(session, &to, &args.trust)?
+                .target
+                .clone();
+            let same = known
+                .find(|host| host.target.host == target.host && host.target.port == target.port);
+            same.cloned().unwrap_or(WorkerHost { node: None, target })
+        } else {
+            let node = known.find(|host| host.name() == name).cloned();
+            node.with_context(|| {
+                format!("no node is named {name}; write another machine as USER@HOST")
+            })?
+        };
+        if !defined
+            .iter()
+            .chain(&new)
+            .any(|other| other.name() == host.name())
+        {
+            new.push(host);
+        }
+    }
+    Ok(new)
+}
+
+/// A node that is down must not prevent an upgrade, unless it runs a worker.
+fn reachable_nodes(
+    session: &Checkout,
+    model: &Model,
+    hosts: &[WorkerHost],
+) -> Result<BTreeMap<NodeName, Login>> {
+    let mut nodes = BTreeMap::new();
+    for (name, target) in SshTarget::all(model) {
+        let login = Login::of_node(session, &target)
+            .and_then(|login| login.as_root("true", &[]).map(|_| login))
+            .with_context(|| format!("cannot log in to {name}"));
+        match login {
+            Err(error) if !hosts.iter().any(|host| host.node.as_ref() == Some(&name)) => {
+                session
+                    .console()
+                    .error(&clean_lines(&format!("warning: {error:#}")));
+            }
+            login => {
+                nodes.insert(name, login?);
+            }
+        }
+    }
+    Ok(nodes)
+}
+
+fn joined<'a>(words: impl Iterator<Item = &'a str>, separator: &str) -> String {
+    Vec::from_iter(words).join(separator)
+}
+
+impl Installation<'_> {
+    fn names(&self) -> String {
+        joined(
+            self.machines.iter().map(|machine| machine.host.name()),
+            ", ",
+        )
+    }
+
+    /// Returns whether one of the machines has a worker. Changes nothing there.
+    fn inspect(&mut self, hosts: &[WorkerHost], elf_machine: u16) -> Result<bool> {
+        let (args, mut empty) = (self.args, Vec::new());
+        for host in hosts {
+            let peers = hosts
+                .iter()
+                .map(WorkerHost::name)
+                .filter(|name| *name != host.name());
+            let machine = WorkerMachine {
+                host: host.clone(),
+                login: Login::of_node(self.session, &host.target)?,
+                variables: vec![
+                    ("cluster", self.model.cluster.name.to_string()),
+                    ("branch", self.branch.clone()),
+                    ("elf_machine", elf_machine.to_string()),
+                    ("forge", args.repository.clone().unwrap_or_default()),
+                    ("settings", self.settings()),
+                    ("peers", joined(peers, " ")),
+                    (
+                        "nodes",
+                        joined(self.nodes.keys().map(NodeName::as_str), " "),
+                    ),
+                ],
+            };
+            let found = machine.run("inspect", &[])?;
+            self.require_commits(host.name(), &found)?;
+            if found.get("installed").is_some() {
+                self.machines.push(machine);
+            } else {
+                empty.push(machine);
+            }
+        }
+        let has_worker = !self.machines.is_empty();
+        self.machines.append(&mut empty);
+        Ok(has_worker)
+    }
+
+    /// What an existing worker.yaml must contain, or an option would have no effect.
+    fn settings(&self) -> String {
+        let args = self.args;
+        let values = args
+            .repository
+            .iter()
+            .chain(&args.acme_resolver)
+            .chain(&args.repository_host_key);
+        let token = args
+            .token_file
+            .is_some()
+            .then_some("token_file: worker/git-token");
+        joined(values.map(String::as_str).chain(token), "\n")
+    }
+
+    fn require_commits(&self, name: &str, found: &StepReply) -> Result<()> {
+        ensure!(
+            found
+                .get("head")
+                .is_none_or(|id| checkout::has(self.session.repo(), id)),
+            "{name} has commits that this checkout lacks: run `git pull` first"
+        );
+        Ok(())
+    }
+
+    /// A worker that moves takes its configuration and shared keys along.
+    fn inherit(&self, former: &[String], payload: &mut WorkerPayload) -> Result<()> {
+        let variables = [
+            ("cluster", self.model.cluster.name.to_string()),
+            ("settings", self.settings()),
+        ];
+        for name in former {
+            let Some(login) = self.nodes.get(name.as_str()) else {
+                continue;
+            };
+            let found = run_step(login, "inspect_worker", &variables, &[])?;
+            self.require_commits(name, &found)?;
+            if found.get("installed").is_some() {
+                payload.add("inherited", run_step(login, "export_shared", &[], &[])?.0);
+                return Ok(());
+            }
+        }
+        if !former.is_empty() {
+            self.session.console().error(&clean_lines(&format!(
+                "warning: nothing can be copied from the former worker on {}. The new one lacks its worker.yaml, \
+                 its files in /etc/windlass/worker, and commits that you have not pulled.",
+                former.join(", ")
+            )));
+        }
+        Ok(())
+    }
+
+    fn is_confirmed(&self, authority: Option<&str>) -> bool {
+        let output = self.session.console();
+        output.error(&format!(
+            "{} will have root on all nodes and can read all secrets. So can anyone who may push to the watched branch.",
+            self.names()
+        ));
+        if let Some(directory) = authority {
+            output.error(&format!(
+                "Certificates will be ordered from {directory}; you accept that authority's terms."
+            ));
+        }
+        self.args.yes || output.confirm("Install the worker?")
+    }
+
+    /// Returns the workers' public SSH keys, and their age recipient.
+    fn prepare(&self, mut payload: WorkerPayload) -> Result<(String, String)> {
+        let (mut keys, mut recipient) = (BTreeMap::new(), String::new());
+        for machine in &self.machines {
+            let name = machine.host.name();
+            self.session
+                .console()
+                .note(&format!("{name}: copying the program"));
+            machine.run("upload", &payload.program)?;
+            self.session
+                .console()
+                .note(&format!("{name}: installing packages and keys"));
+            let made = machine.run("prepare", &payload.archive()?)?;
+            let (ssh, age) = made
+                .get("ssh")
+                .zip(made.get("age"))
+                .with_context(|| format!("{name} reported no keys"))?;
+            if recipient.is_empty() {
+                recipient = age.to_owned();
+                if self.machines.len() > 1 {
+                    payload.add("inherited", machine.run("export_shared", &[])?.0);
+                }
+            }
+            ensure!(
+                age == recipient,
+                "/etc/windlass/worker/age.key on {name} differs from the first worker's: copy that file there"
+            );
+            keys.insert(name, format!("{ssh} {ROLE}@{name}\n"));
+        }
+        Ok((keys.into_values().collect(), recipient))
+    }
+
+    fn authorize(&self, keys: &str) -> Result<()> {
+        for login in self.nodes.values() {
+            login.authorize(keys)?;
+        }
+        for machine in &self.machines {
+            machine.run("verify", &[])?;
+        }
+        Ok(())
+    }
+
+    /// Returns the watched branch, if the workers have a bare repository.
+    fn start(&self) -> Result<Option<String>> {
+        let mut branch = None;
+        for machine in &self.machines {
+            let started = machine.run("start", &[])?;
+            let state = started.get("restarted").map_or("up to date", |_| "started");
+            self.session
+                .console()
+                .note(&format!("{}: {state}", machine.host.name()));
+            branch = started.get("branch").map(str::to_owned);
+        }
+        Ok(branch)
+    }
+
+    /// Stops former workers, and removes their keys and those of replaced machines.
+    fn revoke(&self, revoked: &str) -> Result<()> {
+        let gone = joined(public_keys::entries(revoked).map(|(key, _)| key), "\n");
+        if gone.is_empty() {
+            return Ok(());
+        }
+        let cluster = [("cluster", self.model.cluster.name.to_string())];
+        for (_, name) in public_keys::entries(revoked) {
+            let is_worker = self
+                .machines
+                .iter()
+                .any(|machine| machine.host.name() == name);
+            if let Some(login) = self.nodes.get(name).filter(|_| !is_worker) {
+                run_step(login, "retire", &cluster, &[])?;
+            }
+        }
+        for login in self.nodes.values() {
+            login.as_user(REVOKE, gone.as_bytes())?;
+        }
+        Ok(())
+    }
+
+    fn finish(&self, bare_branch: Option<&str>, has_committed: bool) -> Result<Exit> {
+        let (repo, output) = (self.session.repo(), self.session.console());
+        let push = match (bare_branch, &self.args.repository) {
+            (Some(branch), _) => {
+                git_remote::connect(repo, &git_remote::transport(self.session)?, branch)?
+            }
+            (None, Some(url)) => git_remote::connect(repo, url, &self.branch)?,
+            (None, None) => "git push".to_owned(),
+        };
+        let mut message =
+            Message::new(Level::Fine, format!("The worker runs on {}.", self.names()));
+        if has_committed {
+            message = message.about("Its settings and public keys are committed.");
+        }
+        let missed = self
+            .model
+            .nodes
+            .keys()
+            .filter(|name| !self.nodes.contains_key(*name));
+        let missed = joined(missed.map(NodeName::as_str), ", ");
+        if !missed.is_empty() {
+            message = message.about(format!(
+                "Its keys were not updated on {missed}: run this command again when you can log in there."
+            ));
+        }
+        let message = message
+            .option(Step::new("Deploy:").command(push))
+            .option(Step::new("See the result:").command("windlass status"))
+            .option(Step::new("Open the web UI:").command("windlass worker ui"));
+        output.text(&output.layout().message(&message));
+        Ok(if missed.is_empty() {
+            Exit::Done
+        } else {
+            Exit::Findings
+        })
+    }
+}

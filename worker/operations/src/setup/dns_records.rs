@@ -1,0 +1,71 @@
+//! The DNS records that only the owner can set: addresses of sites outside the repository's zones,
+//! and the delegation of those zones.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use windlass_model::model::names::is_under;
+use windlass_model::model::{Model, RecordType, address_of, derive, edge_networks, zone_of};
+use windlass_report::report::terminal::Layout;
+
+/// Values by name and type. An empty set means that there must be no such record.
+pub type OwnerRecords = BTreeMap<(String, RecordType), BTreeSet<String>>;
+
+pub fn needed(model: &Model) -> OwnerRecords {
+    let edge: Vec<_> = model
+        .nodes
+        .values()
+        .filter(|node| node.has_role(model.cluster.edge.role.as_str()) && !node.is_leaving())
+        .flat_map(|node| edge_networks(model).filter_map(move |network| address_of(node, network)))
+        .collect();
+    let mut records = OwnerRecords::new();
+    for host in model.sites.values().flat_map(|site| site.held()) {
+        if zone_of(model, host).is_some() || !host.as_str().contains('.') {
+            continue;
+        }
+        for (kind, ipv4) in [(RecordType::A, true), (RecordType::Aaaa, false)] {
+            let family = edge.iter().filter(|address| address.is_ipv4() == ipv4);
+            records.insert(
+                (host.to_string(), kind),
+                family.map(ToString::to_string).collect(),
+            );
+        }
+    }
+    for (name, sets) in derive::zones(model) {
+        let mut others = model.zones.keys().filter(|other| *other != name);
+        let has_parent = others.any(|other| is_under(name.as_str(), other.as_str()));
+        let Some(zone) = model.zones.get(name).filter(|_| !has_parent) else {
+            continue;
+        };
+        let servers: BTreeSet<String> = zone.nameservers.iter().map(ToString::to_string).collect();
+        for set in sets {
+            let host = format!("{}.{name}", set.name);
+            if matches!(set.kind, RecordType::A | RecordType::Aaaa) && servers.contains(&host) {
+                records.insert((host, set.kind), set.values.into_iter().collect());
+            }
+        }
+        records.insert((name.to_string(), RecordType::Ns), servers);
+    }
+    records
+}
+
+/// A table of what turns the records `from` into `to`; empty if they are equal.
+pub fn changes(layout: &Layout, from: &OwnerRecords, to: &OwnerRecords) -> String {
+    let mut rows = Vec::new();
+    for (action, these, those) in [("add", to, from), ("delete", from, to)] {
+        for (key, values) in these {
+            let is_shared = |value: &String| those.get(key).is_some_and(|all| all.contains(value));
+            for value in values.iter().filter(|value| !is_shared(value)) {
+                rows.push([
+                    action.to_owned(),
+                    key.0.clone(),
+                    key.1.to_string(),
+                    value.clone(),
+                ]);
+            }
+        }
+    }
+    if rows.is_empty() {
+        return String::new();
+    }
+    layout.table(["DNS", "NAME", "TYPE", "VALUE"], &rows)
+}

@@ -1,0 +1,16 @@
+//! What the commands that write definitions share: logging in to a machine, inspecting it, and
+//! changing the checkout as a whole or not at all.
+
+pub(super) mod addresses;
+pub mod change;
+pub mod dns_records;
+pub(super) mod enrol;
+pub(super) mod git;
+pub mod host_key;
+pub(super) mod inspection;
+pub mod interruption;
+pub mod login;
+pub mod owner_keys;
+pub mod wanted_secrets;
+pub(super) mod yaml_edit;
+mod yaml_outline;

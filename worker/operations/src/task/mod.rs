@@ -1,0 +1,135 @@
+//! `windlass run`: lists the tasks of components, or runs one. The checkout only says where the
+//! nodes are; each task's text comes from the release that its node has confirmed.
+
+mod calls;
+mod catalog;
+mod input;
+mod options;
+mod planned;
+mod rolling;
+mod runner;
+mod staged;
+
+use std::process::ExitCode;
+
+use anyhow::{bail, ensure};
+use windlass_engine::members::Machines;
+use windlass_model::ids::ComponentName;
+use windlass_model::model::Model;
+use windlass_render::component;
+use windlass_report::report::escape::clean;
+
+use super::Exit;
+use super::checkout::Checkout;
+use calls::{call, is_confirmed};
+use catalog::{NodeTask, TaskCatalog};
+use input::ReplayedInput;
+pub use options::TaskOptions;
+pub(super) use runner::cancel_on_signals;
+
+#[tokio::main]
+pub async fn run(session: &Checkout, args: &TaskOptions) -> anyhow::Result<ExitCode> {
+    let Some((model, _)) = session.nodes_despite_errors()? else {
+        return Ok(Exit::Findings.into());
+    };
+    let mut machines = Machines::from_model(&model);
+    if let Some(node) = &args.node {
+        ensure!(model.nodes.contains_key(node), "no node is named {node}");
+        machines.order = vec![node.clone()];
+    }
+    session.ssh_key().map_err(anyhow::Error::msg)?;
+    let nodes = session.nodes(&model)?;
+    let catalog = TaskCatalog::read(&nodes, &machines).await;
+    for (_, why) in &catalog.unreachable {
+        session.console().error(&clean(why));
+    }
+    if catalog.unreachable.len() == machines.order.len() {
+        return Ok(Exit::Findings.into());
+    }
+    let (Some(component), Some(name)) = (&args.component, &args.task) else {
+        session
+            .console()
+            .text(&list(&catalog, args.component.as_ref())?);
+        return Ok(Exit::Done.into());
+    };
+    let found = find(&catalog, component, name)?;
+    let calls = found.iter().map(|found| call(session, found, args));
+    let calls = calls.collect::<anyhow::Result<Vec<_>>>()?;
+    if found.iter().any(|it| it.task.turn) {
+        if !args.yes && !is_confirmed(session, &calls, true).await {
+            session.console().error("Nothing was run.");
+            return Ok(Exit::Findings.into());
+        }
+        let exit = Box::pin(rolling::run(session, &model, &nodes, &calls, args)).await?;
+        return Ok(exit.into());
+    }
+    let on_each = found.iter().all(|it| it.task.on_each);
+    if let Some(busy) = found.iter().find(|it| on_each && it.is_in_turn) {
+        bail!("{} is in a roll: try again when it has ended", busy.node);
+    }
+    cancel_on_signals(session)?;
+    if found.iter().any(|it| staged::has_stages(&catalog, it)) {
+        return Box::pin(planned::run(
+            session, &nodes, &model, &catalog, &found, args,
+        ))
+        .await;
+    }
+    if !args.yes && !is_confirmed(session, &calls, on_each).await {
+        session.console().error("Nothing was run.");
+        return Ok(Exit::Findings.into());
+    }
+    let input = ReplayedInput::default();
+    let (status, _) = runner::run(session, &nodes, &calls, on_each, input).await?;
+    if status == 0 && on_each && report_skipped(session, &model, component, &catalog)? {
+        return Ok(Exit::Findings.into());
+    }
+    Ok(status.into())
+}
+
+fn list(catalog: &TaskCatalog, component: Option<&ComponentName>) -> anyhow::Result<String> {
+    let text = catalog.list(component);
+    match component {
+        _ if !text.is_empty() => Ok(text),
+        None => Ok("No task is rolled out.\n".to_owned()),
+        Some(name) => bail!("no task of {name} is rolled out; `windlass run` lists all tasks"),
+    }
+}
+
+fn find<'c>(
+    catalog: &'c TaskCatalog,
+    component: &ComponentName,
+    name: &str,
+) -> anyhow::Result<Vec<&'c NodeTask>> {
+    let is_wanted = |it: &&NodeTask| it.task.component == *component && it.task.name == name;
+    let found: Vec<_> = catalog.tasks.iter().filter(is_wanted).collect();
+    if found.is_empty() {
+        let others = list(catalog, Some(component))?;
+        let others = others.trim_end();
+        bail!("no task `{name}` of {component} is rolled out there. These are:\n{others}");
+    }
+    Ok(found)
+}
+
+/// Whether a node that should have the component was unreachable.
+fn report_skipped(
+    session: &Checkout,
+    model: &Model,
+    component: &ComponentName,
+    catalog: &TaskCatalog,
+) -> anyhow::Result<bool> {
+    if catalog.unreachable.is_empty() {
+        return Ok(false);
+    }
+    let (components, _) = component::load(&*session.snapshot(None)?);
+    let expected = components.get(component.as_str()).map(|it| it.nodes(model));
+    let unreachable = catalog.unreachable.iter().map(|(node, _)| node);
+    let skipped: Vec<&str> = unreachable
+        .filter(|node| expected.as_ref().is_none_or(|nodes| nodes.contains(node)))
+        .map(|node| node.as_str())
+        .collect();
+    if !skipped.is_empty() {
+        let text = format!("It did not run on {}: unreachable.", skipped.join(", "));
+        session.console().error(&text);
+    }
+    Ok(!skipped.is_empty())
+}

@@ -1,0 +1,213 @@
+//! Tasks that `input.plan` divides into steps on several nodes. A plan carries no commands: each
+//! step runs the task's own text, with a value in `$WINDLASS_STEP`.
+
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result, ensure};
+use serde::Deserialize;
+use tokio::sync::mpsc;
+use windlass_adapters::node::{Nodes, TaskCall};
+use windlass_engine::members::Machines;
+use windlass_model::ids::NodeName;
+use windlass_model::model::Model;
+use windlass_model::release::{ReleaseTask, TaskStage};
+use windlass_report::report::escape::clean_lines;
+
+use super::catalog::{NodeTask, TaskCatalog};
+use super::input::{Chunk, ReplayedInput};
+use super::options::TaskOptions;
+use super::runner;
+use super::staged::{self, SourceFailed};
+use crate::checkout::Checkout;
+
+const LONGEST_PLAN: usize = 16 << 20;
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct TaskPlan {
+    /// The task first runs as it would without a plan.
+    plain: bool,
+    groups: Vec<StepGroup>,
+}
+
+/// It ends at its first failure, and the next group follows.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct StepGroup {
+    prepare: Vec<TaskStep>,
+    run: Vec<TaskStep>,
+    /// Its failure does not fail the task.
+    optional: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct TaskStep {
+    value: String,
+    nodes: Vec<NodeName>,
+    on_each: bool,
+    /// Tells the operator where things stand if it fails.
+    on_failure: String,
+}
+
+struct PlannedRun<'a> {
+    session: &'a Checkout,
+    nodes: &'a Nodes,
+    catalog: &'a TaskCatalog,
+    planner: &'a NodeTask,
+    task: &'a ReleaseTask,
+    args: &'a TaskOptions,
+    id: String,
+}
+
+pub(super) async fn run(
+    session: &Checkout,
+    nodes: &Nodes,
+    model: &Model,
+    catalog: &TaskCatalog,
+    found: &[&NodeTask],
+    args: &TaskOptions,
+) -> Result<ExitCode> {
+    let task = &found.first().context("no node has the task")?.task;
+    // `--node` chooses where the task runs, not where its input comes from.
+    let whole;
+    let sources = if task.has_input && args.node.is_some() {
+        whole = TaskCatalog::read(nodes, &Machines::from_model(model)).await;
+        &whole
+    } else {
+        catalog
+    };
+    let plain = Box::pin(staged::run(session, nodes, catalog, sources, found, args));
+    let Some(planner) = sources.stage(task, TaskStage::Plan).first().copied() else {
+        return plain.await;
+    };
+    let run = PlannedRun {
+        session,
+        nodes,
+        catalog: sources,
+        planner,
+        task,
+        args,
+        id: uuid::Uuid::new_v4().simple().to_string(),
+    };
+    let plan = match Box::pin(run.read_plan()).await {
+        Ok(plan) => plan,
+        Err(error) => return Ok(error.downcast::<SourceFailed>()?.status.into()),
+    };
+    ensure!(
+        plan.plain || plan.groups.is_empty() || args.node.is_none(),
+        "the steps of this task choose their nodes: omit --node"
+    );
+    if plan.plain {
+        let status = plain.await?;
+        if status != ExitCode::SUCCESS {
+            return Ok(status);
+        }
+    }
+    let mut result = 0;
+    for group in &plan.groups {
+        let status = Box::pin(run.group(group)).await;
+        if session.cancel.is_cancelled() {
+            return Ok(runner::INTERRUPTED.into());
+        }
+        if result == 0 && !group.optional {
+            result = status;
+        }
+    }
+    Ok(result.into())
+}
+
+impl PlannedRun<'_> {
+    async fn read_plan(&self) -> Result<TaskPlan> {
+        let calls = staged::bind(self.session, &[self.planner], self.args, &self.id)?;
+        let (sender, mut chunks) = mpsc::channel::<Chunk>(1);
+        let sending = async move { staged::send(self.nodes, &calls[0], &sender).await };
+        // Dropping the receiver stops the command.
+        let reading = self.session.cancel.run_until_cancelled(async move {
+            let mut text = Vec::new();
+            while text.len() < LONGEST_PLAN
+                && let Some(Ok(chunk)) = chunks.recv().await
+            {
+                text.extend(chunk);
+            }
+            text
+        });
+        let (sent, text) = tokio::join!(Box::pin(sending), reading);
+        sent?;
+        serde_json::from_slice(&text.unwrap_or_default())
+            .with_context(|| format!("the plan from {} is malformed", self.planner.node))
+    }
+
+    async fn group(&self, group: &StepGroup) -> u8 {
+        let status = self.steps(&group.prepare, Some(TaskStage::Prepare)).await;
+        if status != 0 {
+            return status;
+        }
+        let asks = !self.args.yes && !group.prepare.is_empty();
+        if let Some(warning) = self.task.confirm.as_ref().filter(|_| asks) {
+            self.session.console().error(&clean_lines(warning.trim()));
+            if !self.session.agrees("Continue?").await {
+                self.session.console().error("The task was not run.");
+                return 1;
+            }
+        }
+        self.steps(&group.run, None).await
+    }
+
+    async fn steps(&self, steps: &[TaskStep], stage: Option<TaskStage>) -> u8 {
+        let output = self.session.console();
+        for step in steps {
+            let ended = Box::pin(self.step(step, stage)).await;
+            let status = ended.unwrap_or_else(|error| {
+                output.error(&clean_lines(&format!("error: {error:#}")));
+                1
+            });
+            if status != 0 {
+                output.error(&clean_lines(&step.on_failure));
+                return status;
+            }
+        }
+        0
+    }
+
+    async fn step(&self, step: &TaskStep, stage: Option<TaskStage>) -> Result<u8> {
+        let (session, nodes) = (self.session, self.nodes);
+        let calls = self.calls(step, stage, &step.nodes)?;
+        let (status, _) = if stage.is_some() {
+            let planner = std::slice::from_ref(&self.planner.node);
+            let sources = self.calls(step, Some(TaskStage::Input), planner)?;
+            staged::run_fed(session, nodes, &calls, sources.first()).await?
+        } else {
+            let (_, empty) = ReplayedInput::channel();
+            runner::run(session, nodes, &calls, step.on_each, empty).await?
+        };
+        Ok(status)
+    }
+
+    fn calls(
+        &self,
+        step: &TaskStep,
+        stage: Option<TaskStage>,
+        nodes: &[NodeName],
+    ) -> Result<Vec<TaskCall<'_>>> {
+        let mut found = match stage {
+            Some(stage) => self.catalog.stage(self.task, stage),
+            None => Vec::from_iter(&self.catalog.tasks),
+        };
+        // An earlier release of the task would ignore the step, and do its whole work.
+        found.retain(|NodeTask { node, task, .. }| {
+            task.id() == self.task.id() && task.has_plan && nodes.contains(node)
+        });
+        ensure!(
+            !found.is_empty(),
+            "this step needs {}, which is unreachable or runs an earlier release",
+            Vec::from_iter(nodes.iter().map(NodeName::as_str)).join(" or ")
+        );
+        let mut calls = staged::bind(self.session, &found, self.args, &self.id)?;
+        for call in &mut calls {
+            let variable = ("WINDLASS_STEP".into(), step.value.clone());
+            call.arguments.push(variable);
+        }
+        Ok(calls)
+    }
+}
