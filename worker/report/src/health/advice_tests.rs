@@ -67,9 +67,9 @@ fn facts(standings: Vec<Standing>) -> HealthFacts {
 
 /// The only alert, on one line.
 fn alert(standings: Vec<Standing>) -> String {
-    let report = HealthReport::of(&facts(standings));
-    assert_eq!(report.alerts.len(), 1, "{:?}", report.alerts);
-    let text = Layout::default().message(&report.alerts[0].message);
+    let alerts = HealthReport::of(&facts(standings)).into_alerts();
+    assert_eq!(alerts.len(), 1, "{alerts:?}");
+    let text = Layout::default().message(&alerts[0].message);
     Vec::from_iter(text.split_whitespace()).join(" ")
 }
 
@@ -113,8 +113,8 @@ fn the_only_member_is_started_with_a_command() {
 }
 
 fn subjects(facts: &HealthFacts) -> Vec<String> {
-    let alerts = HealthReport::of(facts).alerts;
-    alerts.into_iter().map(|alert| alert.key.1).collect()
+    let alerts = HealthReport::of(facts).into_alerts();
+    alerts.into_iter().map(|alert| alert.key.subject).collect()
 }
 
 /// With a `peer` it is a link.
@@ -187,7 +187,7 @@ fn a_home_lab_that_reaches_no_public_node_may_be_offline_itself() {
     for (name, is_suspected) in [("vps2", false), ("homelab", true)] {
         let dead = NodeObservation::Unreachable("timed out".to_owned());
         facts.observed.nodes.insert(node(name), dead);
-        let text = Layout::default().message(&HealthReport::of(&facts).alerts[0].message);
+        let text = Layout::default().message(&HealthReport::of(&facts).into_alerts()[0].message);
         assert_eq!(text.contains("offline"), is_suspected, "{text}");
     }
 }

@@ -1,7 +1,6 @@
 //! One monitored thing. One that fails is a fault.
 
 use windlass_engine::members::{Standing, Wait};
-use windlass_engine::observed::AttemptPhase;
 use windlass_model::ids::NodeName;
 
 use super::facts::HealthFacts;
@@ -10,6 +9,7 @@ use super::state::HealthState;
 use super::vitals::{DiskUsage, UnitStatus};
 use super::watch::WatchReading;
 use super::zones::ZoneStatus;
+use crate::report::status::is_stuck;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum HealthItem<'a> {
@@ -32,13 +32,8 @@ impl<'a> HealthItem<'a> {
     pub(super) fn all(facts: &'a HealthFacts) -> Vec<Self> {
         let (mut all, mut units) = (Vec::new(), Vec::new());
         for node in &facts.topology.order {
-            let has_turn = facts.observed.state(node).is_some_and(|state| {
-                state.is_changing()
-                    || state
-                        .attempt
-                        .iter()
-                        .any(|it| it.phase == AttemptPhase::Stuck)
-            });
+            let state = facts.observed.state(node);
+            let has_turn = state.is_some_and(|state| state.is_changing() || is_stuck(state));
             all.extend(has_turn.then_some(Self::Turn(node)));
             all.extend([Self::Node(node), Self::Vitals(node)]);
             if let Some(vitals) = facts.vitals_of(node) {

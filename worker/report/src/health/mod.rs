@@ -4,9 +4,9 @@
 mod advice;
 #[cfg(test)]
 mod advice_tests;
-mod alert;
 mod availability;
 mod causes;
+mod diagnosis;
 pub mod drill;
 mod facts;
 mod grid;
@@ -20,8 +20,8 @@ mod vitals;
 mod watch;
 mod zones;
 
-pub use alert::{AlertKey, AlertKind, HealthAlert, HealthReport};
 pub use availability::{Availability, AvailabilitySlot};
+pub use diagnosis::{Diagnosis, HealthReport};
 pub use facts::HealthFacts;
 pub use grid::{GridCell, GridRow, HealthGrid};
 pub use sites::{HostAnswer, HostAnswers, SiteStatus, VisitorResults, split_url};

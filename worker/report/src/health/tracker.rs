@@ -3,12 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::{SignedDuration, Timestamp, Zoned};
 use windlass_model::ids::NodeName;
 
-use super::alert::{AlertDelay, AlertKey, HealthAlert, HealthReport};
+use super::diagnosis::{AlertDelay, Diagnosis, HealthReport};
 use super::state::HealthState;
+use crate::report::alert::{Alert, AlertKey};
 use crate::report::message::Text;
+use crate::report::times::when;
 
 const CHECKS_TO_OPEN: u32 = 3;
 /// A service in a crash loop looks healthy now and then.
@@ -20,7 +22,7 @@ const CONVERGING: SignedDuration = SignedDuration::from_mins(15);
 #[derive(Debug, Clone)]
 pub struct TrackedAlert {
     /// As it was found last.
-    pub alert: HealthAlert,
+    pub diagnosis: Diagnosis,
     pub since: Timestamp,
     pub is_open: bool,
     /// Follows the alert only once that is stable.
@@ -59,12 +61,12 @@ impl AlertTracker {
         for tracked in self.alerts.values_mut() {
             tracked.is_present = false;
         }
-        for alert in &report.alerts {
-            self.recoveries.remove(&alert.key);
-            let tracked = self.alerts.entry(alert.key.clone());
+        for diagnosis in &report.diagnoses {
+            self.recoveries.remove(&diagnosis.alert.key);
+            let tracked = self.alerts.entry(diagnosis.alert.key.clone());
             tracked
-                .or_insert_with(|| TrackedAlert::new(alert, now))
-                .found(alert, report.outstanding, now);
+                .or_insert_with(|| TrackedAlert::new(diagnosis, now))
+                .found(diagnosis, report.outstanding, now);
         }
         self.hand_back(report);
         let repaired: Vec<TrackedAlert> = self
@@ -82,9 +84,11 @@ impl AlertTracker {
         {
             let earlier = repaired
                 .iter()
-                .filter(|earlier| earlier.left_behind(&tracked.alert));
-            let earlier: Vec<&AlertKey> = earlier.map(|earlier| &earlier.alert.key).collect();
-            if report.in_maintenance == Some(true) && !tracked.alert.is_urgent() {
+                .filter(|earlier| earlier.left_behind(&tracked.diagnosis));
+            let earlier: Vec<&AlertKey> = earlier
+                .map(|earlier| &earlier.diagnosis.alert.key)
+                .collect();
+            if report.in_maintenance == Some(true) && !tracked.diagnosis.alert.urgent {
                 tracked.since = now;
             }
             let may_heal = (self.in_maintenance || !earlier.is_empty())
@@ -101,8 +105,8 @@ impl AlertTracker {
     /// Beside a node that has long been dead, a site's outage ends with the site degraded as before.
     /// That is the older alert's impact again, and does not keep the newer one open.
     fn hand_back(&mut self, report: &HealthReport) {
-        for alert in report.alerts.iter().filter(|alert| !alert.is_urgent()) {
-            let Some(since) = self.alerts.get(&alert.key).map(|older| older.since) else {
+        for found in report.diagnoses.iter().filter(|found| !found.alert.urgent) {
+            let Some(since) = self.alerts.get(&found.alert.key).map(|older| older.since) else {
                 continue;
             };
             for newer in self
@@ -110,7 +114,7 @@ impl AlertTracker {
                 .values_mut()
                 .filter(|it| !it.is_present && it.since > since)
             {
-                newer.roots.retain(|id| !alert.faults.contains(id));
+                newer.roots.retain(|id| !found.faults.contains(id));
             }
         }
     }
@@ -145,8 +149,8 @@ impl AlertTracker {
     /// Whether members are bootstrapping or joining, and no other alert is about to open at once.
     pub fn only_awaits_members(&self) -> bool {
         let present = || self.alerts.values().filter(|it| it.is_present);
-        present().any(|it| it.alert.is_converging())
-            && present().all(|it| it.is_open || it.alert.delay != AlertDelay::None)
+        present().any(|it| it.diagnosis.is_converging())
+            && present().all(|it| it.is_open || it.diagnosis.delay != AlertDelay::None)
     }
 
     /// Whether another check could soon open or end an alert.
@@ -159,9 +163,21 @@ impl AlertTracker {
 }
 
 impl TrackedAlert {
-    fn new(alert: &HealthAlert, now: Timestamp) -> Self {
+    /// Silenced until it opens, and while the checks do not find it.
+    pub fn alert(&self, now: &Zoned) -> Alert {
+        let found = self.diagnosis.alert.clone();
+        let seen = format!("First seen {}.", when(self.since, now));
+        Alert {
+            message: found.message.about(seen),
+            urgent: self.is_urgent,
+            silenced: !self.is_open || !self.is_present,
+            ..found
+        }
+    }
+
+    fn new(diagnosis: &Diagnosis, now: Timestamp) -> Self {
         Self {
-            alert: alert.clone(),
+            diagnosis: diagnosis.clone(),
             since: now,
             is_open: false,
             is_urgent: false,
@@ -180,42 +196,37 @@ impl TrackedAlert {
         }
     }
 
-    fn found(&mut self, alert: &HealthAlert, outstanding: usize, now: Timestamp) {
+    fn found(&mut self, diagnosis: &Diagnosis, outstanding: usize, now: Timestamp) {
         let count = |is_same: bool, before: u32| if is_same { before.saturating_add(1) } else { 1 };
         self.checks = self.checks.saturating_add(1);
-        self.same_parts = count(alert.parts == self.alert.parts, self.same_parts);
-        self.same_urgency = count(
-            alert.is_urgent() == self.alert.is_urgent(),
-            self.same_urgency,
-        );
-        if self.alert.is_converging() {
+        let (alert, before) = (&diagnosis.alert, &self.diagnosis.alert);
+        self.same_parts = count(alert.parts == before.parts, self.same_parts);
+        self.same_urgency = count(alert.urgent == before.urgent, self.same_urgency);
+        if self.diagnosis.is_converging() {
             self.stalled_since = now;
         }
         // Steps run one at a time, so a service also waits for those of the others.
         if outstanding < self.least_outstanding {
             (self.least_outstanding, self.progressed_at) = (outstanding, now);
         }
-        (self.alert, self.is_present) = (alert.clone(), true);
-        self.roots.extend(alert.roots.iter().cloned());
-        self.faults.extend(alert.faults.iter().cloned());
-        self.nodes.extend(alert.nodes.iter().cloned());
-        if self.is_open
-            && self.same_urgency == CHECKS_TO_OPEN
-            && self.is_urgent != alert.is_urgent()
-        {
+        (self.diagnosis, self.is_present) = (diagnosis.clone(), true);
+        self.roots.extend(diagnosis.roots.iter().cloned());
+        self.faults.extend(diagnosis.faults.iter().cloned());
+        self.nodes.extend(diagnosis.nodes.iter().cloned());
+        if self.is_open && self.same_urgency == CHECKS_TO_OPEN && self.is_urgent != alert.urgent {
             self.open();
         }
     }
 
     fn open(&mut self) {
-        (self.is_open, self.is_urgent) = (true, self.alert.is_urgent());
-        self.recoveries.clone_from(&self.alert.recoveries);
+        (self.is_open, self.is_urgent) = (true, self.diagnosis.alert.urgent);
+        self.recoveries.clone_from(&self.diagnosis.recoveries);
     }
 
     fn is_due(&self, now: Timestamp, patience: SignedDuration) -> bool {
         // A clock that was set back must not postpone an alert.
         let has_waited = now.duration_since(self.since.max(self.progressed_at)).abs() >= CONVERGING
-            || match self.alert.delay {
+            || match self.diagnosis.delay {
                 AlertDelay::None => true,
                 AlertDelay::Short => now.duration_since(self.stalled_since).abs() >= patience,
                 AlertDelay::Converging => false,
@@ -233,11 +244,11 @@ impl TrackedAlert {
             })
     }
 
-    /// Whether `alert` is what remains of this one, and no worse.
-    fn left_behind(&self, alert: &HealthAlert) -> bool {
-        let is_related =
-            !self.faults.is_disjoint(&alert.faults) || !self.nodes.is_disjoint(&alert.nodes);
-        is_related && (self.is_urgent || !alert.is_urgent())
+    /// Whether `diagnosis` is what remains of this one, and no worse.
+    fn left_behind(&self, diagnosis: &Diagnosis) -> bool {
+        let is_related = !self.faults.is_disjoint(&diagnosis.faults)
+            || !self.nodes.is_disjoint(&diagnosis.nodes);
+        is_related && (self.is_urgent || !diagnosis.alert.urgent)
     }
 
     fn recovery(&self, report: &HealthReport) -> Option<String> {
@@ -252,8 +263,8 @@ impl TrackedAlert {
 
 #[cfg(test)]
 mod tests {
-    use super::super::alert::AlertKind;
     use super::*;
+    use crate::report::alert::AlertKind;
     use crate::report::message::{Level, Message};
 
     /// `d`: a full disk with a member down. `m`: the member alone. `j`: it joins. `?`: their node
@@ -267,10 +278,14 @@ mod tests {
             _ => (&[], AlertDelay::None),
         };
         let faults: BTreeSet<String> = faults.iter().map(|id| (*id).to_owned()).collect();
-        let alert = faults.first().map(|root| HealthAlert {
-            key: (AlertKind::Service, root.clone()),
-            message: Message::new(Level::Attention, "It fails."),
-            parts: faults.clone(),
+        let diagnosis = faults.first().map(|root| Diagnosis {
+            alert: Alert {
+                parts: faults.clone(),
+                ..Alert::new(
+                    AlertKind::Component.about(root),
+                    Message::new(Level::Attention, "It fails."),
+                )
+            },
             delay,
             roots: [root.clone()].into(),
             faults: faults.clone(),
@@ -278,7 +293,7 @@ mod tests {
             recoveries: Vec::new(),
         });
         HealthReport {
-            alerts: Vec::from_iter(alert),
+            diagnoses: Vec::from_iter(diagnosis),
             in_maintenance: Some(check == 'r'),
             outstanding: 0,
             states: faults
@@ -293,8 +308,8 @@ mod tests {
     fn an_alert_ends_when_only_the_impact_of_an_older_one_is_left() {
         let (mut tracker, mut now) = (AlertTracker::default(), Timestamp::UNIX_EPOCH);
         let mut both = report('d');
-        both.alerts[0].faults.remove("M");
-        both.alerts.extend(report('m').alerts);
+        both.diagnoses[0].faults.remove("M");
+        both.diagnoses.extend(report('m').diagnoses);
         for (found, open) in [(report('d'), 1), (both, 2), (report('d'), 1)] {
             for _ in 0..CHECKS_TO_OPEN {
                 now += SignedDuration::from_mins(1);
@@ -312,9 +327,9 @@ mod tests {
         for (delay, expected) in [(AlertDelay::Short, true), (AlertDelay::None, false)] {
             let (mut tracker, mut found) = (AlertTracker::default(), report('j'));
             assert!(!tracker.only_awaits_members());
-            let mut other = found.alerts[0].clone();
-            (other.key.1, other.delay) = ("other".to_owned(), delay);
-            found.alerts.push(other);
+            let mut other = found.diagnoses[0].clone();
+            (other.alert.key.subject, other.delay) = ("other".to_owned(), delay);
+            found.diagnoses.push(other);
             tracker.advance(&found, Timestamp::UNIX_EPOCH, SignedDuration::from_mins(1));
             assert_eq!(tracker.only_awaits_members(), expected);
         }
@@ -355,7 +370,10 @@ mod tests {
                 now += SignedDuration::from_secs(20);
                 tracker.advance(&report(check), now, SignedDuration::from_secs(60));
                 let first = tracker.alerts.values().find(|it| it.is_open);
-                first.map_or_else(|| ".".to_owned(), |it| it.alert.key.1.clone())
+                first.map_or_else(
+                    || ".".to_owned(),
+                    |it| it.diagnosis.alert.key.subject.clone(),
+                )
             });
             assert_eq!(found.collect::<String>(), open, "{checks}");
         }

@@ -1,6 +1,7 @@
 //! Writes reports for people and CI servers, one module for each kind. Nothing here prints: the
 //! caller decides where the text goes.
 
+pub mod alert;
 pub mod alike;
 pub mod applications;
 pub mod check;

@@ -11,6 +11,8 @@ use jiff::{Timestamp, Zoned};
 
 pub use facts::{ClusterFacts, LastRoll, RolledBy};
 pub use held_commit::{HeldCommit, holders};
+pub use node_stand::is_stuck;
+pub use steps::stuck_steps;
 pub use windlass_model::reason::BY_A_PERSON;
 
 use windlass_engine::observed::{NodeObservation, Observed};
@@ -19,6 +21,7 @@ use windlass_model::ids::NodeName;
 use self::node_stand::{NodeStand, NodeStands};
 use self::steps::{behind, chosen, steps};
 use self::went_back::went_back;
+use super::alert::{Alert, AlertKind};
 use super::message::{Level, Message, Step, Text};
 use super::node_list::{node_list, part_with_verb, with_verb};
 use super::site_health::SiteHealth;
@@ -33,11 +36,32 @@ pub fn message(facts: &ClusterFacts) -> Message {
     compose(facts, true)
 }
 
-/// The same without what health alerts report: the sites, and what to do about unreachable nodes.
-pub fn beside_alerts(facts: &ClusterFacts) -> Message {
-    let mut facts = facts.clone();
-    facts.sites = SiteHealth::default();
-    compose(&facts, false)
+/// In the order of the web UI: a stuck node, outages, a rollback, other alerts.
+pub fn with_alerts(facts: &ClusterFacts, alerts: &[Alert]) -> Vec<Message> {
+    // Refused logins usually have one reason, which the nodes' message gives once.
+    let is_login = |alert: &Alert| {
+        let seen = facts.observed.nodes.get(alert.key.subject.as_str());
+        let is_closed = seen.is_some() && matches!(NodeStand::of(seen, None), NodeStand::Closed(_));
+        alert.key.kind == AlertKind::NodeAway && !alert.urgent && is_closed
+    };
+    let shown = alerts.iter().filter(|alert| !is_login(alert));
+    let mut all: Vec<Message> = shown.map(|alert| alert.message.clone()).collect();
+    if all.is_empty() {
+        return vec![message(facts)];
+    }
+    // The alerts report the sites, and what to do about unreachable nodes.
+    let mut rest = facts.clone();
+    rest.sites = SiteHealth::default();
+    let nodes = compose(&rest, false);
+    let place = if facts.observed.states().any(is_stuck) {
+        0
+    } else {
+        all.iter()
+            .filter(|other| other.level >= nodes.level)
+            .count()
+    };
+    all.insert(place, nodes);
+    all
 }
 
 /// Whether the nodes' last roll was rolled back.

@@ -75,7 +75,7 @@ impl HealthHistory {
         let cluster = &self.cluster;
         let level = |tracked: &TrackedAlert| (tracked.is_open, tracked.is_urgent);
         for (key, tracked) in &self.tracker.alerts {
-            let message = &tracked.alert.message;
+            let message = &tracked.diagnosis.alert.message;
             let (headline, next) = (
                 message.headline.plain(),
                 message.steps.iter().find_map(|it| it.command.as_deref()),
@@ -89,7 +89,7 @@ impl HealthHistory {
         }
         for (key, tracked) in &before.alerts {
             if tracked.is_open && !self.tracker.alerts.contains_key(key) {
-                let words = self.tracker.recoveries.get(key).unwrap_or(&key.1);
+                let words = self.tracker.recoveries.get(key).unwrap_or(&key.subject);
                 tracing::info!(%cluster, "resolved: {words}");
             }
         }

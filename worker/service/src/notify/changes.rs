@@ -1,8 +1,8 @@
-//! Turns a cluster's concerns and new reports into changes of state: opened, still open, resolved.
+//! Turns a cluster's alerts and new reports into changes of state: opened, still open, resolved.
 //! It does no I/O and reads no clock.
 //!
-//! How a roll ended is announced from its report, because a newer roll may replace the concern
-//! between two polls. The concern then only causes the reminders.
+//! How a roll ended is announced from its report, because a newer roll may replace the alert
+//! between two polls. The alert then only causes the reminders.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,13 +12,15 @@ use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
 use windlass_model::ids::Digest;
 use windlass_report::preview::repeats;
+use windlass_report::report::alert::{Alert, AlertKey, AlertKind, Alerts};
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::Message;
 
 use super::notification::{Notification, NotificationChange};
 use super::wording::{self, ReminderReason, report_message};
-use crate::overview::concern::{Concern, ConcernKind, ConcernParts, ConcernRecoveries, Concerns};
-use crate::overview::of_reports::is_about_nodes;
+use crate::overview::compat::ConcernKind;
+use crate::overview::of_reports::{is_about_nodes, is_inconclusive, kind_of};
+use crate::overview::paths;
 
 pub(super) const DAY: SignedDuration = SignedDuration::from_hours(24);
 const WEEK: SignedDuration = SignedDuration::from_hours(7 * 24);
@@ -34,11 +36,7 @@ const EASING: SignedDuration = SignedDuration::from_secs(20);
 pub(super) struct ClusterPoll<'a> {
     pub(super) cluster: &'a str,
     /// `None`: they could not be read.
-    pub(super) concerns: Option<&'a Concerns>,
-    pub(super) parts: &'a ConcernParts,
-    /// Those of which nothing is known at the moment.
-    pub(super) silent_parts: &'a ConcernParts,
-    pub(super) recoveries: &'a ConcernRecoveries,
+    pub(super) alerts: Option<&'a Alerts>,
     /// Those stored since the last poll, the oldest first.
     pub(super) reports: &'a [Report],
     pub(super) now: Timestamp,
@@ -63,13 +61,13 @@ pub(super) struct AnnouncedState {
     pub(super) report: i64,
     /// A failed roll was announced, and no good one since; with whether it was urgent.
     failed: Option<bool>,
-    /// A report of this kind was announced, and its concern has not been seen yet.
+    /// A report of this kind was announced, and its alert has not been seen yet.
     awaited: Option<ConcernKind>,
-    open: BTreeMap<String, OpenConcern>,
+    open: BTreeMap<String, AnnouncedAlert>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct OpenConcern {
+struct AnnouncedAlert {
     kind: ConcernKind,
     subject: String,
     /// As announced last.
@@ -114,69 +112,72 @@ impl AnnouncedState {
         let mut found: Vec<_> = reports
             .filter_map(|own| self.of_report(own, poll))
             .collect();
-        let Some(concerns) = poll.concerns else {
+        let Some(alerts) = poll.alerts else {
             return found;
         };
         let mut gone = std::mem::take(&mut self.open);
-        for concern in &concerns.open {
-            let key = key(concern.kind, &concern.subject);
+        for alert in &alerts.open {
+            let key = key(ConcernKind::of(alert.key.kind), &alert.key.subject);
             let known = gone.remove(&key).or_else(|| self.open.remove(&key));
-            let Some(mut open) = self.track(known, concern, poll.now) else {
+            let Some(mut open) = self.track(known, alert, poll.now) else {
                 continue;
             };
-            found.extend(open.announce(concern, poll));
+            found.extend(open.announce(alert, alerts, poll));
             self.open.insert(key, open);
         }
         for (key, mut open) in gone {
-            open.unheard |= !open.silent_parts(poll).is_empty();
-            if open.is_unknown(concerns) || !open.silent_parts(poll).is_empty() {
+            let silent = open.entry_in(&alerts.silent_parts);
+            let is_unheard = silent.is_some_and(|silent| !silent.is_disjoint(&open.parts));
+            open.unheard |= is_unheard;
+            if is_unheard || open.is_unknown(alerts) {
                 self.open.insert(key, open);
             } else if open.announced && !open.ends_by_report {
-                found.push(open.resolved(poll));
+                found.push(open.resolved(alerts, poll));
             }
         }
         self.awaited.take_if(|kind| {
-            !concerns.unknown.contains(kind) || concerns.open.iter().any(|own| own.kind == *kind)
+            !kind.covers_any(&alerts.unknown)
+                || alerts.open.iter().any(|alert| kind.covers(alert.key.kind))
         });
         found
     }
 
     fn track(
         &self,
-        known: Option<OpenConcern>,
-        concern: &Concern,
+        known: Option<AnnouncedAlert>,
+        alert: &Alert,
         now: Timestamp,
-    ) -> Option<OpenConcern> {
-        let mut new = OpenConcern {
-            kind: concern.kind,
-            subject: concern.subject.clone(),
+    ) -> Option<AnnouncedAlert> {
+        let mut new = AnnouncedAlert {
+            kind: ConcernKind::of(alert.key.kind),
+            subject: alert.key.subject.clone(),
             headline: String::new(),
             path: String::new(),
             since: now,
             due: now,
             announced: false,
-            urgent: concern.urgent,
+            urgent: alert.urgent,
             ends_by_report: false,
             parts: BTreeSet::new(),
             differs: None,
             unheard: false,
         };
-        if self.awaited == Some(concern.kind) {
+        if self.awaited == Some(new.kind) {
             (new.announced, new.ends_by_report) = (true, true);
             new.due = later(now, DAY);
             return Some(new);
         }
         // What has come up meanwhile is no reminder of that.
         let is_other =
-            |own: &OpenConcern| own.unheard && own.headline != concern.message.headline.plain();
+            |own: &AnnouncedAlert| own.unheard && own.headline != alert.message.headline.plain();
         match known {
-            Some(known) if is_other(&known) && !concern.silenced => Some(OpenConcern {
+            Some(known) if is_other(&known) && !alert.silenced => Some(AnnouncedAlert {
                 parts: known.parts,
                 ..new
             }),
-            Some(known) if known.announced || !concern.silenced => Some(known),
-            _ if !concern.silenced => Some(new),
-            known if concern.kind == ConcernKind::Refused => {
+            Some(known) if known.announced || !alert.silenced => Some(known),
+            _ if !alert.silenced => Some(new),
+            known if alert.key.kind == AlertKind::Refused => {
                 let mut waiting = known.unwrap_or(new);
                 // Moved on once a minute, so that not every poll writes to the database.
                 if waiting.due < later(now, NEXT_ROLL - SignedDuration::from_mins(1)) {
@@ -190,28 +191,20 @@ impl AnnouncedState {
 
     fn of_report(&mut self, report: &Report, poll: &ClusterPoll<'_>) -> Option<Announcement> {
         let is_history = report.ended < self.since || later(report.ended, DAY) < poll.now;
-        let is_no_failure = report.outcome.was_called_off()
-            || report.is_refused_rollback()
-            || report.awaits_first_push();
-        let concern = key(ConcernKind::RolledBack, &report.commit);
-        let waits_again = report.outcome.waits_for_action() && self.open.contains_key(&concern);
-        if is_history || is_no_failure || waits_again || is_effect(report, poll) {
+        let alert = key(ConcernKind::of(AlertKind::RolledBack), &report.commit);
+        let waits_again = report.outcome.waits_for_action() && self.open.contains_key(&alert);
+        if is_history || is_inconclusive(report) || waits_again || is_effect(report, poll) {
             return None;
         }
-        let kind = match report.outcome {
-            Outcome::Stuck { .. } => Some(ConcernKind::Stuck),
-            Outcome::RolledBack { .. } => Some(ConcernKind::RolledBack),
-            Outcome::Refused { .. } => Some(ConcernKind::Refused),
-            _ => None,
-        };
+        let kind = kind_of(&report.outcome);
         let mut failed = self.failed.take();
-        for open in self.open.values_mut().filter(|open| is_of_roll(open.kind)) {
+        for open in self.open.values_mut().filter(|open| open.is_of_roll()) {
             if open.announced && !std::mem::replace(&mut open.ends_by_report, true) {
                 failed = failed.max(Some(open.urgent));
             }
         }
-        self.awaited = kind;
-        let is_stuck = kind == Some(ConcernKind::Stuck);
+        self.awaited = kind.map(ConcernKind::of);
+        let is_stuck = kind == Some(AlertKind::Stuck);
         let (change, urgent) = match (kind, failed, &report.outcome) {
             (Some(_), ..) => {
                 self.failed = failed.max(Some(is_stuck));
@@ -223,10 +216,10 @@ impl AnnouncedState {
             }
             (None, None, _) => return None,
         };
-        let path = format!("/clusters/{}/rolls/{}", poll.cluster, report.id);
+        let path = paths::of_roll(poll.cluster, report.id);
         let message = report_message(report, change);
         let notification = Notification {
-            kind: kind.map_or_else(|| "roll".to_owned(), word),
+            kind: kind.map_or_else(|| "roll".to_owned(), |kind| ConcernKind::of(kind).word()),
             subject: report.commit.clone(),
             urgent,
             ..Notification::new(change, poll.cluster, &message, report.ended)
@@ -238,26 +231,33 @@ impl AnnouncedState {
     }
 }
 
-impl OpenConcern {
-    fn announce(&mut self, concern: &Concern, poll: &ClusterPoll<'_>) -> Option<Announcement> {
+impl AnnouncedAlert {
+    fn announce(
+        &mut self,
+        alert: &Alert,
+        alerts: &Alerts,
+        poll: &ClusterPoll<'_>,
+    ) -> Option<Announcement> {
         let is_due = poll.now >= self.due;
-        let became_urgent = self.announced && concern.urgent && !self.urgent;
+        let became_urgent = self.announced && alert.urgent && !self.urgent;
         let is_kept = !self.parts.is_empty();
-        let parts = poll.parts.get(&(self.kind, self.subject.clone()));
-        let mut parts = parts.cloned().unwrap_or_default();
-        parts.extend(self.silent_parts(poll));
-        let has_eased = self.announced && self.urgent && !concern.urgent;
+        let mut parts = alert.parts.clone();
+        if let Some(silent) = alerts.silent_parts.get(&alert.key) {
+            // For all that is known, these are as they were.
+            parts.extend(silent & &self.parts);
+        }
+        let has_eased = self.announced && self.urgent && !alert.urgent;
         let settling = if has_eased { EASING } else { SETTLING };
-        let has_changed = self.has_changed(&parts, poll.now, settling);
-        self.unheard &= concern.silenced;
-        if concern.silenced || !(is_due || became_urgent || has_changed) {
+        let has_changed = self.has_changed(alert.key.kind, &parts, poll.now, settling);
+        self.unheard &= alert.silenced;
+        if alert.silenced || !(is_due || became_urgent || has_changed) {
             return None;
         }
         (self.parts, self.differs) = (parts, None);
-        let message = concern.message.clone();
+        let message = alert.message.clone();
         self.headline = message.headline.plain();
-        self.path.clone_from(&concern.path);
-        self.urgent |= concern.urgent;
+        self.path = paths::of_alert(poll.cluster, alert);
+        self.urgent |= alert.urgent;
         if !std::mem::replace(&mut self.announced, true) {
             self.due = later(poll.now, DAY);
             let mut opened = self.announcement(NotificationChange::Opened, &message, poll);
@@ -280,7 +280,7 @@ impl OpenConcern {
         };
         let message = wording::reminder(message, reason, poll.now.duration_since(self.since));
         let mut reminder = self.announcement(NotificationChange::StillOpen, &message, poll);
-        reminder.notification.urgent = concern.urgent || (has_eased && !is_due);
+        reminder.notification.urgent = alert.urgent || (has_eased && !is_due);
         if has_changed {
             // Else another worker's claim of an earlier change would pass for this one's.
             let parts: Vec<&str> = self.parts.iter().map(String::as_str).collect();
@@ -290,25 +290,32 @@ impl OpenConcern {
         Some(reminder)
     }
 
-    /// Those of its parts that may be as they were, for all that is known.
-    fn silent_parts(&self, poll: &ClusterPoll<'_>) -> BTreeSet<String> {
-        let silent = poll.silent_parts.get(&(self.kind, self.subject.clone()));
-        silent.map(|own| own & &self.parts).unwrap_or_default()
+    /// A search, because the stored kind may stand for several.
+    fn entry_in<'a, T>(&self, map: &'a BTreeMap<AlertKey, T>) -> Option<&'a T> {
+        map.iter()
+            .find(|(key, _)| self.kind.covers(key.kind) && key.subject == self.subject)
+            .map(|(_, entry)| entry)
+    }
+
+    fn is_of_roll(&self) -> bool {
+        use AlertKind::{Refused, RolledBack, Stuck};
+        self.kind.covers_any(&[Stuck, RolledBack, Refused])
     }
 
     /// Whether it has been about other parts for a while. That events are fewer is a person's doing.
     fn has_changed(
         &mut self,
+        kind: AlertKind,
         parts: &BTreeSet<String>,
         now: Timestamp,
         settling: SignedDuration,
     ) -> bool {
-        let differs = match self.kind {
-            ConcernKind::DeadEvents => !parts.is_subset(&self.parts),
+        let differs = match kind {
+            AlertKind::DeadEvents => !parts.is_subset(&self.parts),
             _ => *parts != self.parts,
         };
         // Earlier versions stored no parts. The nodes that lack a certificate change with every roll.
-        if self.parts.is_empty() || self.kind == ConcernKind::Certificate {
+        if self.parts.is_empty() || kind == AlertKind::Certificate {
             self.parts.clone_from(parts);
             return false;
         }
@@ -318,22 +325,22 @@ impl OpenConcern {
     }
 
     /// Whether its being absent says nothing. A node that is away does not tell how it is.
-    fn is_unknown(&self, concerns: &Concerns) -> bool {
-        let is_about = |node: &String| match self.kind {
-            ConcernKind::Drift | ConcernKind::Stuck => *node == self.subject,
-            ConcernKind::Members | ConcernKind::SiteDown => self.parts.contains(node),
-            _ => false,
+    fn is_unknown(&self, alerts: &Alerts) -> bool {
+        let is_of_node = self.kind.covers_any(&[AlertKind::Drift, AlertKind::Stuck]);
+        let is_of_service = self.kind.covers_any(&AlertKind::OF_SERVICES);
+        let is_about = |node: &String| {
+            (is_of_node && *node == self.subject) || (is_of_service && self.parts.contains(node))
         };
-        concerns.unknown.contains(&self.kind)
-            || concerns
+        self.kind.covers_any(&alerts.unknown)
+            || alerts
                 .open
                 .iter()
-                .any(|it| it.kind == ConcernKind::NodeAway && is_about(&it.subject))
+                .any(|alert| alert.key.kind == AlertKind::NodeAway && is_about(&alert.key.subject))
     }
 
-    /// As urgent as the concern was: an operator whom it woke must learn that it is over.
-    fn resolved(&self, poll: &ClusterPoll<'_>) -> Announcement {
-        let recovery = poll.recoveries.get(&(self.kind, self.subject.clone()));
+    /// As urgent as the alert was: an operator whom it woke must learn that it is over.
+    fn resolved(&self, alerts: &Alerts, poll: &ClusterPoll<'_>) -> Announcement {
+        let recovery = self.entry_in(&alerts.recoveries);
         let message = wording::resolved(
             recovery.unwrap_or(&self.headline),
             poll.now.duration_since(self.since),
@@ -348,7 +355,7 @@ impl OpenConcern {
         poll: &ClusterPoll<'_>,
     ) -> Announcement {
         let notification = Notification {
-            kind: word(self.kind),
+            kind: self.kind.word(),
             subject: clean(&self.subject),
             urgent: self.urgent,
             ..Notification::new(change, poll.cluster, message, poll.now)
@@ -360,13 +367,12 @@ impl OpenConcern {
     }
 }
 
-/// A refusal that only repeats a rollback, or that a node's concern explains. That concern may be
+/// A refusal that only repeats a rollback, or that a node's alert explains. That alert may be
 /// over by now, if a later report has come.
 fn is_effect(report: &Report, poll: &ClusterPoll<'_>) -> bool {
-    let mut concerns = poll.concerns.iter().flat_map(|concerns| &concerns.open);
-    let is_silenced = concerns.any(|own| {
-        own.silenced && own.kind == ConcernKind::Refused && own.subject == report.commit
-    });
+    let mut alerts = poll.alerts.iter().flat_map(|alerts| &alerts.open);
+    let is_silenced =
+        alerts.any(|alert| alert.silenced && alert.is(AlertKind::Refused, &report.commit));
     let Outcome::Refused { findings } = &report.outcome else {
         return false;
     };
@@ -374,18 +380,8 @@ fn is_effect(report: &Report, poll: &ClusterPoll<'_>) -> bool {
     repeats(&report.outcome) || ((is_silenced || is_followed) && is_about_nodes(findings))
 }
 
-fn is_of_roll(kind: ConcernKind) -> bool {
-    use ConcernKind::{Refused, RolledBack, Stuck};
-    matches!(kind, Stuck | RolledBack | Refused)
-}
-
-fn word(kind: ConcernKind) -> String {
-    let word = serde_json::to_value(kind).unwrap_or_default();
-    word.as_str().unwrap_or_default().to_owned()
-}
-
 fn key(kind: ConcernKind, subject: &str) -> String {
-    format!("{}/{subject}", word(kind))
+    format!("{}/{subject}", kind.word())
 }
 
 pub(super) fn later(time: Timestamp, by: SignedDuration) -> Timestamp {

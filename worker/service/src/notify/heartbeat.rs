@@ -69,7 +69,7 @@ impl PeriodicTask for HeartbeatTask {
             return Ok(interval);
         }
         let allowed = if self.config.despite_concerns {
-            PollVerdict::Concerns
+            PollVerdict::Alerts
         } else {
             PollVerdict::Well
         };

@@ -1,7 +1,7 @@
 //! Notifications: what needs a person, sent where that person reads.
 //!
 //! ```text
-//! concerns and reports ─► changes ─► claims ─► pacing ─► outbox ─► sender ─► targets/…
+//! alerts and reports ─► changes ─► claims ─► pacing ─► outbox ─► sender ─► targets/…
 //! ```
 //!
 //! `notifier` takes these steps and stores their state with the outbox in one transaction.

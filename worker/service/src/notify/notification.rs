@@ -35,7 +35,7 @@ pub struct Notification {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum NotificationChange {
+pub enum NotificationChange {
     Opened,
     StillOpen,
     Resolved,
@@ -47,7 +47,7 @@ pub(crate) enum NotificationChange {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum NotificationLevel {
+pub enum NotificationLevel {
     Fine,
     Attention,
     Trouble,

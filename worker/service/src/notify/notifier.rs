@@ -19,7 +19,7 @@ use super::claims::claim_at_broker;
 use super::pacing::{PacingRules, PacingState};
 use super::printed::unquote;
 use crate::config::NotifyConfig;
-use crate::overview::Overview;
+use crate::overview::ClusterOverview;
 use crate::overview::known::KnownCluster;
 use crate::periodic::PeriodicTask;
 use crate::worker_state::Api;
@@ -30,7 +30,7 @@ const POLL: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum PollVerdict {
     Well,
-    Concerns,
+    Alerts,
     Failed,
 }
 
@@ -114,7 +114,7 @@ impl Notifier {
 
     async fn poll(&self) -> anyhow::Result<PollVerdict> {
         let store = &self.api.store;
-        // After a downgrade the state may be unreadable; open concerns are then announced again.
+        // After a downgrade the state may be unreadable; open alerts are then announced again.
         let before = store.notification_state().await?;
         let before = before.and_then(|text| serde_json::from_str::<Stored>(&text).ok());
         let before = before.unwrap_or_default();
@@ -143,13 +143,13 @@ impl Notifier {
         Ok(verdict)
     }
 
-    /// Reminders of a refusal are made from its concern.
-    async fn overview(&self, cluster: &ClusterName) -> anyhow::Result<Overview> {
+    /// Reminders of a refusal are made from its alert.
+    async fn overview(&self, cluster: &ClusterName) -> anyhow::Result<ClusterOverview> {
         let mut known = KnownCluster::read(&self.api, cluster).await?;
         if let Some(report) = &mut known.latest {
             unquote(&mut report.outcome);
         }
-        Ok(Overview::new(known))
+        Ok(ClusterOverview::new(known))
     }
 
     async fn poll_cluster(
@@ -161,28 +161,22 @@ impl Notifier {
         let newest = store.report_stored_last(cluster).await?.unwrap_or(0);
         let overview = self.overview(cluster).await;
         let overview = overview.inspect_err(|error| self.log_once(error)).ok();
-        let parts = overview.as_ref().map(Overview::parts).unwrap_or_default();
-        let silent = overview.as_ref().map(Overview::silent_parts);
-        let recoveries = overview.as_ref().map(Overview::recoveries);
-        let concerns = overview.map(|own| own.concerns);
-        let verdict = match &concerns {
-            Some(concerns) if concerns.open.iter().all(|own| own.silenced) => PollVerdict::Well,
-            Some(_) => PollVerdict::Concerns,
+        let alerts = overview.map(|own| own.alerts);
+        let verdict = match &alerts {
+            Some(alerts) if alerts.firing().next().is_none() => PollVerdict::Well,
+            Some(_) => PollVerdict::Alerts,
             None => PollVerdict::Failed,
         };
         let reports = store.reports_after(cluster, announced.report).await?;
         if reports.iter().any(|report| report.id > newest) {
-            // A roll ended meanwhile, and the concerns may be from before it.
-            return Ok((Vec::new(), verdict.max(PollVerdict::Concerns)));
+            // A roll ended meanwhile, and the alerts may be from before it.
+            return Ok((Vec::new(), verdict.max(PollVerdict::Alerts)));
         }
         announced.report = newest;
         let now = Timestamp::now();
         let mut found = announced.advance(&ClusterPoll {
             cluster: cluster.as_str(),
-            concerns: concerns.as_ref(),
-            parts: &parts,
-            silent_parts: &silent.unwrap_or_default(),
-            recoveries: &recoveries.unwrap_or_default(),
+            alerts: alerts.as_ref(),
             reports: &reports,
             now,
             public_url: self.rules.public_url.as_deref(),
@@ -190,7 +184,7 @@ impl Notifier {
         });
         // After a start nothing is known yet, which is no good news.
         let verdict = match announced.is_open() || !self.api.ready.load(Ordering::Acquire) {
-            true => verdict.max(PollVerdict::Concerns),
+            true => verdict.max(PollVerdict::Alerts),
             false => verdict,
         };
         if let Some(shared) = self.claims.get(cluster)

@@ -2,14 +2,13 @@
 
 use windlass_engine::outcome::Outcome;
 use windlass_report::health::HealthState;
+use windlass_report::report::alert::{Alert, AlertKind};
 use windlass_report::report::message::{Level, Message, Text};
 use windlass_report::report::node_list::{part, part_with_verb, with_verb};
 use windlass_report::report::status;
 
-use super::concern::{Concern, ConcernKind};
-use super::gather::Overview;
+use super::gather::ClusterOverview;
 use super::known::KnownCluster;
-use super::of_health;
 use crate::roll::survey_details::RollbackTurn;
 use crate::roll::trace::{RollTrace, TraceStand};
 
@@ -45,9 +44,9 @@ impl StateMark {
         }
     }
 
-    pub(crate) fn of_concern(concern: &Concern) -> Self {
-        match (concern.kind, concern.message.level) {
-            (ConcernKind::RolledBack, _) => Self::Back,
+    pub(crate) fn of_alert(alert: &Alert) -> Self {
+        match (alert.key.kind, alert.message.level) {
+            (AlertKind::RolledBack, _) => Self::Back,
             (_, Level::Trouble) => Self::Stop,
             _ => Self::Warn,
         }
@@ -69,20 +68,20 @@ pub(crate) struct ClusterHeadline<'a> {
     pub(crate) mark: StateMark,
     pub(crate) message: Message,
     /// The one that the message is about.
-    pub(crate) concern: Option<&'a Concern>,
+    pub(crate) alert: Option<&'a Alert>,
 }
 
-pub(crate) fn headline(overview: &Overview) -> ClusterHeadline<'_> {
+pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
     let known = &overview.known;
     let worst = overview
-        .needs()
-        .min_by_key(|own| StateMark::of_concern(own));
+        .alerts
+        .firing()
+        .min_by_key(|own| StateMark::of_alert(own));
     // A roll may be what mends the rest.
-    let is_first =
-        |own: &&Concern| !known.is_busy() || StateMark::of_concern(own) == StateMark::Stop;
-    let concern = worst.filter(is_first);
-    let (mark, message) = match (concern, &known.rolling) {
-        (Some(own), _) => (StateMark::of_concern(own), own.message.clone()),
+    let is_first = |own: &&Alert| !known.is_busy() || StateMark::of_alert(own) == StateMark::Stop;
+    let alert = worst.filter(is_first);
+    let (mark, message) = match (alert, &known.rolling) {
+        (Some(own), _) => (StateMark::of_alert(own), own.message.clone()),
         (None, Some(trace)) => rolling(trace),
         (None, None) => match &known.details.rollback {
             Some(turn) => (StateMark::Busy, taking_back(turn)),
@@ -92,7 +91,7 @@ pub(crate) fn headline(overview: &Overview) -> ClusterHeadline<'_> {
     ClusterHeadline {
         mark,
         message,
-        concern,
+        alert,
     }
 }
 
@@ -147,13 +146,14 @@ fn with_health(known: &KnownCluster, (mark, rolled): (StateMark, Message)) -> (S
     else {
         return (mark, rolled);
     };
-    let found = of_health::tracked(known)
-        .filter(|it| it.is_present)
-        .map(|it| &it.alert);
-    if let Some(alert) = found.min_by_key(|alert| (alert.is_converging(), !alert.is_urgent())) {
-        let mut message = alert.message.clone();
+    let tracked = health.tracker.alerts.values();
+    let present = tracked
+        .filter(|tracked| tracked.is_present)
+        .map(|tracked| &tracked.diagnosis);
+    if let Some(worst) = present.min_by_key(|found| (found.is_converging(), !found.alert.urgent)) {
+        let mut message = worst.alert.message.clone();
         message.steps.clear();
-        let mark = if alert.is_converging() {
+        let mark = if worst.is_converging() {
             StateMark::Busy
         } else {
             StateMark::Warn

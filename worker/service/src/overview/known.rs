@@ -10,6 +10,7 @@ use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
 use windlass_model::ids::ClusterName;
 use windlass_report::preview::repeats;
+use windlass_report::report::alert::Alert;
 use windlass_report::report::message::{Level, Message, Text};
 use windlass_report::report::refusal::hinted;
 use windlass_report::report::roll::{self, RollSubject};
@@ -17,6 +18,7 @@ use windlass_report::report::rollback::TakenCommit;
 use windlass_report::report::status::RolledBy;
 
 use super::latest::went_back;
+use super::paths;
 use crate::certificates::CertificateStatus;
 use crate::roll::cluster_survey::{ClusterSurvey, NodeSurvey};
 use crate::roll::survey_details::SurveyDetails;
@@ -127,14 +129,15 @@ impl KnownCluster {
 
     /// The address of one of the cluster's views.
     pub fn path(&self, view: &str) -> String {
-        match view {
-            "" => format!("/clusters/{}", self.cluster),
-            view => format!("/clusters/{}/{view}", self.cluster),
-        }
+        paths::of_view(self.cluster.as_str(), view)
     }
 
     pub fn roll_path(&self, report: &Report) -> String {
-        self.path(&format!("rolls/{}", report.id))
+        paths::of_roll(self.cluster.as_str(), report.id)
+    }
+
+    pub(crate) fn alert_path(&self, alert: &Alert) -> String {
+        paths::of_alert(self.cluster.as_str(), alert)
     }
 
     /// The request's title where the commit merges one.

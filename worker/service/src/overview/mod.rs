@@ -1,18 +1,18 @@
 //! What the worker knows of a cluster, for people: the page, the summary, notifications and metrics
 //! read it here, so that they agree. Nothing is decided by it.
 
-pub mod concern;
+pub mod compat;
 pub mod dead_events;
 mod gather;
 pub(crate) mod headline;
 pub(crate) mod known;
 pub mod latest;
-mod of_health;
 mod of_nodes;
 pub(crate) mod of_reports;
-mod of_services;
+pub(crate) mod of_services;
+pub(crate) mod paths;
 
-pub use gather::{Overview, concerns};
+pub(crate) use gather::ClusterOverview;
 
 #[cfg(test)]
 mod tests;

@@ -1,44 +1,53 @@
-//! Concerns about stuck nodes and drift, in the words of `windlass status` and `windlass drift`.
+//! Alerts about stuck nodes and drift, in the words of `windlass status` and `windlass drift`.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use windlass_adapters::store::latest_roll::ROLLBACK;
-use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
 use windlass_model::ids::NodeName;
+use windlass_report::report::alert::{Alert, AlertKind};
 use windlass_report::report::drift;
 use windlass_report::report::message::{Level, Message};
-use windlass_report::report::status::{self, ClusterFacts};
+use windlass_report::report::status::stuck_steps;
 use windlass_report::report::times::moment;
 
-use super::concern::{Concern, ConcernKind};
 use super::known::KnownCluster;
 use super::latest;
 use crate::roll::cluster_survey::{Lasting, NodeSurvey, SurveyFault};
 
-pub(super) fn concerns(known: &KnownCluster) -> Vec<Concern> {
-    let mut all = left_stuck(known);
-    let Some(survey) = known.nodes() else {
-        return all;
-    };
-    for (fault, lasting) in &survey.faults {
-        let Some(mut concern) = of_fault(known, survey, fault, lasting) else {
-            continue;
-        };
-        let is_stuck = all
-            .iter()
-            .any(|it| it.kind == ConcernKind::Stuck && it.subject == concern.subject);
-        concern.silenced |= is_stuck;
-        if !is_stuck || concern.kind != ConcernKind::Stuck {
-            all.push(concern);
+/// `unreachable`: the health check's alerts about nodes. A stuck node silences its other alerts.
+pub(super) fn alerts(known: &KnownCluster, unreachable: Vec<Alert>) -> Vec<Alert> {
+    let (mut stuck, mut others) = (left_stuck(known), unreachable);
+    let mut stuck_nodes: BTreeSet<_> = stuck
+        .iter()
+        .map(|alert| alert.key.subject.clone())
+        .collect();
+    if let Some(survey) = known.nodes() {
+        for (fault, lasting) in &survey.faults {
+            match fault {
+                SurveyFault::Stuck(node) => {
+                    let is_new = stuck_nodes.insert(node.to_string());
+                    stuck.extend(is_new.then(|| says_stuck(known, survey, node, lasting)));
+                }
+                SurveyFault::Drift(node) => others.push(drifted(survey, node, lasting)),
+                // The health check raises these.
+                SurveyFault::Away(_) | SurveyFault::SitesDown => {}
+            }
+        }
+        let down = &survey.facts.sites.down;
+        for alert in &mut stuck {
+            alert.parts = down.iter().map(|site| site.url.clone()).collect();
         }
     }
-    all
+    for alert in &mut others {
+        alert.silenced |= stuck_nodes.contains(&alert.key.subject);
+    }
+    stuck.into_iter().chain(others).collect()
 }
 
 /// The nodes that the latest roll left stuck, and that have not been seen since or do not say so
 /// themselves.
-fn left_stuck(known: &KnownCluster) -> Vec<Concern> {
+fn left_stuck(known: &KnownCluster) -> Vec<Alert> {
     let Some(report) = &known.latest else {
         return Vec::new();
     };
@@ -70,71 +79,38 @@ fn left_stuck(known: &KnownCluster) -> Vec<Concern> {
             message
                 .about
                 .extend(seen.and_then(|seen| seen.facts.sites.sentence()));
-            Concern {
-                kind: ConcernKind::Stuck,
-                subject: stuck.node.to_string(),
-                message,
-                path: known.roll_path(report),
+            Alert {
                 urgent: true,
-                silenced: false,
+                report: Some(report.id),
+                ..Alert::new(AlertKind::Stuck.about(stuck.node.as_str()), message)
             }
         });
     open.collect()
 }
 
-fn of_fault(
+/// Never silenced: a node does not say so by chance.
+fn says_stuck(
     known: &KnownCluster,
     survey: &NodeSurvey,
-    fault: &SurveyFault,
+    node: &NodeName,
     lasting: &Lasting,
-) -> Option<Concern> {
+) -> Alert {
     let since = moment(lasting.since, &known.now);
-    let of_node = |node: &NodeName| (node.to_string(), known.path(&format!("nodes/{node}")));
-    let (kind, (subject, path), message) = match fault {
-        SurveyFault::Stuck(node) => {
-            let headline = format!("{node} has been stuck between two releases since {since}.");
-            let message = alone(survey, node, Message::new(Level::Trouble, headline));
-            let message = message.about(format!("Rolls are blocked until {node} is healthy."));
-            (ConcernKind::Stuck, of_node(node), message)
-        }
-        SurveyFault::Drift(node) => (ConcernKind::Drift, of_node(node), drifted(survey, node)),
-        // `of_health` has these.
-        SurveyFault::Away(_) | SurveyFault::SitesDown => return None,
-    };
-    Some(Concern {
-        urgent: message.level == Level::Trouble,
-        // A node that says that it is stuck does not say so by chance.
-        silenced: !lasting.is_sure() && kind != ConcernKind::Stuck,
-        kind,
-        subject,
-        message,
-        path,
-    })
+    let headline = format!("{node} has been stuck between two releases since {since}.");
+    let mut message = Message::new(Level::Trouble, headline);
+    message.about.extend(survey.facts.sites.sentence());
+    message.steps = stuck_steps(&survey.facts, node);
+    let message = message.about(format!("Rolls are blocked until {node} is healthy."));
+    Alert::new(AlertKind::Stuck.about(node.as_str()), message)
 }
 
-/// Adds what `windlass status` would have a person do about this node, and whether a site is down.
-fn alone(survey: &NodeSurvey, node: &NodeName, mut message: Message) -> Message {
-    let all = &survey.facts;
-    let seen = all.observed.nodes.get(node).cloned();
-    let facts = ClusterFacts {
-        observed: Observed {
-            nodes: seen.map(|seen| (node.clone(), seen)).into_iter().collect(),
-            found: BTreeMap::new(),
-        },
-        order: vec![node.clone()],
-        logins: all.logins.clone(),
-        roller: all.roller,
-        ..ClusterFacts::default()
-    };
-    message.about.extend(all.sites.sentence());
-    message.steps = status::message(&facts).steps;
-    message
-}
-
-fn drifted(survey: &NodeSurvey, node: &NodeName) -> Message {
+fn drifted(survey: &NodeSurvey, node: &NodeName, lasting: &Lasting) -> Alert {
     let own = survey.changes.iter().filter(|own| own.node == *node);
     let own: Vec<_> = own.cloned().collect();
     let mut message = drift::message(&own, &[], 1, survey.model.cluster.policy.drift);
     message.steps = std::mem::take(&mut message.options);
-    message
+    Alert {
+        silenced: !lasting.is_sure(),
+        ..Alert::new(AlertKind::Drift.about(node.as_str()), message)
+    }
 }

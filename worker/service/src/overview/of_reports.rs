@@ -1,12 +1,12 @@
-//! The concern that the latest report leaves: a commit that went back or was refused.
+//! The alert that the latest report leaves: a commit that went back or was refused.
 
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
 use windlass_model::codes::{Code, nodes, plan};
 use windlass_model::finding::{Findings, Severity};
 use windlass_report::preview::repeats;
+use windlass_report::report::alert::{Alert, AlertKind};
 
-use super::concern::{Concern, ConcernKind};
 use super::known::KnownCluster;
 
 /// Refusals that only say how a node is.
@@ -21,34 +21,46 @@ const OF_NODES: [Code; 8] = [
     plan::STUCK,
 ];
 
-/// `causes`: the concerns about nodes.
-pub(super) fn concern(known: &KnownCluster, causes: &[Concern]) -> Option<Concern> {
-    let report = known.latest.as_ref().filter(|it| !it.awaits_first_push())?;
-    let (kind, silenced) = match &report.outcome {
-        outcome if outcome.was_called_off() || report.is_refused_rollback() => return None,
-        Outcome::RolledBack { .. } => (ConcernKind::RolledBack, false),
-        outcome if repeats(outcome) => (ConcernKind::RolledBack, false),
-        Outcome::Refused { findings } => {
-            let is_effect = is_about_nodes(findings) && is_explained(known, report, causes);
-            (ConcernKind::Refused, is_effect)
+/// Such a report neither raises an alert nor announces the end of one.
+pub(crate) fn is_inconclusive(report: &Report) -> bool {
+    report.outcome.was_called_off() || report.is_refused_rollback() || report.awaits_first_push()
+}
+
+pub(crate) fn kind_of(outcome: &Outcome) -> Option<AlertKind> {
+    match outcome {
+        Outcome::Stuck { .. } => Some(AlertKind::Stuck),
+        Outcome::RolledBack { .. } => Some(AlertKind::RolledBack),
+        Outcome::Refused { .. } if repeats(outcome) => Some(AlertKind::RolledBack),
+        Outcome::Refused { .. } => Some(AlertKind::Refused),
+        _ => None,
+    }
+}
+
+/// `causes`: the alerts about nodes.
+pub(super) fn alert(known: &KnownCluster, causes: &[Alert]) -> Option<Alert> {
+    let report = known
+        .latest
+        .as_ref()
+        .filter(|last| !is_inconclusive(last))?;
+    let kind = kind_of(&report.outcome)?;
+    let is_effect = match (kind, &report.outcome) {
+        // `of_nodes` has one for each node.
+        (AlertKind::Stuck, _) => return None,
+        (AlertKind::Refused, Outcome::Refused { findings }) => {
+            is_about_nodes(findings) && is_explained(known, report, causes)
         }
-        _ => return None,
+        _ => false,
     };
+    let rolling = known.rolling.as_ref();
+    let may_be_corrected = rolling.is_some_and(|roll| roll.commit != report.commit);
     let mut message = known.told(report, &report.outcome);
     let sites = known.fresh_nodes().map(|own| &own.facts.sites);
     message.about.extend(sites.and_then(|own| own.sentence()));
-    Some(Concern {
-        kind,
-        subject: report.commit.clone(),
-        message,
-        path: known.roll_path(report),
+    Some(Alert {
         urgent: false,
-        // The roll under way may be its correction.
-        silenced: silenced
-            || known
-                .rolling
-                .as_ref()
-                .is_some_and(|it| it.commit != report.commit),
+        silenced: is_effect || may_be_corrected,
+        report: Some(report.id),
+        ..Alert::new(kind.about(&report.commit), message)
     })
 }
 
@@ -57,8 +69,8 @@ pub(crate) fn is_about_nodes(findings: &Findings) -> bool {
     errors.all(|error| OF_NODES.contains(&error.code) || error.code == plan::QUARANTINED)
 }
 
-/// The node's own concern is open or may be about to, or the refusal keeps no commit waiting.
-fn is_explained(known: &KnownCluster, report: &Report, causes: &[Concern]) -> bool {
+/// The node's own alert is open or may be about to, or the refusal keeps no commit waiting.
+fn is_explained(known: &KnownCluster, report: &Report, causes: &[Alert]) -> bool {
     !causes.is_empty()
         || (report.bundle.is_some() && known.fresh_nodes().is_none())
         || known.record.rolled.as_ref() == Some(&report.commit)

@@ -1,12 +1,15 @@
-//! Concerns about what runs between rolls: certificates, the broker, the Git server, dead events.
+//! Alerts about what runs between rolls: certificates, the broker, the Git server, dead events.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::SignedDuration;
+use windlass_model::acme::served::ServedStatus;
 use windlass_model::codes::checks::{CERTIFICATE_BEHIND, CERTIFICATE_ORDER};
+use windlass_report::report::alert::{Alert, AlertKey, AlertKind};
 use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_report::report::refusal::{finding_step, hinted};
 use windlass_report::report::times::moment;
 
-use super::concern::{Concern, ConcernKind};
 use super::dead_events;
 use super::known::KnownCluster;
 use crate::certificates::CertificateView;
@@ -18,30 +21,25 @@ const BROKER_PATIENCE: SignedDuration = SignedDuration::from_secs(30);
 /// A certificate with fewer days cannot wait for the morning.
 const URGENT_DAYS: i64 = 3;
 
-/// `causes`: the concerns about nodes and reports.
-pub(super) fn concerns(known: &KnownCluster, causes: &[Concern]) -> Vec<Concern> {
+/// `causes`: the alerts about nodes and reports.
+pub(super) fn alerts(known: &KnownCluster, causes: &[Alert]) -> Vec<Alert> {
     let mut all = Vec::new();
     let certificates = known.certificates.iter().flat_map(|own| &own.certificates);
     all.extend(certificates.filter_map(|view| certificate(known, view, causes)));
     all.extend(broker(known));
     all.extend(repository(known));
     let dead = known.survey.dead.as_deref().filter(|dead| !dead.is_empty());
-    all.extend(dead.map(|dead| Concern {
-        kind: ConcernKind::DeadEvents,
-        subject: "events".to_owned(),
-        message: dead_events::message(dead),
-        path: known.path("waiting"),
-        urgent: false,
-        silenced: false,
+    all.extend(dead.map(|dead| Alert {
+        parts: dead.iter().map(|event| event.id.clone()).collect(),
+        ..Alert::new(
+            AlertKind::DeadEvents.about("events"),
+            dead_events::message(dead),
+        )
     }));
     all
 }
 
-fn certificate(
-    known: &KnownCluster,
-    view: &CertificateView,
-    causes: &[Concern],
-) -> Option<Concern> {
+fn certificate(known: &KnownCluster, view: &CertificateView, causes: &[Alert]) -> Option<Alert> {
     // An order that fails long before the end is tried again, and needs nobody yet.
     let mut findings = view.findings.iter();
     let first = findings.find(|own| own.code != CERTIFICATE_ORDER || view.in_use.is_none())?;
@@ -49,24 +47,40 @@ fn certificate(
     let others = view.findings.iter().filter(|own| *own != first);
     message.steps.extend(others.map(finding_step));
     message.steps.extend(first.hint.as_deref().map(hinted));
-    let served = view.served.iter().filter_map(|own| own.days_left);
-    let days = served
-        .chain(view.in_use.as_ref().map(|own| own.days_left))
-        .min();
     // A renewal reaches the nodes by a roll.
     let waits = known.is_busy() || !causes.is_empty();
     let is_behind = first.code == CERTIFICATE_BEHIND;
-    Some(Concern {
-        kind: ConcernKind::Certificate,
-        subject: view.name.to_string(),
-        message,
-        path: known.path("certificates"),
-        urgent: !is_behind && days.is_some_and(|days| days < URGENT_DAYS),
+    Some(Alert {
+        urgent: !is_behind && days_left(view).is_some_and(|days| days < URGENT_DAYS),
         silenced: is_behind && waits,
+        parts: serving(view, ServedStatus::Behind),
+        ..Alert::new(AlertKind::Certificate.about(view.name.as_str()), message)
     })
 }
 
-fn broker(known: &KnownCluster) -> Option<Concern> {
+/// Of the copy that expires first, on a node or at the worker.
+pub(crate) fn days_left(view: &CertificateView) -> Option<i64> {
+    let served = view.served.iter().filter_map(|copy| copy.days_left);
+    let in_use = view.in_use.as_ref().map(|copy| copy.days_left);
+    served.chain(in_use).min()
+}
+
+/// By certificate, the nodes that do not show which one they serve.
+pub(super) fn silent_nodes(known: &KnownCluster) -> BTreeMap<AlertKey, BTreeSet<String>> {
+    let views = known.certificates.iter().flat_map(|all| &all.certificates);
+    let silent = views.map(|view| {
+        let key = AlertKind::Certificate.about(view.name.as_str());
+        (key, serving(view, ServedStatus::Silent))
+    });
+    silent.filter(|(_, nodes)| !nodes.is_empty()).collect()
+}
+
+fn serving(view: &CertificateView, status: ServedStatus) -> BTreeSet<String> {
+    let served = view.served.iter().filter(|copy| copy.stand == status);
+    served.map(|copy| copy.node.to_string()).collect()
+}
+
+fn broker(known: &KnownCluster) -> Option<Alert> {
     let since = known.survey.broker_away?;
     let headline = format!(
         "The broker has been unreachable since {}.",
@@ -77,17 +91,13 @@ fn broker(known: &KnownCluster) -> Option<Concern> {
         .step(Step::new(
             "Check that the broker is running (`queue` in worker.yaml).",
         ));
-    Some(Concern {
-        kind: ConcernKind::BrokerAway,
-        subject: "broker".to_owned(),
-        message,
-        path: known.path(""),
-        urgent: false,
+    Some(Alert {
         silenced: known.now.timestamp().duration_since(since) < BROKER_PATIENCE,
+        ..Alert::new(AlertKind::BrokerAway.about("broker"), message)
     })
 }
 
-fn repository(known: &KnownCluster) -> Option<Concern> {
+fn repository(known: &KnownCluster) -> Option<Alert> {
     let RepositoryState::Away { why, since, polls } = &known.details.repository else {
         return None;
     };
@@ -103,12 +113,8 @@ fn repository(known: &KnownCluster) -> Option<Concern> {
     .step(Step::new(
         "Check that the server is running (`repository.url` in worker.yaml).",
     ));
-    Some(Concern {
-        kind: ConcernKind::RepositoryAway,
-        subject: "repository".to_owned(),
-        message,
-        path: known.path(""),
-        urgent: false,
+    Some(Alert {
         silenced: *polls < SURE_AFTER,
+        ..Alert::new(AlertKind::RepositoryAway.about("repository"), message)
     })
 }

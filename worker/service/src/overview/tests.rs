@@ -1,4 +1,4 @@
-//! Which concerns follow from what is known, and which of them silence others.
+//! Which alerts follow from what is known, and which of them silence others.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,12 +17,13 @@ use windlass_model::snapshot::Snapshot;
 use windlass_report::health::{
     AlertTracker, Availability, HealthFacts, HealthGrid, HealthReport, HealthTopology,
 };
-use windlass_report::report::status::ClusterFacts;
-
-use super::Overview;
-use super::concern::ConcernKind::{
+use windlass_report::report::alert::AlertKind::{
     self, BrokerAway, Certificate, NodeAway, Refused, RepositoryAway, Stuck,
 };
+use windlass_report::report::status::ClusterFacts;
+
+use super::ClusterOverview;
+use super::compat::{ConcernKind, Overview};
 use super::known::KnownCluster;
 use crate::certificates::fixture::{defined, in_use, served_by};
 use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
@@ -152,10 +153,11 @@ fn refused(mut known: KnownCluster, code: Code, trigger: &str) -> KnownCluster {
 }
 
 /// With whether each is urgent.
-fn needs(known: KnownCluster) -> Vec<(ConcernKind, bool)> {
-    Overview::new(known)
-        .needs()
-        .map(|own| (own.kind, own.urgent))
+fn needs(known: KnownCluster) -> Vec<(AlertKind, bool)> {
+    ClusterOverview::new(known)
+        .alerts
+        .firing()
+        .map(|own| (own.key.kind, own.urgent))
         .collect()
 }
 
@@ -200,13 +202,18 @@ fn a_refusal_is_silenced_only_by_its_own_cause() {
 fn nothing_about_nodes_counts_as_resolved_until_they_were_asked_after_the_last_roll() {
     let mut known = known(&[]);
     assert!(
-        !Overview::new(known.clone())
-            .concerns
+        !ClusterOverview::new(known.clone())
+            .alerts
             .unknown
             .contains(&NodeAway)
     );
     known.stored_last = Some(2);
-    assert!(Overview::new(known).concerns.unknown.contains(&NodeAway));
+    assert!(
+        ClusterOverview::new(known)
+            .alerts
+            .unknown
+            .contains(&NodeAway)
+    );
 }
 
 #[test]
@@ -232,7 +239,7 @@ fn a_node_that_a_rollback_did_not_reach_needs_a_person_until_it_went_back() {
         let survey = Arc::make_mut(known.survey.nodes.as_mut().unwrap());
         let state = serde_json::from_value(state).unwrap();
         survey.facts.observed.nodes.insert(vps1(), state);
-        let overview = Overview::new(known);
+        let overview = ClusterOverview::new(known);
         (overview.known.taken_back().is_some(), needs(overview.known))
     };
     assert_eq!(with("confirmed"), (false, vec![(Stuck, true)]));
@@ -269,7 +276,7 @@ fn a_certificate_needs_a_person_when_waiting_will_not_do() {
 #[test]
 fn the_broker_and_the_git_server_are_not_called_well_before_they_were_asked() {
     let mut known = known(&[]);
-    let unknown = Overview::new(known.clone()).concerns.unknown;
+    let unknown = ClusterOverview::new(known.clone()).alerts.unknown;
     assert!(unknown.contains(&BrokerAway) && unknown.contains(&RepositoryAway));
     let (cache, now) = (SurveyCache::default(), known.now.timestamp());
     let mut after = |seconds, why: Option<&str>| {
@@ -293,8 +300,8 @@ fn a_rollback_under_way_comes_before_what_it_may_mend() {
         node: vps1(),
         back: Vec::new(),
     });
-    let overview = Overview::new(known);
-    assert_eq!(overview.needs().count(), 1);
+    let overview = ClusterOverview::new(known);
+    assert_eq!(overview.alerts.firing().count(), 1);
     assert_eq!(
         super::headline::headline(&overview)
             .message
@@ -312,7 +319,31 @@ fn the_nodes_that_a_certificate_is_about_are_told_from_those_that_do_not_answer(
         served_by("vps2", ServedStatus::Silent),
         served_by("vps3", ServedStatus::Current),
     ];
-    let (overview, key) = (Overview::new(known), (Certificate, "shop".to_owned()));
-    assert_eq!(json!(overview.parts()[&key]), json!(["vps1"]));
-    assert_eq!(json!(overview.silent_parts()[&key]), json!(["vps2"]));
+    let (overview, key) = (ClusterOverview::new(known), Certificate.about("shop"));
+    assert_eq!(json!(overview.alerts.open[0].parts), json!(["vps1"]));
+    assert_eq!(json!(overview.alerts.silent_parts[&key]), json!(["vps2"]));
+}
+
+#[test]
+fn the_released_overview_has_the_same_alerts_with_their_views() {
+    let away = known(&[(SurveyFault::Away(vps1()), 60, 3)]);
+    let concerns = Overview::new(refused(away, plan::QUORUM, "push")).concerns;
+    let open = concerns.open.iter();
+    let open = open.map(|concern| (concern.kind, concern.path.as_str(), concern.silenced));
+    assert_eq!(
+        Vec::from_iter(open),
+        [
+            (ConcernKind::NodeAway, "/clusters/demo/nodes/vps1", false),
+            (ConcernKind::Refused, "/clusters/demo/rolls/1", true),
+        ]
+    );
+    assert!(concerns.unknown.contains(&ConcernKind::Certificate));
+}
+
+#[test]
+fn a_stuck_node_silences_its_other_alerts() {
+    let faults = [SurveyFault::Away, SurveyFault::Drift, SurveyFault::Stuck];
+    let known = known(&faults.map(|fault| (fault(vps1()), 60, 3)));
+    assert_eq!(ClusterOverview::new(known.clone()).alerts.open.len(), 3);
+    assert_eq!(needs(known), [(Stuck, true)]);
 }

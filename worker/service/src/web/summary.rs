@@ -13,8 +13,9 @@ use windlass_report::report::applications::ApplicationTable;
 use windlass_report::report::message::Text;
 
 use super::api::{Api, failed, missing};
-use crate::overview::Overview;
+use crate::overview::ClusterOverview;
 use crate::overview::headline::{StateMark, headline};
+use crate::overview::of_services::days_left;
 
 /// All clusters together, or the one that was asked for.
 #[derive(Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -61,7 +62,7 @@ pub(crate) struct SummaryResponse<'a> {
 }
 
 impl<'a> SummaryResponse<'a> {
-    fn of(clusters: &'a [Overview]) -> Option<Self> {
+    fn of(clusters: &'a [ClusterOverview]) -> Option<Self> {
         let tables: BTreeMap<_, _> = clusters
             .iter()
             .map(|it| (&it.known.cluster, &*it.known.details.applications))
@@ -92,7 +93,7 @@ pub async fn summary(State(api): State<Arc<Api>>, Query(query): Query<SummaryQue
             .as_ref()
             .is_none_or(|own| own == cluster.as_str())
         {
-            match Overview::read(&api, cluster).await {
+            match ClusterOverview::read(&api, cluster).await {
                 Ok(overview) => all.push(overview),
                 Err(error) => return failed(&error),
             }
@@ -105,7 +106,7 @@ pub async fn summary(State(api): State<Arc<Api>>, Query(query): Query<SummaryQue
 }
 
 impl ClusterSummary {
-    pub(crate) fn of(all: &[Overview]) -> Option<Self> {
+    pub(crate) fn of(all: &[ClusterOverview]) -> Option<Self> {
         let marked = all.iter().map(|own| (headline(own).mark, &own.known));
         let (mark, worst) = marked.min_by_key(|(mark, _)| *mark)?;
         let facts = || all.iter().filter_map(|own| Some(&own.known.nodes()?.facts));
@@ -116,10 +117,7 @@ impl ClusterSummary {
         let certificates = all.iter().flat_map(|own| &own.known.certificates);
         let days = certificates
             .flat_map(|own| &own.certificates)
-            .flat_map(|view| {
-                let served = view.served.iter().filter_map(|own| own.days_left);
-                served.chain(view.in_use.as_ref().map(|own| own.days_left))
-            });
+            .filter_map(days_left);
         let rolled = worst.record.rolled.as_deref();
         Some(Self {
             state: match mark {

@@ -6,7 +6,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::{Model, Policy};
 
 use super::plan::{NodeLoss, with_role};
-use crate::health::alert::HealthReport;
+use crate::health::diagnosis::HealthReport;
 use crate::health::facts::HealthFacts;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,7 +41,7 @@ impl DrillRefusal {
         all.extend(
             policy_obstacle(&model.cluster.policy, facts.now.timestamp()).map(Self::Obstacle),
         );
-        let alerts = HealthReport::of(facts).alerts;
+        let alerts = HealthReport::of(facts).into_alerts();
         all.extend(
             alerts
                 .iter()

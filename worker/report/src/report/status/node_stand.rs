@@ -103,6 +103,10 @@ impl<'a> Silence<'a> {
     }
 }
 
+pub fn is_stuck(state: &NodeState) -> bool {
+    matches!(NodeStand::of_state(state), NodeStand::Stuck(_))
+}
+
 /// All nodes with how each stands, in the order of their turns.
 pub(crate) type NodeStands<'a> = Vec<(&'a NodeName, NodeStand<'a>)>;
 

@@ -40,10 +40,8 @@ pub(super) fn steps(
             .is_some_and(|last| last.nodes.contains(node))
     };
     let mut steps = Vec::new();
-    for (node, stand) in stands.iter().filter(|(node, _)| !told(node)) {
-        if let NodeStand::Stuck(reason) = stand {
-            steps.extend(stuck(node, reason, facts.logins.get(*node)));
-        }
+    for node in facts.order.iter().filter(|node| !told(node)) {
+        steps.extend(stuck_steps(facts, node));
     }
     steps.extend(examples(stands));
     if with_unreachable {
@@ -64,11 +62,16 @@ pub(super) fn steps(
     steps
 }
 
-fn stuck(node: &NodeName, reason: &str, login: Option<&String>) -> [Step; 2] {
+/// Empty unless the node is stuck.
+pub fn stuck_steps(facts: &ClusterFacts, node: &NodeName) -> Vec<Step> {
+    let stand = NodeStand::of(facts.observed.nodes.get(node), facts.examples.get(node));
+    let NodeStand::Stuck(reason) = stand else {
+        return Vec::new();
+    };
     let mut mend = Step::new(format!("Log in and fix the cause on {node}:"));
-    mend.command = login.cloned();
+    mend.command = facts.logins.get(node).cloned();
     let back = Step::new(format!("Roll {node} back:"));
-    [
+    vec![
         mend.evidence([reason.to_owned()]),
         back.command(format!("windlass rollback {node}")),
     ]

@@ -81,7 +81,8 @@ impl TargetConfig {
         kind.check(self.unencrypted)
     }
 
-    pub(crate) async fn send(
+    #[doc(hidden)]
+    pub async fn send(
         &self,
         notification: &Notification,
         options: &SendOptions,

@@ -2,18 +2,19 @@ use jiff::SignedDuration;
 use windlass_engine::outcome::Outcome;
 use windlass_model::codes::{checks, nodes, plan};
 use windlass_model::finding::Finding;
+use windlass_report::report::alert::AlertKind::{
+    Certificate, DeadEvents, Disk, Drift, NodeAway, PublicUnit, Refused, RolledBack, SiteDown,
+    Stuck,
+};
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::fixture::Watched;
 use crate::notify::claims::NotificationClaims;
-use crate::overview::concern::ConcernKind::{
-    Certificate, DeadEvents, Drift, NodeAway, Refused, RolledBack, SiteDown, Stuck,
-};
 
 const DAY: i64 = 24 * 60;
 
 #[test]
-fn a_concern_opens_is_recalled_after_a_day_and_then_weekly_and_resolves() {
+fn an_alert_opens_is_recalled_after_a_day_and_then_weekly_and_resolves() {
     let mut cluster = Watched::new();
     cluster.open(NodeAway, "vps1");
     let opened = &cluster.poll()[0].notification;
@@ -21,16 +22,16 @@ fn a_concern_opens_is_recalled_after_a_day_and_then_weekly_and_resolves() {
     assert_eq!(opened.kind, "node-away");
     assert_eq!(
         opened.link,
-        "https://windlass.example.org/clusters/demo/vps1"
+        "https://windlass.example.org/clusters/demo/nodes/vps1"
     );
-    cluster.concerns.open[0].message.headline = "vps1 is still unwell.".into();
+    cluster.alerts.open[0].message.headline = "vps1 is still unwell.".into();
     for wait in [DAY, 7 * DAY, 7 * DAY] {
         cluster.pass(wait - 1);
         assert_eq!(cluster.changes(), "");
         cluster.pass(1);
         assert_eq!(cluster.changes(), "StillOpen vps1");
     }
-    cluster.concerns.open.clear();
+    cluster.alerts.open.clear();
     let resolved = &cluster.poll()[0].notification;
     assert_eq!(resolved.title, "[demo] Resolved: vps1 is still unwell.");
     assert_eq!(resolved.text, "The alert was open for 15 days.");
@@ -42,14 +43,14 @@ fn an_effect_is_silent_while_its_cause_lasts() {
     let mut cluster = Watched::new();
     cluster.open(Drift, "old");
     assert_eq!(cluster.changes(), "Opened old");
-    cluster.concerns.open[0].silenced = true;
+    cluster.alerts.open[0].silenced = true;
     cluster.open(SiteDown, "lasting").silenced = true;
     cluster.open(SiteDown, "passing").silenced = true;
     cluster.open(NodeAway, "vps1");
     assert_eq!(cluster.changes(), "Opened vps1");
     cluster.pass(DAY);
     assert_eq!(cluster.changes(), "StillOpen vps1");
-    cluster.concerns.open.clear();
+    cluster.alerts.open.clear();
     cluster.open(SiteDown, "lasting");
     assert_eq!(
         cluster.changes(),
@@ -62,20 +63,20 @@ fn what_is_unknown_is_not_resolved() {
     let mut cluster = Watched::new();
     cluster.open(NodeAway, "vps1");
     cluster.poll();
-    cluster.concerns.open.clear();
-    cluster.concerns.unknown.insert(NodeAway);
+    cluster.alerts.open.clear();
+    cluster.alerts.unknown.insert(NodeAway);
     assert_eq!(cluster.changes(), "");
-    cluster.concerns.unknown.clear();
+    cluster.alerts.unknown.clear();
     cluster.open(NodeAway, "vps1");
     assert_eq!(cluster.changes(), "");
 }
 
 #[test]
-fn a_concern_that_becomes_urgent_is_announced_again_once() {
+fn an_alert_that_becomes_urgent_is_announced_again_once() {
     let mut cluster = Watched::new();
     cluster.open(Certificate, "www");
     assert!(!cluster.poll()[0].notification.urgent);
-    cluster.concerns.open[0].urgent = true;
+    cluster.alerts.open[0].urgent = true;
     let again = &cluster.poll()[0].notification;
     assert!(again.urgent && again.title.contains("Now urgent: www"));
     assert_eq!(cluster.changes(), "");
@@ -91,11 +92,11 @@ fn a_refusal_that_a_node_explains_is_announced_only_if_it_outlasts_the_next_roll
         assert_eq!(cluster.changes(), "Opened vps1");
         cluster.pass(60);
         assert_eq!(cluster.changes(), "");
-        cluster.concerns.open.pop();
-        cluster.concerns.open[0].silenced = false;
+        cluster.alerts.open.pop();
+        cluster.alerts.open[0].silenced = false;
         assert_eq!(cluster.changes(), "Resolved vps1");
         if is_rolled {
-            cluster.concerns.open.clear();
+            cluster.alerts.open.clear();
             cluster.report("rolled-out", "a");
         }
         cluster.pass(15);
@@ -125,9 +126,9 @@ fn a_failed_roll_is_announced_once_and_the_next_good_one_resolves_it() {
         cluster.pass(DAY);
         assert_eq!(cluster.changes(), "StillOpen b");
         cluster.report(outcome, "c");
-        cluster.concerns.open[0].subject = "c".to_owned();
+        cluster.alerts.open[0].key.subject = "c".to_owned();
         assert_eq!(cluster.changes(), "Opened c");
-        cluster.concerns.open.clear();
+        cluster.alerts.open.clear();
         assert_eq!(cluster.changes(), "");
         cluster.report("rolled-out", "d");
         assert_eq!(cluster.changes(), "Resolved d");
@@ -137,12 +138,12 @@ fn a_failed_roll_is_announced_once_and_the_next_good_one_resolves_it() {
 }
 
 #[test]
-fn a_concern_that_shows_after_its_report_is_not_announced_again() {
+fn an_alert_that_shows_after_its_report_is_not_announced_again() {
     let mut cluster = Watched::new();
     cluster.report("rolled-back", "a");
-    cluster.concerns.unknown.insert(RolledBack);
+    cluster.alerts.unknown.insert(RolledBack);
     assert_eq!(cluster.changes(), "Opened a");
-    cluster.concerns.unknown.clear();
+    cluster.alerts.unknown.clear();
     cluster.open(RolledBack, "a");
     assert_eq!(cluster.changes(), "");
     cluster.open(RolledBack, "another");
@@ -177,7 +178,7 @@ fn history_is_not_announced_but_what_is_still_open() {
     assert_eq!(cluster.changes(), "Opened b");
     cluster.report("stuck", "replicated late");
     cluster.pass(DAY + 1);
-    cluster.concerns.open.clear();
+    cluster.alerts.open.clear();
     cluster.report("rolled-out", "c");
     assert_eq!(cluster.changes(), "Resolved c");
 }
@@ -203,7 +204,7 @@ fn texts_have_limits_and_no_control_characters() {
 fn of_two_workers_the_first_sends_each_change() {
     let (mut cluster, mut claims) = (Watched::new(), NotificationClaims::default());
     for (first, second) in [("a", "b"), ("b", "a"), ("b", "a"), ("a", "b")] {
-        if cluster.concerns.open.pop().is_none() {
+        if cluster.alerts.open.pop().is_none() {
             cluster.open(NodeAway, "vps1");
         }
         let found = cluster.poll();
@@ -220,9 +221,7 @@ fn a_further_site_or_event_is_announced_once_it_has_lasted() {
         cluster.open(kind, "all");
         let mut after = |minutes, parts: &[&str]| {
             let parts = parts.iter().map(|own| (*own).to_owned());
-            cluster
-                .parts
-                .insert((kind, "all".to_owned()), parts.collect());
+            cluster.alerts.open[0].parts = parts.collect();
             cluster.pass(minutes);
             cluster.changes()
         };
@@ -243,11 +242,11 @@ fn a_node_that_goes_away_does_not_resolve_what_was_wrong_with_it() {
         cluster.open(kind, "vps1");
         cluster.open(kind, "vps2");
         assert_eq!(cluster.changes(), "Opened vps1, Opened vps2");
-        cluster.concerns.open.clear();
+        cluster.alerts.open.clear();
         cluster.open(NodeAway, "vps1").silenced = true;
         assert_eq!(cluster.changes(), "Resolved vps2");
         assert!(cluster.state.is_open());
-        cluster.concerns.open.clear();
+        cluster.alerts.open.clear();
         assert_eq!(cluster.changes(), "Resolved vps1");
         assert!(!cluster.state.is_open());
     }
@@ -287,13 +286,12 @@ fn a_state_that_was_stored_without_parts_announces_nothing_again() {
     });
     cluster.state = serde_json::from_value(stored).unwrap();
     cluster.open(SiteDown, "sites");
-    let key = (SiteDown, "sites".to_owned());
-    cluster.parts.insert(key, ["shop".to_owned()].into());
+    cluster.alerts.open[0].parts = ["shop".to_owned()].into();
     for _ in 0..2 {
         assert_eq!(cluster.changes(), "");
         cluster.pass(10);
     }
-    cluster.concerns.open.clear();
+    cluster.alerts.open.clear();
     assert_eq!(cluster.changes(), "Resolved sites");
 }
 
@@ -302,29 +300,28 @@ fn a_certificate_is_not_resolved_by_the_silence_of_a_node_that_lacked_it() {
     let mut cluster = Watched::new();
     let of_shop = |nodes: &[&str]| {
         let nodes = nodes.iter().map(|node| (*node).to_owned()).collect();
-        [((Certificate, "shop".to_owned()), nodes)].into()
+        [(Certificate.about("shop"), nodes)].into()
     };
     cluster.open(Certificate, "shop");
-    cluster.parts = of_shop(&["vps1", "vps2"]);
+    cluster.alerts.open[0].parts = ["vps1", "vps2"].map(str::to_owned).into();
     let mut claims = NotificationClaims::default();
     assert_eq!(claims.claim("a", &cluster.poll(), cluster.now).len(), 1);
-    cluster.parts = of_shop(&["vps2"]);
-    cluster.silent_parts = of_shop(&["vps1", "vps3"]);
+    cluster.alerts.open[0].parts = ["vps2"].map(str::to_owned).into();
+    cluster.alerts.silent_parts = of_shop(&["vps1", "vps3"]);
     for _ in 0..2 {
         assert_eq!(cluster.changes(), "");
         cluster.pass(10);
     }
-    cluster.concerns.open.clear();
-    cluster.parts.clear();
+    cluster.alerts.open.clear();
     assert_eq!(cluster.changes(), "");
     for (headline, sent) in [("shop is unwell.", 0), ("It ends soon.", 1)] {
         cluster.open(Certificate, "shop").message.headline = headline.into();
         let found = cluster.poll();
         assert_eq!(claims.claim("b", &found, cluster.now).len(), sent);
-        cluster.concerns.open.clear();
+        cluster.alerts.open.clear();
         assert_eq!(cluster.changes(), "");
     }
-    cluster.silent_parts = of_shop(&["vps3"]);
+    cluster.alerts.silent_parts = of_shop(&["vps3"]);
     assert_eq!(cluster.changes(), "Resolved shop");
 }
 
@@ -360,8 +357,7 @@ fn the_claim_of_one_change_does_not_cover_the_next() {
     let (mut cluster, mut claims) = (Watched::new(), NotificationClaims::default());
     cluster.open(SiteDown, "sites");
     for (worker, site) in [("a", "blog"), ("a", "shop"), ("b", "mail")] {
-        let key = (SiteDown, "sites".to_owned());
-        cluster.parts.insert(key, [site.to_owned()].into());
+        cluster.alerts.open[0].parts = [site.to_owned()].into();
         let mut found = cluster.poll();
         cluster.pass(3);
         found.extend(cluster.poll());
@@ -385,4 +381,25 @@ fn a_refusal_is_announced_without_what_checks_printed() {
         assert!(sent.contains(words), "{words}: {sent}");
     }
     assert!(!sent.contains("hunter2"), "{sent}");
+}
+
+#[test]
+fn a_finer_kind_is_stored_announced_and_resolved_under_its_released_name() {
+    for (kind, subject, name) in [
+        (Disk, "disk/vps1", "members"),
+        (PublicUnit, "unit/haproxy", "site-down"),
+    ] {
+        let mut cluster = Watched::new();
+        cluster.open(kind, subject).parts.insert("vps1".to_owned());
+        assert_eq!(cluster.poll()[0].notification.kind, name);
+        let stored = serde_json::json!(cluster.state);
+        assert_eq!(stored["open"][format!("{name}/{subject}")]["kind"], name);
+        cluster.alerts.open.clear();
+        cluster.open(NodeAway, "vps1").silenced = true;
+        assert_eq!(cluster.changes(), "");
+        cluster.alerts.open.clear();
+        cluster.alerts.recoveries = [(kind.about(subject), "It works.".to_owned())].into();
+        let resolved = &cluster.poll()[0].notification;
+        assert_eq!(resolved.title, "[demo] Resolved: It works.");
+    }
 }

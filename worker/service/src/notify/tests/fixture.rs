@@ -1,18 +1,16 @@
-//! A cluster whose concerns, reports and time a test sets.
+//! A cluster whose alerts, reports and time a test sets.
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 use windlass_adapters::store::reports::Report;
+use windlass_report::report::alert::{Alert, AlertKind, Alerts};
 use windlass_report::report::message::{Level, Message};
 
 use crate::notify::changes::{AnnouncedState, Announcement, ClusterPoll};
-use crate::overview::concern::{Concern, ConcernKind, ConcernParts, ConcernRecoveries, Concerns};
 
 pub(super) struct Watched {
     pub(super) state: AnnouncedState,
-    pub(super) concerns: Concerns,
-    pub(super) parts: ConcernParts,
-    pub(super) silent_parts: ConcernParts,
+    pub(super) alerts: Alerts,
     pub(super) reports: Vec<Report>,
     pub(super) now: Timestamp,
     pub(super) success: bool,
@@ -23,9 +21,7 @@ impl Watched {
         let now = "2026-03-02T12:00:00Z".parse().unwrap();
         Self {
             state: AnnouncedState::new(now),
-            concerns: Concerns::default(),
-            parts: ConcernParts::new(),
-            silent_parts: ConcernParts::new(),
+            alerts: Alerts::default(),
             reports: Vec::new(),
             now,
             success: false,
@@ -36,16 +32,12 @@ impl Watched {
         self.now += SignedDuration::from_mins(minutes);
     }
 
-    pub(super) fn open(&mut self, kind: ConcernKind, subject: &str) -> &mut Concern {
-        self.concerns.open.push(Concern {
-            kind,
-            subject: subject.to_owned(),
-            message: Message::new(Level::Attention, format!("{subject} is unwell.")),
-            path: format!("/clusters/demo/{subject}"),
-            urgent: false,
-            silenced: false,
-        });
-        self.concerns.open.last_mut().unwrap()
+    pub(super) fn open(&mut self, kind: AlertKind, subject: &str) -> &mut Alert {
+        let message = Message::new(Level::Attention, format!("{subject} is unwell."));
+        self.alerts
+            .open
+            .push(Alert::new(kind.about(subject), message));
+        self.alerts.open.last_mut().unwrap()
     }
 
     pub(super) fn report(&mut self, outcome: &str, commit: &str) -> &mut Report {
@@ -67,10 +59,7 @@ impl Watched {
         self.state = serde_json::from_value(json!(self.state)).unwrap();
         self.state.advance(&ClusterPoll {
             cluster: "demo",
-            concerns: Some(&self.concerns),
-            parts: &self.parts,
-            silent_parts: &self.silent_parts,
-            recoveries: &ConcernRecoveries::new(),
+            alerts: Some(&self.alerts),
             reports: &std::mem::take(&mut self.reports),
             now: self.now,
             public_url: Some("https://windlass.example.org/"),

@@ -1,4 +1,4 @@
-//! The parts that decide, with made-up concerns and times. `tests/daemon/notify` has the targets.
+//! The parts that decide, with made-up alerts and times. `tests/daemon/notify` has the targets.
 
 mod changes;
 mod config;

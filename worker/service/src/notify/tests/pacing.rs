@@ -1,11 +1,11 @@
 use jiff::civil::time;
 use jiff::tz::TimeZone;
+use windlass_report::report::alert::AlertKind::{Certificate, Drift, NodeAway};
 
 use super::fixture::Watched;
 use crate::notify::notification::Notification;
 use crate::notify::pacing::{PacingRules, PacingState};
 use crate::notify::quiet_hours::QuietHours;
-use crate::overview::concern::ConcernKind::{Certificate, Drift, NodeAway};
 
 struct Paced {
     cluster: Watched,
@@ -47,10 +47,10 @@ fn quiet_hours_pass_only_what_is_urgent_and_end_with_one_summary() {
     paced.cluster.open(NodeAway, "vps1");
     paced.cluster.open(Certificate, "www");
     assert_eq!(paced.titles(), "");
-    paced.cluster.concerns.open[1].urgent = true;
+    paced.cluster.alerts.open[1].urgent = true;
     assert_eq!(paced.titles(), "[demo] Now urgent: www is unwell.");
     paced.cluster.pass(9 * 60 - 1);
-    paced.cluster.concerns.open.clear();
+    paced.cluster.alerts.open.clear();
     assert_eq!(paced.titles(), "[demo] Resolved: www is unwell.");
     paced.cluster.pass(1);
     let [summary] = &paced.poll()[..] else {
@@ -70,11 +70,11 @@ fn beyond_the_limit_notifications_are_summed_up_but_urgent_ones_pass() {
     let mut sent = 0;
     for flap in 0..40 {
         if flap == 6 {
-            paced.cluster.concerns.open.clear();
+            paced.cluster.alerts.open.clear();
             paced.cluster.open(Drift, "once");
         }
-        let open = &mut paced.cluster.concerns.open;
-        if open.pop_if(|own| own.kind == NodeAway).is_none() {
+        let open = &mut paced.cluster.alerts.open;
+        if open.pop_if(|own| own.key.kind == NodeAway).is_none() {
             paced.cluster.open(NodeAway, "vps1");
         }
         sent += paced.poll().len();

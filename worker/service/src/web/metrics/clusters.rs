@@ -1,27 +1,13 @@
 //! The state of each cluster and its nodes, from `overview`, so that alerts and the page agree.
 
 use windlass_model::ids::ClusterName;
+use windlass_report::report::alert::{AlertKind, Alerts};
 
 use super::exposition::Family;
 use super::nodes;
-use crate::overview::concern::{ConcernKind, Concerns};
-use crate::overview::concerns;
+use crate::overview::ClusterOverview;
+use crate::overview::compat::ConcernKind;
 use crate::web::api::Api;
-
-/// Each is there also while nothing of it is open.
-const KINDS: [(ConcernKind, &str); 11] = [
-    (ConcernKind::Stuck, "stuck"),
-    (ConcernKind::SiteDown, "site-down"),
-    (ConcernKind::Members, "members"),
-    (ConcernKind::RolledBack, "rolled-back"),
-    (ConcernKind::NodeAway, "node-away"),
-    (ConcernKind::BrokerAway, "broker-away"),
-    (ConcernKind::Drift, "drift"),
-    (ConcernKind::Refused, "refused"),
-    (ConcernKind::Certificate, "certificate"),
-    (ConcernKind::DeadEvents, "dead-events"),
-    (ConcernKind::RepositoryAway, "repository-away"),
-];
 
 pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
     let help = "Whether a roll is in progress at this worker.";
@@ -40,7 +26,8 @@ pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
     let help = "Open alerts, by kind; absent while a kind is not known.";
     let mut open = Family::new(text, "windlass_concerns", "gauge", help);
     for cluster in &api.clusters {
-        of_concerns(&mut open, cluster, &concerns(api, cluster).await?);
+        let overview = ClusterOverview::read(api, cluster).await?;
+        of_alerts(&mut open, cluster, &overview.alerts);
     }
     let surveys = api.clusters.iter().filter_map(|cluster| {
         let survey = api.live.surveys().get(cluster).nodes?;
@@ -54,14 +41,22 @@ pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub(super) fn of_concerns(family: &mut Family<'_>, cluster: &ClusterName, concerns: &Concerns) {
-    for (kind, word) in KINDS {
-        let mut open = concerns.open.iter().filter(|it| it.kind == kind);
-        let count = open.clone().filter(|it| !it.silenced).count();
+/// Each kind is there also while nothing of it is open.
+pub(super) fn of_alerts(family: &mut Family<'_>, cluster: &ClusterName, alerts: &Alerts) {
+    for kind in ConcernKind::ALL {
+        let mut open = alerts
+            .open
+            .iter()
+            .filter(|alert| kind.covers(alert.key.kind));
+        let count = open.clone().filter(|alert| !alert.silenced).count();
         // Members are not judged during a roll or just after a start; a 0 would end their alert.
-        let is_pending = kind == ConcernKind::Members && open.next().is_some();
-        if count > 0 || !(is_pending || concerns.unknown.contains(&kind)) {
-            family.sample(&[("cluster", cluster.as_str()), ("kind", word)], count);
+        let is_pending = kind.covers(AlertKind::Component) && open.next().is_some();
+        if count > 0 || !(is_pending || kind.covers_any(&alerts.unknown)) {
+            let word = kind.word();
+            family.sample(
+                &[("cluster", cluster.as_str()), ("kind", word.as_str())],
+                count,
+            );
         }
     }
 }

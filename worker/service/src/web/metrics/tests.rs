@@ -5,10 +5,10 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_adapters::store::replication_export::{ReplicatedReport, ReplicatedRow};
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::{Outcome, RollFailure};
+use windlass_report::report::alert::{Alert, AlertKind, Alerts};
 use windlass_report::report::message::{Level, Message};
 
 use super::*;
-use crate::overview::concern::{Concern, ConcernKind, Concerns};
 
 fn open(dir: &Path) -> Store {
     Store::open(&dir.join("windlass.db")).unwrap()
@@ -167,26 +167,24 @@ async fn notifications_are_counted_by_target_and_result() {
 
 #[test]
 fn a_cause_counts_once_and_what_is_not_known_is_not_called_well() {
-    let concern = |kind, silenced| Concern {
-        kind,
-        subject: "vps1".to_owned(),
-        message: Message::new(Level::Attention, "vps1 is away."),
-        path: "/".to_owned(),
-        urgent: false,
+    let message = Message::new(Level::Attention, "vps1 is away.");
+    let alert = |kind: AlertKind, silenced| Alert {
         silenced,
+        ..Alert::new(kind.about("vps1"), message.clone())
     };
-    let concerns = Concerns {
+    let alerts = Alerts {
         open: vec![
-            concern(ConcernKind::NodeAway, false),
-            concern(ConcernKind::NodeAway, false),
-            concern(ConcernKind::Certificate, true),
-            concern(ConcernKind::Members, true),
+            alert(AlertKind::NodeAway, false),
+            alert(AlertKind::NodeAway, false),
+            alert(AlertKind::Certificate, true),
+            alert(AlertKind::Component, true),
         ],
-        unknown: [ConcernKind::NodeAway, ConcernKind::SiteDown].into(),
+        unknown: [AlertKind::NodeAway, AlertKind::SiteDown].into(),
+        ..Alerts::default()
     };
     let mut text = String::new();
     let mut family = Family::new(&mut text, "m", "gauge", "Help.");
-    clusters::of_concerns(&mut family, &"example".parse().unwrap(), &concerns);
+    clusters::of_alerts(&mut family, &"example".parse().unwrap(), &alerts);
     for sample in ["\"node-away\"} 2", "\"certificate\"} 0", "\"stuck\"} 0"] {
         assert!(text.contains(sample), "{sample}: {text}");
     }

@@ -3,6 +3,7 @@
 use axum::response::Response;
 use serde_json::{Value, json};
 use windlass_model::acme::served::time_left;
+use windlass_report::report::alert::AlertKind;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Text};
 use windlass_report::report::status;
@@ -13,7 +14,6 @@ use super::top::{self, Top};
 use super::view::PageView;
 use crate::certificates::text::{ends, next_order, served};
 use crate::certificates::{CertificateStatus, CertificateView, summary};
-use crate::overview::concern::ConcernKind;
 use crate::overview::headline::StateMark;
 
 static CERTIFICATES: Template = Template::new(include_str!("certificates.html"));
@@ -57,12 +57,12 @@ pub(super) fn first_to_end(view: &PageView) -> Option<String> {
 }
 
 fn main(view: &PageView, status: &CertificateStatus) -> anyhow::Result<String> {
-    let open = view.overview.concerns.open.iter();
-    let concerns: Vec<_> = open
-        .filter(|own| own.kind == ConcernKind::Certificate)
+    let open = view.overview.alerts.open.iter();
+    let alerts: Vec<_> = open
+        .filter(|alert| alert.key.kind == AlertKind::Certificate)
         .collect();
-    let mut top = match concerns.first() {
-        Some(concern) => Top::of_concern(view, concern),
+    let mut top = match alerts.first() {
+        Some(alert) => Top::of_alert(view, alert),
         None => {
             let mut message = summary(&status.certificates, &view.known().now);
             message.steps.clear();
@@ -81,7 +81,7 @@ fn main(view: &PageView, status: &CertificateStatus) -> anyhow::Result<String> {
     let renewed = in_use.map(|own| own.from).max();
     top.shape = format!(
         "{} {} {renewed:?}",
-        top::shape(concerns.iter().copied()),
+        top::shape(alerts.iter().copied()),
         status.certificates.len()
     );
     let mut all: Vec<_> = status.certificates.iter().collect();
@@ -93,7 +93,7 @@ fn main(view: &PageView, status: &CertificateStatus) -> anyhow::Result<String> {
     });
     CERTIFICATES.render(&json!({
         "top_html": top.render()?,
-        "others_html": top::articles(view, concerns.get(1..).unwrap_or_default())?,
+        "others_html": top::articles(view, alerts.get(1..).unwrap_or_default())?,
         "has_any": !status.certificates.is_empty(),
         "rows": view.search.rows(found, |own| row(view, own)),
         "asked": view.moment(status.at),

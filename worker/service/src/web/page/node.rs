@@ -7,6 +7,7 @@ use windlass_engine::observed::DriftKind;
 use windlass_model::gate::Probe;
 use windlass_model::ids::NodeName;
 use windlass_model::release::FileMeta;
+use windlass_report::report::alert::AlertKind;
 use windlass_report::report::drift::HandChange;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::Text;
@@ -17,7 +18,6 @@ use super::html::sentence;
 use super::layout::{self, Template};
 use super::top::{self, Top};
 use super::view::{PageView, digits, missing};
-use crate::overview::concern::ConcernKind;
 use crate::overview::headline::StateMark;
 use crate::overview::latest::touched;
 use crate::roll::cluster_survey::NodeSurvey;
@@ -66,15 +66,14 @@ pub(super) async fn show(view: PageView) -> Response {
 }
 
 fn top(view: &PageView, survey: &NodeSurvey, name: &NodeName) -> Top {
-    let mut open = view.overview.concerns.open.iter();
+    let mut open = view.overview.alerts.open.iter();
     let is_reachable = survey.facts.observed.state(name).is_some();
-    let concern = open.find(|own| {
-        use ConcernKind::{Drift, NodeAway, Stuck};
-        (matches!(own.kind, Stuck | Drift) || (own.kind == NodeAway && !is_reachable))
-            && own.subject == name.as_str()
+    let alert = open.find(|alert| {
+        let is = |kind| alert.is(kind, name.as_str());
+        is(AlertKind::Stuck) || is(AlertKind::Drift) || (is(AlertKind::NodeAway) && !is_reachable)
     });
-    if let Some(concern) = concern {
-        return Top::of_concern(view, concern);
+    if let Some(alert) = alert {
+        return Top::of_alert(view, alert);
     }
     let (_, table) = status::table(&survey.facts);
     let row = table.into_iter().find(|[own, ..]| own == name.as_str());

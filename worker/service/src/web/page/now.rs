@@ -11,6 +11,7 @@ use serde::Serialize;
 use serde_json::json;
 use windlass_model::ids::NodeName;
 use windlass_model::model::{Model, published_address};
+use windlass_report::report::alert::Alert;
 use windlass_report::report::escape::clean;
 use windlass_report::report::status;
 
@@ -19,7 +20,6 @@ use super::layout::{self, Frame, Template, Visitor};
 use super::top::{self, Top, link};
 use super::view::{PageView, digits, menu};
 use super::{certificates, delivery, grid, node, roll, waiting};
-use crate::overview::concern::Concern;
 use crate::overview::headline::{StateMark, headline};
 use crate::roll::survey_details::RollbackTurn;
 use crate::web::api::Api;
@@ -75,7 +75,7 @@ pub(super) async fn start(
     });
     let needing = views
         .iter()
-        .filter(|view| view.overview.needs().next().is_some());
+        .filter(|view| view.overview.alerts.firing().next().is_some());
     let title = match (needing.count(), views.len()) {
         (0, all) => format!("None of {all} clusters needs attention"),
         (1, all) => format!("1 of {all} clusters needs attention"),
@@ -108,16 +108,17 @@ async fn respond(view: &PageView) -> Response {
 
 fn main(view: &PageView, hold: Option<String>, warnings: &[String]) -> anyhow::Result<String> {
     let (known, first) = (view.known(), headline(&view.overview));
-    let mut top = match first.concern {
-        Some(concern) => Top::of_concern(view, concern),
+    let mut top = match first.alert {
+        Some(alert) => Top::of_alert(view, alert),
         None => Top::new(first.mark, &first.message),
     };
     let others = view
         .overview
-        .needs()
-        .filter(|own| Some(*own) != first.concern);
+        .alerts
+        .firing()
+        .filter(|own| Some(*own) != first.alert);
     let others: Vec<_> = others.collect();
-    match (first.concern, others.len()) {
+    match (first.alert, others.len()) {
         (None, 0) if first.mark == StateMark::Warn => {
             top.add("The worker checks again before it raises an alert.")
         }
@@ -129,8 +130,9 @@ fn main(view: &PageView, hold: Option<String>, warnings: &[String]) -> anyhow::R
     for warning in warnings {
         top.add(warning);
     }
-    match (first.concern, &known.rolling, &known.latest) {
-        (Some(own), ..) if own.path != known.path("") => top.add(&link(&own.path, "Details")),
+    let path = first.alert.map(|alert| known.alert_path(alert));
+    match (path, &known.rolling, &known.latest) {
+        (Some(path), ..) if path != known.path("") => top.add(&link(&path, "Details")),
         (None, Some(trace), _) => {
             let what = view.credited(&trace.commit, &trace.subject);
             let watch = link(&roll::path(view, trace), "Watch it");
@@ -146,15 +148,15 @@ fn main(view: &PageView, hold: Option<String>, warnings: &[String]) -> anyhow::R
         _ => {}
     }
     add_deeds(view, &mut top, hold);
-    let is_back = first.concern.is_none() && !known.is_busy() && known.taken_back().is_some();
+    let is_back = first.alert.is_none() && !known.is_busy() && known.taken_back().is_some();
     if is_back {
         top.buttons_html = view.button("Retry", "retry", None);
     }
-    top.shape = format!("{} {is_back}", top::shape(view.overview.needs()));
+    top.shape = format!("{} {is_back}", top::shape(view.overview.alerts.firing()));
     render(view, top, &others)
 }
 
-fn render(view: &PageView, mut top: Top, others: &[&Concern]) -> anyhow::Result<String> {
+fn render(view: &PageView, mut top: Top, others: &[&Alert]) -> anyhow::Result<String> {
     let (known, mut nodes) = (view.known(), nodes(view));
     if let Some(survey) = known.nodes() {
         nodes

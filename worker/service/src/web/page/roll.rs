@@ -142,10 +142,9 @@ fn ended(view: &PageView, report: &Report) -> (Top, Message) {
     if !message.steps.is_empty() {
         top.shape = report.outcome.word().to_owned();
     }
-    let path = known.roll_path(report);
-    let concern = view.overview.needs().find(|own| own.path == path);
-    if let Some(concern) = concern {
-        top.buttons_html = Top::of_concern(view, concern).buttons_html;
+    let mut firing = view.overview.alerts.firing();
+    if let Some(alert) = firing.find(|alert| alert.report == Some(report.id)) {
+        top.buttons_html = Top::of_alert(view, alert).buttons_html;
     } else if is_latest && matches!(report.outcome, Outcome::Stuck { .. }) {
         top.add(&link(&known.path(""), "Current state of the nodes"));
     }

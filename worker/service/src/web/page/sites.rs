@@ -18,7 +18,6 @@ use super::layout::Template;
 use super::top::Top;
 use super::view::{MOST_ROWS, PageView};
 use crate::certificates::CertificateView;
-use crate::overview::concern::ConcernKind;
 use crate::overview::headline::StateMark;
 use crate::roll::cluster_survey::NodeSurvey;
 use crate::roll::survey_details::SiteLookup;
@@ -123,9 +122,9 @@ fn dns(view: &PageView, model: &Model, name: &Label, site: &Site) -> Value {
 }
 
 fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
-    let mut open = view.overview.needs();
-    let mut top = match open.find(|own| own.kind == ConcernKind::SiteDown) {
-        Some(concern) => Top::of_concern(view, concern),
+    let mut open = view.overview.alerts.firing();
+    let mut top = match open.find(|alert| alert.key.kind.is_about_sites()) {
+        Some(alert) => Top::of_alert(view, alert),
         None => {
             let worst = healths.values().map(|(mark, _)| *mark).min();
             let headline = survey.facts.sites.sentence().unwrap_or_else(|| {

@@ -2,20 +2,21 @@
 //! do.
 
 use serde::Serialize;
+use windlass_report::report::alert::{Alert, AlertKind};
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::html::{escaped, sentence};
 use super::layout::Template;
 use super::view::PageView;
-use crate::overview::concern::{Concern, ConcernKind};
+use crate::overview::compat::ConcernKind;
 use crate::overview::headline::StateMark;
 
 static TOP: Template = Template::new(include_str!("top.html"));
-static CONCERN: Template = Template::new(include_str!("concern.html"));
+static ALERT: Template = Template::new(include_str!("alert.html"));
 
 /// Further things that need a person are counted.
-const MOST_CONCERNS: usize = 20;
+const MOST_ALERTS: usize = 20;
 
 /// The fields that end in `html` are markup.
 #[derive(Default, Serialize)]
@@ -54,12 +55,12 @@ impl Top {
         Self::new(mark, &Message::new(Level::Fine, headline.clone()))
     }
 
-    pub(super) fn of_concern(view: &PageView, concern: &Concern) -> Self {
+    pub(super) fn of_alert(view: &PageView, alert: &Alert) -> Self {
         Self {
-            buttons_html: buttons(view, concern),
-            shape: format!("{:?} {}", concern.kind, concern.subject),
-            path: concern.path.clone(),
-            ..Self::new(StateMark::of_concern(concern), &concern.message)
+            buttons_html: buttons(view, alert),
+            shape: name(alert),
+            path: view.known().alert_path(alert),
+            ..Self::new(StateMark::of_alert(alert), &alert.message)
         }
     }
 
@@ -94,38 +95,41 @@ impl StepRow {
 }
 
 /// Each as a block of its own.
-pub(super) fn articles(view: &PageView, concerns: &[&Concern]) -> anyhow::Result<String> {
-    let shown = concerns.iter().take(MOST_CONCERNS);
-    let shown = shown.map(|concern| CONCERN.render(&Top::of_concern(view, concern)));
+pub(super) fn articles(view: &PageView, alerts: &[&Alert]) -> anyhow::Result<String> {
+    let shown = alerts.iter().take(MOST_ALERTS);
+    let shown = shown.map(|alert| ALERT.render(&Top::of_alert(view, alert)));
     let mut html = shown.collect::<anyhow::Result<String>>()?;
-    if concerns.len() > MOST_CONCERNS {
-        html += &format!("<p>And {} more.</p>", concerns.len() - MOST_CONCERNS);
+    if alerts.len() > MOST_ALERTS {
+        html += &format!("<p>And {} more.</p>", alerts.len() - MOST_ALERTS);
     }
     Ok(html)
 }
 
 /// Differs when other things need a person.
-pub(super) fn shape<'a>(concerns: impl Iterator<Item = &'a Concern>) -> String {
-    let names = concerns
-        .take(MOST_CONCERNS)
-        .map(|own| format!("{:?} {};", own.kind, own.subject));
+pub(super) fn shape<'a>(alerts: impl Iterator<Item = &'a Alert>) -> String {
+    let names = alerts.take(MOST_ALERTS).map(|alert| name(alert) + ";");
     names.collect()
+}
+
+fn name(alert: &Alert) -> String {
+    let kind = ConcernKind::of(alert.key.kind);
+    format!("{kind:?} {}", alert.key.subject)
 }
 
 pub(super) fn link(path: &str, words: &str) -> String {
     format!(r#"<a href="{}">{}</a>"#, escaped(path), escaped(words))
 }
 
-fn buttons(view: &PageView, concern: &Concern) -> String {
-    let subject = concern.subject.as_str();
-    match concern.kind {
-        ConcernKind::RolledBack => view.button("Retry", "retry", None),
-        ConcernKind::Stuck => view.button(
+fn buttons(view: &PageView, alert: &Alert) -> String {
+    let subject = alert.key.subject.as_str();
+    match alert.key.kind {
+        AlertKind::RolledBack => view.button("Retry", "retry", None),
+        AlertKind::Stuck => view.button(
             &format!("Roll {subject} back"),
             "roll-back",
             Some(("node", subject)),
         ),
-        ConcernKind::Certificate => {
+        AlertKind::Certificate => {
             let all = view
                 .known()
                 .certificates

@@ -15,7 +15,7 @@ use windlass_report::report::times::moment;
 
 use super::html::{encoded, escaped};
 use super::layout::{self, Frame, Menu, Visitor};
-use crate::overview::Overview;
+use crate::overview::ClusterOverview;
 use crate::overview::known::KnownCluster;
 use crate::web::api::Api;
 
@@ -26,7 +26,7 @@ const LONGEST_SEARCH: usize = 100;
 
 pub(super) struct PageView {
     pub(super) api: Arc<Api>,
-    pub(super) overview: Overview,
+    pub(super) overview: ClusterOverview,
     pub(super) visitor: Visitor,
     /// The node or the roll in the address.
     pub(super) name: String,
@@ -92,7 +92,7 @@ impl PageView {
     ) -> anyhow::Result<Self> {
         Ok(Self {
             api: Arc::clone(api),
-            overview: Overview::read(api, cluster).await?,
+            overview: ClusterOverview::read(api, cluster).await?,
             visitor,
             name: String::new(),
             search: Search::default(),
@@ -118,7 +118,7 @@ impl PageView {
             visitor: self.visitor.clone(),
             menu: Some(Menu {
                 current,
-                needs: self.overview.needs().count(),
+                needs: self.overview.alerts.firing().count(),
                 refresh: known.is_busy(),
                 has_more_clusters: self.api.clusters.len() > 1,
                 ..menu(&known.now)

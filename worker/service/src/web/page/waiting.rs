@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
 use windlass_model::model::freeze::{Freeze, Window};
 use windlass_report::preview::CommitState;
+use windlass_report::report::alert::AlertKind;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::Text;
 use windlass_report::report::times::moment;
@@ -16,7 +17,6 @@ use super::html::{escaped, sentence};
 use super::layout::Template;
 use super::top::{self, Top};
 use super::view::{MOST_ROWS, PageView, digits};
-use crate::overview::concern::ConcernKind;
 use crate::overview::dead_events;
 use crate::overview::headline::StateMark;
 use crate::roll::cluster_survey::DeadEvent;
@@ -48,9 +48,9 @@ async fn main(view: &PageView) -> anyhow::Result<String> {
             "buttons_html": buttons.join(" ").trim(),
         })
     });
-    let open = view.overview.concerns.open.iter();
+    let open = view.overview.alerts.open.iter();
     let commits =
-        open.filter(|own| matches!(own.kind, ConcernKind::RolledBack | ConcernKind::Refused));
+        open.filter(|alert| matches!(alert.key.kind, AlertKind::RolledBack | AlertKind::Refused));
     let commits: Vec<_> = commits.collect();
     let hold = hold(view).await?;
     let is_held = hold.is_some();
