@@ -1,153 +1,118 @@
-//! Compares what one name server answers with what it should answer.
+//! What one name server answers, and what it lets a stranger do.
 
+use std::io;
 use std::net::SocketAddr;
 use std::str::FromStr as _;
 use std::time::Duration;
 
-use hickory_proto::op::Message;
-use hickory_proto::rr::{RData, RecordType};
+use hickory_proto::op::{Message, MessageType, OpCode, Query, ResponseCode};
+use hickory_proto::rr::{DNSClass, RData, RecordType};
 use hickory_proto::serialize::binary::BinEncodable as _;
-use windlass_model::gate::DnsExpect;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+use windlass_engine::probe::{AnswerRecord, DnsAnswer, ProbeError};
+use windlass_engine::regression::DnsPrivilege;
 use windlass_model::model::{self, derive::spellings};
 
 use super::tcp;
-use crate::dns_client::{self, NoAnswer, value_text};
+use crate::dns_client::{self, NoAnswer, fqdn, value_text};
 
-pub(super) async fn probe(
+pub(super) async fn lookup(
     server: SocketAddr,
     name: &str,
     rtype: &str,
-    expect: &DnsExpect,
-    timeout: Duration,
-) -> Result<String, String> {
-    let kind = match expect {
-        DnsExpect::Answer(_) => record_type(rtype)?,
-        DnsExpect::Serial { .. } | DnsExpect::Authoritative => RecordType::SOA,
+    limit: Duration,
+) -> Result<DnsAnswer, ProbeError> {
+    let kind: RecordType = match rtype.parse::<model::RecordType>() {
+        Ok(kind) => kind.number().into(),
+        Err(why) => RecordType::from_str(&rtype.to_ascii_uppercase())
+            .map_err(|_| ProbeError::NotAttempted(why))?,
     };
-    let answer = ask(server, name, kind, timeout).await?;
-    match expect {
-        DnsExpect::Answer(expected) => compare_records(&answer, kind, expected),
-        DnsExpect::Authoritative => {
-            let serial = serial(&answer)?;
-            Ok(format!("authoritative, serial {serial}"))
-        }
-        DnsExpect::Serial { primary } => {
-            let here = serial(&answer)?;
-            let answer = ask(*primary, name, kind, timeout).await;
-            let there = answer.and_then(|answer| serial(&answer));
-            let there = there.map_err(|why| format!("the primary {primary}: {why}"))?;
-            if is_current(here, there) {
-                Ok(format!("serial {here}"))
-            } else {
-                Err(format!("serial {here} is behind {there}"))
-            }
-        }
-    }
-}
-
-pub(super) fn record_type(name: &str) -> Result<RecordType, String> {
-    match name.parse::<model::RecordType>() {
-        Ok(kind) => Ok(kind.number().into()),
-        Err(why) => RecordType::from_str(&name.to_ascii_uppercase()).map_err(|_| why),
-    }
-}
-
-pub(super) async fn serial_of(
-    server: SocketAddr,
-    zone: &str,
-    timeout: Duration,
-) -> Result<u32, String> {
-    serial(&ask(server, zone, RecordType::SOA, timeout).await?)
-}
-
-/// Serials wrap around (RFC 1982), so the smaller number may be the newer one.
-fn is_current(here: u32, there: u32) -> bool {
-    here.wrapping_sub(there) < 1 << 31
-}
-
-pub(super) async fn ask(
-    server: SocketAddr,
-    name: &str,
-    kind: RecordType,
-    timeout: Duration,
-) -> Result<Message, String> {
-    let answer = dns_client::query(server, name, kind, timeout).await;
-    answer.map_err(|why| match why {
-        NoAnswer::Silence => tcp::no_answer(timeout),
-        NoAnswer::Io(error) => tcp::error_text(&error),
-        other => other.to_string(),
+    let message = dns_client::query(server, name, kind, limit).await;
+    let message = message.map_err(|why| match why {
+        NoAnswer::Silence => ProbeError::TimedOut(limit),
+        NoAnswer::Io(error) => tcp::io_error(error),
+        NoAnswer::NoName(_) => ProbeError::NotAttempted(why.to_string()),
+        NoAnswer::Other(why) => ProbeError::BadResponse(why),
+    })?;
+    let values = || message.answers.iter().map(|record| &record.data);
+    Ok(DnsAnswer {
+        asked: model::RecordType::of_number(kind.into()),
+        is_authoritative: message.metadata.authoritative,
+        serial: values().find_map(|data| match data {
+            RData::SOA(soa) => Some(soa.serial),
+            _ => None,
+        }),
+        records: values().map(record).collect(),
     })
 }
 
-fn serial(answer: &Message) -> Result<u32, String> {
-    let serial = answer.answers.iter().find_map(|record| match &record.data {
-        RData::SOA(soa) => Some(soa.serial),
-        _ => None,
-    });
-    match serial {
-        None => Err("there is no SOA record: not a zone of this server".to_owned()),
-        Some(_) if !answer.metadata.authoritative => {
-            Err("the answer is not authoritative".to_owned())
-        }
-        Some(serial) => Ok(serial),
-    }
-}
-
-/// Whether the answer has all expected records, compared as zone files write them.
-pub(super) fn compare_records(
-    answer: &Message,
-    kind: RecordType,
-    expected: &[String],
-) -> Result<String, String> {
-    let seen: Vec<Vec<String>> = answer
-        .answers
-        .iter()
-        .filter(|record| record.record_type() == kind)
-        .map(|record| texts(&record.data))
-        .collect();
-    let all = seen.iter().filter_map(|texts| texts.first().cloned());
-    let all = all.collect::<Vec<String>>().join(", ");
-    for record in expected {
-        if !seen
-            .iter()
-            .flatten()
-            .any(|seen| normalized(seen, kind) == normalized(record, kind))
-        {
-            return Err(match seen.is_empty() {
-                true => format!("no {} record", model::RecordType::of_number(kind.into())),
-                false => format!("{all} instead of {record}"),
-            });
-        }
-    }
-    Ok(all)
-}
-
-/// The ways to write a record, the most readable first.
-fn texts(data: &RData) -> Vec<String> {
+fn record(data: &RData) -> AnswerRecord {
     let kind = model::RecordType::of_number(data.record_type().into());
-    let bytes = data.to_bytes().ok();
+    let (value, bytes) = (value_text(data), data.to_bytes().ok());
     let others = bytes.into_iter().flat_map(|bytes| spellings(kind, &bytes));
-    let known = (!matches!(data, RData::Unknown { .. })).then(|| value_text(data));
-    known.into_iter().chain(others).collect()
+    let known = (!matches!(data, RData::Unknown { .. })).then(|| value.clone());
+    AnswerRecord {
+        kind,
+        value,
+        spellings: known.into_iter().chain(others).collect(),
+    }
 }
 
-/// One form for each meaning: case, white space, the last dot and the quotes of a text do not
-/// count.
-fn normalized(record: &str, kind: RecordType) -> String {
-    if kind == RecordType::TXT {
-        return match record.contains('"') {
-            true => record.split('"').skip(1).step_by(2).collect(),
-            false => record.to_owned(),
-        };
-    }
-    let words = record.split_whitespace().map(|word| {
-        // The lists of HTTPS records are printed with a comma at their end, and flags with `=`.
-        let word = word.replace('"', "").to_ascii_lowercase();
-        let word = word.trim_end_matches(['.', ',', '=']);
-        match word.parse::<std::net::Ipv6Addr>() {
-            Ok(address) => address.to_string(),
-            Err(_) => word.to_owned(),
-        }
-    });
-    words.collect::<Vec<_>>().join(" ")
+/// No request makes the server query another one or change a zone: recursion shows in a flag of the
+/// answer for its own zone, and the update is empty.
+pub(super) async fn grants(
+    server: SocketAddr,
+    zone: &str,
+    privilege: DnsPrivilege,
+) -> io::Result<bool> {
+    let (code, name, kind, class) = match privilege {
+        DnsPrivilege::Recursion => (OpCode::Query, zone, RecordType::SOA, DNSClass::IN),
+        DnsPrivilege::Transfer => (OpCode::Query, zone, RecordType::AXFR, DNSClass::IN),
+        DnsPrivilege::Update => (OpCode::Update, zone, RecordType::SOA, DNSClass::IN),
+        DnsPrivilege::Version => (OpCode::Query, "version.bind", RecordType::TXT, DNSClass::CH),
+    };
+    let mut question = Query::query(fqdn(name).map_err(io::Error::other)?, kind);
+    question.set_query_class(class);
+    let mut request = Message::new(1, MessageType::Query, code);
+    request.add_query(question);
+    let request = request.to_vec().map_err(io::Error::other)?;
+    let response = if privilege == DnsPrivilege::Update {
+        // Over TCP, BIND applies an `update-policy` to each record, and so takes an empty update.
+        over_udp(server, &request).await?
+    } else {
+        over_tcp(server, &request).await?
+    };
+    let response = Message::from_vec(&response).map_err(io::Error::other)?;
+    Ok(match privilege {
+        DnsPrivilege::Recursion => response.metadata.recursion_available,
+        DnsPrivilege::Update => response.metadata.response_code == ResponseCode::NoError,
+        DnsPrivilege::Transfer | DnsPrivilege::Version => !response.answers.is_empty(),
+    })
+}
+
+async fn over_tcp(server: SocketAddr, request: &[u8]) -> io::Result<Vec<u8>> {
+    let length = u16::try_from(request.len()).map_err(io::Error::other)?;
+    let mut stream = TcpStream::connect(server).await?;
+    stream
+        .write_all(&[&length.to_be_bytes()[..], request].concat())
+        .await?;
+    let mut response = vec![0; usize::from(stream.read_u16().await?)];
+    stream.read_exact(&mut response).await?;
+    Ok(response)
+}
+
+async fn over_udp(server: SocketAddr, request: &[u8]) -> io::Result<Vec<u8>> {
+    let any = if server.is_ipv4() {
+        "0.0.0.0:0"
+    } else {
+        "[::]:0"
+    };
+    let socket = tokio::net::UdpSocket::bind(any).await?;
+    socket.connect(server).await?;
+    socket.send(request).await?;
+    let mut response = vec![0; 512];
+    let length = socket.recv(&mut response).await?;
+    response.truncate(length);
+    Ok(response)
 }

@@ -1,64 +1,56 @@
-//! Probes ports that must be open, and ports that must be closed. A dropped packet and a refusal
-//! both prove a closed port. A machine without a route to the node proves nothing.
+//! Connections, time limits, and the errors of both.
 
-use std::io::{Error, ErrorKind};
+use std::borrow::Borrow;
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
-use windlass_model::gate::{NO_ANSWER, NO_ROUTE, REFUSED, UNREACHABLE};
+use windlass_engine::probe::{OpenPort, ProbeError};
 
-pub(super) async fn open(address: SocketAddr, timeout: Duration) -> Result<String, String> {
-    connect(address, timeout).await?;
-    Ok("accepted".to_owned())
+use super::trust::handshake_error_text;
+
+pub(super) async fn within<T>(
+    limit: Duration,
+    probing: impl Future<Output = Result<T, ProbeError>>,
+) -> Result<T, ProbeError> {
+    let result = tokio::time::timeout(limit, probing).await;
+    result.map_err(|_| ProbeError::TimedOut(limit))?
 }
 
-pub(super) async fn closed(address: SocketAddr, timeout: Duration) -> Result<String, String> {
-    match tokio::time::timeout(timeout, TcpStream::connect(address)).await {
-        Ok(Ok(stream)) if is_own_node(&stream) => {
-            Ok("not tested: the worker runs on this node".to_owned())
-        }
-        Ok(Ok(_)) => Err("a connection was accepted".to_owned()),
-        Ok(Err(error)) => match error.kind() {
-            ErrorKind::ConnectionRefused | ErrorKind::HostUnreachable | ErrorKind::TimedOut => {
-                Ok(error_text(&error))
-            }
-            _ => Err(format!(
-                "cannot tell whether the port is closed: {}",
-                error_text(&error)
-            )),
-        },
-        Err(_) => Ok(NO_ANSWER.to_owned()),
+pub(super) async fn connect(to: SocketAddr) -> Result<TcpStream, ProbeError> {
+    TcpStream::connect(to).await.map_err(io_error)
+}
+
+pub(super) async fn open_port(to: SocketAddr, limit: Duration) -> Result<OpenPort, ProbeError> {
+    let stream = within(limit, connect(to)).await?;
+    let is_local = stream.local_addr().is_ok_and(|from| from.ip() == to.ip());
+    Ok(OpenPort {
+        bypassed_firewall: is_local && !to.ip().is_loopback(),
+    })
+}
+
+/// Whether the server speaks first.
+pub(super) async fn greets(to: SocketAddr) -> Result<bool, ProbeError> {
+    let length = connect(to).await?.read(&mut [0; 256]).await;
+    Ok(length.map_err(io_error)? > 0)
+}
+
+pub(super) fn io_error(error: impl Borrow<io::Error>) -> ProbeError {
+    let error: &io::Error = error.borrow();
+    if let Some(tls) = error.get_ref().and_then(|inner| inner.downcast_ref()) {
+        return ProbeError::Tls(handshake_error_text(tls));
     }
-}
-
-/// A connection to one of the machine's own addresses bypasses its firewall. A loopback address is
-/// different: whoever probes it means a local client.
-fn is_own_node(stream: &TcpStream) -> bool {
-    let (Ok(local), Ok(peer)) = (stream.local_addr(), stream.peer_addr()) else {
-        return false;
-    };
-    !peer.ip().is_loopback() && local.ip() == peer.ip()
-}
-
-pub(super) async fn connect(address: SocketAddr, timeout: Duration) -> Result<TcpStream, String> {
-    tokio::time::timeout(timeout, TcpStream::connect(address))
-        .await
-        .map_err(|_| no_answer(timeout))?
-        .map_err(|error| error_text(&error))
-}
-
-pub(super) fn no_answer(timeout: Duration) -> String {
-    format!("{NO_ANSWER} within {} s", timeout.as_secs_f32())
-}
-
-pub(super) fn error_text(error: &Error) -> String {
     match error.kind() {
-        ErrorKind::ConnectionRefused => REFUSED.to_owned(),
-        ErrorKind::ConnectionReset => "the connection was reset".to_owned(),
-        ErrorKind::UnexpectedEof => "the connection was closed".to_owned(),
-        ErrorKind::HostUnreachable => UNREACHABLE.to_owned(),
-        ErrorKind::NetworkUnreachable => NO_ROUTE.to_owned(),
-        _ => error.to_string(),
+        ErrorKind::ConnectionRefused => ProbeError::Refused,
+        ErrorKind::ConnectionReset => ProbeError::Reset,
+        ErrorKind::UnexpectedEof => ProbeError::Closed {
+            detail: error.get_ref().map(ToString::to_string),
+        },
+        ErrorKind::HostUnreachable => ProbeError::HostUnreachable,
+        ErrorKind::NetworkUnreachable => ProbeError::NoRoute,
+        ErrorKind::PermissionDenied => ProbeError::Prohibited(error.to_string()),
+        _ => ProbeError::Other(error.to_string()),
     }
 }

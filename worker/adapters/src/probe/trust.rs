@@ -13,7 +13,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::{CertificateError, ClientConfig, RootCertStore};
 
-use super::expired_certificate::{ExpiredVerifier, Serials};
+use super::verifier::{Serials, Verification};
 
 /// After this time, this machine's own roots are read again.
 const MAX_AGE: Duration = Duration::from_secs(600);
@@ -142,21 +142,20 @@ impl Current {
             Arc::clone(&provider),
         );
         let judge = judge.build().ok();
-        let builder = ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .context("no TLS version is usable")?;
         let verified = match &judge {
-            Some(judge) => builder
-                .dangerous()
-                .with_custom_certificate_verifier(ExpiredVerifier::also(judge, ordered))
-                .with_no_client_auth(),
-            None => builder.with_root_certificates(roots).with_no_client_auth(),
+            Some(judge) => Verification::Require(Arc::clone(judge), ordered.clone()).config()?,
+            None => ClientConfig::builder_with_provider(provider)
+                .with_safe_default_protocol_versions()
+                .context("no TLS version is usable")?
+                .with_root_certificates(roots)
+                .with_no_client_auth()
+                .into(),
         };
         Ok(Self {
             texts,
             at: Instant::now(),
             trouble: None,
-            verified: Arc::new(verified),
+            verified,
             judge,
         })
     }

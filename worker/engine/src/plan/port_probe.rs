@@ -1,22 +1,17 @@
 //! The `tcp` and `closed` gates that one node probes for others. A firewall has dozens, so they
-//! share one command. The node measures the silence itself: a slow or lost SSH connection must not
-//! look like a closed port.
+//! share one command.
 
-use std::fmt::Write as _;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use windlass_model::gate::{Probe, ProbeResult};
-use windlass_model::reason::ProbeFailure;
 
-const OPEN_SECONDS: u32 = 4;
+use crate::probe::on_node::{self, NodeRequest, NodeRequestKind};
+use crate::probe::verdict;
+
+const OPEN_LIMIT: Duration = Duration::from_secs(4);
 /// Long enough for a lost first packet to be sent again.
-const SILENCE_SECONDS: u32 = 2;
-/// Prints the index, the exit status, and the reason; `dialling` where the attempt had no end.
-pub(crate) const DIAL: &str = r#"dial() {
-said=$(LC_ALL=C timeout "$4" bash -c 'echo dialling; exec 3<>"/dev/tcp/$1/$2"' bash "$2" "$3" 2>&1) && code=0 || code=$?
-echo "$1 $code ${said##*: }"
-}
-"#;
+const SILENCE_LIMIT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PortProbe {
@@ -43,50 +38,29 @@ impl PortProbe {
     }
 
     pub fn script(probes: &[Self]) -> String {
-        let mut script = DIAL.to_owned();
-        for (index, probe) in probes.iter().enumerate() {
-            let (ip, port) = (probe.address.ip(), probe.address.port());
-            let _ = writeln!(script, "dial {index} {ip} {port} {} &", probe.seconds());
-        }
-        script + "wait\n"
+        on_node::script(&Vec::from_iter(probes.iter().map(Self::request)))
     }
 
     /// A result for each probe, from what `script` printed.
     pub fn results(probes: &[Self], output: &str) -> Vec<ProbeResult> {
-        let result = |(index, probe): (usize, &Self)| {
-            let prefix = format!("{index} ");
-            let line = output.lines().find_map(|line| line.strip_prefix(&prefix));
-            probe.judge(line.unwrap_or("the node reported no result"))
-        };
-        probes.iter().enumerate().map(result).collect()
+        let requests = Vec::from_iter(probes.iter().map(Self::request));
+        probes
+            .iter()
+            .zip(on_node::responses(&requests, output))
+            .map(|(probe, response)| verdict::port(probe.must_be_open, response.map(drop)))
+            .collect()
     }
 
-    fn seconds(&self) -> u32 {
-        if self.must_be_open {
-            OPEN_SECONDS
-        } else {
-            SILENCE_SECONDS
+    fn request(&self) -> NodeRequest<'static> {
+        NodeRequest {
+            to: self.address,
+            limit: if self.must_be_open {
+                OPEN_LIMIT
+            } else {
+                SILENCE_LIMIT
+            },
+            kind: NodeRequestKind::Connect,
         }
-    }
-
-    fn judge(&self, line: &str) -> ProbeResult {
-        let (is_open, seen) = match line {
-            "0 dialling" => (Some(true), "a connection was accepted".to_owned()),
-            "124 dialling" => {
-                let seen = format!("{} within {} s", ProbeFailure::TimedOut, self.seconds());
-                (Some(false), seen)
-            }
-            "1 Connection refused" => (Some(false), ProbeFailure::Refused.to_string()),
-            "1 No route to host" => (Some(false), ProbeFailure::HostUnreachable.to_string()),
-            "1 Network is unreachable" => (None, ProbeFailure::NoRoute.to_string()),
-            other => (None, format!("the attempt to connect failed ({other})")),
-        };
-        let seen = match is_open {
-            None if !self.must_be_open => format!("cannot tell whether the port is closed: {seen}"),
-            _ => seen,
-        };
-        let ok = is_open == Some(self.must_be_open);
-        ProbeResult { ok, seen }
     }
 }
 

@@ -5,7 +5,9 @@ mod check;
 pub mod hand_changes;
 pub(crate) mod node_system;
 mod nodes;
+mod visitor_prober;
 mod visitors;
 
 pub use check::HealthCheck;
-pub(crate) use visitors::probe as probe_visitors;
+pub use visitor_prober::VisitorProber;
+pub use visitors::probe as probe_visitors;

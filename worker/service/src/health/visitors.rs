@@ -8,11 +8,11 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use tokio::time::sleep;
-use windlass_adapters::ports::SiteProber;
 use windlass_adapters::probe::site_answers;
 use windlass_engine::members::Machines;
 use windlass_engine::observed::{NodeState, Observed};
-use windlass_model::gate::{DnsExpect, Gate, GateScope, Probe, ProbeResult};
+use windlass_engine::probe::{DnsAnswer, verdict};
+use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::model::{Model, Placement, published_address};
 use windlass_report::health::{
@@ -22,12 +22,14 @@ use windlass_report::health::{
 use windlass_report::report::site_health::SiteAnswer;
 use windlass_report::report::status::ClusterFacts;
 
+use super::visitor_prober::VisitorProber;
+
 /// For all zones, and again for all hosts. What has no answer by then is unknown.
 const TIME_LIMIT: Duration = Duration::from_secs(10);
 const AT_ONCE: usize = 64;
 const MOST_ALIASES: usize = 4;
 
-pub(crate) async fn probe<P: SiteProber>(
+pub async fn probe<P: VisitorProber>(
     prober: &P,
     topology: &HealthTopology,
     observed: &Observed,
@@ -73,7 +75,7 @@ pub(crate) async fn probe<P: SiteProber>(
 }
 
 /// One connection for each edge and port: behind it, the proxy treats both families alike.
-async fn probe_ipv6<P: SiteProber>(
+async fn probe_ipv6<P: VisitorProber>(
     prober: &P,
     topology: &HealthTopology,
     answers: &[SiteAnswer],
@@ -85,12 +87,12 @@ async fn probe_ipv6<P: SiteProber>(
     let mut queries = Vec::new();
     for connect in sockets.into_iter().filter(|it| has_ipv6_for(*it)) {
         queries.push(async move {
-            let mut result = once(prober, Probe::Tcp { connect }).await?;
+            let mut result = verdict::open(prober.open_port(connect).await);
             result.seen += " over IPv6";
-            Some((connect, result))
+            (connect, result)
         });
     }
-    join_all(queries).await.into_iter().flatten().collect()
+    join_all(queries).await.into_iter().collect()
 }
 
 /// A route alone proves nothing: containers and home networks often have one, and no global
@@ -105,43 +107,6 @@ fn has_ipv6_for(target: SocketAddr) -> bool {
         && source.ip().is_unique_local() == target.is_unique_local()
 }
 
-async fn once<P: SiteProber>(prober: &P, probe: Probe) -> Option<ProbeResult> {
-    let gate = Gate {
-        label: String::new(),
-        component: "health".parse().ok()?,
-        probe,
-        hold: 0,
-        deadline: None,
-        scope: GateScope::Node,
-        needs: Vec::new(),
-        before: false,
-    };
-    Some(Box::pin(prober.probe_site(&gate)).await)
-}
-
-fn dns(server: SocketAddr, name: &str, rtype: &str, expect: DnsExpect) -> Probe {
-    Probe::Dns {
-        server,
-        name: name.to_owned(),
-        rtype: rtype.to_owned(),
-        expect,
-    }
-}
-
-/// Where no record is expected, the result lists those of the answer.
-async fn lookup<P: SiteProber>(
-    prober: &P,
-    server: SocketAddr,
-    name: &str,
-    rtype: &str,
-) -> Option<ProbeResult> {
-    once(
-        prober,
-        dns(server, name, rtype, DnsExpect::Answer(Vec::new())),
-    )
-    .await
-}
-
 async fn in_time<F: Future>(queries: Vec<F>) -> Vec<F::Output> {
     stream::iter(queries)
         .buffer_unordered(AT_ONCE)
@@ -151,7 +116,7 @@ async fn in_time<F: Future>(queries: Vec<F>) -> Vec<F::Output> {
 }
 
 /// One connection to each: a dead machine would take the whole timeout for every site.
-async fn dark_edges<P: SiteProber>(
+async fn dark_edges<P: VisitorProber>(
     prober: &P,
     model: &Model,
     dark: &[&NodeName],
@@ -160,31 +125,29 @@ async fn dark_edges<P: SiteProber>(
     for node in model.nodes_of(&Placement::Role(model.cluster.edge.role.clone())) {
         let is_wanted = dark.contains(&node) && !model.sites.is_empty();
         if let Some(ip) = published_address(model, node).filter(|_| is_wanted) {
-            let probe = Probe::Tcp {
-                connect: SocketAddr::new(ip, 80),
-            };
-            queries
-                .push(async move { (node.clone(), once(prober, probe).await.filter(|it| !it.ok)) });
+            queries.push(async move {
+                let connection = prober.open_port(SocketAddr::new(ip, 80)).await;
+                (node.clone(), connection.err().map(verdict::failed))
+            });
         }
     }
     join_all(queries).await.into_iter().collect()
 }
 
-async fn probe_zones<P: SiteProber>(prober: &P, zones: &mut [ZoneStatus]) {
+async fn probe_zones<P: VisitorProber>(prober: &P, zones: &mut [ZoneStatus]) {
     let mut queries = Vec::new();
     for zone in zones {
         for server in zone.servers.values_mut() {
             if let Some(address) = server.address {
                 let name = zone.name.as_str();
                 queries.push(async move {
-                    server.result =
-                        once(prober, dns(address, name, "SOA", DnsExpect::Authoritative)).await;
-                    if server.result.as_ref().is_some_and(|it| it.ok) {
-                        let soa = lookup(prober, address, name, "SOA")
-                            .await
-                            .filter(|it| it.ok);
-                        server.serial = soa.and_then(|it| it.seen.split(' ').nth(2)?.parse().ok());
-                    }
+                    server.result = Some(match prober.lookup(address, name, "SOA").await {
+                        Ok(answer) => {
+                            server.serial = answer.authoritative_serial().ok();
+                            verdict::authority(&answer)
+                        }
+                        Err(error) => verdict::failed(error),
+                    });
                 });
             }
         }
@@ -193,7 +156,7 @@ async fn probe_zones<P: SiteProber>(prober: &P, zones: &mut [ZoneStatus]) {
 }
 
 /// Has an entry for each host that the cluster publishes and serves, also without any answer.
-async fn resolve_hosts<P: SiteProber>(
+async fn resolve_hosts<P: VisitorProber>(
     prober: &P,
     topology: &HealthTopology,
     zones: &[ZoneStatus],
@@ -225,7 +188,7 @@ async fn resolve_hosts<P: SiteProber>(
 }
 
 /// `None` where this server cannot tell, as after a referral or for an alias in another domain.
-async fn resolve<P: SiteProber>(
+async fn resolve<P: VisitorProber>(
     prober: &P,
     server: SocketAddr,
     host: &str,
@@ -233,26 +196,21 @@ async fn resolve<P: SiteProber>(
 ) -> Option<HostAnswer> {
     let (mut name, below) = (host.to_owned(), format!(".{zone}"));
     for _ in 0..MOST_ALIASES {
-        let found = lookup(prober, server, &name, "A").await?;
-        if !found.ok {
-            let is_final = !found.is_silent() && (name == zone || name.ends_with(&below));
-            return is_final.then_some(Err(found.seen));
-        }
-        let ipv6 = lookup(prober, server, &name, "AAAA")
-            .await
-            .filter(|it| it.ok);
-        let addresses: Vec<IpAddr> = ipv6
-            .iter()
-            .chain([&found])
-            .flat_map(|it| it.seen.split(", "))
-            .filter_map(|it| it.parse().ok())
-            .collect();
+        let ipv4 = match prober.lookup(server, &name, "A").await {
+            Ok(answer) => answer,
+            Err(error) => {
+                let is_final = !error.is_silent() && (name == zone || name.ends_with(&below));
+                return is_final.then(|| Err(error.to_string()));
+            }
+        };
+        let ipv6 = prober.lookup(server, &name, "AAAA").await;
+        let addresses = Vec::from_iter(ipv6.iter().chain([&ipv4]).flat_map(DnsAnswer::addresses));
         if !addresses.is_empty() {
             return Some(Ok(addresses));
         }
-        let alias = lookup(prober, server, &name, "CNAME").await;
-        let alias = alias.filter(|it| it.ok && !it.seen.is_empty())?;
-        name = alias.seen.trim_end_matches('.').to_owned();
+        let aliases = prober.lookup(server, &name, "CNAME").await.ok()?;
+        let alias = aliases.matching().next()?;
+        name = alias.value.trim_end_matches('.').to_owned();
     }
     None
 }

@@ -8,9 +8,9 @@ use tokio::sync::Semaphore;
 use tokio::time::{Duration, timeout};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::{Plan, PortProbe};
+use windlass_engine::regression::answer::NodeQueries;
 use windlass_engine::regression::{
     Behaviour, Comparison, MachineFacts, ProbeAnswer, ProbeQuery, RollBaseline, TimedQuery,
-    node_answers, node_script,
 };
 use windlass_model::ids::NodeName;
 
@@ -24,7 +24,8 @@ type Answers = Vec<(ProbeQuery, ProbeAnswer)>;
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     /// Adds the first part of what each turn is compared with: the machines' facts, which staging
     /// may change by installing packages.
-    pub(crate) async fn add_baseline(
+    #[doc(hidden)]
+    pub async fn add_baseline(
         &self,
         plan: &mut Plan,
         comparison: impl FnOnce(&Plan) -> Comparison,
@@ -125,10 +126,11 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     async fn ask_through(&self, node: &NodeName, queries: Vec<&TimedQuery>) -> Answers {
         let mut answers = Vec::new();
         for batch in queries.chunks(PortProbe::BATCH) {
-            let Some(output) = self.output(node, &node_script(batch)).await else {
+            let batch = NodeQueries::new(batch);
+            let Some(output) = self.output(node, &batch.script()).await else {
                 break;
             };
-            answers.extend(node_answers(batch, &output));
+            answers.extend(batch.answers(&output));
         }
         answers
     }

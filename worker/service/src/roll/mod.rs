@@ -9,6 +9,7 @@ mod comparison;
 pub mod driver;
 mod error;
 mod executor;
+mod gate_loop;
 mod gate_pace;
 mod gates;
 mod instance_gates;

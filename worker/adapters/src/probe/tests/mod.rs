@@ -3,6 +3,7 @@
 mod dns;
 mod trust;
 mod web;
+mod wire;
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
@@ -11,7 +12,7 @@ use std::time::Instant;
 
 use tempfile::TempDir;
 use tokio::net::{TcpSocket, TcpStream};
-use windlass_model::gate::GateScope;
+use windlass_model::gate::{GateScope, Probe};
 
 use super::*;
 
