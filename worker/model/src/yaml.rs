@@ -4,8 +4,8 @@
 //!
 //! A file that fits its type is read once. Any other is read again, kindly: see `kindly`.
 
-use schemars::JsonSchema;
-use serde::de::DeserializeOwned;
+use schemars::{JsonSchema, SchemaGenerator};
+use serde::de::{DeserializeOwned, Error as _};
 
 mod advice;
 mod at;
@@ -13,6 +13,7 @@ mod empty_switches;
 mod erased;
 mod erased_error;
 mod explain;
+mod extended;
 mod kindly;
 mod nearest;
 mod phrasebook;
@@ -31,6 +32,7 @@ mod words;
 mod written;
 
 pub use at::At;
+pub use extended::{Extended, ExtraKeys};
 pub use nearest::{did_you_mean, nearest};
 pub use places::FilePlaces;
 pub use tree::locate;
@@ -44,24 +46,52 @@ pub(crate) use written::WrittenValues;
 
 use crate::finding::Findings;
 use crate::snapshot::as_text;
-use read::text;
+use erased::ErasedSlot;
+use kindly::FileFormat;
+use read::{options, text};
+use reread::read_into;
 
 /// Parses a file with one document, and reports all its mistakes at once.
 pub fn parse<T: DeserializeOwned + JsonSchema>(file: &str, bytes: &[u8]) -> Result<T, Findings> {
+    let kind = T::schema_name();
+    let format = FileFormat {
+        kind: &kind,
+        schema: || SchemaGenerator::default().into_root_schema_for::<T>(),
+    };
+    let mut value = None::<T>;
+    parse_into(&mut value, &format, file, bytes)?;
+    value.ok_or_else(Findings::default)
+}
+
+/// Parses a file that a program wrote, with the parser's default rules and its error.
+pub fn from_str<T: DeserializeOwned>(text: &str) -> Result<T, serde_yaml::Error> {
+    let mut value = None::<T>;
+    read_into(&mut value, text, serde_yaml::Options::default(), None)?;
+    value.ok_or_else(|| serde_yaml::Error::custom("no value was read"))
+}
+
+fn parse_into(
+    slot: &mut dyn ErasedSlot,
+    format: &FileFormat<'_>,
+    file: &str,
+    bytes: &[u8],
+) -> Result<(), Findings> {
     let bytes = as_text(bytes);
     let text = text(file, &bytes).map_err(|finding| Findings::from_iter([*finding]))?;
-    let mut result = match reread::as_written(text) {
-        Ok(value) if !empty_switches::may_have(&T::schema_name(), text) => return Ok(value),
-        _ => kindly::read(file, text),
+    let mut result = match read_into(slot, text, options(), None) {
+        Ok(()) if !empty_switches::may_have(format.kind, text) => return Ok(()),
+        _ => kindly::read(slot, format, file, text),
     };
     for text in spaces::plainer(text) {
-        result = result.or_else(|_| kindly::read(file, &text));
+        result = result.or_else(|_| kindly::read(slot, format, file, &text));
     }
     result
 }
 
 #[cfg(test)]
 mod erased_tests;
+#[cfg(test)]
+mod extended_tests;
 #[cfg(test)]
 mod phrasebook_tests;
 #[cfg(test)]

@@ -14,10 +14,9 @@ use windlass_engine::roll::TurnMessage;
 use windlass_model::codes::CodeEntry;
 use windlass_model::finding::Findings;
 use windlass_model::ids::NodeName;
-use windlass_model::model::{Certificate, Cluster, Forward, Node, Site, Zone};
-use windlass_render::component::extended::Extended;
-use windlass_render::component::format::Component;
-use windlass_render::component::tasks::TaskKeys;
+use windlass_model::model::written::{WrittenCluster, WrittenNode, WrittenSite, WrittenZone};
+use windlass_model::model::{Certificate, Forward};
+use windlass_render::component::keys::WrittenComponent;
 use windlass_render::component::test_case::TestCase;
 use windlass_render::component::variables::{
     declaration_schema, spellings, table, variable_schema,
@@ -31,10 +30,10 @@ use crate::report::doctor::DoctorCheck;
 /// Each schema with the name of its file.
 pub fn all() -> Vec<(&'static str, Value)> {
     vec![
-        ("cluster.json", schema_of::<Cluster>()),
-        ("node.json", schema_of::<Node>()),
-        ("site.json", schema_of::<Site>()),
-        ("zone.json", schema_of::<Zone>()),
+        ("cluster.json", schema_of::<WrittenCluster>()),
+        ("node.json", schema_of::<WrittenNode>()),
+        ("site.json", schema_of::<WrittenSite>()),
+        ("zone.json", schema_of::<WrittenZone>()),
         ("forward.json", schema_of::<Forward>()),
         ("certificate.json", schema_of::<Certificate>()),
         ("component.json", component()),
@@ -57,16 +56,13 @@ pub fn all() -> Vec<(&'static str, Value)> {
 
 fn component() -> Value {
     let reference = "#/definitions/VarType";
-    let mut schema = schema_of::<Extended<Component, TaskKeys>>();
+    let mut schema = schema_of::<WrittenComponent>();
     schema["definitions"]["TaskEntry"]["properties"]["args"]["additionalProperties"] =
         json!({ "$ref": reference });
-    windlass_render::component::roll_keys::describe(&mut schema);
     schema["definitions"]["VarType"] = declaration_schema(reference);
-    schema["properties"]["var_types"] = json!({
-        "description": "The type of each variable in `vars` and `definition_vars`.",
-        "type": "object",
-        "additionalProperties": { "$ref": reference },
-    });
+    let var_types = &mut schema["properties"]["var_types"];
+    var_types["type"] = json!("object");
+    var_types["additionalProperties"] = json!({ "$ref": reference });
     schema
 }
 

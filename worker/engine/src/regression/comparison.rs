@@ -89,7 +89,7 @@ impl Comparison {
     pub const RETRY_LIMIT: Duration = Duration::from_secs(2);
 
     pub fn new(model: &Model, components: &Components, bundle: &Bundle, plan: &Plan) -> Self {
-        let policy = model.cluster.further.regressions.clone();
+        let policy = model.cluster.further.regressions();
         if policy.on_regression == OnRegression::Ignore {
             return Self::default();
         }

@@ -63,7 +63,6 @@ pub struct ChallengeZone {
     pub network: Option<At<Label>>,
 }
 
-/// `further_keys` reads the provider.
 impl From<WrittenChallengeZone> for ChallengeZone {
     fn from(written: WrittenChallengeZone) -> Self {
         Self {

@@ -59,7 +59,7 @@ pub(crate) fn has_family(node: &Node, address: IpAddr) -> bool {
 
 /// The networks in which nodes ask each other, the preferred one first.
 pub fn internal_networks(model: &Model) -> impl Iterator<Item = &Label> {
-    let all = model.cluster.further.internals.iter();
+    let all = model.cluster.further.internals().iter();
     all.map(|network| &network.value)
 }
 

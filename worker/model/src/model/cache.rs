@@ -7,14 +7,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
-use schemars::JsonSchema;
-use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::{Certificate, Cluster, Forward, Node, Site, Zone};
+use super::{Certificate, Cluster, Defined, Forward, Node, Site, Zone};
 use crate::finding::Findings;
 use crate::ids::Digest;
-use crate::yaml;
 
 /// Files that were not used in this many loads are dropped.
 const KEPT_LOADS: u64 = 16;
@@ -67,7 +64,7 @@ pub(super) struct ParsedFiles<T>(Mutex<Kept<T>>);
 #[derive(Debug)]
 struct Kept<T> {
     load: u64,
-    values: BTreeMap<Digest, (Arc<T>, u64)>,
+    values: BTreeMap<Digest, (Defined<T>, u64)>,
 }
 
 impl<T> Default for ParsedFiles<T> {
@@ -79,27 +76,35 @@ impl<T> Default for ParsedFiles<T> {
     }
 }
 
-impl<T: DeserializeOwned + JsonSchema> ParsedFiles<T> {
-    pub(super) fn parse(&self, file: &str, bytes: &[u8]) -> Result<Arc<T>, Findings> {
+/// Takes a file's path and content.
+pub(super) type DefinitionParser<T> = fn(&str, &[u8]) -> Result<Defined<T>, Findings>;
+
+impl<T: Clone> ParsedFiles<T> {
+    pub(super) fn parse(
+        &self,
+        file: &str,
+        bytes: &[u8],
+        parser: DefinitionParser<T>,
+    ) -> Result<Defined<T>, Findings> {
         let digest = Digest::of(bytes);
-        if let Some(value) = self.find(&digest) {
+        if let Some(mut value) = self.find(&digest) {
+            // Another file may have had the same content.
+            value.file = Arc::from(file);
             return Ok(value);
         }
-        let value = Arc::new(yaml::parse::<T>(file, bytes)?);
+        let value = parser(file, bytes)?;
         let mut kept = self.0.lock();
         let load = kept.load;
-        kept.values.insert(digest, (Arc::clone(&value), load));
+        kept.values.insert(digest, (value.clone(), load));
         Ok(value)
     }
-}
 
-impl<T> ParsedFiles<T> {
-    fn find(&self, digest: &Digest) -> Option<Arc<T>> {
+    fn find(&self, digest: &Digest) -> Option<Defined<T>> {
         let mut kept = self.0.lock();
         let load = kept.load;
         let (value, used) = kept.values.get_mut(digest)?;
         *used = load;
-        Some(Arc::clone(value))
+        Some(value.clone())
     }
 
     fn begin(&self, load: u64) {

@@ -35,7 +35,7 @@ impl Model {
     /// Set if challenges are written to a DNS provider, and not to a zone of the cluster.
     #[doc(hidden)]
     pub fn dns_provider(&self) -> Option<ChallengeProvider> {
-        self.cluster.further.acme_dns.provider()
+        self.cluster.further.acme_dns()?.provider()
     }
 
     /// The zone that the worker writes challenges to.

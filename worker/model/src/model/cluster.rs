@@ -14,7 +14,7 @@ use super::acme::Acme;
 use super::freeze::Freeze;
 use super::names::{DomainName, Label};
 use super::recipient::Recipient;
-use super::regressions::{OnRegression, RegressionId};
+use super::regressions::{OnRegression, RegressionId, RegressionPolicy};
 use super::scalars::{OneOrMany, Percent, Seconds, Several};
 use super::selector::Selector;
 use crate::ids::{ClusterName, ComponentName, NodeName};
@@ -96,7 +96,7 @@ pub struct ComponentOverride {
     pub vars: Map<String, Value>,
 }
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "ComponentOverride", deny_unknown_fields)]
 pub(super) struct WrittenOverride {
     /// Overrides the component's variables on all nodes. A node's own `vars` take precedence.
@@ -106,7 +106,6 @@ pub(super) struct WrittenOverride {
     pub(super) on: Option<At<Selector>>,
 }
 
-/// `further_keys` reads the other networks.
 fn first_internal<'de, D: Deserializer<'de>>(from: D) -> Result<Option<At<Label>>, D::Error> {
     let all = Option::<Several<Label>>::deserialize(from)?;
     Ok(all.and_then(|all| all.first().cloned()))
@@ -118,13 +117,17 @@ fn internal_schema(generator: &mut SchemaGenerator) -> Schema {
     json_schema!({ "anyOf": [one, several] })
 }
 
-/// `further_keys` reads `on`.
 fn variables_only<'de, D: Deserializer<'de>>(
     from: D,
 ) -> Result<BTreeMap<ComponentName, ComponentOverride>, D::Error> {
-    let written = BTreeMap::<ComponentName, WrittenOverride>::deserialize(from)?;
+    Ok(variables_of(&BTreeMap::deserialize(from)?))
+}
+
+pub(super) fn variables_of(
+    written: &BTreeMap<ComponentName, WrittenOverride>,
+) -> BTreeMap<ComponentName, ComponentOverride> {
     let plain = |(name, WrittenOverride { vars, .. })| (name, ComponentOverride { vars });
-    Ok(written.into_iter().map(plain).collect())
+    written.clone().into_iter().map(plain).collect()
 }
 
 /// How a roll proceeds, and what stops it.
@@ -161,10 +164,10 @@ pub struct Policy {
 }
 
 /// How a roll proceeds, and what stops it.
-#[derive(Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "Policy", deny_unknown_fields, default)]
 #[schemars(inline)]
-struct WrittenPolicy {
+pub(super) struct WrittenPolicy {
     /// The waves, each a count, a share of the roll's nodes (`30%`, rounded down, at least one) or
     /// a list of nodes. Remaining nodes go one at a time.
     serial: Vec<At<Wave>>,
@@ -192,32 +195,16 @@ struct WrittenPolicy {
     /// Blocks all rolls until it is removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     lock: Option<Lock>,
-    // `further_keys` reads these two.
     on_regression: OnRegression,
     /// Intended regressions, as the roll's report names them.
     accept: Vec<RegressionId>,
 }
 
-impl Default for WrittenPolicy {
-    fn default() -> Self {
-        let policy = Policy::default();
-        Self {
-            serial: policy.serial,
-            min_healthy_time: policy.min_healthy_time,
-            healthy_deadline: policy.healthy_deadline,
-            progress_deadline: policy.progress_deadline,
-            reconnect_deadline: policy.reconnect_deadline,
-            on_failure: policy.on_failure,
-            on_newer_commit: policy.on_newer_commit,
-            unreachable: policy.unreachable,
-            drift: policy.drift,
-            on_divergence: policy.on_divergence,
-            quorum: policy.quorum,
-            limits: policy.limits,
-            freeze: policy.freeze,
-            lock: policy.lock,
-            on_regression: OnRegression::default(),
-            accept: Vec::new(),
+impl WrittenPolicy {
+    pub(super) fn regressions(&self) -> RegressionPolicy {
+        RegressionPolicy {
+            on_regression: self.on_regression,
+            accept: self.accept.clone(),
         }
     }
 }
@@ -245,6 +232,12 @@ impl From<WrittenPolicy> for Policy {
 
 impl Default for Policy {
     fn default() -> Self {
+        WrittenPolicy::default().into()
+    }
+}
+
+impl Default for WrittenPolicy {
+    fn default() -> Self {
         let seconds = |seconds| At::nowhere(Seconds::new(seconds));
         Self {
             serial: vec![At::nowhere(Wave::Count(1))],
@@ -261,6 +254,8 @@ impl Default for Policy {
             limits: Limits::default(),
             freeze: Vec::new(),
             lock: None,
+            on_regression: OnRegression::default(),
+            accept: Vec::new(),
         }
     }
 }

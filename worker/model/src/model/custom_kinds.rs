@@ -2,7 +2,6 @@
 //! `schema.json` beside them, and `<kind>/*.yaml` where a component brings `kinds/<kind>.json`.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use serde_json::Value;
 
@@ -11,7 +10,7 @@ use super::files::{self, brought_kinds};
 use super::kind_schema::KindSchema;
 use super::names::Label;
 use super::references::References;
-use super::{Defined, ModelCache};
+use super::{Defined, ModelCache, written};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::snapshot::{Snapshot, SnapshotEntry};
@@ -125,9 +124,8 @@ fn definitions(
                 continue;
             }
         };
-        match cache.own.parse(path, bytes) {
-            Ok(value) => {
-                let mut definition = Defined::new(Arc::from(*path), value);
+        match cache.own.parse(path, bytes, written::plain) {
+            Ok(mut definition) => {
                 if let Some(schema) = schema {
                     findings.extend(schema.fit(&mut definition, bytes));
                 }
@@ -170,7 +168,7 @@ mod tests {
             "after": { "type": "string", "refers_to": "stacks" },
             "role": { "refers_to": "roles" }, "refers_to": { "type": "integer" } } }"##;
 
-    fn told(files: &[(&str, &str)]) -> (Vec<String>, Option<Arc<super::super::Model>>) {
+    fn told(files: &[(&str, &str)]) -> (Vec<String>, Option<std::sync::Arc<super::super::Model>>) {
         let mut snapshot = super::super::example::snapshot();
         let schema = ("components/swarm/kinds/stacks.json", STACKS);
         for (path, text) in [schema].iter().chain(files) {

@@ -175,7 +175,7 @@ pub fn brought_folders(snapshot: &Snapshot) -> BTreeSet<&str> {
 }
 
 /// Whether no component may bring a kind of this name.
-pub(crate) fn is_taken(kind: &str) -> bool {
+pub fn is_taken(kind: &str) -> bool {
     is_known(kind) || IGNORED_FOLDERS.contains(&kind) || ["", "roles", "networks"].contains(&kind)
 }
 

@@ -9,13 +9,12 @@ use std::sync::Arc;
 use rayon::prelude::*;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 
-use super::cache::{ModelCache, ParsedFiles};
+use super::cache::{DefinitionParser, ModelCache, ParsedFiles};
 use super::references::References;
 use super::{
     Cluster, Defined, Model, Node, accepted, compose, conflicts, crosscheck, custom_kinds, files,
-    further_keys, jumps,
+    placement, written,
 };
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
@@ -52,7 +51,7 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
     findings.extend(conflicts::unresolved(snapshot));
     let mut model = model(snapshot, cache, &mut findings);
     if let Some(model) = &mut model {
-        further_keys::add(snapshot, model, &mut findings);
+        placement::resolve_roles(model, &mut findings);
         compose::load(snapshot, model, &mut findings);
         findings.extend(crosscheck::taken(model));
         let complete = !findings.has_errors();
@@ -67,7 +66,7 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
 pub fn load_partly(snapshot: &Snapshot) -> Option<Model> {
     let mut findings = Findings::default();
     let mut model = model(snapshot, &ModelCache::default(), &mut findings)?;
-    further_keys::add(snapshot, &mut model, &mut findings);
+    placement::resolve_roles(&mut model, &mut findings);
     compose::load(snapshot, &mut model, &mut findings);
     Some(model)
 }
@@ -98,15 +97,23 @@ pub fn cluster_name(snapshot: &Snapshot) -> Option<ClusterName> {
 
 fn model(snapshot: &Snapshot, cache: &ModelCache, findings: &mut Findings) -> Option<Model> {
     let cluster = cluster(snapshot, cache, findings);
-    let mut nodes = kind(snapshot, "nodes", &cache.nodes, findings);
-    for node in nodes.values_mut().filter(|node| node.ssh.jump.is_some()) {
-        let bytes = snapshot.file(&node.file).unwrap_or_default();
-        node.further.jumps = jumps::further(&node.file, bytes);
-    }
-    let sites = kind(snapshot, "sites", &cache.sites, findings);
-    let zones = kind(snapshot, "zones", &cache.zones, findings);
-    let forwards = kind(snapshot, "forwards", &cache.forwards, findings);
-    let certificates = kind(snapshot, "certificates", &cache.certificates, findings);
+    let nodes = kind(snapshot, "nodes", &cache.nodes, written::node, findings);
+    let sites = kind(snapshot, "sites", &cache.sites, written::site, findings);
+    let zones = kind(snapshot, "zones", &cache.zones, written::zone, findings);
+    let forwards = kind(
+        snapshot,
+        "forwards",
+        &cache.forwards,
+        written::forward,
+        findings,
+    );
+    let certificates = kind(
+        snapshot,
+        "certificates",
+        &cache.certificates,
+        written::plain,
+        findings,
+    );
     let mut references = References {
         incomplete: findings.has_errors(),
         ..References::default()
@@ -148,13 +155,8 @@ fn cluster(
         }
         return None;
     };
-    match cache.clusters.parse(CLUSTER, bytes) {
-        Ok(value) => Some(Defined::new(Arc::from(CLUSTER), value)),
-        Err(errors) => {
-            findings.extend(errors);
-            None
-        }
-    }
+    let parsed = cache.clusters.parse(CLUSTER, bytes, written::cluster);
+    parsed.map_err(|errors| findings.extend(errors)).ok()
 }
 
 fn missing_cluster(snapshot: &Snapshot) -> Finding {
@@ -172,12 +174,13 @@ fn kind<K, T>(
     snapshot: &Snapshot,
     folder: &str,
     store: &ParsedFiles<T>,
+    parser: DefinitionParser<T>,
     findings: &mut Findings,
 ) -> BTreeMap<K, Defined<T>>
 where
     K: FromStr + Ord + Send,
     K::Err: Display,
-    T: DeserializeOwned + JsonSchema + Send + Sync,
+    T: Clone + Send + Sync,
 {
     let prefix = format!("{folder}/");
     let files: Vec<(&str, &str, &[u8])> = snapshot
@@ -195,7 +198,7 @@ where
     let results: Vec<Result<(K, Defined<T>), Findings>> = files
         .into_par_iter()
         .map(|(path, stem, bytes)| {
-            let value = store.parse(path, bytes);
+            let value = store.parse(path, bytes, parser);
             let name = stem.parse().map_err(|error: K::Err| {
                 let finding = Finding::error(codes::BAD_FILE_NAME, error.to_string());
                 Finding {
@@ -204,7 +207,7 @@ where
                 }
             });
             match (name, value) {
-                (Ok(name), Ok(value)) => Ok((name, Defined::new(Arc::from(path), value))),
+                (Ok(name), Ok(value)) => Ok((name, value)),
                 (name, value) => Err(name
                     .err()
                     .into_iter()

@@ -26,7 +26,6 @@ pub mod dns_provider;
 pub mod example;
 mod files;
 pub mod freeze;
-mod further_keys;
 mod holders;
 pub mod http_routing;
 mod jumps;
@@ -53,6 +52,7 @@ pub mod selector;
 mod site_certificates;
 pub mod spelling;
 mod unread_paths;
+pub mod written;
 pub mod zone;
 
 pub use acme::{Acme, Authority, Challenge, Eab, KeyType};
@@ -75,13 +75,13 @@ pub use named_secrets::SECRET_KEYS;
 pub use recipient::Recipient;
 pub use retired::Retired;
 pub use unread_paths::UnreadPaths;
+pub use written::FurtherKeys;
 pub use zone::{Record, RecordType, Zone};
 
 use crate::finding::Location;
-use crate::ids::{ComponentName, NodeName};
+use crate::ids::NodeName;
 use crate::yaml::At;
 use names::{DomainName, HostName, Label};
-use selector::Selector;
 
 /// A definition with the file it came from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -89,33 +89,12 @@ pub struct Defined<T> {
     pub file: Arc<str>,
     value: Arc<T>,
     /// Further files that it is made from.
-    pub(crate) beside: Vec<Arc<str>>,
+    #[doc(hidden)]
+    pub beside: Vec<Arc<str>>,
     /// Only those of the repository's own kinds have any.
     secrets: Vec<definition_secrets::NamedSecret>,
-    pub(crate) further: FurtherKeys,
-}
-
-/// What a file says beyond the fields of its public struct.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct FurtherKeys {
-    /// Of cluster.yaml: all networks of `internal`, the preferred one first.
-    pub(crate) internals: Vec<At<Label>>,
-    /// Of cluster.yaml: `components.NAME.on`.
-    pub(crate) placements: BTreeMap<ComponentName, At<Selector>>,
-    /// Of cluster.yaml.
-    pub(crate) regressions: regressions::RegressionPolicy,
-    /// Of cluster.yaml: `acme.dns`.
-    acme_dns: Box<dns_provider::WrittenChallengeZone>,
-    /// Of a site, forward or zone: the `roles` from which its list of nodes was made.
-    pub(crate) roles: Vec<At<Label>>,
-    /// Of a node: its jump nodes after the first.
-    jumps: Vec<At<NodeName>>,
-    /// Of a site: the stack in `on`. Of a forward: the stack in `to`.
-    pub(crate) stack: Option<String>,
-    /// Of a forward to a stack: the nodes that publish the port. `to.node` is the first.
-    pub(crate) instances: Vec<NodeName>,
-    /// Of a forward.
-    pub(crate) by: Option<At<ComponentName>>,
+    #[doc(hidden)]
+    pub further: FurtherKeys,
 }
 
 impl<T> Deref for Defined<T> {
@@ -143,7 +122,8 @@ impl<T> Defined<T> {
     }
 
     /// The value, copied first if another model shares it.
-    pub(crate) fn make_mut(&mut self) -> &mut T
+    #[doc(hidden)]
+    pub fn make_mut(&mut self) -> &mut T
     where
         T: Clone,
     {
@@ -160,20 +140,22 @@ impl Defined<Node> {
     /// The nodes through which the worker reaches it, in the order in which they are tried.
     #[doc(hidden)]
     pub fn jumps(&self) -> impl Iterator<Item = &At<NodeName>> + Clone {
-        self.ssh.jump.iter().chain(&self.further.jumps)
+        self.ssh.jump.iter().chain(self.further.later_jumps())
     }
 }
 
 impl Defined<Forward> {
     /// Whether the target stack has these very ports on the node. The firewall then opens them, and
     /// no carrier listens.
-    pub(crate) fn is_direct(&self, listen: ports::PortRange, node: &NodeName) -> bool {
+    #[doc(hidden)]
+    pub fn is_direct(&self, listen: ports::PortRange, node: &NodeName) -> bool {
         let is_same = |port: At<scalars::Port>| [listen.first, listen.last] == [port.get(); 2];
         self.further.instances.contains(node) && self.to.port.is_none_or(is_same)
     }
 
     /// The node to which `listener` forwards: itself if it runs the target stack.
-    pub(crate) fn target_of(&self, listener: &NodeName) -> Option<&NodeName> {
+    #[doc(hidden)]
+    pub fn target_of(&self, listener: &NodeName) -> Option<&NodeName> {
         let local = self.further.instances.iter().find(|node| *node == listener);
         local.or(self.to.node.as_deref())
     }

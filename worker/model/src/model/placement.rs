@@ -1,8 +1,12 @@
 //! Finds the nodes that a placement names, and puts nodes into the cluster's order.
 
-use super::definitions::{Node, Placement, Site};
+use std::collections::BTreeMap;
+
+use super::definitions::{Node, Placement, Site, Upstream};
 use super::names::Label;
 use super::{Defined, Model};
+use crate::codes::definitions as codes;
+use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
 use crate::yaml::At;
 
@@ -34,11 +38,12 @@ impl Model {
     }
 
     /// The roles in all `roles` and in `components.NAME.on`, each with its file.
-    pub(crate) fn listed_roles(&self) -> impl Iterator<Item = (&str, &At<Label>)> {
+    #[doc(hidden)]
+    pub fn listed_roles(&self) -> impl Iterator<Item = (&str, &At<Label>)> {
         fn of<T>(definition: &Defined<T>) -> impl Iterator<Item = (&str, &At<Label>)> {
             let further = &definition.further;
-            let overrides = further.placements.values().flat_map(|on| on.roles());
-            let roles = further.roles.iter().chain(overrides);
+            let overrides = further.placements().flat_map(|on| on.roles());
+            let roles = further.roles().unwrap_or_default().iter().chain(overrides);
             roles.map(|role| (&*definition.file, role))
         }
         of(&self.cluster)
@@ -85,4 +90,42 @@ impl Node {
     pub(crate) fn is_given(&self, role: &str) -> bool {
         self.roles.iter().any(|own| own.as_str() == role)
     }
+}
+
+/// A placement by `roles` is parsed as an empty list of nodes, which is filled here.
+pub(super) fn resolve_roles(model: &mut Model, findings: &mut Findings) {
+    for site in model.sites.values_mut() {
+        if let Some(nodes) = chosen_by_roles(site, &model.nodes, findings) {
+            site.make_mut().on = Some(Upstream::Nodes(nodes));
+        }
+    }
+    for forward in model.forwards.values_mut() {
+        if let Some(nodes) = chosen_by_roles(forward, &model.nodes, findings) {
+            forward.make_mut().on = Placement::Nodes(nodes);
+        }
+    }
+    for zone in model.zones.values_mut() {
+        if let Some(nodes) = chosen_by_roles(zone, &model.nodes, findings) {
+            zone.make_mut().secondaries.placement = Some(Placement::Nodes(nodes));
+        }
+    }
+}
+
+/// Each node has the place of the role that chose it.
+fn chosen_by_roles<T>(
+    definition: &Defined<T>,
+    nodes: &BTreeMap<NodeName, Defined<Node>>,
+    findings: &mut Findings,
+) -> Option<Vec<At<NodeName>>> {
+    let roles = definition.further.roles()?;
+    if roles.is_empty() {
+        let finding = Finding::error(codes::EMPTY_LIST, "`roles` is empty");
+        let finding = finding.at(definition.whole());
+        findings.push(finding.hint("name at least one role"));
+    }
+    let chosen = nodes.iter().filter_map(|(name, node)| {
+        let role = roles.iter().find(|role| node.has_role(role.as_str()))?;
+        Some(role.with(name.clone()))
+    });
+    Some(chosen.collect())
 }

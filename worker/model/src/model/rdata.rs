@@ -25,9 +25,9 @@ use words::number;
 
 /// A value as a zone file has it, with the name it points to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Rdata {
-    pub(crate) text: String,
-    pub(crate) target: Option<Pointer>,
+pub struct Rdata {
+    pub text: String,
+    pub target: Option<Pointer>,
     /// What is valid, and probably not meant.
     pub(crate) doubt: Option<Problem>,
 }

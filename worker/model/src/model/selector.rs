@@ -23,7 +23,8 @@ pub enum Selector {
 }
 
 impl Selector {
-    pub(crate) fn roles(&self) -> &[At<Label>] {
+    #[doc(hidden)]
+    pub fn roles(&self) -> &[At<Label>] {
         match self {
             Self::Role(role) => std::slice::from_ref(role),
             Self::Roles(roles) => roles,
@@ -31,7 +32,8 @@ impl Selector {
         }
     }
 
-    pub(crate) fn covers(&self, name: &NodeName, node: &Node) -> bool {
+    #[doc(hidden)]
+    pub fn covers(&self, name: &NodeName, node: &Node) -> bool {
         match self {
             Self::All => true,
             Self::Role(role) => node.has_role(role.as_str()),

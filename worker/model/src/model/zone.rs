@@ -7,6 +7,7 @@ mod record_type;
 mod secondaries;
 
 pub use record_type::RecordType;
+pub(super) use secondaries::WrittenSecondaries;
 pub use secondaries::{Secondaries, SecondaryAddress};
 
 use super::definitions::{OwnVars, Placement};

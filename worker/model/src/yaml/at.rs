@@ -81,11 +81,7 @@ impl<T: fmt::Display> fmt::Display for At<T> {
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for At<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let spanned = serde_yaml::Spanned::<T>::deserialize(deserializer)?;
-        Ok(Self {
-            line: small(spanned.referenced.line()),
-            column: small(spanned.referenced.column()),
-            value: spanned.value,
-        })
+        Ok(placed(spanned.value, &spanned.referenced))
     }
 }
 
@@ -107,6 +103,14 @@ impl<T: JsonSchema> JsonSchema for At<T> {
     }
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         T::json_schema(generator)
+    }
+}
+
+pub(super) fn placed<T>(value: T, at: &serde_yaml::Location) -> At<T> {
+    At {
+        value,
+        line: small(at.line()),
+        column: small(at.column()),
     }
 }
 

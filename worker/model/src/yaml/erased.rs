@@ -3,10 +3,9 @@
 //! would reduce the parser's errors to text, and findings need their kinds and places.
 
 use std::fmt;
-use std::marker::PhantomData;
 
 use serde::de::{
-    Deserialize, DeserializeSeed, Deserializer, EnumAccess, Error, MapAccess, SeqAccess,
+    DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, Error, MapAccess, SeqAccess,
     VariantAccess, Visitor,
 };
 
@@ -14,12 +13,24 @@ use super::erased_error::{ErasedError, ErrorSlot, Names};
 
 type Erased<T = ()> = Result<T, ErasedError>;
 
-/// The same as `T::deserialize(parser)`.
-pub(super) fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+/// Receives the value, so that the code which reads it need not know its type.
+pub(super) trait ErasedSlot {
+    fn set(&mut self, parser: DynParser<'_, '_>) -> Erased;
+}
+
+impl<T: DeserializeOwned> ErasedSlot for Option<T> {
+    fn set(&mut self, parser: DynParser<'_, '_>) -> Erased {
+        *self = Some(T::deserialize(parser)?);
+        Ok(())
+    }
+}
+
+/// The same as `*slot = Some(T::deserialize(parser)?)`.
+pub(super) fn fill<'de, D: Deserializer<'de>>(
+    slot: &mut dyn ErasedSlot,
     parser: D,
-) -> Result<T, D::Error> {
-    let value = with_seed(PhantomData::<T>, |seed| seed.deserialize(parser))?;
-    present(value).map_err(|error| error.replay())
+) -> Result<(), D::Error> {
+    DynSeed(&mut |parser| slot.set(parser)).deserialize(parser)
 }
 
 /// Serde's traits take `self` and return the value. Behind `dyn`, both travel in an `Option`.
@@ -28,7 +39,7 @@ fn present<T>(value: Option<T>) -> Erased<T> {
 }
 
 // What a type gets in place of the parser.
-struct DynParser<'a, 'de>(&'a mut dyn FnMut(Hint, DynVisitor<'_, 'de>) -> Erased);
+pub(super) struct DynParser<'a, 'de>(&'a mut dyn FnMut(Hint, DynVisitor<'_, 'de>) -> Erased);
 struct DynSeq<'a, 'de>(&'a mut dyn FnMut(DynSeed<'_, 'de>) -> Erased);
 struct DynMap<'a, 'de>(&'a mut dyn FnMut(MapPart, DynSeed<'_, 'de>) -> Erased);
 struct DynEnum<'a, 'de>(&'a mut dyn FnMut(EnumPart<'_, 'de>) -> Erased);

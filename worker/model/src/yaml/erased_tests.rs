@@ -34,7 +34,8 @@ fn values_and_errors_are_those_of_the_parser() {
             let text = format!("{key}:\n  {value}\n");
             let direct = with_deserializer_from_str(&text, |parser| Sample::deserialize(parser));
             let erased = with_deserializer_from_str(&text, |parser| {
-                erased::deserialize::<Sample, _>(parser)
+                let mut value = None::<Sample>;
+                erased::fill(&mut value, parser).map(|()| value.unwrap())
             });
             valid += usize::from(direct.is_ok());
             let [direct, erased] = [direct, erased].map(|read| {

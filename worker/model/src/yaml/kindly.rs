@@ -4,14 +4,13 @@
 //! What is still wrong is reported all at once. Deserializing stops at the first value that does
 //! not fit, so the file is read again without that value, until what is left fits.
 
-use schemars::{JsonSchema, SchemaGenerator};
-use serde::de::DeserializeOwned;
+use schemars::Schema;
 use serde_yaml::{DuplicateKeyPolicy, Error, Options};
 
 use super::advice::Adviser;
-use super::erased;
+use super::erased::ErasedSlot;
 use super::read::options;
-use super::reread::{Changes, Pass, ReadFailure, as_written};
+use super::reread::{Changes, Pass, ReadFailure, read_into};
 use super::shape::Shape;
 use super::tree::{Placed, Steps, Tree};
 use super::{empty_switches, explain, traps};
@@ -20,40 +19,48 @@ use crate::finding::Findings;
 /// Enough to correct at once. It also limits how often a hostile file is read.
 const MOST: usize = 20;
 
-pub(super) fn read<T: DeserializeOwned + JsonSchema>(
+/// What a file is read as.
+pub(super) struct FileFormat<'a> {
+    /// Its name in the phrasebook.
+    pub(super) kind: &'a str,
+    pub(super) schema: fn() -> Schema,
+}
+
+pub(super) fn read(
+    slot: &mut dyn ErasedSlot,
+    format: &FileFormat<'_>,
     file: &str,
     text: &str,
-) -> Result<T, Findings> {
+) -> Result<(), Findings> {
     let tree = match serde_yaml::from_str_with_options::<Placed>(text, lenient()) {
         Ok(tree) => tree,
         // Not YAML at all, or over a limit: further mistakes cannot be found.
         Err(error) => {
-            return as_written(text)
+            return read_into(slot, text, options(), None)
                 .map_err(|_| Findings::from_iter([traps::finding(file, text, &error)]));
         }
     };
-    let kind = T::schema_name();
     let mut findings = Findings::default();
     let mut changes = Changes::default();
     for (steps, key) in tree.twice() {
         findings.push(explain::duplicate(&key).at(key.location(file)));
         changes.left_out.insert(steps);
     }
-    for (steps, finding) in empty_switches::findings(&kind, file, text, &tree) {
+    for (steps, finding) in empty_switches::findings(format.kind, file, text, &tree) {
         findings.push(finding);
         changes.left_out.insert(steps);
     }
     // Most files need no more than a list of one, and making a schema takes longer than reading.
-    if let Ok(value) = attempt(text, &tree, &changes) {
-        return outcome(Some(value), findings);
+    if attempt(slot, text, &tree, &changes).is_ok() {
+        return outcome(findings);
     }
-    let schema = SchemaGenerator::default().into_root_schema_for::<T>();
+    let schema = (format.schema)();
     let shape = Shape::of(schema.as_value());
     adapt(&tree, &shape, &mut Steps::new(), &mut changes);
-    let mut adviser = Adviser::new(&kind, (file, text), &tree, shape);
+    let mut adviser = Adviser::new(format.kind, (file, text), &tree, shape);
     for _ in 0..MOST {
-        let (error, failure) = match attempt(text, &tree, &changes) {
-            Ok(value) => return outcome(Some(value), findings),
+        let (error, failure) = match attempt(slot, text, &tree, &changes) {
+            Ok(()) => return outcome(findings),
             Err(failed) => *failed,
         };
         let found = adviser.findings(&error, &failure.steps);
@@ -65,12 +72,15 @@ pub(super) fn read<T: DeserializeOwned + JsonSchema>(
             break;
         }
     }
-    outcome(None, findings)
+    Err(findings.sorted())
 }
 
-fn outcome<T>(value: Option<T>, findings: Findings) -> Result<T, Findings> {
-    let value = value.filter(|_| findings.is_empty());
-    value.ok_or_else(|| findings.sorted())
+fn outcome(findings: Findings) -> Result<(), Findings> {
+    if findings.is_empty() {
+        Ok(())
+    } else {
+        Err(findings.sorted())
+    }
 }
 
 /// Keys that stand twice are found in the tree, all at once.
@@ -80,15 +90,14 @@ fn lenient() -> Options {
     lenient
 }
 
-fn attempt<T: DeserializeOwned>(
+fn attempt(
+    slot: &mut dyn ErasedSlot,
     text: &str,
     tree: &Placed,
     changes: &Changes,
-) -> Result<T, Box<(Error, ReadFailure)>> {
+) -> Result<(), Box<(Error, ReadFailure)>> {
     let pass = Pass::new(tree, changes);
-    let read = serde_yaml::with_deserializer_from_str_with_options(text, lenient(), |parser| {
-        erased::deserialize(pass.reader(parser))
-    });
+    let read = read_into(slot, text, lenient(), Some(&pass));
     read.map_err(|error| Box::new((error, pass.failure().unwrap_or_default())))
 }
 

@@ -8,12 +8,12 @@ use std::fmt;
 
 use serde::Deserialize;
 use serde::de::{
-    DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess,
-    SeqAccess, VariantAccess, Visitor,
+    DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess, SeqAccess,
+    VariantAccess, Visitor,
 };
+use serde_yaml::Options;
 
-use super::erased;
-use super::read::options;
+use super::erased::{self, ErasedSlot};
 use super::tree::{Placed, Steps, Tree};
 
 /// How the parser asks for a value with its place: a map of its own around the value.
@@ -54,27 +54,26 @@ impl<'s> Pass<'s> {
         }
     }
 
-    pub(super) fn reader<D>(&self, deserializer: D) -> Reread<'_, D> {
-        let place = Place {
-            pass: Some(self),
-            steps: Steps::new(),
-            written: Some(self.tree),
-            spanned: false,
-            in_variant: false,
-        };
-        place.around(deserializer)
-    }
-
     pub(super) fn failure(&self) -> Option<ReadFailure> {
         self.failure.borrow().clone()
     }
 }
 
-/// The first reading, through a wrapper that changes and records nothing: the parser's code is
-/// compiled anew for each kind of wrapper.
-pub(super) fn as_written<T: DeserializeOwned>(text: &str) -> Result<T, serde_yaml::Error> {
-    serde_yaml::with_deserializer_from_str_with_options(text, options(), |parser| {
-        erased::deserialize(Place::default().around(parser))
+/// Without a pass, nothing is changed or recorded. Every type is read through this function, which
+/// is not generic, so that the parser is compiled in no other crate.
+pub(super) fn read_into(
+    slot: &mut dyn ErasedSlot,
+    text: &str,
+    options: Options,
+    pass: Option<&Pass<'_>>,
+) -> Result<(), serde_yaml::Error> {
+    let place = Place {
+        pass,
+        written: pass.map(|pass| pass.tree),
+        ..Place::default()
+    };
+    serde_yaml::with_deserializer_from_str_with_options(text, options, |parser| {
+        erased::fill(slot, place.around(parser))
     })
 }
 
@@ -145,7 +144,7 @@ impl<'p> Place<'p> {
 }
 
 /// A deserializer, visitor or seed at its place.
-pub(super) struct Reread<'p, I> {
+struct Reread<'p, I> {
     inner: I,
     place: Place<'p>,
 }

@@ -7,8 +7,9 @@ use std::ops::{Deref, Range};
 
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
+use serde_yaml::Spanned;
 
-use super::at::{At, small};
+use super::at::{At, placed};
 use super::read::{read, text};
 use super::spaces::between_values;
 use crate::finding::Location;
@@ -29,16 +30,17 @@ pub(super) enum Tree {
 
 /// A part of the document with its place there.
 pub(super) struct Placed {
-    tree: Tree,
+    pub(super) tree: Tree,
     at: serde_yaml::Location,
     /// Differs from `at` where an alias or `<<` brings it.
-    #[cfg(feature = "json-schema")]
     pub(super) defined: serde_yaml::Location,
+    /// The same of its key, in a map.
+    pub(super) key_defined: At<()>,
 }
 
 impl Placed {
     pub(super) fn location(&self, file: &str) -> Location {
-        Location::new(file, small(self.at.line()), small(self.at.column()))
+        placed((), &self.at).location(file)
     }
 
     /// Whether nothing is written here, not even `null`.
@@ -89,12 +91,12 @@ impl Deref for Placed {
 
 impl<'de> Deserialize<'de> for Placed {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let spanned = serde_yaml::Spanned::<Tree>::deserialize(deserializer)?;
+        let spanned = Spanned::<Tree>::deserialize(deserializer)?;
         Ok(Self {
             tree: spanned.value,
             at: spanned.referenced,
-            #[cfg(feature = "json-schema")]
             defined: spanned.defined,
+            key_defined: At::nowhere(()),
         })
     }
 }
@@ -107,12 +109,12 @@ pub(super) fn range(at: &serde_yaml::Location) -> Option<Range<usize>> {
 }
 
 /// A value that holds no others.
-pub(crate) struct SingleValue {
+pub struct SingleValue {
     /// The keys and indexes that lead to it.
-    pub(crate) path: Vec<String>,
-    pub(crate) at: Location,
+    pub path: Vec<String>,
+    pub at: Location,
     /// Its bytes in the file.
-    pub(crate) range: Range<usize>,
+    pub range: Range<usize>,
 }
 
 /// The single values of a file, in their order; none of a file that cannot be read.
@@ -135,15 +137,11 @@ pub fn locate(file: &str, bytes: &[u8], pointer: &str) -> Location {
     for step in pointer.split('/').skip(1) {
         let step = step.replace("~1", "/").replace("~0", "~");
         let below = match &at.tree {
-            Tree::Map(entries) => entries
-                .iter()
-                .find(|(key, _)| key.value == step)
-                .map(|(_, value)| value),
             Tree::List(values) => step
                 .parse::<usize>()
                 .ok()
                 .and_then(|index| values.get(index)),
-            _ => None,
+            _ => at.named(&step).map(|(_, value)| value),
         };
         match below {
             Some(below) => at = below,
@@ -263,8 +261,9 @@ impl<'de> Deserialize<'de> for Tree {
             }
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Tree, A::Error> {
                 let mut entries = Vec::new();
-                while let Some(entry) = map.next_entry()? {
-                    entries.push(entry);
+                while let Some((key, mut value)) = map.next_entry::<Spanned<String>, Placed>()? {
+                    value.key_defined = placed((), &key.defined);
+                    entries.push((placed(key.value, &key.referenced), value));
                 }
                 Ok(Tree::Map(entries))
             }

@@ -2,17 +2,13 @@
 //! that was written, so `0440` and `1.10` stay as they are. Aliases and merge keys are resolved, and
 //! a place is where the value is written, since that is where it must be edited.
 
-use std::fmt;
+use serde_yaml::NonFiniteFloatPolicy;
 
-use serde::de::{MapAccess, SeqAccess, Visitor};
-use serde::{Deserialize, Deserializer};
-use serde_yaml::{NonFiniteFloatPolicy, Spanned};
-
-use super::at::{At, small};
+use super::at::{At, placed};
 use super::read::{options, text};
 use super::spaces::between_values;
 use super::traps;
-use super::tree::range;
+use super::tree::{Placed, Tree, range};
 use crate::finding::Finding;
 use crate::snapshot::as_text;
 
@@ -77,88 +73,25 @@ pub(crate) fn as_tree(file: &str, bytes: &[u8]) -> Result<Written, Box<Finding>>
     }
 }
 
-fn placed<T>(value: T, at: &serde_yaml::Location) -> At<T> {
-    At {
-        value,
-        line: small(at.line()),
-        column: small(at.column()),
-    }
-}
-
-fn convert(parsed: Spanned<Parsed>, text: &str) -> Written {
-    let content = match parsed.value {
-        Parsed::Map(entries) => {
+fn convert(parsed: Placed, text: &str) -> Written {
+    let content = match parsed.tree {
+        Tree::Map(entries) => {
             let entries = entries.into_iter();
-            let entries =
-                entries.map(|(key, value)| (placed(key.value, &key.defined), convert(value, text)));
+            let entries = entries
+                .map(|(key, value)| (value.key_defined.with(key.value), convert(value, text)));
             YamlContent::Map(entries.collect())
         }
-        Parsed::List(items) => {
+        Tree::List(items) => {
             YamlContent::List(items.into_iter().map(|item| convert(item, text)).collect())
         }
-        Parsed::Number(understood) => {
+        Tree::Plain(understood) if understood.parse::<bool>().is_err() => {
             let written = range(&parsed.defined).and_then(|range| text.get(range));
             let word = written.and_then(|written| written.split_whitespace().next());
             let word = word.filter(|word| !word.starts_with(['"', '\'', '!', '&', '*']));
             YamlContent::Text(word.map_or(understood, str::to_owned))
         }
-        Parsed::Text(text) => YamlContent::Text(text),
-        Parsed::Null => YamlContent::Null,
+        Tree::Text(text) | Tree::Plain(text) => YamlContent::Text(text),
+        Tree::Null => YamlContent::Null,
     };
     placed(content, &parsed.defined)
-}
-
-enum Parsed {
-    Map(Vec<(Spanned<String>, Spanned<Self>)>),
-    List(Vec<Spanned<Self>>),
-    Number(String),
-    Text(String),
-    Null,
-}
-
-impl<'de> Deserialize<'de> for Parsed {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(Anything)
-    }
-}
-
-struct Anything;
-
-impl<'de> Visitor<'de> for Anything {
-    type Value = Parsed;
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("anything")
-    }
-    fn visit_bool<E>(self, value: bool) -> Result<Parsed, E> {
-        Ok(Parsed::Text(value.to_string()))
-    }
-    fn visit_i64<E>(self, value: i64) -> Result<Parsed, E> {
-        Ok(Parsed::Number(value.to_string()))
-    }
-    fn visit_u64<E>(self, value: u64) -> Result<Parsed, E> {
-        Ok(Parsed::Number(value.to_string()))
-    }
-    fn visit_f64<E>(self, value: f64) -> Result<Parsed, E> {
-        Ok(Parsed::Number(value.to_string()))
-    }
-    fn visit_str<E>(self, value: &str) -> Result<Parsed, E> {
-        Ok(Parsed::Text(value.to_owned()))
-    }
-    fn visit_unit<E>(self) -> Result<Parsed, E> {
-        Ok(Parsed::Null)
-    }
-    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Parsed, A::Error> {
-        let mut items = Vec::new();
-        while let Some(item) = seq.next_element()? {
-            items.push(item);
-        }
-        Ok(Parsed::List(items))
-    }
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Parsed, A::Error> {
-        let mut entries = Vec::new();
-        while let Some(entry) = map.next_entry()? {
-            entries.push(entry);
-        }
-        Ok(Parsed::Map(entries))
-    }
 }

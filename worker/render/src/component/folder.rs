@@ -1,6 +1,6 @@
 //! One component with the files of its folder.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use windlass_model::finding::Location;
@@ -11,7 +11,7 @@ use windlass_model::yaml::At;
 
 use super::format::{Component, Selector};
 use super::gate_templates::GateTemplates;
-use super::roll_keys::RollKeys;
+use super::keys::ComponentKeys;
 use super::secret_entry::SecretEntry;
 use super::tasks::ComponentTasks;
 use super::variables::VarTypes;
@@ -23,16 +23,15 @@ pub struct Folder {
     pub file: String,
     /// Path below the folder → content; without the tests.
     pub(crate) files: BTreeMap<String, Arc<[u8]>>,
-    pub(crate) roll_keys: RollKeys,
+    pub(crate) keys: ComponentKeys,
     /// Of everything that rendering takes from the folder.
     pub(crate) digest: Digest,
     pub(crate) tasks: ComponentTasks,
     /// The gates in `definition` have placeholders for these.
     pub(crate) gate_templates: GateTemplates,
     /// The defaults in `definition` have the normal form of these.
-    pub(crate) var_types: VarTypes,
-    /// The secrets with `make: password`, for which `KeyKind` has only `Random`.
-    pub(crate) passwords: BTreeSet<String>,
+    #[doc(hidden)]
+    pub var_types: VarTypes,
 }
 
 impl Folder {
@@ -80,7 +79,7 @@ impl Folder {
     /// Whether the entry says `make: password`.
     #[doc(hidden)]
     pub fn makes_password(&self, entry: &SecretEntry) -> bool {
-        self.passwords.contains(entry.as_str())
+        self.keys.is_password(entry.as_str())
     }
 
     /// The path in the repository of a file of this folder.
@@ -90,7 +89,7 @@ impl Folder {
 
     /// Its nodes: as cluster.yaml says, else as it says itself.
     pub(crate) fn selector<'a>(&'a self, model: &'a Model) -> &'a Selector {
-        let overridden = model.cluster.further.placements.get(self.name());
+        let overridden = model.cluster.further.placement(self.name().as_str());
         overridden.map_or(&self.definition.on, |on| &on.value)
     }
 
@@ -100,7 +99,8 @@ impl Folder {
         *self.selector(model) == Selector::All
     }
 
-    pub(crate) fn is_on(&self, model: &Model, name: &NodeName, node: &Node) -> bool {
+    #[doc(hidden)]
+    pub fn is_on(&self, model: &Model, name: &NodeName, node: &Node) -> bool {
         self.selector(model).covers(name, node)
     }
 
@@ -111,7 +111,8 @@ impl Folder {
     }
 
     /// The nodes that have it, by name.
-    pub(crate) fn members<'a>(
+    #[doc(hidden)]
+    pub fn members<'a>(
         &'a self,
         model: &'a Model,
     ) -> impl Iterator<Item = (&'a NodeName, &'a Defined<Node>)> {

@@ -12,13 +12,10 @@ use windlass_model::model::Model;
 use windlass_model::snapshot::{Snapshot, SnapshotEntry, not_text};
 use windlass_model::yaml;
 
-use super::extended::Extended;
-use super::file::ComponentFile;
 use super::folder::Folder;
 use super::format::Carried;
-use super::roll_keys::WrittenComponent;
-use super::tasks::TaskKeys;
-use super::{order, secret_entry, validate, variables};
+use super::keys::WrittenComponent;
+use super::{order, validate, variables};
 
 /// Records what a folder is a copy of. It is no part of the component, so it changes no release.
 pub const ORIGIN_FILE: &str = ".origin";
@@ -44,7 +41,8 @@ impl Components {
     }
 
     /// The nodes that ask the instances of sites, in the cluster's order: the edge, and shims.
-    pub(crate) fn proxies<'a>(&self, model: &'a Model) -> Vec<&'a NodeName> {
+    #[doc(hidden)]
+    pub fn proxies<'a>(&self, model: &'a Model) -> Vec<&'a NodeName> {
         let is_proxy = |folder: &&Folder| folder.definition.carries.contains(&Carried::Http);
         let nodes = model.in_order().filter(|(name, node)| {
             node.has_role(model.cluster.edge.role.as_str())
@@ -160,12 +158,9 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
             .at(Location::file(file))
             .hint(hint)]));
     };
-    let parsed: Extended<WrittenComponent, TaskKeys> = yaml::parse(&file, bytes)?;
-    let (written, roll_keys) = parsed.base.split(known);
-    let ComponentFile {
-        mut definition,
-        var_types,
-    } = written;
+    let written: WrittenComponent = yaml::parse(&file, bytes)?;
+    let (mut definition, mut keys) = (written.base, written.extra);
+    keys.complete(&mut definition, known);
     if definition.name.as_str() != name {
         let finding = Finding::error(
             codes::BAD_COMPONENT_VALUE,
@@ -178,9 +173,8 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
             .at(definition.name.location(&file))
             .hint(format!("write `name: {name}`, or rename the folder"))]));
     }
-    let var_types = variables::declare(&file, bytes, &mut definition, &var_types)?;
-    let passwords = secret_entry::passwords(&definition.secrets, &file, bytes);
-    let (tasks, gate_templates) = parsed.extra.declare(&file, bytes, &mut definition)?;
+    let var_types = variables::declare(&file, bytes, &mut definition, &keys.var_types)?;
+    let (tasks, gate_templates) = keys.take_tasks_and_gates(&file, bytes, &mut definition)?;
     let parts = files
         .iter()
         .flat_map(|(name, bytes)| [name.as_bytes(), bytes.as_ref()]);
@@ -189,11 +183,10 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
         definition,
         file,
         files,
-        roll_keys,
+        keys,
         digest,
         tasks,
         gate_templates,
         var_types,
-        passwords,
     })
 }

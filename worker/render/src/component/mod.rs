@@ -4,17 +4,15 @@
 
 pub mod actions;
 pub mod definition_vars;
-pub mod extended;
-mod file;
 mod folder;
 pub mod format;
 mod gate_templates;
+pub mod keys;
 mod load;
 pub mod members;
 pub mod offers;
 mod order;
 pub mod placed_value;
-pub mod roll_keys;
 pub mod secret_entry;
 pub(crate) mod secret_sources;
 pub mod tasks;

@@ -1,7 +1,6 @@
 //! The secrets that a component declares, and the names under which the repository has them.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Deref;
 
@@ -9,9 +8,8 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{self, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::Value;
 use windlass_model::ids::NodeName;
-use windlass_model::yaml::{self, At};
+use windlass_model::yaml::At;
 
 /// An entry of `secrets`: a name, or a map with `name`, `make` and `each`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -102,22 +100,11 @@ impl WrittenKind {
     }
 }
 
-/// The names of the entries with `make: password`. `KeyKind` cannot get a variant without breaking
-/// its users, so the file is read again for them.
-pub(super) fn passwords(entries: &[SecretEntry], file: &str, bytes: &[u8]) -> BTreeSet<String> {
-    let is_random = |entry: &SecretEntry| entry.make == Some(KeyKind::Random);
-    if !entries.iter().any(is_random) {
-        return BTreeSet::new();
-    }
-    let document: Value = yaml::parse(file, bytes).unwrap_or_default();
-    let written = match &document["secrets"] {
-        Value::Array(written) => written.as_slice(),
-        one => std::slice::from_ref(one),
-    };
-    let passwords = written.iter().filter(|entry| entry["make"] == "password");
-    passwords
-        .filter_map(|entry| Some(entry["name"].as_str()?.to_owned()))
-        .collect()
+#[derive(Debug)]
+pub(super) struct WrittenSecret {
+    pub(super) entry: SecretEntry,
+    /// `make: password`, for which `KeyKind` has only `Random`.
+    pub(super) is_password: bool,
 }
 
 impl SecretEntry {
@@ -179,13 +166,22 @@ impl<'de> Deserialize<'de> for Written {
 
 impl<'de> Deserialize<'de> for SecretEntry {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(WrittenSecret::deserialize(deserializer)?.entry)
+    }
+}
+
+impl<'de> Deserialize<'de> for WrittenSecret {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let written = At::<Written>::deserialize(deserializer)?;
         let place = written.with(());
         let (name, make, each) = match written.value {
             Written::Name(name) => (place.with(name), None, None),
-            Written::Map(map) => (map.name, map.make.map(WrittenKind::kind), map.each),
+            Written::Map(map) => (map.name, map.make, map.each),
         };
-        Ok(Self { name, make, each })
+        let is_password = matches!(make, Some(WrittenKind::Password));
+        let make = make.map(WrittenKind::kind);
+        let entry = SecretEntry { name, make, each };
+        Ok(Self { entry, is_password })
     }
 }
 

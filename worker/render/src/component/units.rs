@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserializer, MapAccess, Visitor};
-use serde_json::{Value, json};
+use serde_json::json;
 use windlass_model::model::clauses;
 use windlass_model::yaml::At;
 
@@ -20,7 +20,7 @@ pub(crate) struct UnitEntry {
     pub(crate) when: Option<At<String>>,
 }
 
-pub(super) enum WrittenUnit {
+enum WrittenUnit {
     Name(String),
     Entry(UnitEntry),
 }
@@ -58,22 +58,23 @@ impl<'de> Deserialize<'de> for WrittenUnit {
     }
 }
 
-pub(super) fn each_schema(description: &str) -> Value {
-    let mut generator = schemars::SchemaGenerator::default();
-    let mut schema = clauses::WrittenClauses::json_schema(&mut generator).to_value();
-    schema["description"] = json!(description);
-    schema
+pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<UnitEntry>, D::Error> {
+    let written = Vec::<At<WrittenUnit>>::deserialize(from)?;
+    Ok(written.into_iter().map(UnitEntry::from).collect())
 }
 
-pub(super) fn entry_schema() -> Value {
-    json!({ "anyOf": [{ "type": "string" }, {
+pub(super) fn schema(generator: &mut SchemaGenerator) -> Schema {
+    let mut each = clauses::WrittenClauses::json_schema(generator).to_value();
+    each["description"] = json!("Lists one unit per item, as in `peer in members`.");
+    let entry = json!({ "anyOf": [{ "type": "string" }, {
         "type": "object",
         "properties": {
             "name": { "description": "The unit's name (template).", "type": "string" },
-            "each": each_schema("Lists one unit per item, as in `peer in members`."),
+            "each": each,
             "when": { "description": "A condition. The entry is left out where it is false.", "type": "string" },
         },
         "required": ["name"],
         "additionalProperties": false,
-    }] })
+    }] });
+    json_schema!({ "type": "array", "items": entry })
 }

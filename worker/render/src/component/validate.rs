@@ -16,9 +16,9 @@ use windlass_model::yaml::{At, nearest};
 use super::actions::{Action, CheckEntry};
 use super::folder::Folder;
 use super::format::{Carried, FileEntry};
+use super::keys::ActionKeys;
 use super::offers::{CAUTIONS, OfferEntry, Offers, PORTS, SHOWS, port_range};
 use super::placed_value::PlacedValue;
-use super::roll_keys::ActionKeys;
 use super::secret_entry::SecretEntry;
 use super::secret_sources::is_source;
 use crate::gates::GateEntry;
@@ -71,7 +71,7 @@ pub(super) fn folder(folder: &Folder) -> Findings {
         findings: Findings::default(),
     };
     let own = &folder.definition;
-    for unit in &folder.roll_keys.units {
+    for unit in &folder.keys.units {
         view.unit(&unit.name);
         view.each(unit.each.as_ref());
     }
@@ -100,14 +100,14 @@ pub(super) fn folder(folder: &Folder) -> Findings {
     own.checks.iter().for_each(|check| view.check(check));
     let patterns = own.takeover.iter().filter_map(|it| it.when.as_ref());
     patterns.for_each(|when| view.globs(when, when.iter()));
-    for finding in folder.roll_keys.findings() {
+    for finding in folder.keys.findings() {
         view.patterns(None, Some(finding));
     }
     for (list, actions) in own.action_lists() {
         for (index, action) in actions.iter().enumerate() {
             view.action(action);
-            view.repeated(action, folder.roll_keys.of_action(list, index));
-            view.always(list, folder.roll_keys.of_action(list, index));
+            view.repeated(action, folder.keys.of_action(list, index));
+            view.always(list, folder.keys.of_action(list, index));
             if list != "apply" {
                 view.outside_apply(action);
             }
@@ -397,10 +397,7 @@ impl View<'_> {
     }
 
     fn fallback(&mut self) {
-        let (fallback, carries) = (
-            &self.folder.roll_keys.fallback,
-            &self.folder.definition.carries,
-        );
+        let (fallback, carries) = (&self.folder.keys.fallback, &self.folder.definition.carries);
         if fallback.value && carries.iter().all(|it| *it == Carried::Http) {
             let message = "`fallback` has a meaning only for a carrier of forwards".to_owned();
             self.bad(

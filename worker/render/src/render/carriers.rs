@@ -60,7 +60,7 @@ impl<'a> Carriers<'a> {
     fn of_forward(&self, forward: &Defined<Forward>) -> Vec<Finding> {
         let listening = self.inputs.model.nodes_of(&forward.on);
         // `forward_carriers` judges the component that `by` names.
-        let by = forward.further.by.as_ref();
+        let by = forward.further.by();
         let is_served = |protocol| {
             let named = by.and_then(|by| self.inputs.components.get(by.as_str()));
             named.is_some_and(|folder| {

@@ -27,14 +27,14 @@ pub(super) fn chosen<'a>(
     protocol: Protocol,
     node: &NodeName,
 ) -> Vec<&'a ComponentName> {
-    if let Some(by) = &forward.further.by {
+    if let Some(by) = forward.further.by() {
         return vec![&by.value];
     }
     let (fallbacks, ordinary): (Vec<&Folder>, Vec<&Folder>) = inputs
         .components
         .iter()
         .filter(|folder| carries(folder, protocol) && is_on(inputs, folder, node))
-        .partition(|folder| folder.roll_keys.fallback.value);
+        .partition(|folder| folder.keys.fallback.value);
     let carriers = if ordinary.is_empty() {
         fallbacks
     } else {
@@ -51,7 +51,7 @@ fn is_on(inputs: &Inputs<'_>, folder: &Folder, name: &NodeName) -> bool {
 pub(super) fn unclear(inputs: &Inputs<'_>) -> Vec<Finding> {
     let forwards = inputs.model.forwards.values();
     forwards
-        .filter_map(|forward| match &forward.further.by {
+        .filter_map(|forward| match forward.further.by() {
             Some(by) => Some(unfit(inputs, forward, by)?.at(forward.place(by))),
             None => ambiguous(inputs, forward),
         })
@@ -112,7 +112,7 @@ fn unfit(inputs: &Inputs<'_>, forward: &Forward, by: &At<ComponentName>) -> Opti
 fn ambiguous(inputs: &Inputs<'_>, forward: &Defined<Forward>) -> Option<Finding> {
     let is_fallback = |name: &ComponentName| {
         let folder = inputs.components.get(name.as_str());
-        folder.is_some_and(|folder| folder.roll_keys.fallback.value)
+        folder.is_some_and(|folder| folder.keys.fallback.value)
     };
     for node in inputs.model.nodes_of(&forward.on) {
         for ports in forward.listen.iter() {

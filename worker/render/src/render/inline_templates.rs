@@ -92,7 +92,7 @@ struct StepTexts<'a> {
 
 fn steps(folder: &Folder) -> Vec<StepTexts<'_>> {
     let mut steps = Vec::new();
-    for (index, unit) in folder.roll_keys.units.iter().enumerate() {
+    for (index, unit) in folder.keys.units.iter().enumerate() {
         let name = format!("units[{index}]");
         let mut texts = vec![(format!("{name}.name"), &unit.name, false)];
         texts.extend(
@@ -105,7 +105,7 @@ fn steps(folder: &Folder) -> Vec<StepTexts<'_>> {
     }
     for (list, actions) in folder.definition.action_lists() {
         for (index, action) in actions.iter().enumerate() {
-            let Some(keys) = folder.roll_keys.of_action(list, index) else {
+            let Some(keys) = folder.keys.of_action(list, index) else {
                 continue;
             };
             let name = format!("{list}[{index}]");
@@ -118,7 +118,7 @@ fn steps(folder: &Folder) -> Vec<StepTexts<'_>> {
                 ("verify", &action.verify),
                 ("label", &keys.label),
             ];
-            let globs = keys.globs.iter().enumerate();
+            let globs = keys.globs().iter().enumerate();
             let texts = written
                 .into_iter()
                 .filter_map(|(key, at)| Some((format!("{name}.{key}"), at.as_ref()?, false)))

@@ -58,7 +58,7 @@ fn membership(model: &Model, folder: &Folder, node: &Defined<Node>) -> Location 
     let role = given.find(|given| on.roles().contains(given));
     match (
         role,
-        model.cluster.further.placements.get(folder.name()),
+        model.cluster.further.placement(folder.name().as_str()),
         on,
     ) {
         (Some(role), ..) => node.place(role),

@@ -420,7 +420,7 @@ pub(super) fn beyond_forwards(forward: &Defined<Forward>) -> Option<At<&'static 
         to.proxy_protocol.map(|at| at.with("proxy_protocol")),
         unusual.map(|(_, at)| at.with("listen")),
         name.map(|at| at.with("address")),
-        forward.further.by.as_ref().map(|at| at.with("by")),
+        forward.further.by().map(|at| at.with("by")),
         forward.further.stack.as_ref().map(|_| to.with("stack")),
     ];
     keys.into_iter().flatten().next()
@@ -653,7 +653,7 @@ fn forward_route<'a>(
     if !forward.vars.is_empty() {
         value.insert("vars".into(), own_vars(&forward.vars));
     }
-    let by = forward.further.by.as_ref();
+    let by = forward.further.by();
     value.extend(by.map(|name| ("by".into(), text(name))));
     let on = model.nodes_of(&forward.on);
     value.insert("on_nodes".into(), texts(&on));

@@ -108,7 +108,7 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
     host_names::check(&stacks, findings);
     forwards::resolve(snapshot, model, &stacks, &broken, findings);
     collisions::check(model, &stacks, findings);
-    sites::resolve(snapshot, model, &stacks, &broken, findings);
+    sites::resolve(model, &stacks, &broken, findings);
     closed_ports::check(snapshot, model, &stacks, findings);
 }
 

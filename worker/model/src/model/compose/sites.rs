@@ -5,25 +5,24 @@ use std::collections::BTreeSet;
 use super::stack::{Service, ServiceKind, Stack};
 use crate::codes::{Code, definitions as codes};
 use crate::finding::{Finding, Findings};
-use crate::model::definitions::Upstream;
+use crate::model::definitions::{Upstream, UpstreamForm};
 use crate::model::scalars::Port;
 use crate::model::{Defined, Model, Site};
-use crate::snapshot::Snapshot;
-use crate::yaml::{At, as_tree, nearest};
+use crate::yaml::{At, nearest};
 
 /// A site that cannot be resolved leaves the model, so that no other check blames it again.
 /// `broken`: the stacks with errors.
 pub(super) fn resolve(
-    snapshot: &Snapshot,
     model: &mut Model,
     stacks: &[Stack],
     broken: &BTreeSet<&str>,
     findings: &mut Findings,
 ) {
     model.sites.retain(|_, site| {
-        let Some(name) = named_stack(snapshot, site) else {
+        let Some(UpstreamForm::Stack(name)) = site.further.upstream() else {
             return true;
         };
+        let name = name.with(name.to_string());
         match instances(site, &name, stacks) {
             Ok((service, number)) => {
                 let nodes = service.nodes.iter().map(|node| name.with(node.clone()));
@@ -40,16 +39,6 @@ pub(super) fn resolve(
             }
         }
     });
-}
-
-/// `Upstream` has no variant for a stack: such a site is parsed with an empty list of nodes.
-fn named_stack(snapshot: &Snapshot, site: &Defined<Site>) -> Option<At<String>> {
-    if !matches!(&site.on, Some(Upstream::Nodes(nodes)) if nodes.is_empty()) {
-        return None;
-    }
-    let document = as_tree(&site.file, snapshot.file(&site.file)?).ok()?;
-    let name = document.get("on")?.get("stack")?;
-    Some(name.with(name.text()?.to_owned()))
 }
 
 fn instances<'s>(

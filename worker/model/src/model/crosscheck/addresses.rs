@@ -42,7 +42,7 @@ pub(super) fn networks(view: &View<'_>, findings: &mut Findings) {
     for network in published
         .into_iter()
         .flatten()
-        .chain(&cluster.further.internals)
+        .chain(cluster.further.internals())
     {
         if !cluster.networks.contains_key(&network.value) {
             findings.push(

@@ -50,7 +50,7 @@ fn named_nodes(view: &View<'_>) -> Vec<(String, Location)> {
             );
         }
     }
-    for on in cluster.further.placements.values() {
+    for on in cluster.further.placements() {
         if let Selector::Nodes(nodes) = &on.value {
             named.extend(
                 nodes

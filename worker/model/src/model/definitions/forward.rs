@@ -32,7 +32,7 @@ pub struct Forward {
 }
 
 /// TCP or UDP ports that nodes forward to another machine.
-#[derive(Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "Forward", deny_unknown_fields)]
 #[schemars(inline)]
 pub(in crate::model) struct WrittenForward {
@@ -86,7 +86,7 @@ impl From<WrittenForward> for Forward {
 }
 
 /// The target of a forward. Set one of `stack`, `node` and `address`.
-#[derive(Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "Target", deny_unknown_fields)]
 pub(in crate::model) struct WrittenTarget {
     /// A stack that publishes the port.

@@ -19,7 +19,7 @@ pub enum Placement {
 }
 
 /// Which nodes: those of some roles, or these.
-#[derive(Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "Placement", rename_all = "lowercase")]
 pub(in crate::model) enum PlacementForm {
     /// Every node with this role.
@@ -54,7 +54,7 @@ pub enum Upstream {
 }
 
 /// Where an application runs: on nodes or on external machines.
-#[derive(Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "Upstream", rename_all = "lowercase")]
 pub(in crate::model) enum UpstreamForm {
     /// Every node with this role.
@@ -64,19 +64,25 @@ pub(in crate::model) enum UpstreamForm {
     /// External machines, by address or by a name that the edge resolves at run time.
     Address(Several<Host>),
     /// The nodes on which this stack publishes its port.
-    Stack(#[expect(dead_code, reason = "checked here, read with the stacks")] At<Label>),
+    Stack(At<Label>),
     /// Every node with at least one of these roles.
     Roles(Vec<At<Label>>),
 }
 
-/// The nodes of a stack or of `roles` are filled in once all files are read.
+impl UpstreamForm {
+    /// The nodes of a stack or of `roles` are filled in once all files are read.
+    pub(in crate::model) fn into_upstream(self) -> Upstream {
+        match self {
+            Self::Role(role) => Upstream::Role(role),
+            Self::Nodes(nodes) => Upstream::Nodes(nodes),
+            Self::Address(addresses) => Upstream::Address(addresses),
+            Self::Stack(_) | Self::Roles(_) => Upstream::Nodes(Vec::new()),
+        }
+    }
+}
+
 pub(super) fn upstream<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Upstream>, D::Error> {
-    Ok(Option::deserialize(from)?.map(|form| match form {
-        UpstreamForm::Role(role) => Upstream::Role(role),
-        UpstreamForm::Nodes(nodes) => Upstream::Nodes(nodes),
-        UpstreamForm::Address(addresses) => Upstream::Address(addresses),
-        UpstreamForm::Stack(_) | UpstreamForm::Roles(_) => Upstream::Nodes(Vec::new()),
-    }))
+    Ok(Option::deserialize(from)?.map(UpstreamForm::into_upstream))
 }
 
 impl Upstream {

@@ -11,9 +11,9 @@ use crate::model::zone::RecordType;
 
 /// The name that a value points to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Pointer {
+pub struct Pointer {
     /// Absolute, without the dot at its end; empty for `.`, which says that there is none.
-    pub(crate) name: String,
+    pub name: String,
     /// As it is written, if that is relative although it has a dot within.
     pub(crate) dotted: Option<String>,
 }

@@ -47,6 +47,21 @@ struct Written {
     key: Option<At<String>>,
 }
 
+#[derive(Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "Written")]
+pub(in crate::model) struct WrittenSecondaries {
+    pub(in crate::model) servers: Secondaries,
+    pub(in crate::model) roles: Option<Vec<At<Label>>>,
+}
+
+impl TryFrom<Written> for WrittenSecondaries {
+    type Error = &'static str;
+    fn try_from(written: Written) -> Result<Self, Self::Error> {
+        let roles = written.roles.clone();
+        Secondaries::try_from(written).map(|servers| Self { servers, roles })
+    }
+}
+
 impl Secondaries {
     pub fn is_left_out(&self) -> bool {
         *self == Self::default()

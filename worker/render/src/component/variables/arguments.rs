@@ -17,7 +17,6 @@ use super::wording::{cut, example, takes};
 const TAKEN: &str = "scripts";
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ArgumentError {
     #[error("there is no argument `{0}`; write NAME=VALUE if the value itself has a `=`")]
     Unknown(String),

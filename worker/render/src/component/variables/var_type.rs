@@ -7,7 +7,7 @@ use super::scalar::ScalarType;
 
 /// A component's typed variables, in the order of their declaration.
 #[derive(Debug, Default)]
-pub(crate) struct VarTypes(pub(super) Vec<(String, VarType)>);
+pub struct VarTypes(pub(super) Vec<(String, VarType)>);
 
 impl VarTypes {
     pub(crate) fn get(&self, name: &str) -> Option<&VarType> {

@@ -1,0 +1,245 @@
+//! Parses a definition's file into its released struct, which cannot grow, and the keys beyond it.
+//! A new key is a field of a type that `FurtherKeys` holds.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
+
+use super::cluster::{WrittenOverride, WrittenPolicy, variables_of};
+use super::definitions::{PlacementForm, Ssh, UpstreamForm, WrittenForward};
+use super::dns_provider::WrittenChallengeZone;
+use super::names::Label;
+use super::regressions::RegressionPolicy;
+use super::scalars::Several;
+use super::selector::Selector;
+use super::zone::WrittenSecondaries;
+use super::{Acme, Cluster, Defined, Forward, Node, Retired, Site, Zone, jumps};
+use crate::extra_keys;
+use crate::finding::Findings;
+use crate::ids::{ComponentName, NodeName};
+use crate::yaml::{self, At, Extended};
+
+pub type WrittenCluster = Extended<Cluster, ClusterKeys>;
+pub type WrittenSite = Extended<Site, SiteKeys>;
+pub type WrittenZone = Extended<Zone, ZoneKeys>;
+
+extra_keys! {
+    #[derive(Debug, Default, PartialEq, Eq, JsonSchema)]
+    #[schemars(rename = "Cluster")]
+    pub struct ClusterKeys {
+        internal: Option<Several<Label>>,
+        policy: WrittenPolicy,
+        acme: Option<Extended<Acme, AcmeKeys>>,
+        components: BTreeMap<ComponentName, WrittenOverride>,
+    }
+}
+
+extra_keys! {
+    #[derive(Debug, Default, PartialEq, Eq, JsonSchema)]
+    #[schemars(rename = "Acme")]
+    struct AcmeKeys {
+        dns: Option<WrittenChallengeZone>,
+    }
+}
+
+// Not an `Extended`, which cannot take a required key such as `ssh` from its base.
+/// A machine of the cluster, named after its file.
+#[derive(Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename = "Node", deny_unknown_fields)]
+pub struct WrittenNode {
+    /// Components and definitions select nodes by role. An unused role gets a warning (WL227).
+    roles: Vec<At<Label>>,
+    /// The address in each network that clients, other nodes and the worker connect to.
+    addresses: BTreeMap<Label, At<IpAddr>>,
+    /// Behind NAT: the address in each network that `ip addr` shows. Default: `addresses`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    listen: BTreeMap<Label, At<IpAddr>>,
+    /// How the worker logs in.
+    ssh: Extended<Ssh, SshKeys>,
+    /// `soon` removes the node's addresses from the zones; `true` also removes its roles. Default:
+    /// `false`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    retired: Option<At<Retired>>,
+    /// Values for templates. Values under a component's name override that component's variables.
+    #[serde(default)]
+    vars: Map<String, Value>,
+}
+
+extra_keys! {
+    #[derive(Debug, Default, PartialEq, Eq, JsonSchema)]
+    #[schemars(rename = "Ssh")]
+    struct SshKeys {
+        jump: Vec<At<NodeName>> => jumps::all,
+    }
+}
+
+extra_keys! {
+    #[derive(Debug, Default, PartialEq, Eq, JsonSchema)]
+    #[schemars(rename = "Site")]
+    pub struct SiteKeys {
+        on: Option<UpstreamForm>,
+    }
+}
+
+extra_keys! {
+    #[derive(Debug, Default, PartialEq, Eq, JsonSchema)]
+    #[schemars(rename = "Zone")]
+    pub struct ZoneKeys {
+        #[schemars(skip)]
+        secondaries: WrittenSecondaries,
+    }
+}
+
+/// What a definition has beyond its released struct. Only the field of its kind is set, and none
+/// if it is derived.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct FurtherKeys {
+    cluster: Option<Arc<ClusterKeys>>,
+    node: Option<Arc<WrittenNode>>,
+    site: Option<Arc<SiteKeys>>,
+    zone: Option<Arc<ZoneKeys>>,
+    forward: Option<Arc<WrittenForward>>,
+    /// Of a site: the stack in `on`. Of a forward: the stack in `to`.
+    pub stack: Option<String>,
+    /// Of a forward to a stack: the nodes that publish the port. `to.node` is the first.
+    pub instances: Vec<NodeName>,
+}
+
+impl FurtherKeys {
+    /// All networks of `internal`, the preferred one first.
+    pub fn internals(&self) -> &[At<Label>] {
+        let cluster = self.cluster.as_ref();
+        cluster
+            .and_then(|keys| keys.internal.as_deref())
+            .unwrap_or_default()
+    }
+
+    /// `components.NAME.on`.
+    pub fn placement(&self, component: &str) -> Option<&At<Selector>> {
+        self.cluster
+            .as_ref()?
+            .components
+            .get(component)?
+            .on
+            .as_ref()
+    }
+
+    pub(super) fn placements(&self) -> impl Iterator<Item = &At<Selector>> {
+        let entries = self
+            .cluster
+            .iter()
+            .flat_map(|keys| keys.components.values());
+        entries.filter_map(|entry| entry.on.as_ref())
+    }
+
+    pub fn regressions(&self) -> RegressionPolicy {
+        let policy = self.cluster.as_ref().map(|keys| keys.policy.regressions());
+        policy.unwrap_or_default()
+    }
+
+    pub(super) fn acme_dns(&self) -> Option<&WrittenChallengeZone> {
+        self.cluster.as_ref()?.acme.as_ref()?.extra.dns.as_ref()
+    }
+
+    /// A node's jump nodes after the first.
+    pub(super) fn later_jumps(&self) -> &[At<NodeName>] {
+        let later = self
+            .node
+            .as_ref()
+            .and_then(|node| node.ssh.extra.jump.get(1..));
+        later.unwrap_or_default()
+    }
+
+    pub(super) fn upstream(&self) -> Option<&UpstreamForm> {
+        self.site.as_ref()?.on.as_ref()
+    }
+
+    /// The `roles` that choose the nodes of a site, a forward or a zone's secondaries.
+    pub(super) fn roles(&self) -> Option<&[At<Label>]> {
+        let listeners = self.forward.as_ref().map(|forward| &forward.on);
+        match (self.upstream(), listeners) {
+            (Some(UpstreamForm::Roles(roles)), _) | (_, Some(PlacementForm::Roles(roles))) => {
+                Some(roles.as_slice())
+            }
+            _ => self.zone.as_ref()?.secondaries.roles.as_deref(),
+        }
+    }
+
+    /// A forward's carrier.
+    pub fn by(&self) -> Option<&At<ComponentName>> {
+        self.forward.as_ref()?.by.as_ref()
+    }
+}
+
+pub fn cluster(file: &str, bytes: &[u8]) -> Result<Defined<Cluster>, Findings> {
+    let WrittenCluster { mut base, extra } = yaml::parse(file, bytes)?;
+    base.internal = extra.internal.as_ref().and_then(|all| all.first().cloned());
+    base.policy = extra.policy.clone().into();
+    base.components = variables_of(&extra.components);
+    base.acme = extra.acme.as_ref().map(|acme| Acme {
+        dns: acme.extra.dns.clone().map(Into::into),
+        ..acme.base.clone()
+    });
+    let mut cluster = defined(file, base);
+    cluster.further.cluster = Some(Arc::new(extra));
+    Ok(cluster)
+}
+
+pub fn node(file: &str, bytes: &[u8]) -> Result<Defined<Node>, Findings> {
+    let written: WrittenNode = yaml::parse(file, bytes)?;
+    let node = Node {
+        roles: written.roles.clone(),
+        addresses: written.addresses.clone(),
+        listen: written.listen.clone(),
+        ssh: Ssh {
+            jump: written.ssh.extra.jump.first().cloned(),
+            ..written.ssh.base.clone()
+        },
+        retired: written.retired,
+        vars: written.vars.clone(),
+    };
+    let mut node = defined(file, node);
+    node.further.node = Some(Arc::new(written));
+    Ok(node)
+}
+
+pub(super) fn site(file: &str, bytes: &[u8]) -> Result<Defined<Site>, Findings> {
+    let WrittenSite { mut base, extra } = yaml::parse(file, bytes)?;
+    base.on = extra.on.clone().map(UpstreamForm::into_upstream);
+    let mut site = defined(file, base);
+    site.further.site = Some(Arc::new(extra));
+    Ok(site)
+}
+
+pub(super) fn zone(file: &str, bytes: &[u8]) -> Result<Defined<Zone>, Findings> {
+    let WrittenZone { mut base, extra } = yaml::parse(file, bytes)?;
+    base.secondaries = extra.secondaries.servers.clone();
+    let mut zone = defined(file, base);
+    zone.further.zone = Some(Arc::new(extra));
+    Ok(zone)
+}
+
+pub(super) fn forward(file: &str, bytes: &[u8]) -> Result<Defined<Forward>, Findings> {
+    let written: WrittenForward = yaml::parse(file, bytes)?;
+    let mut forward = defined(file, Forward::from(written.clone()));
+    forward.further.stack = written.to.stack.as_ref().map(ToString::to_string);
+    forward.further.forward = Some(Arc::new(written));
+    Ok(forward)
+}
+
+/// For a kind without further keys.
+pub(super) fn plain<T: DeserializeOwned + JsonSchema>(
+    file: &str,
+    bytes: &[u8],
+) -> Result<Defined<T>, Findings> {
+    Ok(defined(file, yaml::parse(file, bytes)?))
+}
+
+fn defined<T>(file: &str, value: T) -> Defined<T> {
+    Defined::new(Arc::from(file), Arc::new(value))
+}
