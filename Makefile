@@ -20,8 +20,9 @@ demo: ## Watch a push reach four machines of a lab, and go wrong safely (QUEUE=a
 
 # Searches, and what is fed with much, take minutes; `make test` and its suites have them.
 LONG = members::search:: roll::tests::exhaustive:: roll::tests::random:: fuzz_tests hostile loading_ five_megabytes without_end
-check: ## Compile the core and run its quick unit tests: within half a minute of each change
-	@scripts/cargo.sh test --quiet -p windlass-core --lib -- $(addprefix --skip ,$(LONG))
+PURE = model render engine report import
+check: ## Compile the pure crates and run their quick unit tests (CRATE=engine: only that one)
+	@scripts/cargo.sh test --quiet $(addprefix -p windlass-,$(or $(CRATE),$(PURE))) --lib -- $(addprefix --skip ,$(LONG))
 
 test: ## Run the quick tests, as root also in the lab (SUITE=name: that suite; FILTER=word: tests with that in their name)
 	@scripts/suites.sh test $(addprefix --suite ,$(SUITE)) $(FILTER)

@@ -40,17 +40,24 @@ release:
     - { suite: worker-failover, components: [rabbitmq] }
 
 # Every file below these must be an input of some suite.
-guarded: [repo-template/, tests/tests/, worker/core/src/, worker/node/, worker/src/, worker/tests/]
+guarded: [repo-template/, tests/tests/, worker/]
 
 suites:
   # make test
 
   - name: quick
     default: true
-    needs: [broker]
+    needs: [broker, scripts]
     tests:
-      - windlass
-      - windlass-core
+      - windlass-model
+      - windlass-render
+      - windlass-engine
+      - windlass-report
+      - windlass-import
+      - windlass-adapters
+      - windlass-service
+      - windlass-operations
+      - windlass-cli
       - "windlass-core::integration components_doc::"
       - "windlass-core::integration regressions::"
       - "windlass-core::integration schemas::"
@@ -93,9 +100,10 @@ suites:
       - tests/tests/architecture
       - tests/tests/secrets.rs
       - tests/components/
+      - tests/shellcheck/
       - tests/tests/components.rs
       - tests/tests/main.rs
-      - worker/core/tests/
+      - worker/core/
       - worker/tests/main.rs
       - worker/tests/manual.rs
       - worker/tests/schemas.rs
@@ -105,17 +113,34 @@ suites:
       - worker/model/src/codes/
       - worker/model/src/finding.rs
       - worker/model/src/ids.rs
-      - worker/core/src/lib.rs
       - worker/model/src/percent.rs
+      - worker/model/src/shell.rs
       - worker/report/src/schema.rs
       - worker/model/src/snapshot
       - worker/model/src/yaml
       - worker/catalog/
       - worker/operations/src/copies/
       - worker/service/src/json_output.rs
-      - worker/src/lib.rs
-      - worker/src/main.rs
+      - worker/src/
       - worker/service/src/schema.rs
+      - worker/build.rs
+      - worker/Cargo.toml
+      - worker/model/Cargo.toml
+      - worker/model/src/lib.rs
+      - worker/render/Cargo.toml
+      - worker/render/src/lib.rs
+      - worker/engine/Cargo.toml
+      - worker/engine/src/lib.rs
+      - worker/report/Cargo.toml
+      - worker/report/src/lib.rs
+      - worker/import/Cargo.toml
+      - worker/adapters/Cargo.toml
+      - worker/adapters/src/lib.rs
+      - worker/service/Cargo.toml
+      - worker/service/src/lib.rs
+      - worker/operations/Cargo.toml
+      - worker/operations/src/lib.rs
+      - worker/cli/Cargo.toml
 
   - name: smoke
     default: true
@@ -135,9 +160,9 @@ suites:
 
   - name: model-checks
     tests:
-      - "windlass-core members::search::"
-      - "windlass-core roll::tests::exhaustive::"
-      - "windlass-core roll::tests::random::"
+      - "windlass-engine members::search::"
+      - "windlass-engine roll::tests::exhaustive::"
+      - "windlass-engine roll::tests::random::"
     inputs: [worker/model/src/fence.rs, worker/engine/src/members/, worker/engine/src/roll/]
 
   - name: daemon
@@ -169,6 +194,7 @@ suites:
     inputs:
       - worker/render/src/check/
       - worker/engine/src/effects
+      - worker/engine/src/stored/shown.rs
       - worker/report/src/preview/
       - worker/adapters/src/check/
       - worker/service/src/pipeline/
@@ -229,6 +255,7 @@ suites:
       - tests/tests/agent
       - worker/engine/src/observed.rs
       - worker/model/src/release
+      - worker/model/src/stored/
       - worker/node/
       - worker/adapters/src/node/
       - worker/adapters/src/ports
@@ -249,10 +276,14 @@ suites:
       - worker/model/src/gate
       - worker/engine/src/outcome.rs
       - worker/engine/src/plan/
+      - worker/engine/src/probe/
+      - worker/engine/src/stored/
+      - worker/model/src/stored/
       - worker/model/src/reason/
       - worker/report/src/report/
       - worker/engine/src/roll/
       - worker/cli/src/
+      - worker/operations/src/
       - worker/adapters/src/probe/
       - worker/service/src/roll/
 
@@ -267,17 +298,31 @@ suites:
   - name: regressions-mistakes
     image: core
     tests: ["windlass-tests::e2e regressions::cases::mistakes"]
-    inputs: [tests/tests/regressions, worker/adapters/src/probe/behaviour.rs, worker/adapters/src/probe/visitor.rs]
+    inputs:
+      - tests/tests/regressions
+      - worker/adapters/src/probe/behaviour.rs
+      - worker/adapters/src/probe/http
+      - worker/engine/src/probe/
 
   - name: regressions-valid
     image: core
     tests: ["windlass-tests::e2e regressions::cases::valid_changes"]
-    inputs: [tests/tests/regressions, worker/adapters/src/probe/behaviour.rs, worker/adapters/src/probe/visitor.rs]
+    inputs:
+      - tests/tests/regressions
+      - worker/adapters/src/probe/behaviour.rs
+      - worker/adapters/src/probe/http
+      - worker/engine/src/probe/
 
   - name: regressions-policy
     image: core
     tests: ["windlass-tests::e2e regressions::rolls::"]
-    inputs: [tests/tests/regressions, worker/engine/src/regression/, worker/service/src/roll/baseline.rs, worker/service/src/roll/comparison.rs]
+    inputs:
+      - tests/tests/regressions
+      - worker/engine/src/regression/
+      - worker/engine/src/probe/
+      - worker/engine/src/stored/baseline.rs
+      - worker/service/src/roll/baseline.rs
+      - worker/service/src/roll/comparison.rs
 
   - name: regressions-crash
     image: core
@@ -285,7 +330,13 @@ suites:
     tests:
       - "windlass-tests::e2e regressions::rolls::crash_"
       - "windlass-tests::e2e regressions::rolls::workers_"
-    inputs: [tests/tests/regressions, worker/engine/src/regression/, worker/service/src/roll/baseline.rs, worker/service/src/roll/comparison.rs]
+    inputs:
+      - tests/tests/regressions
+      - worker/engine/src/regression/
+      - worker/engine/src/probe/
+      - worker/engine/src/stored/baseline.rs
+      - worker/service/src/roll/baseline.rs
+      - worker/service/src/roll/comparison.rs
 
   - name: crash-worker
     image: core
@@ -313,7 +364,8 @@ suites:
       - repo-template/components/windlass-worker/
       - tests/tests/worker_install
       - worker/cli/src/remote_worker/
-      - worker/cli/src/setup/
+      - worker/operations/src/remote_worker/
+      - worker/operations/src/setup/
       - worker/adapters/src/node/shell.rs
 
   - name: worker-failover
@@ -327,6 +379,7 @@ suites:
       - tests/tests/worker_install/fixture.rs
       - tests/tests/worker_install/three_workers.rs
       - worker/cli/src/remote_worker/
+      - worker/operations/src/remote_worker/
 
   - name: rabbitmq
     on_demand: true
@@ -346,6 +399,9 @@ suites:
       - tests/tests/machines
       - worker/model/src/model/
       - worker/engine/src/plan/
+      - worker/engine/src/probe/
+      - worker/engine/src/stored/
+      - worker/model/src/stored/
       - worker/service/src/deploy/moved_nodes.rs
       - worker/service/src/deploy/zone_serials.rs
       - worker/adapters/src/node/
@@ -359,6 +415,9 @@ suites:
       - tests/tests/machines/once.rs
       - tests/tests/machines/placement.rs
       - worker/engine/src/plan/
+      - worker/engine/src/probe/
+      - worker/engine/src/stored/
+      - worker/model/src/stored/
       - worker/service/src/roll/
 
   - name: remote-gates
@@ -369,6 +428,9 @@ suites:
       - tests/tests/machines/remote.rs
       - worker/render/src/gates/
       - worker/engine/src/plan/
+      - worker/engine/src/probe/
+      - worker/engine/src/stored/
+      - worker/model/src/stored/
       - worker/adapters/src/node/
       - worker/service/src/roll/
 
@@ -380,6 +442,9 @@ suites:
       - tests/tests/machines/first.rs
       - worker/engine/src/members/
       - worker/engine/src/plan/
+      - worker/engine/src/probe/
+      - worker/engine/src/stored/
+      - worker/model/src/stored/
       - worker/node/
       - worker/service/src/daemon/waiting_roll.rs
       - worker/service/src/members/
@@ -391,10 +456,12 @@ suites:
     inputs:
       - tests/tests/machines/tasks.rs
       - worker/model/src/release/
+      - worker/model/src/stored/
       - worker/render/src/render/tasks.rs
       - worker/render/src/render/timers
       - worker/node/
-      - worker/cli/src/task/
+      - worker/cli/src/task.rs
+      - worker/operations/src/task/
       - worker/adapters/src/node/
       - worker/service/src/health/nodes.rs
       - worker/service/src/web/page/grid.rs
@@ -408,11 +475,13 @@ suites:
       - docs/clustered-components.md
       - tests/tests/upgrades
       - worker/engine/src/plan/rolling_task/
+      - worker/engine/src/stored/rolling_task.rs
       - worker/render/src/render/rolling_task
       - worker/node/rolling-task.sh
-      - worker/cli/src/task/rolling.rs
+      - worker/operations/src/task/rolling.rs
       - worker/service/src/daemon/rolling_tasks.rs
       - worker/service/src/roll/rolling_task/
+      - worker/service/src/roll/gate_loop.rs
 
   - name: failover-drill
     image: core
@@ -423,7 +492,8 @@ suites:
       - worker/report/src/health/drill/
       - worker/node/drill.sh
       - worker/node/rolling-task.sh
-      - worker/cli/src/drill/
+      - worker/cli/src/drill.rs
+      - worker/operations/src/drill/
 
   - name: upgrades
     image: stack
@@ -500,8 +570,10 @@ suites:
       - repo-template/components/stacks/
       - tests/compat/
       - tests/tests/kept
-      - worker/engine/src/regression/stored.rs
+      - worker/engine/src/regression/baseline.rs
+      - worker/engine/src/stored/
       - worker/model/src/release
+      - worker/model/src/stored/
       - worker/node/
       - worker/adapters/src/queue/
       - worker/adapters/src/store/
@@ -554,6 +626,7 @@ suites:
       - tests/tests/story
       - worker/service/src/deploy/distributed_roll.rs
       - worker/service/src/overview/
+      - worker/report/src/report/alert.rs
       - worker/service/src/web/page/
 
   - name: incidents-node
@@ -565,6 +638,7 @@ suites:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
       - worker/report/src/health/
+      - worker/report/src/report/alert.rs
       - worker/cli/src/status.rs
       - worker/service/src/daemon/health_
       - worker/service/src/health/
@@ -649,8 +723,8 @@ suites:
     image: core
     needs: [authority, newer-pebble]
     tests:
-      - "windlass acme::tests::"
-      - "windlass certificates::renewer::"
+      - "windlass-service acme::tests::"
+      - "windlass-service certificates::renewer::"
       - "windlass::integration certificates::"
     inputs:
       - worker/model/src/acme/
@@ -742,7 +816,7 @@ suites:
       - "windlass::integration definitions::traffic::"
       - "windlass::integration definitions::visitors::"
       - "windlass::integration zones::"
-      - windlass check::runner::tests::hostile::many_processes_
+      - windlass-adapters check::runner::tests::hostile::many_processes_
     inputs:
       - repo-template/components/bind-
       - repo-template/components/haproxy/
@@ -994,7 +1068,8 @@ suites:
     inputs:
       - repo-template/components/backup
       - repo-template/components/stacks/windlass_stacks/services.py
-      - worker/cli/src/task/
+      - worker/cli/src/task.rs
+      - worker/operations/src/task/
       - tests/tests/backups
 
   - name: backups-tables
@@ -1015,7 +1090,8 @@ suites:
       - "windlass-tests::e2e backups::rebuild::a_site"
     inputs:
       - repo-template/components/backup
-      - worker/cli/src/rebuild/
+      - worker/cli/src/rebuild.rs
+      - worker/operations/src/rebuild/
       - tests/tests/backups
 
   - name: backups-rebuild-galera
@@ -1024,7 +1100,8 @@ suites:
       - "windlass-tests::e2e backups::rebuild::galera"
     inputs:
       - repo-template/components/backup
-      - worker/cli/src/rebuild/
+      - worker/cli/src/rebuild.rs
+      - worker/operations/src/rebuild/
       - tests/tests/backups
 
   - name: backups-store
@@ -1034,7 +1111,8 @@ suites:
       - "windlass-tests::e2e backups::store::"
     inputs:
       - repo-template/components/backup
-      - worker/cli/src/task/
+      - worker/cli/src/task.rs
+      - worker/operations/src/task/
       - tests/tests/backups
 
   - name: backups-stacks
@@ -1181,9 +1259,11 @@ suites:
       - README.md
       - docs/applications.md
       - tests/tests/onboarding
-      - worker/cli/src/init/
+      - worker/cli/src/init.rs
+      - worker/operations/src/init/
       - worker/cli/src/remote_worker/
-      - worker/cli/src/setup/
+      - worker/operations/src/remote_worker/
+      - worker/operations/src/setup/
 
   - name: onboarding
     needs: [authority]
@@ -1193,9 +1273,11 @@ suites:
     inputs:
       - tests/tests/onboarding
       - worker/cli/src/doctor_dns.rs
-      - worker/cli/src/init/
-      - worker/cli/src/node/
-      - worker/cli/src/setup/
+      - worker/cli/src/init.rs
+      - worker/operations/src/init/
+      - worker/cli/src/node.rs
+      - worker/operations/src/node/
+      - worker/operations/src/setup/
 
   - name: openvpn
     image: stack

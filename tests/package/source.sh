@@ -25,14 +25,18 @@ contents "$work/bin/windlass" installed
 diff --recursive "$work/packed" "$work/installed"
 
 echo "package: trying the archives of cargo package"
-scripts/cargo.sh package --quiet --locked --no-verify --package windlass-core --package windlass
+scripts/cargo.sh package --quiet --locked --no-verify --workspace --exclude windlass-tests
 version=$("$program" --version | cut -d ' ' -f 2)
-for crate in windlass-core windlass; do
-    tar --extract --touch --file "$CARGO_TARGET_DIR/package/$crate-$version.crate" --directory "$work"
+unpack() { tar --extract --touch --file "$CARGO_TARGET_DIR/package/$1-$version.crate" --directory "$work"; }
+unpack windlass
+# No registry has the other crates.
+patches=()
+for manifest in worker/*/Cargo.toml; do
+    crate=windlass-$(basename "$(dirname "$manifest")")
+    unpack "$crate"
+    patches+=(--config "patch.crates-io.$crate.path='$work/$crate-$version'")
 done
 chown --recursive --reference "$work" "$work"
-# No registry has the core.
-scripts/cargo.sh build --quiet --manifest-path "$work/windlass-$version/Cargo.toml" \
-    --config "patch.crates-io.windlass-core.path='$work/windlass-core-$version'"
+scripts/cargo.sh build --quiet --manifest-path "$work/windlass-$version/Cargo.toml" "${patches[@]}"
 contents "$CARGO_TARGET_DIR/debug/windlass" unpacked
 diff --recursive "$work/packed" "$work/unpacked"

@@ -58,7 +58,12 @@ const UNORDERED: [&str; 2] = ["compat", "stored"];
 
 /// The files that may use a `compat` module, because a released signature or format passes through
 /// them.
-const COMPAT_EDGES: &[&str] = &[];
+const COMPAT_EDGES: &[&str] = &[
+    // They store or publish an alert's kind under its released name.
+    "service/src/notify/changes.rs",
+    "service/src/web/metrics/clusters.rs",
+    "service/src/web/page/top.rs",
+];
 
 /// What a module of `adapters` or `service` may use of these two crates. Every adapter is listed.
 const MAY_USE: &[(&str, &[&str])] = &[

@@ -232,7 +232,7 @@ age_identities: [{}]
 sweep: 1h
 queue: amqp://{USER}@{}/v0
 broker: {{ password_file: password }}
-log: {{ filter: \"info,windlass::acme=debug\" }}
+log: {{ filter: \"info,windlass_service::acme=debug\" }}
 clusters: [{{ name: example, poll: 1h, repository: {{ url: {} }} }}]
 ",
             self.answers[n],

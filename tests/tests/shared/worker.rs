@@ -73,7 +73,7 @@ hook: {{ secret_files: [hook] }}
 page: {{ user_header: Remote-User, proxies: [127.0.0.1] }}
 ssh: {{ identity_file: {} }}
 sweep: {sweep}
-log: {{ filter: 'info,windlass::deploy::roll_log=debug' }}
+log: {{ filter: 'info,windlass_service::deploy::roll_log=debug' }}
 {queue}
 clusters: [{cluster}]
 ",

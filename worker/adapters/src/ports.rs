@@ -19,8 +19,6 @@ use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath
 use windlass_model::model::JumpedAddress;
 use windlass_model::release::{Questions, Release, ReleaseComponent};
 
-#[cfg(test)]
-pub use futures_util::future::BoxFuture as Doing;
 pub use shared_store::{LockedStore, SharedStore};
 
 /// Identifies the roll that acts: the agent refuses a smaller fence, and the same fence with

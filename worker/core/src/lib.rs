@@ -4,11 +4,12 @@
 //! This crate only re-exports what was released. The code is in the internal crates that
 //! ARCHITECTURE.md shows, and new items stay there.
 
+/// Which certificates a cluster needs, when each is due, and the steps of an order.
 pub mod acme {
     pub use windlass_model::acme::{
         ChallengeProof, DesiredCertificate, Due, DueReason, FailedAttempt, Issued, Lifetime, Order,
         OrderEntry, OrderFailure, OrderHistory, OrderStep, RenewalWindow, SeenCertificate, Served,
-        ServedStatus, TlsEndpoint, desired, due, due_meanwhile, meanwhile, places,
+        ServedStatus, TlsEndpoint, desired::desired, due::due, due_meanwhile, meanwhile, places,
     };
     pub mod desired {
         pub use windlass_model::acme::desired::{
@@ -37,6 +38,7 @@ pub mod acme {
     }
 }
 
+/// Judges the output of a check.
 pub mod check {
     pub use windlass_render::check::{
         OwnerSearch, ProgramExit, by_hand, judge, lead_to_owner, located, merged, missing_program,
@@ -44,6 +46,7 @@ pub mod check {
     };
 }
 
+/// The code and explanation of every finding.
 pub mod codes {
     pub use windlass_model::codes::{Code, CodeEntry, Explanation, all, explain};
     pub mod checks {
@@ -109,6 +112,7 @@ pub mod codes {
     }
 }
 
+/// The format of components.
 pub mod component {
     pub use windlass_render::component::{Components, Folder, load};
     pub mod actions {
@@ -141,12 +145,14 @@ pub mod component {
     }
 }
 
+/// What a commit changes for the outside: sites, DNS records, ports and certificates.
 pub mod effects {
     pub use windlass_engine::effects::{
         Extent, PublicChange, PublicThing, SitePort, Surface, between, new_ports,
     };
 }
 
+/// Finds the repository's encrypted secrets.
 pub mod encrypted_secrets {
     pub use windlass_model::encrypted_secrets::{
         EncryptedSecret, FOLDER, PUBLIC_FOLDER, all, is_name, is_stored_name, path_of,
@@ -154,14 +160,17 @@ pub mod encrypted_secrets {
     };
 }
 
+/// Keeps two workers from changing a node at the same time.
 pub mod fence {
     pub use windlass_model::fence::{Claim, TurnId, TurnStatus, generation, next_generation};
 }
 
+/// Problems that a user can correct.
 pub mod finding {
     pub use windlass_model::finding::{Excerpt, Finding, Findings, Location, Severity};
 }
 
+/// Resolved gates, which are probed before or after a node's turn.
 pub mod gate {
     pub use windlass_model::gate::{
         DnsExpect, Gate, GateScope, HttpLeeway, HttpProbe, NO_ANSWER, NO_ROUTE, Probe, ProbeResult,
@@ -169,10 +178,12 @@ pub mod gate {
     };
 }
 
+/// Gates as components write them.
 pub mod gates {
     pub use windlass_render::gates::GateEntry;
 }
 
+/// Validated names, paths and digests.
 pub mod ids {
     pub use windlass_model::ids::{
         ClusterName, ComponentName, Digest, InvalidName, NodeName, NodePath, is_full_commit,
@@ -180,6 +191,7 @@ pub mod ids {
     };
 }
 
+/// Decides which member of a clustered service bootstraps, joins or waits.
 pub mod members {
     pub use windlass_engine::members::{
         Answer, AnswerWord, ComponentLook, Decision, FailedStep, Job, JobKind, MachineStanding,
@@ -193,6 +205,7 @@ pub mod members {
     }
 }
 
+/// A cluster's definitions, parsed and cross-checked.
 pub mod model {
     pub use windlass_model::model::{
         Acme, Authority, Backend, Certificate, Challenge, Cluster, Defined, Drift, Eab, Forward,
@@ -262,6 +275,7 @@ pub mod model {
     }
 }
 
+/// The state that nodes report.
 pub mod observed {
     pub use windlass_engine::observed::{
         Attempt, AttemptPhase, ComponentState, DriftKind, Drifted, DueMark, Found, HeldAddresses,
@@ -269,12 +283,14 @@ pub mod observed {
     };
 }
 
+/// How a roll ended.
 pub mod outcome {
     pub use windlass_engine::outcome::{
         Cause, ConnectAttempts, KEPT_FOR_MEMBERS, Outcome, RollFailure, StuckNode,
     };
 }
 
+/// Plans a roll by comparing a bundle with what the nodes run.
 pub mod plan {
     pub use windlass_engine::plan::{
         Adopt, BY_HAND, ChangeKind, ExpectedAddress, FileChange, Input, Inventory, KnownGates,
@@ -284,6 +300,7 @@ pub mod plan {
     };
 }
 
+/// The comment and status of a pull request.
 pub mod preview {
     pub use windlass_report::preview::{
         Against, Blocked, ClosedReason, CommentLimits, CommentMetadata, CommitState, CommitStatus,
@@ -294,6 +311,7 @@ pub mod preview {
     };
 }
 
+/// The files, commands and gates of one node.
 pub mod release {
     pub use windlass_model::release::{
         Apply, Audience, Bundle, Check, CheckOn, Command, FileMeta, LOCAL, Members, OfferedPort,
@@ -302,6 +320,7 @@ pub mod release {
     };
 }
 
+/// Renders the model to releases.
 pub mod render {
     pub use windlass_render::render::{Inputs, RenderCache, RenderResult, render};
     pub mod component_test_runner {
@@ -311,6 +330,7 @@ pub mod render {
     }
 }
 
+/// Reports for people and CI servers.
 pub mod report {
     pub mod alike {
         pub use windlass_report::report::alike::{NodeAddresses, addresses, groups, title};
@@ -418,6 +438,7 @@ pub mod report {
     }
 }
 
+/// The state machine of a roll.
 pub mod roll {
     pub use windlass_engine::roll::{
         AttemptStatus, Failing, Hold, HoldPurpose, IllegalEvent, JournalEntry, NodeRoll, Reached,
@@ -429,16 +450,19 @@ pub mod roll {
     }
 }
 
+/// The JSON Schemas of definitions and JSON output.
 pub mod schema {
     pub use windlass_report::schema::all;
 }
 
+/// The private keys and secrets that rendering needs.
 pub mod secrets {
     pub use windlass_model::secrets::{
         CertificateFacts, RenderSecrets, STAND_IN_SECRET, SecretText, refusal,
     };
 }
 
+/// The repository's files at one commit.
 pub mod snapshot {
     pub use windlass_model::snapshot::{
         ATTRIBUTES_FILE, MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TOTAL_BYTES, Snapshot,
@@ -446,6 +470,7 @@ pub mod snapshot {
     };
 }
 
+/// Reads YAML, with the position of each value.
 pub mod yaml {
     pub use windlass_model::yaml::{At, did_you_mean, locate, nearest, parse};
 }

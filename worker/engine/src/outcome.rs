@@ -137,7 +137,8 @@ pub enum FailureKind {
 }
 
 impl StuckNode {
-    pub(crate) fn reason(&self) -> StuckReason<'_> {
+    #[doc(hidden)]
+    pub fn reason(&self) -> StuckReason<'_> {
         StuckReason::parse(&self.why)
     }
 
@@ -171,7 +172,8 @@ impl RollFailure {
     }
 
     /// Stored as a cancellation, so that earlier versions do not quarantine it either.
-    pub(crate) fn waiting(node: &NodeName, message: &str) -> Self {
+    #[doc(hidden)]
+    pub fn waiting(node: &NodeName, message: &str) -> Self {
         Self::new(node, CANCEL, NotYet::STEP, message)
     }
 
@@ -183,7 +185,8 @@ impl RollFailure {
         Self::new(node, "confirm", ROLLED_BACK_ITSELF, reason)
     }
 
-    pub(crate) fn kind(&self) -> FailureKind {
+    #[doc(hidden)]
+    pub fn kind(&self) -> FailureKind {
         match (self.step.as_str(), self.what.as_str()) {
             (CANCEL, NotYet::STEP) => FailureKind::Waits,
             (CANCEL, _) => FailureKind::Cancelled,
@@ -193,11 +196,13 @@ impl RollFailure {
         }
     }
 
-    pub(crate) fn is_cancelled(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_cancelled(&self) -> bool {
         self.kind() == FailureKind::Cancelled
     }
 
-    pub(crate) fn waits(&self) -> bool {
+    #[doc(hidden)]
+    pub fn waits(&self) -> bool {
         self.kind() == FailureKind::Waits
     }
 

@@ -116,7 +116,8 @@ pub enum Probe {
 
 impl Probe {
     /// Whether it asks a service for clients, and not the machine itself.
-    pub(crate) fn is_of_service(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_of_service(&self) -> bool {
         match self {
             Self::Http(_) | Self::Tls { .. } | Self::Tcp { .. } | Self::Dns { .. } => true,
             Self::Closed { .. } | Self::Command { .. } => false,
@@ -124,7 +125,8 @@ impl Probe {
     }
 
     /// What is asked, in lines, without the certificate's serial, which changes with each renewal.
-    pub(crate) fn text(&self) -> String {
+    #[doc(hidden)]
+    pub fn text(&self) -> String {
         let lines = match self {
             Self::Command { run, .. } => return run.clone(),
             Self::Http(http) => {
@@ -218,7 +220,8 @@ pub struct HttpLeeway {
 const MISDIRECTED: u16 = 421;
 
 impl HttpProbe {
-    pub(crate) fn accepts(&self, status: u16) -> bool {
+    #[doc(hidden)]
+    pub fn accepts(&self, status: u16) -> bool {
         let is_below = self.leeway.below.is_some_and(|limit| status < limit);
         self.status.contains(&status) || is_below && status != MISDIRECTED
     }

@@ -36,14 +36,16 @@ fn check_label(what: &'static str, value: &str) -> Result<(), InvalidName> {
 
 impl NodeName {
     /// The first node of the cluster that component tests begin with.
-    pub(crate) fn first_of_tests() -> Self {
+    #[doc(hidden)]
+    pub fn first_of_tests() -> Self {
         Self("vps1".to_owned())
     }
 }
 
 impl ComponentName {
     /// For the gates with which a plan tests logins. No folder has to have this name.
-    pub(crate) fn of_logins() -> Self {
+    #[doc(hidden)]
+    pub fn of_logins() -> Self {
         Self("ssh".to_owned())
     }
 }

@@ -125,7 +125,8 @@ impl RenderSecrets {
     }
 
     /// The text without any secret value that a template's error message may have quoted.
-    pub(crate) fn scrub(&self, text: &str) -> String {
+    #[doc(hidden)]
+    pub fn scrub(&self, text: &str) -> String {
         let values = self.certificates.values().chain(self.secrets.values());
         values
             .flat_map(|secret| secret.reveal().lines())

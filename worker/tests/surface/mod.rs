@@ -20,3 +20,5 @@ mod schemas;
 mod starter;
 #[cfg(test)]
 mod wording;
+#[cfg(test)]
+mod workspace;

@@ -37,6 +37,11 @@ pub(crate) fn recorded(file: &str, today: &[u8]) -> Vec<(String, Vec<u8>)> {
             fs::write(own.join(file), today).unwrap();
         }
     }
+    stored(file)
+}
+
+/// The same without writing.
+pub(crate) fn stored(file: &str) -> Vec<(String, Vec<u8>)> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder()).unwrap() {
         let entry = entry.unwrap();

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use proc_macro2::{TokenStream, TokenTree};
 
-use super::reference;
+use super::{reference, workspace};
 
 /// Each phrase, and what to write instead.
 const AVOIDED: [(&str, &str); 16] = [
@@ -87,8 +87,8 @@ fn collect(path: &Path, found: &mut Vec<String>) {
 fn help_and_messages_use_the_usual_terms() {
     assert_eq!(complaints("It went \\\n back; amend {founded}.").len(), 1);
     let mut texts = reference::commands();
-    for folder in ["src", "core/src"] {
-        collect(Path::new(folder), &mut texts);
+    for (_, src) in workspace::crates() {
+        collect(&src, &mut texts);
     }
     assert!(texts.len() > 4000, "only {} texts were found", texts.len());
     let all: Vec<String> = texts.iter().flat_map(|text| complaints(text)).collect();

@@ -36,7 +36,8 @@ pub struct Progress {
 pub struct Checker {
     sandbox: Sandbox,
     /// How many sandboxes run at once.
-    pub(crate) parallel: usize,
+    #[doc(hidden)]
+    pub parallel: usize,
 }
 
 /// One distinct check, and the releases for which it is evaluated.

@@ -118,7 +118,8 @@ impl Sandbox {
         self.diagnose().await.map_err(|error| error.to_string())
     }
 
-    pub(crate) async fn diagnose(&self) -> Result<(), SandboxUnavailable> {
+    #[doc(hidden)]
+    pub async fn diagnose(&self) -> Result<(), SandboxUnavailable> {
         if self.works.load(Ordering::Relaxed) {
             return Ok(());
         }

@@ -76,7 +76,8 @@ impl ForgeClient {
     }
 
     /// What the operator should know about the branch's settings, although the worker can work.
-    pub(crate) async fn notices(&self, branch: &str) -> Result<Vec<String>, ForgeError> {
+    #[doc(hidden)]
+    pub async fn notices(&self, branch: &str) -> Result<Vec<String>, ForgeError> {
         match self.github() {
             Some(github) => github.notices(branch).await,
             None => Ok(Vec::new()),
@@ -85,11 +86,8 @@ impl ForgeClient {
 
     /// Copies each queued request's status of this context to its commit in the merge queue. Only
     /// GitHub needs that.
-    pub(crate) async fn update_merge_queue(
-        &self,
-        branch: &str,
-        context: &str,
-    ) -> Result<(), ForgeError> {
+    #[doc(hidden)]
+    pub async fn update_merge_queue(&self, branch: &str, context: &str) -> Result<(), ForgeError> {
         match self.github() {
             Some(github) => github.update_merge_queue(branch, context).await,
             None => Ok(()),

@@ -60,9 +60,9 @@ fn ids(tree: &Tree<'_>) -> Option<BTreeMap<String, String>> {
     walked.ok().map(|()| ids)
 }
 
-pub(crate) struct MergedText {
-    pub(crate) text: Vec<u8>,
-    pub(crate) has_conflicts: bool,
+pub struct MergedText {
+    pub text: Vec<u8>,
+    pub has_conflicts: bool,
 }
 
 /// Merges as `git merge-file` does. `labels` name `ours` and `theirs` in the markers.

@@ -60,7 +60,8 @@ impl GitSource {
         self.with_mirror(move |mirror| mirror.verify(&commit)).await
     }
 
-    pub(crate) async fn credits(&self, commits: Vec<String>) -> Result<Vec<Credited>, GitError> {
+    #[doc(hidden)]
+    pub async fn credits(&self, commits: Vec<String>) -> Result<Vec<Credited>, GitError> {
         self.with_mirror(move |mirror| credit::of(mirror, commits))
             .await
     }

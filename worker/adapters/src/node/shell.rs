@@ -11,7 +11,8 @@ use crate::ports::NodeError;
 
 impl Nodes {
     /// An `ssh` that runs a shell text as root. It works while `self` lives.
-    pub(crate) async fn root_command(
+    #[doc(hidden)]
+    pub async fn root_command(
         &self,
         node: &NodeName,
         script: &str,
@@ -23,7 +24,8 @@ impl Nodes {
         Ok(connection.client(&argv, terminal))
     }
 
-    pub(crate) async fn forward_port(
+    #[doc(hidden)]
+    pub async fn forward_port(
         &self,
         node: &NodeName,
         local: SocketAddr,

@@ -37,7 +37,8 @@ pub struct JumpNode {
 
 impl SshTarget {
     /// What a person types to log in.
-    pub(crate) fn logins(targets: &BTreeMap<NodeName, Self>) -> BTreeMap<NodeName, String> {
+    #[doc(hidden)]
+    pub fn logins(targets: &BTreeMap<NodeName, Self>) -> BTreeMap<NodeName, String> {
         const SSH_PORT: u16 = 22;
         let login = |(name, target): (&NodeName, &Self)| {
             let port = match target.port {

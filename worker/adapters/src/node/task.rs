@@ -30,10 +30,10 @@ pub struct TaskCall<'a> {
 }
 
 /// Must be given to `Nodes::end_task`.
-pub(crate) struct StartedTask {
+pub struct StartedTask {
     id: String,
     /// Without a terminal its standard input is a pipe.
-    pub(crate) ssh: Child,
+    pub ssh: Child,
 }
 
 impl TaskCall<'_> {
@@ -72,7 +72,8 @@ impl TaskCall<'_> {
 
 impl Nodes {
     /// Its output goes straight to that of this process; that of an input goes to a pipe.
-    pub(crate) async fn start_task(&self, call: &TaskCall<'_>) -> Result<StartedTask, NodeError> {
+    #[doc(hidden)]
+    pub async fn start_task(&self, call: &TaskCall<'_>) -> Result<StartedTask, NodeError> {
         let (node, id) = (call.node, uuid::Uuid::new_v4().simple().to_string());
         let cannot_start = |error: std::io::Error| NodeError::Unreachable {
             node: node.clone(),
@@ -93,7 +94,8 @@ impl Nodes {
     }
 
     /// Stops the task if it still runs. Returns its exit status if it had ended.
-    pub(crate) async fn end_task(
+    #[doc(hidden)]
+    pub async fn end_task(
         &self,
         node: &NodeName,
         mut task: StartedTask,

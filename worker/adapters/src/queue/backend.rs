@@ -33,7 +33,8 @@ impl QueueBackend {
     }
 
     /// Whether there is a broker, and no session with it.
-    pub(crate) fn is_away(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_away(&self) -> bool {
         match self {
             Self::Embedded(_) => false,
             #[cfg(feature = "rabbitmq")]
@@ -42,7 +43,8 @@ impl QueueBackend {
     }
 
     /// How many dead letters each of the broker's queues has, without reading one.
-    pub(crate) async fn dead_at_the_broker(&self) -> Option<Vec<u32>> {
+    #[doc(hidden)]
+    pub async fn dead_at_the_broker(&self) -> Option<Vec<u32>> {
         match self {
             Self::Embedded(_) => None,
             #[cfg(feature = "rabbitmq")]

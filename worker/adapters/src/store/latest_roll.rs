@@ -26,7 +26,8 @@ pub struct LatestRoll {
 
 impl Report {
     /// The branch does not exist, and this worker has never seen it.
-    pub(crate) fn awaits_first_push(&self) -> bool {
+    #[doc(hidden)]
+    pub fn awaits_first_push(&self) -> bool {
         let Outcome::Refused { findings } = &self.outcome else {
             return false;
         };
@@ -45,7 +46,8 @@ impl Report {
 impl LatestRoll {
     /// Whether the node is amid a turn that began from what this roll left: that of a later roll,
     /// which has no report here.
-    pub(crate) fn is_overlaid(&self, state: &NodeState) -> bool {
+    #[doc(hidden)]
+    pub fn is_overlaid(&self, state: &NodeState) -> bool {
         use AttemptPhase::{Activated, Activating, RollingBack, Stuck};
         let Some((turn, current)) = state.attempt.as_ref().zip(state.current.as_ref()) else {
             return false;

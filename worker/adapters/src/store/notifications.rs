@@ -35,7 +35,8 @@ pub enum DeliveryResult {
 }
 
 impl Store {
-    pub(crate) async fn notification_state(&self) -> Result<Option<String>, StoreError> {
+    #[doc(hidden)]
+    pub async fn notification_state(&self) -> Result<Option<String>, StoreError> {
         self.call(|connection| {
             let state = "SELECT state FROM notification_state";
             connection.query_row(state, [], |row| row.get(0)).optional()
@@ -43,10 +44,8 @@ impl Store {
         .await
     }
 
-    pub(crate) async fn add_notifications(
-        &self,
-        batch: NotificationBatch,
-    ) -> Result<(), StoreError> {
+    #[doc(hidden)]
+    pub async fn add_notifications(&self, batch: NotificationBatch) -> Result<(), StoreError> {
         self.call(move |connection| {
             let transaction = connection.transaction()?;
             transaction.execute(
@@ -73,7 +72,8 @@ impl Store {
     }
 
     /// The oldest that waits for this target, apart from those with these ids.
-    pub(crate) async fn next_notification(
+    #[doc(hidden)]
+    pub async fn next_notification(
         &self,
         target: &str,
         except: &[i64],
@@ -95,7 +95,8 @@ impl Store {
     }
 
     /// Since when a notification waits for any target.
-    pub(crate) async fn oldest_notification(&self) -> Result<Option<Timestamp>, StoreError> {
+    #[doc(hidden)]
+    pub async fn oldest_notification(&self) -> Result<Option<Timestamp>, StoreError> {
         let oldest = self.call(|connection| {
             connection.query_row("SELECT min(created) FROM notification", [], |row| {
                 row.get::<_, Option<i64>>(0)
@@ -106,12 +107,14 @@ impl Store {
     }
 
     /// The targets whose latest notification this process had to drop.
-    pub(crate) fn failing_targets(&self) -> Vec<String> {
+    #[doc(hidden)]
+    pub fn failing_targets(&self) -> Vec<String> {
         self.failing_targets.lock().iter().cloned().collect()
     }
 
     /// Until when the hourly limit holds notifications back, if it does now.
-    pub(crate) async fn muted_until(&self) -> Result<Option<Timestamp>, StoreError> {
+    #[doc(hidden)]
+    pub async fn muted_until(&self) -> Result<Option<Timestamp>, StoreError> {
         let until = self.call(|connection| {
             let query =
                 "SELECT max(value) FROM notification_state, json_each(state, '$.pacing.muted')";
@@ -121,7 +124,8 @@ impl Store {
         Ok(until.filter(|until| *until > Timestamp::now()))
     }
 
-    pub(crate) async fn record_delivery(
+    #[doc(hidden)]
+    pub async fn record_delivery(
         &self,
         target: &str,
         id: i64,
@@ -150,10 +154,8 @@ impl Store {
     }
 
     /// Drops what waits for targets that `worker.yaml` no longer has.
-    pub(crate) async fn drop_notifications_except(
-        &self,
-        targets: &[String],
-    ) -> Result<(), StoreError> {
+    #[doc(hidden)]
+    pub async fn drop_notifications_except(&self, targets: &[String]) -> Result<(), StoreError> {
         let targets = serde_json::to_string(targets)?;
         self.call(move |connection| {
             let transaction = connection.transaction()?;
@@ -174,7 +176,8 @@ impl Store {
 
     /// The reports that were stored after the one with this id, the oldest first. One that cannot be
     /// read is left out, so that it does not block the later ones.
-    pub(crate) async fn reports_after(
+    #[doc(hidden)]
+    pub async fn reports_after(
         &self,
         cluster: &ClusterName,
         id: i64,

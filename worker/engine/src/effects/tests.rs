@@ -1,9 +1,7 @@
 //! What counts as a change for the outside, and what does not.
 
 use std::fmt::Write as _;
-use std::sync::Arc;
 
-use windlass_model::model::Model;
 use windlass_model::release::{Audience, OfferedPort, Protocol};
 
 use super::fixtures::{Edit, changes, model, open};

@@ -35,8 +35,8 @@ pub struct MembershipView<A, S> {
     /// For how long the answers must stay the same; `None` without members.
     pub(crate) settle: Option<SignedDuration>,
     /// The table's steps before the answers have settled, and after.
-    pub(crate) early_steps: Vec<S>,
-    pub(crate) settled_steps: Vec<S>,
+    pub early_steps: Vec<S>,
+    pub settled_steps: Vec<S>,
     pub(crate) split_brain: bool,
     /// A reachable member gives no answer, as between two states.
     pub(crate) in_transition: bool,
@@ -64,7 +64,6 @@ pub enum MembershipAction<S> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MembershipPause {
     pub settled: bool,
     /// A bootstrap is due, but other members could be serving behind a broken link.

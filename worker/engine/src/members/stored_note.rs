@@ -85,7 +85,8 @@ impl StoredNote {
     }
 
     /// The copy for one machine.
-    pub(super) fn bytes(&self, holds_data: bool) -> Vec<u8> {
+    #[doc(hidden)]
+    pub fn bytes(&self, holds_data: bool) -> Vec<u8> {
         let copy = Self {
             holds_data,
             ..self.clone()

@@ -3,11 +3,10 @@
 use std::fmt;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Advice<'a> {
-    pub(crate) command: &'a str,
+    pub command: &'a str,
     /// Begins with a verb: "see why it is not renewed".
-    pub(crate) purpose: &'a str,
+    pub purpose: &'a str,
 }
 
 impl<'a> Advice<'a> {
@@ -16,7 +15,7 @@ impl<'a> Advice<'a> {
     }
 
     /// `None` for any other hint, also one that goes on after a semicolon.
-    pub(crate) fn parse(hint: &'a str) -> Option<Self> {
+    pub fn parse(hint: &'a str) -> Option<Self> {
         let (command, purpose) = hint.strip_prefix("run `")?.split_once("` to ")?;
         (!command.contains('`') && !purpose.contains(';')).then_some(Self { command, purpose })
     }

@@ -8,7 +8,6 @@ const STEP_TIMEOUT: (&str, &str) = ("not done within ", " seconds");
 
 /// The agent writes `Exit` and `StepTimeout` too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum CommandEnd {
     Exit(i32),
     /// After so many seconds.

@@ -10,7 +10,6 @@ pub const NO_ROUTE: &str = "no route from this machine";
 const CERTIFICATE: &str = "certificate";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ProbeFailure {
     Refused,
     TimedOut,
@@ -55,7 +54,7 @@ impl ProbeFailure {
     }
 
     /// A proxy's answer when it has no healthy backend.
-    pub(crate) fn is_bad_gateway(self) -> bool {
+    pub fn is_bad_gateway(self) -> bool {
         matches!(self, Self::Status(502..=504))
     }
 }

@@ -13,7 +13,6 @@ const CANCELLED: &str = "cancelled: ";
 const FAILED: &str = "failed: ";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum RollbackReason<'a> {
     /// The roll was stopped or lost its worker. That says nothing against the release.
     Cancelled(&'a str),
@@ -54,7 +53,7 @@ impl<'a> RollbackReason<'a> {
             })
     }
 
-    pub(crate) fn not_yet(text: &str) -> Option<NotYet<'_>> {
+    pub fn not_yet(text: &str) -> Option<NotYet<'_>> {
         NotYet::parse(text.strip_prefix(CANCELLED)?)
     }
 

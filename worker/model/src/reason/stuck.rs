@@ -9,7 +9,6 @@ const TAKEN_OVER: &str = "a newer roll took over";
 const INTERRUPTED: &str = "it was stopped before this turn was taken back";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum StuckReason<'a> {
     /// Its state is unknown; with the last connection error.
     Unreachable(&'a str),

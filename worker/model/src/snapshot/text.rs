@@ -75,10 +75,10 @@ fn with_lf(text: &[u8]) -> Vec<u8> {
 }
 
 /// Why a file is not UTF-8 text, where it shows first, and what to do.
-pub(crate) struct NotText {
-    pub(crate) message: String,
-    pub(crate) at: Location,
-    pub(crate) hint: &'static str,
+pub struct NotText {
+    pub message: String,
+    pub at: Location,
+    pub hint: &'static str,
 }
 
 /// `None` for UTF-8 text.

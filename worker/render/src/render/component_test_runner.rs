@@ -413,7 +413,8 @@ fn small(number: usize) -> u32 {
 
 impl Components {
     /// This component alone. The other names stay known, so settings for them are no errors.
-    pub(crate) fn only(&self, name: &str) -> Self {
+    #[doc(hidden)]
+    pub fn only(&self, name: &str) -> Self {
         let mut one = self.clone();
         one.ordered.retain(|folder| folder.name().as_str() == name);
         one

@@ -126,7 +126,8 @@ impl Resolver {
     }
 
     /// The first server that has an answer counts.
-    pub(crate) async fn look_up<T>(
+    #[doc(hidden)]
+    pub async fn look_up<T>(
         &self,
         name: &str,
         kind: RecordType,

@@ -1,5 +1,5 @@
 //! Checks that nodes with the cluster's old name hold commits of this repository. Without that, a
-//! wrong address would be enough to take over a node of another cluster (`core/plan/renaming`).
+//! wrong address would be enough to take over a node of another cluster (`engine/plan/renaming`).
 
 use std::collections::BTreeSet;
 

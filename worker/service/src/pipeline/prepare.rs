@@ -51,12 +51,14 @@ pub struct RenderedCommit {
 }
 
 impl RenderedCommit {
-    pub(crate) fn comparison(&self, plan: &Plan) -> Comparison {
+    #[doc(hidden)]
+    pub fn comparison(&self, plan: &Plan) -> Comparison {
         Comparison::new(&self.model, &self.components, &self.bundle, plan)
     }
 
     /// Renders `offers.shows` and `offers.cautions`.
-    pub(crate) fn remarks(&self) -> Remarks {
+    #[doc(hidden)]
+    pub fn remarks(&self) -> Remarks {
         render::remarks(&self.model, &self.components)
     }
 }

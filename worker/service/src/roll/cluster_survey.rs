@@ -121,7 +121,8 @@ impl SurveyCache {
         self.with_details(cluster).0
     }
 
-    pub(crate) fn with_details(&self, cluster: &ClusterName) -> (ClusterSurvey, SurveyDetails) {
+    #[doc(hidden)]
+    pub fn with_details(&self, cluster: &ClusterName) -> (ClusterSurvey, SurveyDetails) {
         self.0.lock().get(cluster).cloned().unwrap_or_default()
     }
 

@@ -12,7 +12,7 @@ use windlass_report::report::applications::ApplicationTable;
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct SurveyDetails {
+pub struct SurveyDetails {
     pub(crate) health: Option<Arc<HealthSnapshot>>,
     pub(crate) repository: RepositoryState,
     pub(crate) systems: Arc<BTreeMap<NodeName, NodeSystem>>,

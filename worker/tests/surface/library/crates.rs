@@ -47,12 +47,10 @@ impl Crates {
         self.expand_macros();
     }
 
-    pub(super) fn of_text(name: &str, source: &str) -> Self {
-        let mut crates = Self::default();
+    pub(super) fn read_text(&mut self, name: &str, source: &str) {
         let items = syn::parse_file(source).unwrap().items;
-        crates.load(vec![name.to_owned()], items, Path::new(""), true);
-        crates.expand_macros();
-        crates
+        self.load(vec![name.to_owned()], items, Path::new(""), true);
+        self.expand_macros();
     }
 
     /// After loading, because a macro may be defined in a later file than its first use.
@@ -98,10 +96,6 @@ impl Crates {
         self.modules.insert(path, module);
     }
 
-    pub(super) fn roots(&self) -> impl Iterator<Item = &ModulePath> {
-        self.modules.keys().filter(|path| path.len() == 1)
-    }
-
     pub(super) fn items(&self) -> impl Iterator<Item = (&ModulePath, &Item)> {
         let modules = self.modules.iter();
         modules.flat_map(|(path, module)| module.items.iter().map(move |item| (path, item)))
@@ -120,7 +114,13 @@ impl Crates {
             found.extend(name(item).map(|name| (name, Target::Item(path, item))));
         }
         for import in module.imports.iter().filter(|import| import.is_public) {
-            for target in self.resolve(path, &import.path) {
+            let targets = self.resolve(path, &import.path);
+            assert!(
+                !targets.is_empty(),
+                "cannot follow `pub use {}`",
+                import.path.join("::")
+            );
+            for target in targets {
                 match (&import.name, target) {
                     (None, Target::Module(from)) => found.extend(self.exports(&from)),
                     (None, _) => panic!("cannot follow `pub use {}::*`", import.path.join("::")),
@@ -264,7 +264,23 @@ pub(super) fn is_offered(visibility: &Visibility, attributes: &[Attribute]) -> b
 }
 
 fn is_compiled_out(attributes: &[Attribute]) -> bool {
-    has(attributes, "cfg(test)") || has(attributes, r#"cfg(not(feature="rabbitmq"))"#)
+    let conditions = [
+        "cfg(test)",
+        r#"cfg(any(test,feature="fixtures"))"#,
+        r#"cfg(not(feature="rabbitmq"))"#,
+    ];
+    conditions
+        .iter()
+        .any(|condition| has(attributes, condition))
+}
+
+/// `#[easy_ext::ext]` turns the block into a trait, which no facade exports.
+pub(super) fn is_extension(block: &syn::ItemImpl) -> bool {
+    let mut names = block
+        .attrs
+        .iter()
+        .filter_map(|attribute| attribute.path().segments.last());
+    names.any(|name| name.ident == "ext")
 }
 
 /// `wanted` is written without spaces.

@@ -6,16 +6,17 @@ use syn::{
 };
 
 use super::crates::{self, Crates, Target, has, is_offered};
+use super::reachable::reachable;
 use super::spelling::Speller;
 use crate::surface::record::Lines;
 
 /// Stands between a public path and the type or trait that it names.
 pub(super) const TYPE: &str = ": type ";
 
-pub(super) fn describe(crates: &Crates) -> Lines {
+pub(super) fn describe(crates: &Crates, facades: &[&str]) -> Lines {
     let mut lines = Lines::new();
-    for root in crates.roots() {
-        paths(crates, root, &root[0], &mut lines);
+    for &facade in facades {
+        paths(crates, &[facade.to_owned()], facade, &mut lines);
     }
     for (module, item) in crates.items() {
         let mut writer = Writer {
@@ -24,7 +25,7 @@ pub(super) fn describe(crates: &Crates) -> Lines {
         };
         writer.members(item);
     }
-    lines
+    reachable(&lines)
 }
 
 fn paths(crates: &Crates, module: &[String], prefix: &str, lines: &mut Lines) {
@@ -72,6 +73,7 @@ impl Writer<'_> {
 
     fn members(&mut self, item: &Item) {
         let (name, generics) = match item {
+            Item::Impl(block) if crates::is_extension(block) => return,
             Item::Impl(block) => return self.implementation(block),
             item if !crates::is_public(item) => return,
             Item::Struct(it) => {
@@ -155,6 +157,11 @@ impl Writer<'_> {
         ));
         for item in &it.items {
             let (member, is_required) = match item {
+                TraitItem::Fn(method)
+                    if method.default.is_some() && has(&method.attrs, "doc(hidden)") =>
+                {
+                    continue;
+                }
                 TraitItem::Fn(it) => {
                     self.function(&format!("{name}::{}", it.sig.ident), &it.sig);
                     (&it.sig.ident, it.default.is_none())

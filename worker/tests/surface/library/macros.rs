@@ -1,5 +1,5 @@
-//! Expands the macros that declare our items, as far as a record needs it. Each has one rule, and
-//! takes entries separated by `;` whose first identifier is `$name`.
+//! Expands the macros that declare our items, as far as a record needs it. Each wraps one struct,
+//! or has one rule and takes entries separated by `;` whose first identifier is `$name`.
 
 use std::collections::BTreeMap;
 
@@ -23,6 +23,9 @@ impl Macros {
 
     pub(super) fn expand(&self, item: &ItemMacro) -> Vec<Item> {
         let tokens: Vec<TokenTree> = item.mac.tokens.clone().into_iter().collect();
+        if let Some(wrapped) = wrapped_struct(&tokens) {
+            return vec![Item::Struct(wrapped)];
+        }
         let called = item.mac.path.segments.last().unwrap().ident.to_string();
         let Some(body) = self.bodies.get(&called) else {
             panic!("cannot tell which items {called}! declares");
@@ -41,6 +44,12 @@ impl Macros {
         };
         names.flat_map(items).collect()
     }
+}
+
+/// Without its fields, whose syntax is the macro's. That is enough to notice if it becomes reachable.
+fn wrapped_struct(tokens: &[TokenTree]) -> Option<syn::ItemStruct> {
+    let (_fields, header) = tokens.split_last()?;
+    syn::parse2(quote::quote!(#(#header)* {})).ok()
 }
 
 /// Keeps a repetition, once, only if it uses `$name`. Other variables become placeholders.

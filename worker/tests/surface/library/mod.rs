@@ -1,21 +1,36 @@
 //! A Rust program written against an earlier release still compiles: each public path, signature,
 //! field, variant and trait implementation is there, and no literal, `match` or `impl` needs more.
+//! Nothing is added either, because it could never be changed again.
 
+mod compiler;
 mod crates;
 mod describe;
 mod macros;
+mod outside_program;
+mod reachable;
 mod spelling;
 
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::record::{self, Lines};
+use super::workspace;
 use crates::Crates;
 use describe::{TYPE, describe};
+use reachable::{is_separator, reachable};
+
+const RECORD: &str = "library.txt.gz";
+const FACADES: [&str; 2] = ["windlass", "windlass_core"];
 
 fn breaks(then: &Lines, now: &Lines) -> Vec<String> {
     let then = with_current_names(then, now);
     [record::gone(&then, now), record::stricter(&then, now)].concat()
+}
+
+fn additions<'a>(releases: impl IntoIterator<Item = &'a Lines>, now: &Lines) -> Vec<String> {
+    let released = releases
+        .into_iter()
+        .flat_map(|then| with_current_names(then, now));
+    now.difference(&released.collect()).cloned().collect()
 }
 
 /// A type may be renamed if its old path stays as an alias.
@@ -31,7 +46,6 @@ fn with_current_names(then: &Lines, now: &Lines) -> Lines {
         .filter(|(old, _)| !now.contains(&format!("{old} is declared")))
         .filter(|(old, _)| then.contains(&format!("{old} is declared")))
         .collect();
-    let is_separator = |c: char| !c.is_alphanumeric() && c != '_';
     let rename = |line: &String| {
         let mut text = String::new();
         for piece in line.split_inclusive(is_separator) {
@@ -47,17 +61,64 @@ fn with_current_names(then: &Lines, now: &Lines) -> Lines {
 
 #[test]
 fn the_public_items_of_earlier_releases_are_unchanged() {
-    let worker = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut crates = Crates::default();
-    crates.read("windlass_core", &worker.join("core/src"));
-    crates.read("windlass", &worker.join("src"));
-    let now = describe(&crates);
-    let then = record::recorded("library.txt.gz", &record::packed(&record::text(&now)));
-    let broken = then.into_iter().map(|(release, bytes)| {
-        let then = record::lines(&record::unpacked(&bytes));
-        (release, breaks(&then, &now))
-    });
+    for (name, src) in workspace::crates() {
+        crates.read(&name, &src);
+    }
+    let now = describe(&crates, &FACADES);
+    let records = record::recorded(RECORD, &record::packed(&record::text(&now)));
+    let releases: BTreeMap<String, Lines> = records
+        .into_iter()
+        .map(|(release, bytes)| {
+            (
+                release,
+                reachable(&record::lines(&record::unpacked(&bytes))),
+            )
+        })
+        .collect();
+    let broken = releases
+        .iter()
+        .map(|(release, then)| (release.clone(), breaks(then, &now)));
     record::hold(&broken.collect::<Vec<_>>());
+    let added = additions(releases.values(), &now);
+    assert!(
+        added.is_empty(),
+        "no release has these; make them `pub(crate)`, free functions or `#[easy_ext::ext]`:\n  {}",
+        added.join("\n  ")
+    );
+}
+
+#[test]
+fn the_compiler_finds_every_recorded_path() {
+    let records = record::stored(RECORD);
+    let text: String = records
+        .iter()
+        .map(|(_, bytes)| record::unpacked(bytes))
+        .collect();
+    for facade in FACADES {
+        let prefix = format!("{facade}::");
+        let lines = text.lines().filter(|line| line.starts_with(&prefix));
+        let paths: BTreeSet<&str> = lines
+            .filter_map(|line| Some(line.split_once(": ")?.0))
+            .collect();
+        assert!(paths.len() > 400, "only {} paths of {facade}", paths.len());
+        if let Some(errors) = compiler::import_errors(facade, &paths) {
+            panic!("{errors}");
+        }
+    }
+    let internal = BTreeSet::from(["windlass_core::health"]);
+    let errors = compiler::import_errors("windlass_core", &internal).unwrap();
+    assert!(errors.contains("unresolved import"), "{errors}");
+}
+
+/// Its test binary links the internal crates too, so the compiler would accept them.
+#[test]
+fn the_outside_program_names_only_the_facades() {
+    let words: BTreeSet<&str> = include_str!("outside_program.rs")
+        .split(is_separator)
+        .collect();
+    let is_ours = |word: &&str| word.starts_with("windlass") || ["crate", "super"].contains(word);
+    assert_eq!(Vec::from_iter(words.into_iter().filter(is_ours)), FACADES);
 }
 
 const EXAMPLE: &str = r"
@@ -81,15 +142,44 @@ const EXAMPLE: &str = r"
     macro_rules! id { ($name:ident) => { pub struct $name(String); impl $name { pub fn len(&self) -> u8 { 0 } } }; }
     id!(NodeId);
     #[doc(hidden)] pub fn internal() {}
+    pub use layer::{Queue, open};
 ";
 
+/// An internal crate. `Lease`, `Receipt` and `Entry` have no released path, but can be reached.
+const LAYER: &str = r#"
+    pub struct Queue<T>(T);
+    pub fn open() -> impl Future<Output = Queue<u8>> {}
+    impl<T> Queue<T> where T: Sealed { pub fn lease(&self) -> Lease {} pub(crate) fn purge() {} }
+    pub trait Sealed {}
+    pub struct Lease { pub receipt: Receipt, cursor: Cursor }
+    pub enum Receipt { Accepted }
+    impl Iterator for Lease { type Item = Entry; }
+    pub struct Entry(pub i8);
+    pub struct Cursor { pub offset: i16 }
+    pub struct Output<T>(pub i32, T);
+    impl<T: Sealed> Output<T> { pub fn flush() {} }
+    #[easy_ext::ext(LeaseExt)] impl Lease { pub fn renew(&self) {} }
+    #[cfg(any(test, feature = "fixtures"))] impl Lease { pub fn sample() {} }
+"#;
+
+fn example_after(edits: &[(&str, &str)]) -> Lines {
+    let mut sources = [EXAMPLE, LAYER].map(str::to_owned);
+    for (from, to) in edits {
+        assert!(sources.concat().contains(from), "{from}");
+        sources = sources.map(|source| source.replace(from, to));
+    }
+    let mut crates = Crates::default();
+    crates.read_text("example", &sources[0]);
+    crates.read_text("layer", &sources[1]);
+    describe(&crates, &["example"])
+}
+
 fn breaks_after(edits: &[(&str, &str)]) -> Vec<String> {
-    let lines = |source: &str| describe(&Crates::of_text("example", source));
-    let edited = edits.iter().fold(EXAMPLE.to_owned(), |text, (from, to)| {
-        assert!(text.contains(from), "{from}");
-        text.replace(from, to)
-    });
-    breaks(&lines(EXAMPLE), &lines(&edited))
+    breaks(&example_after(&[]), &example_after(edits))
+}
+
+fn additions_after(edits: &[(&str, &str)]) -> Vec<String> {
+    additions([&example_after(&[])], &example_after(edits))
 }
 
 #[test]
@@ -121,6 +211,15 @@ fn each_change_that_breaks_a_caller_is_found() {
         ("pub const LIMIT", "#[doc(hidden)] pub const LIMIT", "LIMIT"),
         ("Handle = Store", "Handle = Plan", "example::Handle"),
         ("pub fn len", "fn len", "NodeId::len"),
+        ("Queue, open", "Queue", "example::open"),
+        ("fn open()", "fn open(size: u8)", "example::open"),
+        ("Accepted", "Accepted, Refused", "needs Receipt::Refused"),
+        ("pub i8", "pub u8", "Entry.0"),
+        (
+            "impl Plan",
+            "#[easy_ext::ext(PlanExt)] impl Plan",
+            "Plan::new",
+        ),
     ] {
         let found = breaks_after(&[(from, to)]);
         assert!(
@@ -148,5 +247,45 @@ fn changes_that_no_caller_notices_are_accepted() {
         &[("Plan", "Schedule"), ("pub struct Store", alias)],
     ] {
         assert_eq!(breaks_after(edits), [] as [String; 0], "{edits:?}");
+    }
+}
+
+#[test]
+fn each_addition_is_found() {
+    for (from, to, named) in [
+        ("Queue, open", "Cursor, Queue, open", "example::Cursor"),
+        ("{Queue, open}", "*", "example::Lease"),
+        ("pub(crate) fn purge", "pub fn purge", "::purge"),
+        ("cursor: Cursor", "pub cursor: Cursor", "Cursor.offset"),
+        ("#[easy_ext::ext(LeaseExt)]", "", "Lease::renew"),
+        (
+            "pub enum Receipt",
+            "#[derive(Clone)] pub enum Receipt",
+            "Clone for Receipt",
+        ),
+        ("Push", "Push, Sweep", "Kind::Sweep"),
+        ("-> bool;", "-> bool; fn more(&self) {}", "Probe::more"),
+    ] {
+        let found = additions_after(&[(from, to)]);
+        assert!(
+            found.iter().any(|line| line.contains(named)),
+            "{to}: {found:?}"
+        );
+    }
+}
+
+#[test]
+fn what_no_outside_program_reaches_is_free_to_change() {
+    for edit in [
+        ("offset: i16", "position: u64"),
+        ("pub i32", "pub u64"),
+        ("fn flush", "fn close"),
+        ("fn renew", "fn extend"),
+        ("fn sample", "fn example"),
+        ("pub fn open", "pub fn close() {} pub fn open"),
+        ("pub fn open", "impl From<Cursor> for Lease {} pub fn open"),
+        ("-> bool;", "-> bool; #[doc(hidden)] fn more(&self) {}"),
+    ] {
+        assert_eq!(example_after(&[edit]), example_after(&[]), "{edit:?}");
     }
 }

@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use jiff::Timestamp;
 use parking_lot::Mutex;
-use windlass_adapters::ports::{Doing, LockedStore, SharedStore};
+use windlass_adapters::ports::{LockedStore, SharedStore};
 use windlass_adapters::secrets::AtRest;
 use windlass_adapters::store::Store;
 use windlass_model::acme::{OrderFailure, OrderStep, due};
@@ -37,7 +38,7 @@ struct Opened {
 }
 
 impl SharedStore for Kept {
-    fn open(&self) -> Doing<'_, Result<Option<Box<dyn LockedStore>>, String>> {
+    fn open(&self) -> BoxFuture<'_, Result<Option<Box<dyn LockedStore>>, String>> {
         Box::pin(async {
             let Ok(only) = Arc::clone(&self.open).try_lock_owned() else {
                 return Ok(None);
@@ -57,7 +58,7 @@ impl LockedStore for Opened {
         &self.records
     }
 
-    fn put<'a>(&'a mut self, key: &'a str, sealed: Vec<u8>) -> Doing<'a, Result<(), String>> {
+    fn put<'a>(&'a mut self, key: &'a str, sealed: Vec<u8>) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
             if *self.kept.away.lock() {
                 return Err("away".to_owned());
@@ -68,7 +69,7 @@ impl LockedStore for Opened {
         })
     }
 
-    fn close(self: Box<Self>) -> Doing<'static, ()> {
+    fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move { drop(self) })
     }
 }
