@@ -1,25 +1,31 @@
-//! The gates of a roll's turn, and the logs that explain their failure.
+//! Probes gates until all have held or one has failed. Each gate has a loop of its own, so that a
+//! slow one delays no other. `GateEvaluator` in the core evaluates the results.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
+use tokio::sync::{Semaphore, mpsc};
+use tokio::task::JoinSet;
 use tokio::time::{Duration, timeout};
-use tokio_util::task::AbortOnDropHandle;
 use windlass_adapters::ports::{NodeWriter, Prober};
-use windlass_engine::roll::gate_evaluator::GateEvaluator;
-use windlass_engine::roll::{Hold, RollEvent};
+use windlass_engine::roll::gate_evaluator::{GateEvaluator, GateVerdict};
+use windlass_engine::roll::{Hold, HoldPurpose, RollEvent};
 use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::reason::CommandEnd;
+use windlass_model::reason::{CommandEnd, ProbeFailure};
 use windlass_model::stored::ProbeView;
 use windlass_report::report::log_excerpt::excerpt;
 
 use super::executor::StepExecutor;
-use super::gate_loop::{self, GateWatcher};
+use super::gate_pace::{GatePace, NodeQueue};
 use super::instance_gates::GateGroup;
 use super::jumped_gates::Probes;
 use super::observer::AwaitedGate;
+
+/// More at a time would overload small nodes.
+const PROBES_AT_ONCE: usize = 32;
+/// Deadlines are checked this often, even while every probe hangs.
+const TICK: Duration = Duration::from_millis(250);
 
 /// For each unit: how many lines are searched for errors, and how many are kept.
 const SEARCHED_LINES: u32 = 300;
@@ -27,46 +33,55 @@ const LOG_LINES: usize = 20;
 const MAX_LOG_LINES: usize = 60;
 const LOG_TIMEOUT: Duration = Duration::from_secs(10);
 
-impl<N: NodeWriter + 'static, P: Prober + 'static> GateWatcher for Arc<StepExecutor<N, P>> {
-    /// In a task, so that the TLS handshakes of many sites use all cores.
-    fn probe(&self, group: Arc<GateGroup>) -> BoxFuture<'_, Vec<(usize, ProbeResult)>> {
-        let executor = Self::clone(self);
-        let probing = async move { executor.probes().probe_group(&group).await };
-        let task = AbortOnDropHandle::new(tokio::spawn(probing));
-        Box::pin(async { task.await.unwrap_or_default() })
-    }
-
-    fn progress(&self, evaluator: &GateEvaluator) {
-        self.observer.stalls(evaluator.is_stalled(self.clock.now()));
-        let hold = evaluator.hold();
-        let awaited = evaluator.waiting_for().and_then(|(index, seen)| {
-            let watched = hold.gates.get(index)?;
-            Some(AwaitedGate {
-                node: &watched.node,
-                label: &watched.gate.label,
-                seen,
-            })
-        });
-        self.observer.waiting(&hold.node, awaited.as_ref());
-    }
-}
-
 impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
     pub(super) async fn watch_gates(self: &Arc<Self>, hold: Hold) -> RollEvent {
         self.drop_old_logins(&hold).await;
-        let (node, act) = (hold.node.clone(), hold.act);
-        let Some((watched, seen)) = gate_loop::first_failure(hold, self.clock, self).await else {
-            return RollEvent::Done { node, act };
-        };
-        let component = &watched.gate.component;
-        let log = self.logs(&watched.node, |name| name == component).await;
-        RollEvent::Failed {
-            culprit: (watched.node != node).then_some(watched.node),
-            what: watched.gate.label,
-            message: seen,
-            node,
-            act,
-            log,
+        let (sender, mut results) = mpsc::channel(PROBES_AT_ONCE);
+        let probes = Arc::new(Semaphore::new(PROBES_AT_ONCE));
+        let mut loops = JoinSet::new();
+        let gates = hold
+            .gates
+            .iter()
+            .map(|watched| (&watched.node, &watched.gate));
+        let mut queues: BTreeMap<NodeName, NodeQueue> = BTreeMap::new();
+        for group in GateGroup::all(gates) {
+            let mut pace = pace_of(&group, &hold, queues.entry(group.node.clone()).or_default());
+            let (me, probes, sender) = (Arc::clone(self), Arc::clone(&probes), sender.clone());
+            loops.spawn(async move {
+                let mut place = None;
+                loop {
+                    let Ok(turn) = probes.acquire().await else {
+                        return;
+                    };
+                    let began = me.clock.now();
+                    let results = me.probes().probe_group(&group).await;
+                    drop((turn, place));
+                    let passed = results.iter().all(|(_, result)| result.ok);
+                    for (index, result) in results {
+                        if sender.send((index, result, began)).await.is_err() {
+                            return;
+                        }
+                    }
+                    place = pace.wait(passed).await;
+                }
+            });
+        }
+        let mut evaluator = GateEvaluator::new(hold, self.clock.now());
+        loop {
+            match evaluator.verdict(self.clock.now()) {
+                GateVerdict::Pending => {}
+                GateVerdict::Held => {
+                    let Hold { node, act, .. } = evaluator.hold().clone();
+                    return RollEvent::Done { node, act };
+                }
+                GateVerdict::Failed { index, seen } => {
+                    return self.gate_failed(&evaluator, index, seen).await;
+                }
+            }
+            if let Ok(Some((index, result, began))) = timeout(TICK, results.recv()).await {
+                evaluator.note(index, &result, began, self.clock.now());
+                self.notify_observer(&evaluator);
+            }
         }
     }
 
@@ -79,10 +94,52 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         }
     }
 
+    fn notify_observer(&self, evaluator: &GateEvaluator) {
+        self.observer.stalls(evaluator.is_stalled(self.clock.now()));
+        let hold = evaluator.hold();
+        let awaited = evaluator.waiting_for().and_then(|(index, seen)| {
+            let watched = hold.gates.get(index)?;
+            Some(AwaitedGate {
+                node: &watched.node,
+                label: &watched.gate.label,
+                seen,
+            })
+        });
+        self.observer.waiting(&hold.node, awaited.as_ref());
+    }
+
     pub(super) fn probes(&self) -> Probes<'_, N, P> {
         Probes {
             nodes: &self.nodes,
             prober: &self.prober,
+        }
+    }
+
+    async fn gate_failed(
+        &self,
+        evaluator: &GateEvaluator,
+        index: usize,
+        seen: String,
+    ) -> RollEvent {
+        let Hold {
+            node, act, gates, ..
+        } = evaluator.hold().clone();
+        let Some(watched) = gates.get(index) else {
+            return RollEvent::Done { node, act };
+        };
+        let component = &watched.gate.component;
+        let log = self.logs(&watched.node, |name| name == component).await;
+        RollEvent::Failed {
+            culprit: (watched.node != node).then(|| watched.node.clone()),
+            what: watched.gate.label.clone(),
+            message: if seen.is_empty() {
+                format!("{} before the deadline", ProbeFailure::TimedOut)
+            } else {
+                seen
+            },
+            node,
+            act,
+            log,
         }
     }
 
@@ -154,6 +211,19 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
             },
         }
     }
+}
+
+fn pace_of(group: &GateGroup, hold: &Hold, queue: &NodeQueue) -> GatePace {
+    let command = group
+        .single()
+        .filter(|(_, gate)| matches!(ProbeView::of(&gate.probe), ProbeView::Command { .. }))
+        .and_then(|(index, _)| hold.gates.get(index));
+    let seconds = match command.map(|watched| &watched.purpose) {
+        Some(HoldPurpose::Must { hold, .. }) => *hold,
+        _ => 0,
+    };
+    let queue = command.map(|_| Arc::clone(queue));
+    GatePace::new(queue, Duration::from_secs(seconds.into()))
 }
 
 fn last_line(output: &str) -> &str {

@@ -1,27 +1,25 @@
 //! Waits for the conditions around a turn of a rolling task.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use futures_util::future::join_all;
 use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::observed::Observed;
 use windlass_engine::plan::rolling_task::{Obstacle, TurnConditions};
-use windlass_engine::roll::gate_evaluator::GateEvaluator;
+use windlass_engine::roll::gate_evaluator::{GateEvaluator, GateVerdict};
 use windlass_engine::roll::{Hold, HoldPurpose, TurnAction, WatchedGate};
-use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::gate::Gate;
 use windlass_model::ids::NodeName;
 
 use super::outcome::{RollingProgress, RollingSupervisor};
-use crate::roll::clock::Clock;
-use crate::roll::gate_loop::{self, GateWatcher};
 use crate::roll::instance_gates::GateGroup;
 use crate::roll::jumped_gates::Probes;
 use crate::roll::observe;
 
 pub(super) const PAUSE: Duration = Duration::from_secs(1);
+const PROBES_AT_ONCE: usize = 32;
 
 pub(super) struct TurnWaiter<'a, N, P, S> {
     pub(super) probes: Probes<'a, N, P>,
@@ -97,44 +95,45 @@ impl<N: NodeWriter, P: Prober, S: RollingSupervisor> TurnWaiter<'_, N, P, S> {
         }
     }
 
+    /// Unlike a roll, it judges only whole rounds: a reboot cannot be rolled back, so it must not
+    /// begin on an old result.
     async fn pass(&self, gates: Vec<WatchedGate>) -> Result<(), Obstacle> {
+        let groups = GateGroup::all(gates.iter().map(|it| (&it.node, &it.gate)));
+        let labels = Vec::from_iter(gates.iter().map(|it| it.gate.label.clone()));
+        let failing = |index: usize, seen: &str| Obstacle::Gate {
+            label: labels.get(index).cloned().unwrap_or_default(),
+            seen: seen.to_owned(),
+        };
         let hold = Hold {
             node: self.node.clone(),
             act: TurnAction::Gates,
             gates,
             at_least: 0,
         };
-        match gate_loop::first_failure(hold, Clock::start(Timestamp::now()), self).await {
-            None => Ok(()),
-            Some((watched, seen)) => Err(Obstacle::Gate {
-                label: watched.gate.label,
-                seen,
-            }),
+        let mut evaluator = GateEvaluator::new(hold, Timestamp::now());
+        loop {
+            for batch in groups.chunks(PROBES_AT_ONCE) {
+                let began = Timestamp::now();
+                let results = join_all(batch.iter().map(|it| self.probes.probe_group(it))).await;
+                for (index, result) in results.into_iter().flatten() {
+                    evaluator.note(index, &result, began, Timestamp::now());
+                }
+            }
+            match evaluator.verdict(Timestamp::now()) {
+                GateVerdict::Held => return Ok(()),
+                GateVerdict::Failed { index, seen } => return Err(failing(index, &seen)),
+                GateVerdict::Pending => {}
+            }
+            if let Some((index, seen)) = evaluator.waiting_for() {
+                self.tell(&failing(index, seen));
+            }
+            sleep(PAUSE).await;
         }
     }
 
     fn tell(&self, obstacle: &Obstacle) {
         self.supervisor
             .progress(self.node, RollingProgress::Waiting(obstacle));
-    }
-}
-
-impl<N: NodeWriter, P: Prober, S: RollingSupervisor> GateWatcher for TurnWaiter<'_, N, P, S> {
-    fn probe(&self, group: Arc<GateGroup>) -> BoxFuture<'_, Vec<(usize, ProbeResult)>> {
-        Box::pin(async move { self.probes.probe_group(&group).await })
-    }
-
-    fn progress(&self, evaluator: &GateEvaluator) {
-        // A gate is no obstacle before its first result.
-        if let Some((index, seen)) = evaluator.waiting_for()
-            && !seen.is_empty()
-            && let Some(watched) = evaluator.hold().gates.get(index)
-        {
-            self.tell(&Obstacle::Gate {
-                label: watched.gate.label.clone(),
-                seen: seen.to_owned(),
-            });
-        }
     }
 }
 
