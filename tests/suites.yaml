@@ -481,7 +481,6 @@ suites:
       - worker/operations/src/task/rolling.rs
       - worker/service/src/daemon/rolling_tasks.rs
       - worker/service/src/roll/rolling_task/
-      - worker/service/src/roll/gate_loop.rs
 
   - name: failover-drill
     image: core

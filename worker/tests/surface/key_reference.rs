@@ -2,6 +2,7 @@
 //! comments. A comment that ends in "Default: …" fills that column. `BLESS=1` writes the pages.
 
 use serde_json::Value;
+use windlass_engine::outcome::RollFailureExt as _;
 
 use super::reference::compare;
 

@@ -143,14 +143,14 @@ impl Crates {
             "crate" => vec![Target::Module(from[..1].to_vec())],
             "self" => vec![Target::Module(from.to_vec())],
             _ if self.modules.contains_key(&path[..1]) => vec![Target::Module(path[..1].to_vec())],
-            first => self.look_up(from, first, depth),
+            first => self.look_up(from, first, &from[0], depth),
         };
         if found.is_empty() {
             return vec![Target::External(path.to_vec())];
         }
         for name in &path[1..] {
             let step = |target| match target {
-                Target::Module(module) => self.look_up(&module, name, depth),
+                Target::Module(module) => self.look_up(&module, name, &from[0], depth),
                 Target::External(before) => {
                     vec![Target::External([before, vec![name.clone()]].concat())]
                 }
@@ -161,7 +161,8 @@ impl Crates {
         found
     }
 
-    fn look_up(&self, path: &[String], wanted: &str, depth: u8) -> Vec<Target<'_>> {
+    /// `viewer` is the crate that asks. It does not see the private imports of another.
+    fn look_up(&self, path: &[String], wanted: &str, viewer: &str, depth: u8) -> Vec<Target<'_>> {
         if wanted == "super" {
             return vec![Target::Module(path[..path.len() - 1].to_vec())];
         }
@@ -174,19 +175,21 @@ impl Crates {
         if self.modules.contains_key(&child) {
             found.push(Target::Module(child));
         }
-        for import in module.imports.iter().filter(|_| depth < MAX_DEPTH) {
+        let imports = module.imports.iter();
+        let visible = imports.filter(|import| import.is_public || path[0] == viewer);
+        for import in visible.clone().filter(|_| depth < MAX_DEPTH) {
             // In `use load::load` the first name is not the import itself.
             if import.name.as_deref() == Some(wanted) && (depth == 0 || import.path[0] != wanted) {
                 found.extend(self.follow(path, &import.path, depth + 1));
             }
         }
-        for glob in module.imports.iter().filter(|import| import.name.is_none()) {
+        for glob in visible.filter(|import| import.name.is_none()) {
             if !found.is_empty() || depth >= MAX_DEPTH || glob.path[0] == wanted {
                 continue;
             }
             for target in self.follow(path, &glob.path, depth + 1) {
                 if let Target::Module(from) = target {
-                    found.extend(self.look_up(&from, wanted, depth + 1));
+                    found.extend(self.look_up(&from, wanted, viewer, depth + 1));
                 }
             }
         }
