@@ -18,8 +18,8 @@ use windlass_report::report::site_health::SiteHealth;
 use windlass_service::deploy::{moved_nodes, renamed_cluster};
 use windlass_service::members::Wanted;
 use windlass_service::pipeline::plan::{self, PlanOptions};
-use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit};
-use windlass_service::roll::{Probes, observe};
+use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
+use windlass_service::roll::{Probes, ProbesExt as _, observe};
 
 use super::members::{self, Kept};
 use super::outlook::Outlook;

@@ -21,7 +21,7 @@ use windlass_report::report::message::Message;
 use windlass_report::report::terminal::Layout;
 use windlass_report::report::{alike, commands};
 use windlass_service::pipeline::offline_plan;
-use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit};
+use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
 use windlass_service::preview::assemble;
 
 use super::session::Session;

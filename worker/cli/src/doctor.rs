@@ -4,14 +4,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use windlass_adapters::check::SandboxUnavailable;
-use windlass_adapters::check::{Sandbox, SandboxLimits};
+use windlass_adapters::check::{Sandbox, SandboxExt as _, SandboxLimits, SandboxUnavailable};
 use windlass_adapters::secrets::keys::{age_identity, has_terminal};
 use windlass_engine::observed::NodeObservation;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::model::Model;
 use windlass_model::reason::SecretRemedy;
-use windlass_model::release::{Bundle, CheckOn};
+use windlass_model::release::{Bundle, CheckOn, ReleaseComponentExt as _};
 use windlass_model::secrets::refusal;
 use windlass_operations::console::Console as _;
 use windlass_render::check::needed_program;

@@ -11,6 +11,7 @@ use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_service::notify::attempt::{NotifyError, SendOptions, SendRetry};
 use windlass_service::notify::heartbeat;
 use windlass_service::notify::notification::Notification;
+use windlass_service::notify::targets::TargetConfigExt as _;
 
 use super::Exit;
 use super::options::ConfigArg;

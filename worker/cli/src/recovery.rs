@@ -5,7 +5,8 @@ use anyhow::{bail, ensure};
 use jiff::Timestamp;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeWriter as _;
-use windlass_engine::members::{AnswerWord, ComponentLook, Machines};
+use windlass_engine::members::{AnswerWord, ComponentLook, ComponentLookResyncExt as _, Machines};
+use windlass_engine::observed::UnusableRelease;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_operations::console::Console as _;
 use windlass_report::report::message::Message;
@@ -76,6 +77,9 @@ impl Recovery<'_> {
         stop::on_signals(session.cancel.clone(), output.clone());
         let (nodes, machines) = (session.nodes(&model)?, Machines::from_model(&model));
         let observed = observe::glance(&*nodes, &machines.order).await;
+        if let Some(why) = UnusableRelease::among(&observed) {
+            bail!("{why}");
+        }
         let mut look =
             ComponentLook::new(component, (&machines, &observed), members, Timestamp::now());
         if look.standing(true, &[]).machines.is_empty() {

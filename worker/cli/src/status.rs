@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jiff::{Timestamp, Zoned};
 use tokio::sync::Mutex;
-use windlass_adapters::node::{Nodes, SshTarget};
+use windlass_adapters::node::{Nodes, SshTarget, SshTargetExt as _};
 use windlass_adapters::probe::NetProber;
 use windlass_engine::members::Standing;
 use windlass_engine::observed::{AttemptPhase, NodeObservation, Observed};

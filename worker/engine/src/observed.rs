@@ -214,18 +214,29 @@ pub enum NodeObservation {
 
 /// A node whose release this version must not act on.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the release on {node} cannot be used: {why}")]
+#[error("{}{node} cannot be used: {why}", Self::OPENING)]
 pub struct UnusableRelease {
     node: NodeName,
     why: NotUnderstood,
 }
 
 impl UnusableRelease {
+    const OPENING: &str = "the release on ";
+
     pub fn of(state: &NodeState) -> Option<Self> {
         let release = state.current.as_ref()?;
         let why = release.understood().err()?;
         let node = release.node.clone();
         Some(Self { node, why })
+    }
+
+    /// The refusal of the first such node. `NodeObservation` is released and holds only text, so
+    /// this type both writes and recognises it.
+    pub fn among(observed: &Observed) -> Option<&str> {
+        observed.nodes.values().find_map(|seen| match seen {
+            NodeObservation::Refused(why) if why.starts_with(Self::OPENING) => Some(why.as_str()),
+            _ => None,
+        })
     }
 }
 

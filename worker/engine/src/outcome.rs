@@ -137,11 +137,6 @@ pub enum FailureKind {
 }
 
 impl StuckNode {
-    #[doc(hidden)]
-    pub fn reason(&self) -> StuckReason<'_> {
-        StuckReason::parse(&self.why)
-    }
-
     /// Whether nobody knows what the node holds.
     pub fn is_silent(&self) -> bool {
         matches!(self.reason(), StuckReason::Unreachable(_))
@@ -150,6 +145,13 @@ impl StuckNode {
     /// Whether another roll has the node, and ends its turn.
     pub fn is_taken_over(&self) -> bool {
         matches!(self.reason(), StuckReason::TakenOver(_))
+    }
+}
+
+#[easy_ext::ext(StuckNodeExt)]
+impl StuckNode {
+    pub fn reason(&self) -> StuckReason<'_> {
+        StuckReason::parse(&self.why)
     }
 }
 
@@ -171,39 +173,12 @@ impl RollFailure {
         Self::new(node, CANCEL, "cancelled", message)
     }
 
-    /// Stored as a cancellation, so that earlier versions do not quarantine it either.
-    #[doc(hidden)]
-    pub fn waiting(node: &NodeName, message: &str) -> Self {
-        Self::new(node, CANCEL, NotYet::STEP, message)
-    }
-
     pub(crate) fn declined(node: &NodeName, step: &str, message: &str) -> Self {
         Self::new(node, step, DECLINED, message)
     }
 
     pub(crate) fn rolled_back_itself(node: &NodeName, reason: &str) -> Self {
         Self::new(node, "confirm", ROLLED_BACK_ITSELF, reason)
-    }
-
-    #[doc(hidden)]
-    pub fn kind(&self) -> FailureKind {
-        match (self.step.as_str(), self.what.as_str()) {
-            (CANCEL, NotYet::STEP) => FailureKind::Waits,
-            (CANCEL, _) => FailureKind::Cancelled,
-            (_, DECLINED) => FailureKind::Declined,
-            (_, ROLLED_BACK_ITSELF) => FailureKind::RolledBackItself,
-            _ => FailureKind::GateOrStep,
-        }
-    }
-
-    #[doc(hidden)]
-    pub fn is_cancelled(&self) -> bool {
-        self.kind() == FailureKind::Cancelled
-    }
-
-    #[doc(hidden)]
-    pub fn waits(&self) -> bool {
-        self.kind() == FailureKind::Waits
     }
 
     /// What the nodes store when they roll back because of it.
@@ -239,6 +214,32 @@ impl RollFailure {
     }
 }
 
+#[easy_ext::ext(RollFailureExt)]
+impl RollFailure {
+    /// Stored as a cancellation, so that earlier versions do not quarantine it either.
+    pub fn waiting(node: &NodeName, message: &str) -> Self {
+        Self::new(node, CANCEL, NotYet::STEP, message)
+    }
+
+    pub fn kind(&self) -> FailureKind {
+        match (self.step.as_str(), self.what.as_str()) {
+            (CANCEL, NotYet::STEP) => FailureKind::Waits,
+            (CANCEL, _) => FailureKind::Cancelled,
+            (_, DECLINED) => FailureKind::Declined,
+            (_, ROLLED_BACK_ITSELF) => FailureKind::RolledBackItself,
+            _ => FailureKind::GateOrStep,
+        }
+    }
+
+    pub fn is_cancelled(&self) -> bool {
+        self.kind() == FailureKind::Cancelled
+    }
+
+    pub fn waits(&self) -> bool {
+        self.kind() == FailureKind::Waits
+    }
+}
+
 impl Outcome {
     /// 0: done, or nothing to do. 1: findings, rolled back or overtaken. 3: stuck. 2 is a usage
     /// error, which no outcome is.
@@ -269,12 +270,6 @@ impl Outcome {
         failure.is_some_and(|failure| !failure.is_cancelled() && !failure.waits())
     }
 
-    /// Whether it went back because an action cannot be done yet. The same is tried again later.
-    #[doc(hidden)]
-    pub fn waits_for_action(&self) -> bool {
-        matches!(self, Self::RolledBack { failure, .. } if failure.waits())
-    }
-
     /// Whether the roll ended for another reason than a fault of the release.
     pub fn was_called_off(&self) -> bool {
         match self {
@@ -299,6 +294,14 @@ impl Outcome {
             Self::Refused { .. } => "refused",
             Self::Stuck { .. } => "stuck",
         }
+    }
+}
+
+#[easy_ext::ext(OutcomeExt)]
+impl Outcome {
+    /// Whether it went back because an action cannot be done yet. The same is tried again later.
+    pub fn waits_for_action(&self) -> bool {
+        matches!(self, Self::RolledBack { failure, .. } if failure.waits())
     }
 }
 

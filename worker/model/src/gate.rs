@@ -114,9 +114,9 @@ pub enum Probe {
     Command { run: String, timeout: u32 },
 }
 
+#[easy_ext::ext(ProbeExt)]
 impl Probe {
     /// Whether it asks a service for clients, and not the machine itself.
-    #[doc(hidden)]
     pub fn is_of_service(&self) -> bool {
         match self {
             Self::Http(_) | Self::Tls { .. } | Self::Tcp { .. } | Self::Dns { .. } => true,
@@ -125,7 +125,6 @@ impl Probe {
     }
 
     /// What is asked, in lines, without the certificate's serial, which changes with each renewal.
-    #[doc(hidden)]
     pub fn text(&self) -> String {
         let lines = match self {
             Self::Command { run, .. } => return run.clone(),
@@ -220,12 +219,6 @@ pub struct HttpLeeway {
 const MISDIRECTED: u16 = 421;
 
 impl HttpProbe {
-    #[doc(hidden)]
-    pub fn accepts(&self, status: u16) -> bool {
-        let is_below = self.leeway.below.is_some_and(|limit| status < limit);
-        self.status.contains(&status) || is_below && status != MISDIRECTED
-    }
-
     /// Whether it is the answer that is wanted. Its body is still to be looked at.
     pub fn is_wanted(&self, status: u16, location: Option<&str>) -> bool {
         let wanted = self.leeway.location.as_deref();
@@ -243,6 +236,14 @@ impl HttpProbe {
             502..=504 => self.leeway.may_be_down,
             _ => false,
         }
+    }
+}
+
+#[easy_ext::ext(HttpProbeExt)]
+impl HttpProbe {
+    pub fn accepts(&self, status: u16) -> bool {
+        let is_below = self.leeway.below.is_some_and(|limit| status < limit);
+        self.status.contains(&status) || is_below && status != MISDIRECTED
     }
 }
 

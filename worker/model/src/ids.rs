@@ -34,17 +34,17 @@ fn check_label(what: &'static str, value: &str) -> Result<(), InvalidName> {
     Ok(())
 }
 
+#[easy_ext::ext(NodeNameExt)]
 impl NodeName {
     /// The first node of the cluster that component tests begin with.
-    #[doc(hidden)]
     pub fn first_of_tests() -> Self {
         Self("vps1".to_owned())
     }
 }
 
+#[easy_ext::ext(ComponentNameExt)]
 impl ComponentName {
     /// For the gates with which a plan tests logins. No folder has to have this name.
-    #[doc(hidden)]
     pub fn of_logins() -> Self {
         Self("ssh".to_owned())
     }

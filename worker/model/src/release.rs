@@ -4,6 +4,7 @@
 
 mod members;
 mod offers;
+mod part;
 mod remarks;
 mod review;
 mod steps;
@@ -20,18 +21,16 @@ use serde::{Deserialize, Serialize};
 use crate::finding::Finding;
 use crate::gate::{Gate, Sources};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
-use crate::stored::ScriptView;
-use crate::stored::{deserialize_sources, serialize_sources};
+use crate::stored::{ScriptView, deserialize_sources, serialize_sources};
 
 pub use members::{Members, STATE_SECONDS};
 pub use offers::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
-pub use remarks::Remarks;
-pub use remarks::ShownThing;
+pub use part::Part;
+pub use remarks::{Remarks, ShownThing};
 pub use review::{Reviewable, Reviewed};
-pub use steps::{Part, ReleaseStep};
+pub use steps::{ReleaseStep, ReleaseStepExt};
 pub use takeover::Questions;
-pub use task::{ReleaseTask, TaskStage};
-pub use task::{TASK_RECORDS, TIMERS_COMPONENT};
+pub use task::{ReleaseTask, TASK_RECORDS, TIMERS_COMPONENT, TaskStage};
 
 /// The placeholder for the SOA serial in a rendered zone file. The node replaces it at activation:
 /// with the same serial while the file's other bytes are the same, else with a higher one (RFC
@@ -169,24 +168,15 @@ pub fn empty_component(name: ComponentName) -> ReleaseComponent {
     }
 }
 
+#[easy_ext::ext(ApplyExt)]
 impl Apply {
     /// `once: first`.
-    #[doc(hidden)]
     pub fn is_first(&self) -> bool {
         self.once && ScriptView::of(&self.command.run).directives.first
     }
 }
 
 impl ReleaseComponent {
-    /// Its packages for a line that people type: of alternatives, the first.
-    #[doc(hidden)]
-    pub fn preferred_packages(&self) -> impl Iterator<Item = &str> {
-        self.packages
-            .iter()
-            .filter_map(|entry| entry.split('|').next())
-            .map(str::trim)
-    }
-
     /// Whether something of it may be asked or run between rolls.
     pub fn needs_looks(&self) -> bool {
         let has_once = self.apply.iter().any(|apply| apply.once);
@@ -194,13 +184,26 @@ impl ReleaseComponent {
     }
 }
 
+#[easy_ext::ext(ReleaseComponentExt)]
+impl ReleaseComponent {
+    /// Its packages for a line that people type: of alternatives, the first.
+    pub fn preferred_packages(&self) -> impl Iterator<Item = &str> {
+        self.packages
+            .iter()
+            .filter_map(|entry| entry.split('|').next())
+            .map(str::trim)
+    }
+}
+
 impl ReleaseMeta {
     pub fn component(&self, name: &ComponentName) -> Option<&ReleaseComponent> {
         self.components.iter().find(|own| own.name == *name)
     }
+}
 
+#[easy_ext::ext(ReleaseMetaExt)]
+impl ReleaseMeta {
     /// The files whose change calls for one of the component's `once` actions.
-    #[doc(hidden)]
     pub fn once_files(&self, name: &ComponentName) -> BTreeMap<&NodePath, &FileMeta> {
         let actions = self.component(name).into_iter().flat_map(|it| &it.apply);
         let once: Vec<&Apply> = actions.filter(|action| action.once).collect();

@@ -123,9 +123,11 @@ impl RenderSecrets {
             }
         }
     }
+}
 
+#[easy_ext::ext(RenderSecretsExt)]
+impl RenderSecrets {
     /// The text without any secret value that a template's error message may have quoted.
-    #[doc(hidden)]
     pub fn scrub(&self, text: &str) -> String {
         let values = self.certificates.values().chain(self.secrets.values());
         values

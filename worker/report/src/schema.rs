@@ -21,7 +21,7 @@ use windlass_render::component::test_case::TestCase;
 use windlass_render::component::variables::{
     declaration_schema, spellings, table, variable_schema,
 };
-use windlass_render::component::{Components, Folder};
+use windlass_render::component::{Components, Folder, FolderExt as _};
 
 use crate::preview::Preview;
 use crate::report::diff::FileDiff;
@@ -113,7 +113,7 @@ fn variables(
 ) -> Map<String, Value> {
     let mut keys = Map::new();
     for (number, name) in names.iter().enumerate() {
-        let (mut schema, has_entries) = variable_schema(&folder.var_types, name);
+        let (mut schema, has_entries) = variable_schema(folder.var_types(), name);
         if let Some(default) = folder.definition.vars.get(*name).filter(|_| has_signs) {
             schema["default"] = default.clone();
         }
@@ -139,7 +139,7 @@ fn variables(
 
 /// The manual's table of a component's variables, in Markdown.
 pub fn variable_table(folder: &Folder) -> String {
-    table(&folder.definition, &folder.var_types)
+    table(&folder.definition, folder.var_types())
 }
 
 fn schema_of<T: JsonSchema>() -> Value {

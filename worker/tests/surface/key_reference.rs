@@ -2,7 +2,6 @@
 //! comments. A comment that ends in "Default: …" fills that column. `BLESS=1` writes the pages.
 
 use serde_json::Value;
-use windlass_engine::outcome::RollFailureExt as _;
 
 use super::reference::compare;
 

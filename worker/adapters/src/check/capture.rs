@@ -58,6 +58,7 @@ impl Capture {
 
 #[cfg(test)]
 mod tests {
+
     use super::*;
 
     #[tokio::test]

@@ -36,8 +36,7 @@ pub struct Progress {
 pub struct Checker {
     sandbox: Sandbox,
     /// How many sandboxes run at once.
-    #[doc(hidden)]
-    pub parallel: usize,
+    parallel: usize,
 }
 
 /// One distinct check, and the releases for which it is evaluated.
@@ -119,6 +118,13 @@ impl Checker {
             }
         }
         Ok(tally.end())
+    }
+}
+
+#[easy_ext::ext(CheckerExt)]
+impl Checker {
+    pub fn parallel(&self) -> usize {
+        self.parallel
     }
 }
 

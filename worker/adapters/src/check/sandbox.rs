@@ -118,16 +118,6 @@ impl Sandbox {
         self.diagnose().await.map_err(|error| error.to_string())
     }
 
-    #[doc(hidden)]
-    pub async fn diagnose(&self) -> Result<(), SandboxUnavailable> {
-        if self.works.load(Ordering::Relaxed) {
-            return Ok(());
-        }
-        let result = self.try_out().await;
-        self.works.store(result.is_ok(), Ordering::Relaxed);
-        result
-    }
-
     /// Makes `available` try again, because a sandbox may have ended before its program began.
     pub(super) fn doubt(&self) {
         self.works.store(false, Ordering::Relaxed);
@@ -345,6 +335,18 @@ impl Sandbox {
              exec setsid prlimit --as={memory_bytes} --nproc={processes} --fsize={file_bytes} --cpu={seconds} --core=0 \
              -- sh -eu /{COMMAND} < /dev/null\n"
         )
+    }
+}
+
+#[easy_ext::ext(SandboxExt)]
+impl Sandbox {
+    pub async fn diagnose(&self) -> Result<(), SandboxUnavailable> {
+        if self.works.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        let result = self.try_out().await;
+        self.works.store(result.is_ok(), Ordering::Relaxed);
+        result
     }
 }
 

@@ -75,8 +75,17 @@ impl ForgeClient {
         }))
     }
 
+    fn github(&self) -> Option<&GitHub> {
+        match &self.0 {
+            Inner::Hub(hub) if hub.kind == ForgeKind::GitHub => Some(hub),
+            _ => None,
+        }
+    }
+}
+
+#[easy_ext::ext(ForgeClientExt)]
+impl ForgeClient {
     /// What the operator should know about the branch's settings, although the worker can work.
-    #[doc(hidden)]
     pub async fn notices(&self, branch: &str) -> Result<Vec<String>, ForgeError> {
         match self.github() {
             Some(github) => github.notices(branch).await,
@@ -86,18 +95,10 @@ impl ForgeClient {
 
     /// Copies each queued request's status of this context to its commit in the merge queue. Only
     /// GitHub needs that.
-    #[doc(hidden)]
     pub async fn update_merge_queue(&self, branch: &str, context: &str) -> Result<(), ForgeError> {
         match self.github() {
             Some(github) => github.update_merge_queue(branch, context).await,
             None => Ok(()),
-        }
-    }
-
-    fn github(&self) -> Option<&GitHub> {
-        match &self.0 {
-            Inner::Hub(hub) if hub.kind == ForgeKind::GitHub => Some(hub),
-            _ => None,
         }
     }
 }

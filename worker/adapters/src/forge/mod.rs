@@ -19,4 +19,4 @@ mod json;
 mod refusal;
 mod whoami;
 
-pub use client::{ForgeAddress, ForgeClient};
+pub use client::{ForgeAddress, ForgeClient, ForgeClientExt};

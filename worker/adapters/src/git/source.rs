@@ -60,12 +60,6 @@ impl GitSource {
         self.with_mirror(move |mirror| mirror.verify(&commit)).await
     }
 
-    #[doc(hidden)]
-    pub async fn credits(&self, commits: Vec<String>) -> Result<Vec<Credited>, GitError> {
-        self.with_mirror(move |mirror| credit::of(mirror, commits))
-            .await
-    }
-
     pub async fn step(&self, from: &str, to: &str) -> Result<BranchMove, GitError> {
         let (from, to) = (from.to_owned(), to.to_owned());
         self.with_mirror(move |mirror| mirror.step(&from, &to))
@@ -102,6 +96,14 @@ impl GitSource {
                 why: error.to_string(),
             })
         })
+    }
+}
+
+#[easy_ext::ext(GitSourceExt)]
+impl GitSource {
+    pub async fn credits(&self, commits: Vec<String>) -> Result<Vec<Credited>, GitError> {
+        self.with_mirror(move |mirror| credit::of(mirror, commits))
+            .await
     }
 }
 

@@ -29,8 +29,9 @@ use std::time::Duration;
 
 pub use agent::Nodes;
 pub use finding::finding;
-pub use ssh_config::{JumpNode, SshLogin, SshTarget};
-pub use task::TaskCall;
+pub use shell::NodesShellExt;
+pub use ssh_config::{JumpNode, SshLogin, SshTarget, SshTargetExt};
+pub use task::{NodesTaskExt, TaskCall};
 
 /// How long the worker waits for a connection. Commands, for which a person waits, use the shorter
 /// time of `SshLogin::default`.

@@ -11,7 +11,7 @@ use std::time::Instant;
 use tempfile::TempDir;
 use tokio::sync::{Mutex, Semaphore};
 use windlass_model::ids::NodeName;
-use windlass_model::model::Model;
+use windlass_model::model::{DefinedNodeExt as _, Model};
 
 use super::failover::first_success;
 use super::session::Connection;

@@ -9,9 +9,9 @@ use super::agent::Nodes;
 use super::refusal::with_sources;
 use crate::ports::NodeError;
 
+#[easy_ext::ext(NodesShellExt)]
 impl Nodes {
     /// An `ssh` that runs a shell text as root. It works while `self` lives.
-    #[doc(hidden)]
     pub async fn root_command(
         &self,
         node: &NodeName,
@@ -24,7 +24,6 @@ impl Nodes {
         Ok(connection.client(&argv, terminal))
     }
 
-    #[doc(hidden)]
     pub async fn forward_port(
         &self,
         node: &NodeName,

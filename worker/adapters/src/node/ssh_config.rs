@@ -36,33 +36,6 @@ pub struct JumpNode {
 }
 
 impl SshTarget {
-    /// What a person types to log in.
-    #[doc(hidden)]
-    pub fn logins(targets: &BTreeMap<NodeName, Self>) -> BTreeMap<NodeName, String> {
-        const SSH_PORT: u16 = 22;
-        let login = |(name, target): (&NodeName, &Self)| {
-            let port = match target.port {
-                SSH_PORT => String::new(),
-                port => format!("-p {port} "),
-            };
-            let jump = target.jump.as_deref().map_or_else(String::new, |jump| {
-                let Self {
-                    user, host, port, ..
-                } = &jump.target;
-                match (host.contains(':'), *port) {
-                    (true, port) => format!("-J '{user}@[{host}]:{port}' "),
-                    (false, SSH_PORT) => format!("-J {user}@{host} "),
-                    (false, port) => format!("-J {user}@{host}:{port} "),
-                }
-            });
-            (
-                name.clone(),
-                format!("ssh {jump}{port}{}@{}", target.user, target.host),
-            )
-        };
-        targets.iter().map(login).collect()
-    }
-
     /// The nodes' addresses from the definitions. A node without a known address or jump node is
     /// left out, because the model's checks report it already.
     pub fn all(model: &Model) -> BTreeMap<NodeName, Self> {
@@ -108,6 +81,38 @@ impl SshTarget {
             sudo: ssh.sudo,
             jump: None,
         })
+    }
+}
+
+#[easy_ext::ext(SshTargetExt)]
+impl SshTarget {
+    /// What a person types to log in.
+    pub fn logins(targets: &BTreeMap<NodeName, Self>) -> BTreeMap<NodeName, String>
+    where
+        Self: Sized,
+    {
+        const SSH_PORT: u16 = 22;
+        let login = |(name, target): (&NodeName, &Self)| {
+            let port = match target.port {
+                SSH_PORT => String::new(),
+                port => format!("-p {port} "),
+            };
+            let jump = target.jump.as_deref().map_or_else(String::new, |jump| {
+                let Self {
+                    user, host, port, ..
+                } = &jump.target;
+                match (host.contains(':'), *port) {
+                    (true, port) => format!("-J '{user}@[{host}]:{port}' "),
+                    (false, SSH_PORT) => format!("-J {user}@{host} "),
+                    (false, port) => format!("-J {user}@{host}:{port} "),
+                }
+            });
+            (
+                name.clone(),
+                format!("ssh {jump}{port}{}@{}", target.user, target.host),
+            )
+        };
+        targets.iter().map(login).collect()
     }
 }
 

@@ -70,9 +70,9 @@ impl TaskCall<'_> {
     }
 }
 
+#[easy_ext::ext(NodesTaskExt)]
 impl Nodes {
     /// Its output goes straight to that of this process; that of an input goes to a pipe.
-    #[doc(hidden)]
     pub async fn start_task(&self, call: &TaskCall<'_>) -> Result<StartedTask, NodeError> {
         let (node, id) = (call.node, uuid::Uuid::new_v4().simple().to_string());
         let cannot_start = |error: std::io::Error| NodeError::Unreachable {
@@ -94,7 +94,6 @@ impl Nodes {
     }
 
     /// Stops the task if it still runs. Returns its exit status if it had ended.
-    #[doc(hidden)]
     pub async fn end_task(
         &self,
         node: &NodeName,

@@ -32,8 +32,19 @@ impl QueueBackend {
         !matches!(self, Self::Embedded(_))
     }
 
+    /// Closes the connections; call it before the program ends.
+    pub async fn close(&self) {
+        match self {
+            Self::Embedded(_) => {}
+            #[cfg(feature = "rabbitmq")]
+            Self::Amqp(queue) => queue.close().await,
+        }
+    }
+}
+
+#[easy_ext::ext(QueueBackendExt)]
+impl QueueBackend {
     /// Whether there is a broker, and no session with it.
-    #[doc(hidden)]
     pub fn is_away(&self) -> bool {
         match self {
             Self::Embedded(_) => false,
@@ -43,21 +54,11 @@ impl QueueBackend {
     }
 
     /// How many dead letters each of the broker's queues has, without reading one.
-    #[doc(hidden)]
     pub async fn dead_at_the_broker(&self) -> Option<Vec<u32>> {
         match self {
             Self::Embedded(_) => None,
             #[cfg(feature = "rabbitmq")]
             Self::Amqp(queue) => queue.count_dead().await,
-        }
-    }
-
-    /// Closes the connections; call it before the program ends.
-    pub async fn close(&self) {
-        match self {
-            Self::Embedded(_) => {}
-            #[cfg(feature = "rabbitmq")]
-            Self::Amqp(queue) => queue.close().await,
         }
     }
 }

@@ -25,8 +25,15 @@ pub struct LatestRoll {
 }
 
 impl Report {
+    /// The rollback was refused, and not its commit, which the nodes still hold.
+    pub fn is_refused_rollback(&self) -> bool {
+        self.trigger == ROLLBACK && matches!(self.outcome, Outcome::Refused { .. })
+    }
+}
+
+#[easy_ext::ext(ReportExt)]
+impl Report {
     /// The branch does not exist, and this worker has never seen it.
-    #[doc(hidden)]
     pub fn awaits_first_push(&self) -> bool {
         let Outcome::Refused { findings } = &self.outcome else {
             return false;
@@ -36,17 +43,12 @@ impl Report {
                 .iter()
                 .any(|finding| finding.code == BRANCH_MISSING)
     }
-
-    /// The rollback was refused, and not its commit, which the nodes still hold.
-    pub fn is_refused_rollback(&self) -> bool {
-        self.trigger == ROLLBACK && matches!(self.outcome, Outcome::Refused { .. })
-    }
 }
 
+#[easy_ext::ext(LatestRollExt)]
 impl LatestRoll {
     /// Whether the node is amid a turn that began from what this roll left: that of a later roll,
     /// which has no report here.
-    #[doc(hidden)]
     pub fn is_overlaid(&self, state: &NodeState) -> bool {
         use AttemptPhase::{Activated, Activating, RollingBack, Stuck};
         let Some((turn, current)) = state.attempt.as_ref().zip(state.current.as_ref()) else {

@@ -34,8 +34,8 @@ pub enum DeliveryResult {
     Dropped,
 }
 
+#[easy_ext::ext(StoreExt)]
 impl Store {
-    #[doc(hidden)]
     pub async fn notification_state(&self) -> Result<Option<String>, StoreError> {
         self.call(|connection| {
             let state = "SELECT state FROM notification_state";
@@ -44,7 +44,6 @@ impl Store {
         .await
     }
 
-    #[doc(hidden)]
     pub async fn add_notifications(&self, batch: NotificationBatch) -> Result<(), StoreError> {
         self.call(move |connection| {
             let transaction = connection.transaction()?;
@@ -72,7 +71,6 @@ impl Store {
     }
 
     /// The oldest that waits for this target, apart from those with these ids.
-    #[doc(hidden)]
     pub async fn next_notification(
         &self,
         target: &str,
@@ -95,7 +93,6 @@ impl Store {
     }
 
     /// Since when a notification waits for any target.
-    #[doc(hidden)]
     pub async fn oldest_notification(&self) -> Result<Option<Timestamp>, StoreError> {
         let oldest = self.call(|connection| {
             connection.query_row("SELECT min(created) FROM notification", [], |row| {
@@ -107,13 +104,11 @@ impl Store {
     }
 
     /// The targets whose latest notification this process had to drop.
-    #[doc(hidden)]
     pub fn failing_targets(&self) -> Vec<String> {
         self.failing_targets.lock().iter().cloned().collect()
     }
 
     /// Until when the hourly limit holds notifications back, if it does now.
-    #[doc(hidden)]
     pub async fn muted_until(&self) -> Result<Option<Timestamp>, StoreError> {
         let until = self.call(|connection| {
             let query =
@@ -124,7 +119,6 @@ impl Store {
         Ok(until.filter(|until| *until > Timestamp::now()))
     }
 
-    #[doc(hidden)]
     pub async fn record_delivery(
         &self,
         target: &str,
@@ -154,7 +148,6 @@ impl Store {
     }
 
     /// Drops what waits for targets that `worker.yaml` no longer has.
-    #[doc(hidden)]
     pub async fn drop_notifications_except(&self, targets: &[String]) -> Result<(), StoreError> {
         let targets = serde_json::to_string(targets)?;
         self.call(move |connection| {
@@ -176,7 +169,6 @@ impl Store {
 
     /// The reports that were stored after the one with this id, the oldest first. One that cannot be
     /// read is left out, so that it does not block the later ones.
-    #[doc(hidden)]
     pub async fn reports_after(
         &self,
         cluster: &ClusterName,

@@ -1,5 +1,7 @@
 //! The example cluster with a few changes, for tests.
 
+#![expect(clippy::unwrap_used, reason = "only tests use this")]
+
 use std::sync::Arc;
 
 use windlass_model::finding::Location;

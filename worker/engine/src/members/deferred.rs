@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::{Digest, NodeName};
-use windlass_model::release::{Command, STATE_SECONDS};
+use windlass_model::release::{Command, ReleaseMetaExt as _, STATE_SECONDS};
 use windlass_render::render::shell_quote;
 
 use super::job::{Job, JobKind};
@@ -39,39 +39,6 @@ fn key(label: &str) -> Digest {
 }
 
 impl<'a> ComponentLook<'a> {
-    /// `None` for a member's step, which its `state` judges, and where there is no gate.
-    #[doc(hidden)]
-    pub fn deferred(&self, node: &NodeName, kind: &JobKind) -> Option<DeferredStep<'a>> {
-        let mark = match kind {
-            JobKind::Once => DueMark::Once,
-            JobKind::Apply if self.heard.get(node)?.members().is_none() => DueMark::Apply,
-            _ => return None,
-        };
-        let mut gates = Vec::new();
-        for (name, heard) in &self.heard {
-            let state: &'a NodeState = heard.state;
-            let release = state.current.iter().filter(|_| !state.is_changing());
-            for gate in release.flat_map(|release| &release.gates) {
-                let is_own = *name == node && gate.component == *self.component;
-                if (is_own || matches!(gate.probe, Probe::Http(_)))
-                    && !gate.before
-                    && gate.needs.is_empty()
-                    && self.machines.may_probe(name, gate)
-                {
-                    gates.push((*name, gate));
-                }
-            }
-        }
-        let job = self.job(node, kind.clone())?;
-        (!gates.is_empty()).then_some(DeferredStep {
-            job,
-            mark,
-            gates,
-            excused: BTreeSet::new(),
-            awaited: BTreeSet::new(),
-        })
-    }
-
     fn mark_file(&self, kind: &JobKind) -> Option<String> {
         let mark = match kind {
             JobKind::Once => DueMark::Once,
@@ -79,37 +46,6 @@ impl<'a> ComponentLook<'a> {
             _ => return None,
         };
         Some(shell::mark_file(self.component, mark))
-    }
-
-    /// Shell text that notes in the mark why a deferred step failed, for `windlass status`.
-    #[doc(hidden)]
-    pub fn note_failure(&self, kind: &JobKind, why: &str) -> Option<String> {
-        let (file, why) = (self.mark_file(kind)?, shell_quote(&why.replace('\n', " ")));
-        Some(format!(
-            "[ ! -e {file} ] || grep -qx {HAS_RUN} {file} || printf '%s\\n' {HAS_FAILED} {why} >{file}\n"
-        ))
-    }
-
-    /// Shell text that prints what `note_failure` noted.
-    #[doc(hidden)]
-    pub fn read_failure(&self, kind: &JobKind) -> Option<String> {
-        Some(format!("head -n 2 {}", self.mark_file(kind)?))
-    }
-
-    /// `printed`: by the text of `read_failure`.
-    #[doc(hidden)]
-    pub fn noted_failure(node: &NodeName, kind: &JobKind, printed: &str) -> Option<FailedStep> {
-        let why = printed.strip_prefix(HAS_FAILED)?.trim();
-        Some(FailedStep {
-            step: kind.words(node),
-            why: why.to_owned(),
-            again: None,
-        })
-    }
-
-    #[doc(hidden)]
-    pub fn set_release_fences(&mut self, fences: BTreeMap<NodeName, u64>) {
-        self.release_fences = fences;
     }
 
     /// Whether a node that confirmed a later roll has other files for the component's `once`.
@@ -161,6 +97,68 @@ impl<'a> ComponentLook<'a> {
         holders.any(|(name, other)| {
             fence_of(name, other.state) > Some(fence) && files(other.state) != files(state)
         })
+    }
+}
+
+#[easy_ext::ext(ComponentLookDeferredExt)]
+impl<'a> ComponentLook<'a> {
+    /// `None` for a member's step, which its `state` judges, and where there is no gate.
+    pub fn deferred(&self, node: &NodeName, kind: &JobKind) -> Option<DeferredStep<'a>> {
+        let mark = match kind {
+            JobKind::Once => DueMark::Once,
+            JobKind::Apply if self.heard.get(node)?.members().is_none() => DueMark::Apply,
+            _ => return None,
+        };
+        let mut gates = Vec::new();
+        for (name, heard) in &self.heard {
+            let state: &'a NodeState = heard.state;
+            let release = state.current.iter().filter(|_| !state.is_changing());
+            for gate in release.flat_map(|release| &release.gates) {
+                let is_own = *name == node && gate.component == *self.component;
+                if (is_own || matches!(gate.probe, Probe::Http(_)))
+                    && !gate.before
+                    && gate.needs.is_empty()
+                    && self.machines.may_probe(name, gate)
+                {
+                    gates.push((*name, gate));
+                }
+            }
+        }
+        let job = self.job(node, kind.clone())?;
+        (!gates.is_empty()).then_some(DeferredStep {
+            job,
+            mark,
+            gates,
+            excused: BTreeSet::new(),
+            awaited: BTreeSet::new(),
+        })
+    }
+
+    /// Shell text that notes in the mark why a deferred step failed, for `windlass status`.
+    pub fn note_failure(&self, kind: &JobKind, why: &str) -> Option<String> {
+        let (file, why) = (self.mark_file(kind)?, shell_quote(&why.replace('\n', " ")));
+        Some(format!(
+            "[ ! -e {file} ] || grep -qx {HAS_RUN} {file} || printf '%s\\n' {HAS_FAILED} {why} >{file}\n"
+        ))
+    }
+
+    /// Shell text that prints what `note_failure` noted.
+    pub fn read_failure(&self, kind: &JobKind) -> Option<String> {
+        Some(format!("head -n 2 {}", self.mark_file(kind)?))
+    }
+
+    /// `printed`: by the text of `read_failure`.
+    pub fn noted_failure(node: &NodeName, kind: &JobKind, printed: &str) -> Option<FailedStep> {
+        let why = printed.strip_prefix(HAS_FAILED)?.trim();
+        Some(FailedStep {
+            step: kind.words(node),
+            why: why.to_owned(),
+            again: None,
+        })
+    }
+
+    pub fn set_release_fences(&mut self, fences: BTreeMap<NodeName, u64>) {
+        self.release_fences = fences;
     }
 }
 

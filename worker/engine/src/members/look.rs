@@ -13,7 +13,10 @@ use super::machines::Machines;
 use super::stored_note::{NoteLine, StoredNote};
 use super::table::Table;
 use super::witnesses::{Copies, SKEW, Witnesses, second_latest};
-use crate::observed::{ComponentState, DueMark, NodeObservation, NodeState, Observed, StateReply};
+use crate::members::StoredNoteExt as _;
+use crate::observed::{
+    ComponentState, DueMark, NodeObservation, NodeState, Observed, StateReply, UnusableRelease,
+};
 
 /// A machine that answered, and whose note can be read.
 pub(super) struct Heard<'a> {
@@ -85,6 +88,9 @@ pub struct ComponentLook<'a> {
     pub(super) now: Timestamp,
     /// The fence of the roll that brought each node its release, where that was asked.
     pub(super) release_fences: BTreeMap<NodeName, u64>,
+    /// Some node has a release that this version does not understand. It may be serving, so it
+    /// must not be treated as a lost one: nothing is recorded, advised or done.
+    pub(super) is_read_only: bool,
 }
 
 impl<'a> ComponentLook<'a> {
@@ -150,6 +156,7 @@ impl<'a> ComponentLook<'a> {
             stored,
             now,
             release_fences: BTreeMap::new(),
+            is_read_only: UnusableRelease::among(observed).is_some(),
         };
         let answers = observed.nodes.keys();
         look.table.answers = answers.map(|n| (n.clone(), look.answer(n))).collect();
@@ -225,7 +232,7 @@ impl<'a> ComponentLook<'a> {
         self.heard
             .get(node)?
             .members()
-            .filter(|_| self.hears_a_member())?;
+            .filter(|_| self.hears_a_member() && !self.is_read_only)?;
         let mut note = self.table.chosen(node).filter(|_| !self.is_busy())?;
         let known = self.everybody();
         // One that answers and has nothing to do with it keeps what it may bring along later.
@@ -240,7 +247,7 @@ impl<'a> ComponentLook<'a> {
 
     /// The notes that differ from what their machines store, each with the digest of that.
     pub fn notes(&self) -> Vec<(NodeName, Option<Digest>, Vec<u8>)> {
-        let is_kept = self.members().is_some() && self.hears_a_member();
+        let is_kept = self.members().is_some() && self.hears_a_member() && !self.is_read_only;
         let ours = self
             .heard
             .iter()

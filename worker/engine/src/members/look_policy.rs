@@ -35,9 +35,9 @@ impl PolicyStep for DueStep {
     }
 }
 
+#[easy_ext::ext(ComponentLookPolicyExt)]
 impl ComponentLook<'_> {
     /// `looks`: those of all components, since one may wait for another.
-    #[doc(hidden)]
     pub fn view(&self, looks: &[ComponentLook<'_>]) -> ComponentView {
         // Another worker's step. The node's lock does not keep two joins apart.
         let waits = looks
@@ -68,13 +68,6 @@ impl ComponentView {
         self.split_brain
     }
 
-    /// Leaves a step to a later check, without counting it as failed.
-    #[doc(hidden)]
-    pub fn postpone(&mut self, step: &DueStep) {
-        self.early_steps.retain(|due| due != step);
-        self.settled_steps.retain(|due| due != step);
-    }
-
     /// The failures of the steps that are still due.
     pub fn failures(&self, memory: &ComponentMemory) -> Vec<FailedStep> {
         let failed = self.settled_steps.iter().filter_map(|step @ (node, kind)| {
@@ -86,5 +79,11 @@ impl ComponentView {
             })
         });
         failed.collect()
+    }
+
+    /// Leaves a step to a later check, without counting it as failed.
+    pub fn postpone(&mut self, step: &DueStep) {
+        self.early_steps.retain(|due| due != step);
+        self.settled_steps.retain(|due| due != step);
     }
 }

@@ -96,18 +96,6 @@ impl<'a> ComponentLook<'a> {
         }
     }
 
-    /// `Standing::choice` without the delay, where waiting cannot help while nodes stay as they are.
-    #[doc(hidden)]
-    pub fn prompt_choice(&self) -> Option<NodeName> {
-        let decision = self.decide(true);
-        let is_final = match &decision.wait {
-            Some(Wait::Silent(nodes)) => nodes.iter().all(|node| !self.heard.contains_key(node)),
-            Some(Wait::Lost(_)) => true,
-            _ => false,
-        };
-        decision.choice.filter(|_| is_final && !self.is_busy())
-    }
-
     /// `due`: as `due` gave it. What failed and what the probes of `watch` find, the caller adds.
     pub fn standing(&self, settled: bool, due: &[(NodeName, JobKind)]) -> Standing {
         let decision = self.decide(settled);
@@ -131,5 +119,19 @@ impl<'a> ComponentLook<'a> {
             failed: Vec::new(),
             watched: self.unasked(),
         }
+    }
+}
+
+#[easy_ext::ext(ComponentLookStandingExt)]
+impl<'a> ComponentLook<'a> {
+    /// `Standing::choice` without the delay, where waiting cannot help while nodes stay as they are.
+    pub fn prompt_choice(&self) -> Option<NodeName> {
+        let decision = self.decide(true);
+        let is_final = match &decision.wait {
+            Some(Wait::Silent(nodes)) => nodes.iter().all(|node| !self.heard.contains_key(node)),
+            Some(Wait::Lost(_)) => true,
+            _ => false,
+        };
+        decision.choice.filter(|_| is_final && !self.is_busy())
     }
 }

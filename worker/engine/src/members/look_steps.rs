@@ -3,7 +3,7 @@
 use jiff::SignedDuration;
 use windlass_model::gate::Gate;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::release::{Apply, ReleaseComponent};
+use windlass_model::release::{Apply, ApplyExt as _, ReleaseComponent};
 use windlass_model::stored::WatchView;
 
 use super::answer::AnswerWord;
@@ -68,6 +68,11 @@ impl<'a> ComponentLook<'a> {
     /// The table's decision, without the steps that must not or cannot be done here.
     pub fn decide(&self, settled: bool) -> Decision<NodeName> {
         let mut decision = self.agreed(settled);
+        if self.is_read_only {
+            decision.steps.clear();
+            decision.choice = None;
+            return decision;
+        }
         let begins = |step: &MemberStep<NodeName>| step.verb == Verb::Bootstrap;
         let first = decision.steps.iter().find(|step| begins(step));
         let first = first.map(|step| step.node.clone());
@@ -124,6 +129,9 @@ impl<'a> ComponentLook<'a> {
         settled: bool,
         is_in: impl Fn(&ComponentName, &NodeName) -> bool,
     ) -> Vec<(NodeName, JobKind)> {
+        if self.is_read_only {
+            return Vec::new();
+        }
         let decision = self.decide(settled);
         let steps = decision.steps.into_iter().map(|step| {
             let kind = match step.verb {
@@ -202,9 +210,11 @@ impl<'a> ComponentLook<'a> {
             .filter(|(node, gate)| self.machines.may_probe(node, gate))
             .collect()
     }
+}
 
+#[easy_ext::ext(ComponentLookStepsExt)]
+impl<'a> ComponentLook<'a> {
     /// The entries of `watch` for the links from this node to the members that are in.
-    #[doc(hidden)]
     pub fn links_to_members(&self, node: &NodeName) -> Vec<&'a Gate> {
         let Some(heard) = self.heard.get(node) else {
             return Vec::new();

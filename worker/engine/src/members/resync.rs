@@ -41,9 +41,9 @@ impl<N: Ord + Clone> Table<N> {
     }
 }
 
+#[easy_ext::ext(ComponentLookResyncExt)]
 impl ComponentLook<'_> {
     /// Records that the node's data no longer counts. The notes must be written afterwards.
-    #[doc(hidden)]
     pub fn resync(&mut self, node: &NodeName) -> Result<(), ResyncRefusal> {
         if !self.defined.contains(node) {
             return Err(ResyncRefusal::NoMember);
@@ -57,7 +57,6 @@ impl ComponentLook<'_> {
     }
 
     /// A script after which the agent no longer reports the node's units as stopped manually.
-    #[doc(hidden)]
     pub fn allow_start(&self, node: &NodeName) -> Option<String> {
         let heard = self.heard.get(node)?;
         heard.reply().filter(|reply| reply.by_hand)?;
@@ -75,7 +74,6 @@ impl ComponentLook<'_> {
     }
 
     /// Whether `other` may have writes that `source` lacks.
-    #[doc(hidden)]
     pub fn may_be_ahead(&self, other: &NodeName, source: &NodeName) -> bool {
         let answer = |node: &NodeName| self.table.answers.get(node)?.as_ref();
         let (Some(other), Some(source)) = (answer(other), answer(source)) else {

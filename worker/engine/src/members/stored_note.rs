@@ -84,16 +84,6 @@ impl StoredNote {
         bytes.map_or_else(|| Ok(Self::default()), serde_json::from_slice)
     }
 
-    /// The copy for one machine.
-    #[doc(hidden)]
-    pub fn bytes(&self, holds_data: bool) -> Vec<u8> {
-        let copy = Self {
-            holds_data,
-            ..self.clone()
-        };
-        serde_json::to_vec_pretty(&copy).unwrap_or_default()
-    }
-
     /// Believes every line of the other, which a note from a node does not deserve.
     pub fn merge(&mut self, other: &Self) {
         for (node, line) in &other.machines {
@@ -199,6 +189,18 @@ impl StoredNote {
 
     pub(super) fn waits_since(&self) -> Option<Timestamp> {
         self.waits.value.then_some(self.waits.at)
+    }
+}
+
+#[easy_ext::ext(StoredNoteExt)]
+impl StoredNote {
+    /// The copy for one machine.
+    pub fn bytes(&self, holds_data: bool) -> Vec<u8> {
+        let copy = Self {
+            holds_data,
+            ..self.clone()
+        };
+        serde_json::to_vec_pretty(&copy).unwrap_or_default()
     }
 }
 

@@ -8,9 +8,9 @@ use windlass_model::release::Remarks;
 
 use super::value::{ChangeKind, Plan};
 
+#[easy_ext::ext(PlanCautionsExt)]
 impl Plan {
     /// Each text once, however many nodes it concerns.
-    #[doc(hidden)]
     pub fn add_cautions(&mut self, remarks: &Remarks) {
         let mut due = BTreeSet::new();
         for (node, turn) in &self.turns {

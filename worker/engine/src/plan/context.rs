@@ -6,9 +6,11 @@ use std::net::IpAddr;
 use serde_json::Value;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::regressions::RegressionPolicy;
-use windlass_model::model::{Model, Node, Site, held_address, peer_address};
+use windlass_model::model::{
+    DefinedExt as _, DefinedNodeExt as _, Model, Node, Site, held_address, peer_address,
+};
 use windlass_model::stored::HealthRequest;
-use windlass_render::component::Components;
+use windlass_render::component::{Components, ComponentsLoadExt as _};
 
 use super::outline::Outline;
 
@@ -49,7 +51,7 @@ impl PlanningContext {
             |components| components.proxies(model),
         );
         let mut context = Self {
-            regressions: model.cluster.further.regressions(),
+            regressions: model.cluster.further().regressions(),
             ..Self::default()
         };
         for (name, node) in &model.nodes {

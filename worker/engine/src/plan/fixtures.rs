@@ -1,5 +1,7 @@
 //! Small releases for the tests of plan, roll and reports.
 
+#![expect(clippy::unwrap_used, reason = "only tests use this")]
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

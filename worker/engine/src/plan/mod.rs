@@ -50,18 +50,20 @@ mod tests;
 #[cfg(test)]
 mod turn_tests;
 
+pub use cautions::PlanCautionsExt;
 pub use changes::BY_HAND;
+pub use context::PlanningContext;
 pub use held_addresses::ExpectedAddress;
 pub use input::{Adopt, Input, RollbackCount, base_commit};
+pub use instance_probe::InstanceBatch;
 pub use outline::{Inventory, Outline};
-pub use planner::make;
+pub use planner::{make, make_with};
+pub use port_probe::PortProbe;
 pub use quarantine::{RETRIED, settled_by};
 pub use renaming::{claimed, refuse};
 pub use review::{Merge, ReviewState};
 pub use rollback::{TakingBack, taken_back};
-pub use value::{ChangeKind, FileChange, KnownGates, Plan, Skipped, Timing, Turn};
-pub use windlass_model::model::{OnFailure, OnNewerCommit};
-pub use {
-    context::PlanningContext, instance_probe::InstanceBatch, planner::make_with,
-    port_probe::PortProbe,
+pub use value::{
+    ChangeKind, FileChange, KnownGates, KnownGatesExt, Plan, PlanValueExt, Skipped, Timing, Turn,
 };
+pub use windlass_model::model::{OnFailure, OnNewerCommit};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use windlass_model::fence::generation;
 use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
-use windlass_model::release::ReleaseMeta;
+use windlass_model::release::{ReleaseMeta, ReleaseMetaExt as _};
 
 use super::context::PlanningContext;
 use super::input::Input;

@@ -69,13 +69,6 @@ impl Plan {
         self.skipped.iter().any(|skipped| skipped.node == *node)
     }
 
-    /// Says which gates cannot be probed, because a node that they need is skipped.
-    #[doc(hidden)]
-    pub fn not_probed(&self) -> impl Iterator<Item = &str> {
-        let findings = self.findings.iter().filter(|it| it.code == NOT_PROBED);
-        findings.map(|finding| finding.message.as_str())
-    }
-
     /// A short secret could be guessed from the digest of its file, so these digests are for the
     /// worker alone.
     #[must_use]
@@ -87,6 +80,15 @@ impl Plan {
             }
         }
         self
+    }
+}
+
+#[easy_ext::ext(PlanValueExt)]
+impl Plan {
+    /// Says which gates cannot be probed, because a node that they need is skipped.
+    pub fn not_probed(&self) -> impl Iterator<Item = &str> {
+        let findings = self.findings.iter().filter(|it| it.code == NOT_PROBED);
+        findings.map(|finding| finding.message.as_str())
     }
 }
 
@@ -110,8 +112,10 @@ impl KnownGates {
         let labels = self.gates.entry(node.clone()).or_default();
         labels.insert(gate.label.clone());
     }
+}
 
-    #[doc(hidden)]
+#[easy_ext::ext(KnownGatesExt)]
+impl KnownGates {
     pub fn has(&self, node: &NodeName, gate: &Gate) -> bool {
         let labels = self.gates.get(node);
         !gate.before && labels.is_some_and(|labels| labels.contains(&gate.label))

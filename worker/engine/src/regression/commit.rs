@@ -6,7 +6,7 @@ use serde_json::Value;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Protocol};
-use windlass_render::component::Components;
+use windlass_render::component::{Components, FolderExt as _};
 use windlass_render::render;
 
 use crate::plan::{FileChange, Plan};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
-use windlass_model::model::Model;
 use windlass_model::model::regressions::{OnRegression, RegressionKind as Kind, RegressionPolicy};
+use windlass_model::model::{DefinedExt as _, Model};
 use windlass_model::release::Bundle;
 use windlass_render::component::Components;
 use windlass_render::render;
@@ -89,7 +89,7 @@ impl Comparison {
     pub const RETRY_LIMIT: Duration = Duration::from_secs(2);
 
     pub fn new(model: &Model, components: &Components, bundle: &Bundle, plan: &Plan) -> Self {
-        let policy = model.cluster.further.regressions();
+        let policy = model.cluster.further().regressions();
         if policy.on_regression == OnRegression::Ignore {
             return Self::default();
         }

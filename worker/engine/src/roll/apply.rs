@@ -12,7 +12,7 @@ use super::blame;
 use super::event::{AttemptStatus, JournalEntry, RollEvent, TurnAction};
 use super::next::{forward, must_go_back};
 use super::state::{Doubt, IllegalEvent, NodeRoll, RollState, TurnPhase};
-use crate::outcome::RollFailure;
+use crate::outcome::{RollFailure, RollFailureExt as _};
 use crate::plan::Plan;
 
 impl RollState {

@@ -229,10 +229,10 @@ pub(super) fn must_go_back(plan: &Plan, state: &RollState, name: &NodeName) -> b
     affected && !state.keeps_release(plan, name)
 }
 
+#[easy_ext::ext(RollStateExt)]
 impl RollState {
     /// Whether the node keeps its new release if the roll fails now. An edge does not while the
     /// node that its sites depend on lacks its own.
-    #[doc(hidden)]
     pub fn keeps_release(&self, plan: &Plan, name: &NodeName) -> bool {
         let is_confirmed = |node: &NodeName| self.place(node) == TurnPhase::Confirmed;
         let is_judged = |turn: &Turn| turn.awaited(plan).all(is_confirmed);

@@ -41,8 +41,8 @@ impl From<Code> for String {
 
 /// Declares the codes of one range: a constant for each, and `ALL` with their explanations.
 macro_rules! codes {
-    ($($(#[$attribute:meta])* $name:ident = $code:literal, $title:literal, $text:literal;)*) => {
-        $($(#[$attribute])* pub const $name: crate::codes::code::Code = crate::codes::code::Code($code);)*
+    ($($name:ident = $code:literal, $title:literal, $text:literal;)*) => {
+        $(pub const $name: crate::codes::code::Code = crate::codes::code::Code($code);)*
         pub(super) const ALL: &[crate::codes::code::Explanation] = &[
             $(crate::codes::code::Explanation { code: $name, title: $title, text: $text },)*
         ];

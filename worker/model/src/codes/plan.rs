@@ -32,7 +32,7 @@ super::codes! {
     CANCELLED = "WL415", "the roll was cancelled",
         "Someone stopped it before any node was touched.";
     UNUSABLE = "WL416", "a node is reachable, but does not match its definition",
-        "The machine's SSH host key does not match the pinned key, the SSH user cannot become root, or the machine belongs to another cluster with the name in `renamed_from`. `unreachable: skip` does not apply: rolls are blocked until you fix what the message names.\n\nAs a warning: an address in the node's file is on none of the machine's interfaces. Behind NAT, set `listen` in the node's file to the local address. The roll continues.";
+        "The machine's SSH host key does not match the pinned key, the SSH user cannot become root, its release needs a newer version of Windlass, or the machine belongs to another cluster with the name in `renamed_from`. `unreachable: skip` does not apply: rolls are blocked until you fix what the message names.\n\nAs a warning: an address in the node's file is on none of the machine's interfaces. Behind NAT, set `listen` in the node's file to the local address. The roll continues.";
     TOO_LARGE = "WL417", "the plan is too large for the queue",
         "With a message broker a roll goes from turn to turn in messages, each with the whole plan, and a broker takes messages up to a limit (RabbitMQ: 16 MiB). Roll this commit once manually with `windlass roll`, which needs no messages, or push it in smaller steps.";
     CERTIFICATE_LOST = "WL418", "the nodes serve a certificate that the worker does not have",
@@ -67,16 +67,12 @@ super::codes! {
         "A gate with `from` is probed from another node. While that node is unreachable the roll continues, and the gate neither passes nor fails. It is probed again in the next turn of its own node. With `unreachable: refuse` in the policy, nothing is rolled instead.";
     NOT_LISTENING = "WL440", "nothing listens on a site's port",
         "The site is new on this node or has a new port, no program listens there, and no component offers the port. Unless the roll starts the application, the site's gate fails and the roll is rolled back. Start the application or correct `port`. If a component of yours starts it, list the port under that component's `offers.ports`.";
-    #[doc(hidden)]
     STORAGE_LEFT = "WL441", "a service leaves its storage",
         "After this change a service has other storage at a path, or none. The old data stays on disk, but the application starts without it, and usually passes its health checks. The help names the edit that keeps the storage. `windlass help storage` has the steps for an intended change.";
-    #[doc(hidden)]
     DATABASE_VERSION = "WL442", "a database gets another major version on the same files",
         "PostgreSQL cannot read the files of another major version. Most other databases convert them at their first start, after which a rollback's older image may not read them. For MariaDB, MySQL and MongoDB the first two numbers are the major version. `windlass help storage` has the steps: dump, new volume, restore.";
-    #[doc(hidden)]
     FIRST_START_ONLY = "WL443", "a database reads a changed variable only at its first start",
         "Images use variables such as `POSTGRES_PASSWORD` only to initialise an empty data folder. Unless the database is changed too, an application with the new value cannot log in. `windlass help storage` has the steps. A preview, or a command without a key, also reports a secret that was only re-encrypted.";
-    #[doc(hidden)]
     PORT_CLOSED = "WL444", "a published port is closed to the outside",
         "Unlike under Compose, `ports` opens a port only to the cluster's nodes. A site lets HTTP clients in, and a forward any others. Services of one stack reach each other by name, and need no `ports` for that.";
 }

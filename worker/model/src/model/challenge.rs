@@ -32,12 +32,6 @@ pub struct Alias {
 }
 
 impl Model {
-    /// Set if challenges are written to a DNS provider, and not to a zone of the cluster.
-    #[doc(hidden)]
-    pub fn dns_provider(&self) -> Option<ChallengeProvider> {
-        self.cluster.further.acme_dns()?.provider()
-    }
-
     /// The zone that the worker writes challenges to.
     pub fn dynamic_zone(&self) -> Option<DomainName> {
         let dynamic = self.cluster.acme.as_ref()?.dns.as_ref()?;
@@ -73,6 +67,14 @@ impl Model {
             owner: format!("{PREFIX}.{base}").parse().ok()?,
             target: format!("{base}.{zone}").parse().ok()?,
         })
+    }
+}
+
+#[easy_ext::ext(ModelChallengeExt)]
+impl Model {
+    /// Set if challenges are written to a DNS provider, and not to a zone of the cluster.
+    pub fn dns_provider(&self) -> Option<ChallengeProvider> {
+        self.cluster.further.acme_dns()?.provider()
     }
 }
 

@@ -66,12 +66,11 @@ pub use compose::is_confidential_line;
 pub use crosscheck::caa_exclusions;
 pub use definition_secrets::SecretRecipe;
 pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placement, Site, Target};
-pub use files::{brought_folders, is_read};
-pub use files::{brought_kinds, is_taken as is_taken_kind};
+pub use files::{brought_folders, brought_kinds, is_read, is_taken as is_taken_kind};
 pub use holders::SitesByHost;
-pub use load::{Loaded, cluster_name, load, load_cached};
-pub use load::{ignored_inputs, load_partly};
-pub use named_secrets::SECRET_KEYS;
+pub use load::{Loaded, cluster_name, ignored_inputs, load, load_cached, load_partly};
+pub use named_secrets::{ModelNamedSecretsExt, SECRET_KEYS};
+pub use placement::ModelPlacementExt;
 pub use recipient::Recipient;
 pub use retired::Retired;
 pub use unread_paths::UnreadPaths;
@@ -89,12 +88,10 @@ pub struct Defined<T> {
     pub file: Arc<str>,
     value: Arc<T>,
     /// Further files that it is made from.
-    #[doc(hidden)]
-    pub beside: Vec<Arc<str>>,
+    pub(crate) beside: Vec<Arc<str>>,
     /// Only those of the repository's own kinds have any.
     secrets: Vec<definition_secrets::NamedSecret>,
-    #[doc(hidden)]
-    pub further: FurtherKeys,
+    pub(crate) further: FurtherKeys,
 }
 
 impl<T> Deref for Defined<T> {
@@ -121,40 +118,49 @@ impl<T> Defined<T> {
         value.location(&self.file)
     }
 
-    /// The value, copied first if another model shares it.
-    #[doc(hidden)]
-    pub fn make_mut(&mut self) -> &mut T
-    where
-        T: Clone,
-    {
-        Arc::make_mut(&mut self.value)
-    }
-
     /// The file as a whole.
     pub fn whole(&self) -> Location {
         Location::file(&*self.file)
     }
 }
 
+#[easy_ext::ext(DefinedExt)]
+impl<T> Defined<T> {
+    pub fn further(&self) -> &FurtherKeys {
+        &self.further
+    }
+
+    pub fn files_beside(&self) -> &[Arc<str>] {
+        &self.beside
+    }
+
+    /// The value, copied first if another model shares it.
+    pub fn make_mut(&mut self) -> &mut T
+    where
+        T: Clone,
+    {
+        Arc::make_mut(&mut self.value)
+    }
+}
+
+#[easy_ext::ext(DefinedNodeExt)]
 impl Defined<Node> {
     /// The nodes through which the worker reaches it, in the order in which they are tried.
-    #[doc(hidden)]
     pub fn jumps(&self) -> impl Iterator<Item = &At<NodeName>> + Clone {
         self.ssh.jump.iter().chain(self.further.later_jumps())
     }
 }
 
+#[easy_ext::ext(DefinedForwardExt)]
 impl Defined<Forward> {
     /// Whether the target stack has these very ports on the node. The firewall then opens them, and
     /// no carrier listens.
-    #[doc(hidden)]
     pub fn is_direct(&self, listen: ports::PortRange, node: &NodeName) -> bool {
         let is_same = |port: At<scalars::Port>| [listen.first, listen.last] == [port.get(); 2];
         self.further.instances.contains(node) && self.to.port.is_none_or(is_same)
     }
 
     /// The node to which `listener` forwards: itself if it runs the target stack.
-    #[doc(hidden)]
     pub fn target_of(&self, listener: &NodeName) -> Option<&NodeName> {
         let local = self.further.instances.iter().find(|node| *node == listener);
         local.or(self.to.node.as_deref())

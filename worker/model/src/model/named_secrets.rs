@@ -50,9 +50,11 @@ impl Model {
             },
         }
     }
+}
 
+#[easy_ext::ext(ModelNamedSecretsExt)]
+impl Model {
     /// The secrets that definitions name where their schema has `make`.
-    #[doc(hidden)]
     pub fn secrets_to_make(&self) -> BTreeMap<&str, SecretRecipe> {
         let definitions = self.definitions.values().flat_map(BTreeMap::values);
         let mut recipes = BTreeMap::new();

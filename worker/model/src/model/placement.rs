@@ -8,6 +8,8 @@ use super::{Defined, Model};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
+use crate::model::DefinedExt as _;
+use crate::model::selector::SelectorExt as _;
 use crate::yaml::At;
 
 impl Model {
@@ -37,21 +39,6 @@ impl Model {
             .unwrap_or_default()
     }
 
-    /// The roles in all `roles` and in `components.NAME.on`, each with its file.
-    #[doc(hidden)]
-    pub fn listed_roles(&self) -> impl Iterator<Item = (&str, &At<Label>)> {
-        fn of<T>(definition: &Defined<T>) -> impl Iterator<Item = (&str, &At<Label>)> {
-            let further = &definition.further;
-            let overrides = further.placements().flat_map(|on| on.roles());
-            let roles = further.roles().unwrap_or_default().iter().chain(overrides);
-            roles.map(|role| (&*definition.file, role))
-        }
-        of(&self.cluster)
-            .chain(self.sites.values().flat_map(of))
-            .chain(self.forwards.values().flat_map(of))
-            .chain(self.zones.values().flat_map(of))
-    }
-
     /// The retired nodes that a placement would contain if they were not retired.
     pub(crate) fn retired_of<'a>(&'a self, placement: &'a Placement) -> Vec<&'a NodeName> {
         let retired = self.nodes.iter().filter(|(_, node)| node.is_retired());
@@ -77,6 +64,23 @@ impl Model {
             let place = self.cluster.order.iter().position(|at| at.value == *name);
             (node.is_retired(), place.unwrap_or(usize::MAX), name)
         });
+    }
+}
+
+#[easy_ext::ext(ModelPlacementExt)]
+impl Model {
+    /// The roles in all `roles` and in `components.NAME.on`, each with its file.
+    pub fn listed_roles(&self) -> impl Iterator<Item = (&str, &At<Label>)> {
+        fn of<T>(definition: &Defined<T>) -> impl Iterator<Item = (&str, &At<Label>)> {
+            let further = &definition.further;
+            let overrides = further.placements().flat_map(|on| on.roles());
+            let roles = further.roles().unwrap_or_default().iter().chain(overrides);
+            roles.map(|role| (&*definition.file, role))
+        }
+        of(&self.cluster)
+            .chain(self.sites.values().flat_map(of))
+            .chain(self.forwards.values().flat_map(of))
+            .chain(self.zones.values().flat_map(of))
     }
 }
 

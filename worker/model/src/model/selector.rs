@@ -22,8 +22,8 @@ pub enum Selector {
     Nodes(Vec<At<NodeName>>),
 }
 
+#[easy_ext::ext(SelectorExt)]
 impl Selector {
-    #[doc(hidden)]
     pub fn roles(&self) -> &[At<Label>] {
         match self {
             Self::Role(role) => std::slice::from_ref(role),
@@ -32,7 +32,6 @@ impl Selector {
         }
     }
 
-    #[doc(hidden)]
     pub fn covers(&self, name: &NodeName, node: &Node) -> bool {
         match self {
             Self::All => true,

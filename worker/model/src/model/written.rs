@@ -1,5 +1,7 @@
-//! Parses a definition's file into its released struct, which cannot grow, and the keys beyond it.
+//! Definitions as they are written: a released struct, which cannot grow, and the keys beyond it.
 //! A new key is a field of a type that `FurtherKeys` holds.
+
+mod parse;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -7,10 +9,9 @@ use std::sync::Arc;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-use super::cluster::{WrittenOverride, WrittenPolicy, variables_of};
+use super::cluster::{WrittenOverride, WrittenPolicy};
 use super::definitions::{PlacementForm, Ssh, UpstreamForm, WrittenForward};
 use super::dns_provider::WrittenChallengeZone;
 use super::names::Label;
@@ -18,11 +19,13 @@ use super::regressions::RegressionPolicy;
 use super::scalars::Several;
 use super::selector::Selector;
 use super::zone::WrittenSecondaries;
-use super::{Acme, Cluster, Defined, Forward, Node, Retired, Site, Zone, jumps};
+use super::{Acme, Cluster, Retired, Site, Zone, jumps};
 use crate::extra_keys;
-use crate::finding::Findings;
 use crate::ids::{ComponentName, NodeName};
-use crate::yaml::{self, At, Extended};
+use crate::yaml::{At, Extended};
+
+pub use parse::{cluster, node};
+pub(super) use parse::{forward, plain, site, zone};
 
 pub type WrittenCluster = Extended<Cluster, ClusterKeys>;
 pub type WrittenSite = Extended<Site, SiteKeys>;
@@ -174,72 +177,4 @@ impl FurtherKeys {
     pub fn by(&self) -> Option<&At<ComponentName>> {
         self.forward.as_ref()?.by.as_ref()
     }
-}
-
-pub fn cluster(file: &str, bytes: &[u8]) -> Result<Defined<Cluster>, Findings> {
-    let WrittenCluster { mut base, extra } = yaml::parse(file, bytes)?;
-    base.internal = extra.internal.as_ref().and_then(|all| all.first().cloned());
-    base.policy = extra.policy.clone().into();
-    base.components = variables_of(&extra.components);
-    base.acme = extra.acme.as_ref().map(|acme| Acme {
-        dns: acme.extra.dns.clone().map(Into::into),
-        ..acme.base.clone()
-    });
-    let mut cluster = defined(file, base);
-    cluster.further.cluster = Some(Arc::new(extra));
-    Ok(cluster)
-}
-
-pub fn node(file: &str, bytes: &[u8]) -> Result<Defined<Node>, Findings> {
-    let written: WrittenNode = yaml::parse(file, bytes)?;
-    let node = Node {
-        roles: written.roles.clone(),
-        addresses: written.addresses.clone(),
-        listen: written.listen.clone(),
-        ssh: Ssh {
-            jump: written.ssh.extra.jump.first().cloned(),
-            ..written.ssh.base.clone()
-        },
-        retired: written.retired,
-        vars: written.vars.clone(),
-    };
-    let mut node = defined(file, node);
-    node.further.node = Some(Arc::new(written));
-    Ok(node)
-}
-
-pub(super) fn site(file: &str, bytes: &[u8]) -> Result<Defined<Site>, Findings> {
-    let WrittenSite { mut base, extra } = yaml::parse(file, bytes)?;
-    base.on = extra.on.clone().map(UpstreamForm::into_upstream);
-    let mut site = defined(file, base);
-    site.further.site = Some(Arc::new(extra));
-    Ok(site)
-}
-
-pub(super) fn zone(file: &str, bytes: &[u8]) -> Result<Defined<Zone>, Findings> {
-    let WrittenZone { mut base, extra } = yaml::parse(file, bytes)?;
-    base.secondaries = extra.secondaries.servers.clone();
-    let mut zone = defined(file, base);
-    zone.further.zone = Some(Arc::new(extra));
-    Ok(zone)
-}
-
-pub(super) fn forward(file: &str, bytes: &[u8]) -> Result<Defined<Forward>, Findings> {
-    let written: WrittenForward = yaml::parse(file, bytes)?;
-    let mut forward = defined(file, Forward::from(written.clone()));
-    forward.further.stack = written.to.stack.as_ref().map(ToString::to_string);
-    forward.further.forward = Some(Arc::new(written));
-    Ok(forward)
-}
-
-/// For a kind without further keys.
-pub(super) fn plain<T: DeserializeOwned + JsonSchema>(
-    file: &str,
-    bytes: &[u8],
-) -> Result<Defined<T>, Findings> {
-    Ok(defined(file, yaml::parse(file, bytes)?))
-}
-
-fn defined<T>(file: &str, value: T) -> Defined<T> {
-    Defined::new(Arc::from(file), Arc::new(value))
 }

@@ -4,30 +4,12 @@
 
 use std::collections::BTreeMap;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
-use super::{Check, Command, Members, ReleaseComponent, ReleaseMeta, ReleaseTask, STATE_SECONDS};
-use crate::gate::{Gate, Probe, USUAL_DAYS};
+use super::{
+    Check, Command, Members, Part, ReleaseComponent, ReleaseMeta, ReleaseTask, STATE_SECONDS,
+};
+use crate::gate::{Gate, Probe, ProbeExt as _, USUAL_DAYS};
 use crate::ids::{ComponentName, Digest};
-use crate::stored::ComponentKind;
-use crate::stored::ProbeView;
-
-/// When a step is due.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "lowercase")]
-pub enum Part {
-    Check,
-    Apply,
-    Drain,
-    Undrain,
-    Remove,
-    Gate,
-    Members,
-    Watch,
-}
+use crate::stored::{ComponentKind, ProbeView};
 
 /// One command, or one gate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,13 +38,6 @@ impl ReleaseStep {
         components
             .chain(release.gates.iter().map(Self::of_gate))
             .collect()
-    }
-
-    /// Whether `all` gives the same for both, without describing a gate for each site.
-    #[doc(hidden)]
-    pub fn are_equal(old: &ReleaseMeta, new: &ReleaseMeta) -> bool {
-        let before = old.components.iter().flat_map(Self::of_component);
-        old.gates == new.gates && before.eq(new.components.iter().flat_map(Self::of_component))
     }
 
     fn of_component(component: &ReleaseComponent) -> Vec<Self> {
@@ -224,6 +199,15 @@ impl ReleaseStep {
             parts.extend([name.as_str(), text]);
         }
         Digest::of_parts(parts.into_iter().map(str::as_bytes))
+    }
+}
+
+#[easy_ext::ext(ReleaseStepExt)]
+impl ReleaseStep {
+    /// Whether `all` gives the same for both, without describing a gate for each site.
+    pub fn are_equal(old: &ReleaseMeta, new: &ReleaseMeta) -> bool {
+        let before = old.components.iter().flat_map(Self::of_component);
+        old.gates == new.gates && before.eq(new.components.iter().flat_map(Self::of_component))
     }
 }
 

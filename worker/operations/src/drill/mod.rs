@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::Result;
 use jiff::Timestamp;
 use tokio::sync::Mutex;
-use windlass_adapters::node::SshTarget;
+use windlass_adapters::node::{SshTarget, SshTargetExt as _};
 use windlass_engine::plan::rolling_task::TurnConditions;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;

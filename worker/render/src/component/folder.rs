@@ -6,7 +6,8 @@ use std::sync::Arc;
 use windlass_model::finding::Location;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::model::clauses::{Clause, single_path};
-use windlass_model::model::{Defined, Model, Node};
+use windlass_model::model::selector::SelectorExt as _;
+use windlass_model::model::{Defined, DefinedExt as _, Model, Node};
 use windlass_model::yaml::At;
 
 use super::format::{Component, Selector};
@@ -30,25 +31,12 @@ pub struct Folder {
     /// The gates in `definition` have placeholders for these.
     pub(crate) gate_templates: GateTemplates,
     /// The defaults in `definition` have the normal form of these.
-    #[doc(hidden)]
-    pub var_types: VarTypes,
+    pub(crate) var_types: VarTypes,
 }
 
 impl Folder {
     pub fn name(&self) -> &ComponentName {
         &self.definition.name
-    }
-
-    /// As `Component::needs_looks`, with the entries of `watch` that scheduled tasks bring.
-    #[doc(hidden)]
-    pub fn needs_looks(&self) -> bool {
-        let mut tasks = self.tasks.entries.values();
-        self.definition.needs_looks() || tasks.any(|task| task.at.is_some() || task.turn)
-    }
-
-    #[doc(hidden)]
-    pub fn has_rolling_tasks(&self) -> bool {
-        self.tasks.entries.values().any(|task| task.turn)
     }
 
     pub fn place<T>(&self, value: &At<T>) -> Location {
@@ -76,12 +64,6 @@ impl Folder {
         list
     }
 
-    /// Whether the entry says `make: password`.
-    #[doc(hidden)]
-    pub fn makes_password(&self, entry: &SecretEntry) -> bool {
-        self.keys.is_password(entry.as_str())
-    }
-
     /// The path in the repository of a file of this folder.
     pub(crate) fn path_of(&self, name: &str) -> String {
         format!("components/{}/{name}", self.name())
@@ -89,35 +71,14 @@ impl Folder {
 
     /// Its nodes: as cluster.yaml says, else as it says itself.
     pub(crate) fn selector<'a>(&'a self, model: &'a Model) -> &'a Selector {
-        let overridden = model.cluster.further.placement(self.name().as_str());
+        let overridden = model.cluster.further().placement(self.name().as_str());
         overridden.map_or(&self.definition.on, |on| &on.value)
-    }
-
-    /// Whether every node has it, retired ones too.
-    #[doc(hidden)]
-    pub fn is_on_all(&self, model: &Model) -> bool {
-        *self.selector(model) == Selector::All
-    }
-
-    #[doc(hidden)]
-    pub fn is_on(&self, model: &Model, name: &NodeName, node: &Node) -> bool {
-        self.selector(model).covers(name, node)
     }
 
     /// Whether any of its files has this text.
     pub(crate) fn mentions(&self, text: &str) -> bool {
         let finder = memchr::memmem::Finder::new(text);
         self.files.values().any(|own| finder.find(own).is_some())
-    }
-
-    /// The nodes that have it, by name.
-    #[doc(hidden)]
-    pub fn members<'a>(
-        &'a self,
-        model: &'a Model,
-    ) -> impl Iterator<Item = (&'a NodeName, &'a Defined<Node>)> {
-        let nodes = model.nodes.iter();
-        nodes.filter(|(name, node)| self.is_on(model, name, node))
     }
 
     /// The names of these, in the cluster's order.
@@ -142,5 +103,45 @@ impl Folder {
     pub fn secrets<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = (&'a str, Location)> {
         let entries = self.definition.secrets.iter().filter(|own| own.is_plain());
         entries.flat_map(|entry| model.named_secrets(entry, &self.file))
+    }
+}
+
+#[easy_ext::ext(FolderExt)]
+impl Folder {
+    pub fn var_types(&self) -> &VarTypes {
+        &self.var_types
+    }
+
+    /// As `Component::needs_looks`, with the entries of `watch` that scheduled tasks bring.
+    pub fn needs_looks(&self) -> bool {
+        let mut tasks = self.tasks.entries.values();
+        self.definition.needs_looks() || tasks.any(|task| task.at.is_some() || task.turn)
+    }
+
+    pub fn has_rolling_tasks(&self) -> bool {
+        self.tasks.entries.values().any(|task| task.turn)
+    }
+
+    /// Whether the entry says `make: password`.
+    pub fn makes_password(&self, entry: &SecretEntry) -> bool {
+        self.keys.is_password(entry.as_str())
+    }
+
+    /// Whether every node has it, retired ones too.
+    pub fn is_on_all(&self, model: &Model) -> bool {
+        *self.selector(model) == Selector::All
+    }
+
+    pub fn is_on(&self, model: &Model, name: &NodeName, node: &Node) -> bool {
+        self.selector(model).covers(name, node)
+    }
+
+    /// The nodes that have it, by name.
+    pub fn members<'a>(
+        &'a self,
+        model: &'a Model,
+    ) -> impl Iterator<Item = (&'a NodeName, &'a Defined<Node>)> {
+        let nodes = model.nodes.iter();
+        nodes.filter(|(name, node)| self.is_on(model, name, node))
     }
 }

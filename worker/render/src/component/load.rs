@@ -16,6 +16,7 @@ use super::folder::Folder;
 use super::format::Carried;
 use super::keys::WrittenComponent;
 use super::{order, validate, variables};
+use crate::component::FolderExt as _;
 
 /// Records what a folder is a copy of. It is no part of the component, so it changes no release.
 pub const ORIGIN_FILE: &str = ".origin";
@@ -40,8 +41,15 @@ impl Components {
         self.ordered.len() == self.names.len()
     }
 
+    pub fn get(&self, name: &str) -> Option<&Folder> {
+        self.iter()
+            .find(|folder| folder.definition.name.as_str() == name)
+    }
+}
+
+#[easy_ext::ext(ComponentsLoadExt)]
+impl Components {
     /// The nodes that ask the instances of sites, in the cluster's order: the edge, and shims.
-    #[doc(hidden)]
     pub fn proxies<'a>(&self, model: &'a Model) -> Vec<&'a NodeName> {
         let is_proxy = |folder: &&Folder| folder.definition.carries.contains(&Carried::Http);
         let nodes = model.in_order().filter(|(name, node)| {
@@ -52,11 +60,6 @@ impl Components {
                     .any(|folder| folder.is_on(model, name, node))
         });
         nodes.map(|(name, _)| name).collect()
-    }
-
-    pub fn get(&self, name: &str) -> Option<&Folder> {
-        self.iter()
-            .find(|folder| folder.definition.name.as_str() == name)
     }
 }
 

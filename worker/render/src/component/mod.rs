@@ -24,7 +24,6 @@ pub(crate) mod validate;
 pub mod variables;
 mod watch_keys;
 
-pub use folder::Folder;
-pub use load::ORIGIN_FILE;
-pub use load::{Components, load};
+pub use folder::{Folder, FolderExt};
+pub use load::{Components, ComponentsLoadExt, ORIGIN_FILE, load};
 pub use variables::{ArgumentError, TaskArguments};

@@ -3,7 +3,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use windlass_model::gate::{HttpLeeway, HttpProbe, Probe};
+use windlass_model::gate::{HttpLeeway, HttpProbe, HttpProbeExt as _, Probe};
 use windlass_model::model::names::HostPattern;
 use windlass_model::model::{Defined, Site, SitesByHost};
 

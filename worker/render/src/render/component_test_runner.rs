@@ -411,9 +411,9 @@ fn small(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
+#[easy_ext::ext(ComponentsTestRunnerExt)]
 impl Components {
     /// This component alone. The other names stay known, so settings for them are no errors.
-    #[doc(hidden)]
     pub fn only(&self, name: &str) -> Self {
         let mut one = self.clone();
         one.ordered.retain(|folder| folder.name().as_str() == name);

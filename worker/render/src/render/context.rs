@@ -19,7 +19,7 @@ use super::shared_context::{certificates, definitions};
 use super::values::{Named, object, text};
 use super::vars::vars;
 use super::zone_values::ZoneValues;
-use crate::component::Folder;
+use crate::component::{Folder, FolderExt as _};
 
 type MakeList<'a> = fn(&Inputs<'a>) -> RouteValues<'a>;
 

@@ -5,12 +5,13 @@ use windlass_model::codes::definitions as codes;
 use windlass_model::finding::Finding;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::ports::Protocol;
-use windlass_model::model::{Defined, Forward};
+use windlass_model::model::selector::SelectorExt as _;
+use windlass_model::model::{Defined, DefinedExt as _, Forward};
 use windlass_model::yaml::{At, did_you_mean};
 
 use super::inputs::Inputs;
-use crate::component::Folder;
 use crate::component::format::Carried;
+use crate::component::{Folder, FolderExt as _};
 
 pub(super) fn carries(folder: &Folder, protocol: Protocol) -> bool {
     folder.definition.carries.contains(&match protocol {
@@ -27,7 +28,7 @@ pub(super) fn chosen<'a>(
     protocol: Protocol,
     node: &NodeName,
 ) -> Vec<&'a ComponentName> {
-    if let Some(by) = forward.further.by() {
+    if let Some(by) = forward.further().by() {
         return vec![&by.value];
     }
     let (fallbacks, ordinary): (Vec<&Folder>, Vec<&Folder>) = inputs
@@ -51,7 +52,7 @@ fn is_on(inputs: &Inputs<'_>, folder: &Folder, name: &NodeName) -> bool {
 pub(super) fn unclear(inputs: &Inputs<'_>) -> Vec<Finding> {
     let forwards = inputs.model.forwards.values();
     forwards
-        .filter_map(|forward| match forward.further.by() {
+        .filter_map(|forward| match forward.further().by() {
             Some(by) => Some(unfit(inputs, forward, by)?.at(forward.place(by))),
             None => ambiguous(inputs, forward),
         })

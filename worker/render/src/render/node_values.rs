@@ -7,12 +7,13 @@ use windlass_model::codes::components as codes;
 use windlass_model::finding::Finding;
 use windlass_model::ids::NodeName;
 use windlass_model::model::{
-    Defined, Model, Node, address_of, internal_networks, peer_address, peer_network,
+    Defined, DefinedNodeExt as _, Model, Node, address_of, internal_networks, peer_address,
+    peer_network,
 };
 
 use super::inputs::Inputs;
 use super::values::{Files, Named, from_json, named, object, text, texts};
-use crate::component::Folder;
+use crate::component::{ComponentsLoadExt as _, Folder, FolderExt as _};
 
 pub(super) fn cluster(inputs: &Inputs<'_>) -> Arc<Named> {
     let model = inputs.model;

@@ -28,9 +28,8 @@ use super::offers::{Offer, OfferMaker, Offering};
 use super::owner_lines::ReadOnce;
 use super::port_collisions::collisions;
 use super::values::{Named, named};
-use crate::component::Folder;
 use crate::component::offers::PORTS;
-use crate::component::secret_sources;
+use crate::component::{Folder, FolderExt as _, secret_sources};
 
 pub(super) struct Offered {
     /// In the order of the nodes, and on each in that of its components.

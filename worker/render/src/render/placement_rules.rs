@@ -2,18 +2,20 @@
 
 use windlass_model::codes::{components, definitions};
 use windlass_model::finding::Finding;
+use windlass_model::model::DefinedExt as _;
+use windlass_model::model::selector::SelectorExt as _;
 
 use super::inputs::Inputs;
 use super::unread::how_to_update;
-use crate::component::Folder;
 use crate::component::format::Carried;
+use crate::component::{Folder, FolderExt as _};
 
 /// Components that know only the first internal network, on nodes that are in another.
 pub(super) fn unread_internals(inputs: &Inputs<'_>) -> Vec<Finding> {
     let model = inputs.model;
     let later = model
         .cluster
-        .further
+        .further()
         .internals()
         .get(1..)
         .unwrap_or_default();
@@ -48,7 +50,7 @@ pub(super) fn bare_edges(inputs: &Inputs<'_>) -> Vec<Finding> {
         all.filter(|folder| folder.definition.carries.contains(&Carried::Http))
     };
     let finding = |folder: &Folder| {
-        let on = model.cluster.further.placement(folder.name().as_str())?;
+        let on = model.cluster.further().placement(folder.name().as_str())?;
         let (node, _) = model.in_order().find(|(name, node)| {
             node.has_role(model.cluster.edge.role.as_str())
                 && folder.definition.on.covers(name, node)

@@ -14,8 +14,8 @@ use windlass_model::model::names::{Host, HostPattern, Label};
 use windlass_model::model::ports::{PortRange, Protocol};
 use windlass_model::model::scalars::Several;
 use windlass_model::model::{
-    Backend, Defined, Forward, Maintenance, Model, Site, address_of, held_address, peer_address,
-    peer_network, published_address,
+    Backend, Defined, DefinedExt as _, DefinedForwardExt as _, Forward, Maintenance, Model, Site,
+    address_of, held_address, peer_address, peer_network, published_address,
 };
 use windlass_model::yaml::At;
 
@@ -319,7 +319,7 @@ impl<'a> RouteValues<'a> {
     }
 
     fn target_address(&self, forward: &Defined<Forward>, node: &NodeName) -> Option<IpAddr> {
-        if forward.further.instances.contains(node) {
+        if forward.further().instances.contains(node) {
             // Not the loopback address, to which the kernel forwards nothing, nor one before NAT.
             let (machine, published) = (
                 self.model.nodes.get(node)?,
@@ -420,8 +420,8 @@ pub(super) fn beyond_forwards(forward: &Defined<Forward>) -> Option<At<&'static 
         to.proxy_protocol.map(|at| at.with("proxy_protocol")),
         unusual.map(|(_, at)| at.with("listen")),
         name.map(|at| at.with("address")),
-        forward.further.by().map(|at| at.with("by")),
-        forward.further.stack.as_ref().map(|_| to.with("stack")),
+        forward.further().by().map(|at| at.with("by")),
+        forward.further().stack.as_ref().map(|_| to.with("stack")),
     ];
     keys.into_iter().flatten().next()
 }
@@ -653,7 +653,7 @@ fn forward_route<'a>(
     if !forward.vars.is_empty() {
         value.insert("vars".into(), own_vars(&forward.vars));
     }
-    let by = forward.further.by();
+    let by = forward.further().by();
     value.extend(by.map(|name| ("by".into(), text(name))));
     let on = model.nodes_of(&forward.on);
     value.insert("on_nodes".into(), texts(&on));

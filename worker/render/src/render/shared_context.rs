@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tera::Value;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
-use windlass_model::model::{Defined, Model, Site};
+use windlass_model::model::{Defined, DefinedExt as _, Model, Site};
 use windlass_model::secrets::STAND_IN_SECRET;
 
 use super::inputs::Inputs;
@@ -24,7 +24,7 @@ pub(super) fn definitions(model: &Model) -> Arc<Named> {
     let files = model.definitions.iter().map(|(kind, values)| {
         let values = values.iter();
         let files = values.map(|(name, value)| {
-            let files = [&value.file].into_iter().chain(&value.beside);
+            let files = [&value.file].into_iter().chain(value.files_beside());
             (name.to_string(), files.cloned().collect())
         });
         (kind.to_string(), files.collect())

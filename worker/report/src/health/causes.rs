@@ -4,6 +4,7 @@
 use windlass_engine::members::Standing;
 use windlass_model::gate::Probe;
 use windlass_model::ids::{ComponentName, NodeName};
+use windlass_model::model::{DefinedExt as _, DefinedNodeExt as _};
 use windlass_model::reason::ProbeFailure;
 
 use super::facts::HealthFacts;
@@ -252,7 +253,7 @@ impl<'a> FaultGraph<'a> {
     fn backend(&self, status: &SiteStatus) -> Cause<'a> {
         let (model, label) = (&self.facts.topology.model, status.site.as_ref()?);
         let site = model.sites.get(label)?;
-        let stack = site.further.stack.as_deref();
+        let stack = site.further().stack.as_deref();
         let name = stack.unwrap_or_else(|| label.as_str());
         let is_application = |fault: HealthItem<'a>| match fault {
             Watch(reading) => reading

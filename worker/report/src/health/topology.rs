@@ -5,11 +5,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::model::derive;
 use windlass_model::model::http_routing::{Routing, reach};
 use windlass_model::model::names::HostName;
-use windlass_model::model::{Model, address_of, published_address};
-use windlass_render::component::Components;
+use windlass_model::model::{Model, address_of, derive, published_address};
+use windlass_render::component::{Components, FolderExt as _};
 
 use crate::report::site_health::SiteAnswer;
 

@@ -1,7 +1,7 @@
 //! Says how the roll after a merge ended, and what a person must do.
 
 use windlass_engine::effects::{PublicChange, PublicThing};
-use windlass_engine::outcome::{Outcome, RollFailure, StuckNode};
+use windlass_engine::outcome::{Outcome, RollFailure, RollFailureExt as _, StuckNode};
 use windlass_engine::plan::Skipped;
 use windlass_engine::roll::TurnAction;
 use windlass_model::finding::Findings;

@@ -54,8 +54,8 @@ pub use outcome::{PostMerge, repeats, waits};
 pub use post_merge::{comment_merged, notice, noticed, post_merge};
 pub use reply::{answered_comment, reply};
 pub use status::{
-    CommitState, CommitStatus, TypedCommand, status, status_after, status_merged, status_typed,
-    status_waiting,
+    CommitState, CommitStatus, CommitStatusExt, TypedCommand, status, status_after, status_merged,
+    status_typed, status_waiting,
 };
 pub use verdict::counted;
 

@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use windlass_engine::outcome::Outcome;
+use windlass_engine::outcome::{Outcome, OutcomeExt as _};
 use windlass_model::ids::ClusterName;
 
 use super::merged::describe_roll;
@@ -51,8 +51,10 @@ impl CommitStatus {
             context: Self::context_of(cluster),
         }
     }
+}
 
-    #[doc(hidden)]
+#[easy_ext::ext(CommitStatusExt)]
+impl CommitStatus {
     pub fn context_of(cluster: &ClusterName) -> String {
         format!("windlass/{cluster}")
     }

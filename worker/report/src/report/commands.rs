@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::plan::ChangeKind;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
-use windlass_model::release::{Bundle, Part, ReleaseMeta, ReleaseStep};
+use windlass_model::release::{Bundle, Part, ReleaseMeta, ReleaseStep, ReleaseStepExt as _};
 use windlass_model::stored::ReleaseStepKind;
 
 use super::escape::clean;

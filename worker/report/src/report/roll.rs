@@ -1,6 +1,6 @@
 //! Says how a roll ended: what the nodes hold, whether a site is down, and what a person must do.
 
-use windlass_engine::outcome::{Outcome, RollFailure, StuckNode};
+use windlass_engine::outcome::{Outcome, RollFailure, RollFailureExt as _, StuckNode};
 use windlass_engine::plan::Skipped;
 use windlass_engine::regression::Regression;
 use windlass_model::codes::nodes::FENCED;

@@ -125,8 +125,23 @@ impl Resolver {
         missing
     }
 
+    fn servers(&self) -> Result<Vec<NameServerConfig>, NetError> {
+        if self.servers.is_empty() {
+            // Read for each question, because networks change while the worker runs.
+            return Ok(read_system_conf()?.0.name_servers().to_vec());
+        }
+        let server = |at: &SocketAddr| {
+            let mut ways = vec![ConnectionConfig::udp(), ConnectionConfig::tcp()];
+            ways.iter_mut().for_each(|way| way.port = at.port());
+            NameServerConfig::new(at.ip(), true, ways)
+        };
+        Ok(self.servers.iter().map(server).collect())
+    }
+}
+
+#[easy_ext::ext(ResolverExt)]
+impl Resolver {
     /// The first server that has an answer counts.
-    #[doc(hidden)]
     pub async fn look_up<T>(
         &self,
         name: &str,
@@ -160,19 +175,6 @@ impl Resolver {
             };
         }
         DnsLookup::Unknown(silent)
-    }
-
-    fn servers(&self) -> Result<Vec<NameServerConfig>, NetError> {
-        if self.servers.is_empty() {
-            // Read for each question, because networks change while the worker runs.
-            return Ok(read_system_conf()?.0.name_servers().to_vec());
-        }
-        let server = |at: &SocketAddr| {
-            let mut ways = vec![ConnectionConfig::udp(), ConnectionConfig::tcp()];
-            ways.iter_mut().for_each(|way| way.port = at.port());
-            NameServerConfig::new(at.ip(), true, ways)
-        };
-        Ok(self.servers.iter().map(server).collect())
     }
 }
 

@@ -11,7 +11,8 @@ use jiff::Timestamp;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
-use windlass_adapters::node::{Nodes, SshTarget};
+use windlass_adapters::git::source::GitSourceExt as _;
+use windlass_adapters::node::{Nodes, SshTarget, SshTargetExt as _};
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_engine::members::{Standing, Wait};
 use windlass_engine::observed::{AttemptPhase, NodeState, Observed};
@@ -32,7 +33,9 @@ use crate::deploy::fleet::{Fleet as _, SshFleet};
 use crate::health::{HealthCheck, hand_changes, node_system};
 use crate::members::Wanted;
 use crate::periodic::PeriodicTask;
-use crate::roll::cluster_survey::{CommitCredit, Lasting, NodeSurvey, SurveyCache, SurveyFault};
+use crate::roll::cluster_survey::{
+    CommitCredit, Lasting, NodeSurvey, SurveyCache, SurveyCacheExt as _, SurveyFault,
+};
 use crate::roll::{Probes, observe};
 
 /// Between two checks, unless `sweep` is shorter.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use windlass_adapters::store::reports::Report;
+use windlass_engine::outcome::OutcomeExt as _;
 use windlass_model::backoff;
 
 /// An image that CI is still pushing arrives within seconds.

@@ -9,7 +9,7 @@ use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::Store;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{self, Outline, Plan};
+use windlass_engine::plan::{self, Outline, Plan, PlanValueExt as _};
 use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::codes::plan as plan_codes;
 use windlass_model::finding::{Finding, Findings};
@@ -32,8 +32,8 @@ use super::{hold, moved_nodes, quarantine, renamed_cluster, rewound, zone_serial
 use crate::acme::OrderJournal;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::{EventError, of_git};
-use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
-use crate::roll::{Probes, RollPermit, observe, rolling_task};
+use crate::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
+use crate::roll::{Probes, ProbesExt as _, RollPermit, observe, rolling_task};
 
 pub use super::results::EventResult;
 

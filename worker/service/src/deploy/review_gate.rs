@@ -24,7 +24,7 @@ use super::report::Reports;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::EventError;
 use crate::pipeline::plan::old_contents;
-use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
+use crate::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
 use crate::preview::{assemble, outside};
 
 /// A request whose merge is part of the commit to roll.

@@ -20,7 +20,7 @@ use windlass_report::health::{
     ZoneStatus, split_url,
 };
 use windlass_report::report::site_health::SiteAnswer;
-use windlass_report::report::status::ClusterFacts;
+use windlass_report::report::status::{ClusterFacts, ClusterFactsExt as _};
 
 use super::visitor_prober::VisitorProber;
 

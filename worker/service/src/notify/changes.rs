@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use windlass_adapters::store::reports::Report;
-use windlass_engine::outcome::Outcome;
+use windlass_engine::outcome::{Outcome, OutcomeExt as _};
 use windlass_model::ids::Digest;
 use windlass_report::preview::repeats;
 use windlass_report::report::alert::{Alert, AlertKey, AlertKind, Alerts};

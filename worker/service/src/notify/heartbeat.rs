@@ -8,6 +8,7 @@ use reqwest::Method;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use windlass_adapters::store::Store;
+use windlass_adapters::store::notifications::StoreExt as _;
 
 use super::attempt::{NotifyError, SendAttempt, SendOptions, SendRetry};
 use super::http::{self, HttpCall};

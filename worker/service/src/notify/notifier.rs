@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use windlass_adapters::ports::SharedStore;
-use windlass_adapters::store::notifications::NotificationBatch;
+use windlass_adapters::store::notifications::{NotificationBatch, StoreExt as _};
 use windlass_model::ids::ClusterName;
 
 use super::changes::{AnnouncedState, Announcement, ClusterPoll};

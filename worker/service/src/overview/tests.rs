@@ -27,7 +27,9 @@ use super::compat::{ConcernKind, Overview};
 use super::known::KnownCluster;
 use crate::certificates::fixture::{defined, in_use, served_by};
 use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
-use crate::roll::cluster_survey::{ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyFault};
+use crate::roll::cluster_survey::{
+    ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyCacheExt as _, SurveyFault,
+};
 use crate::roll::survey_details::{HealthSnapshot, RollbackTurn, SurveyDetails};
 
 fn vps1() -> NodeName {

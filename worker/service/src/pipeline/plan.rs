@@ -7,13 +7,16 @@ use futures_util::future::join_all;
 use jiff::Timestamp;
 use windlass_adapters::ports::NodeReader;
 use windlass_engine::observed::Observed;
-use windlass_engine::plan::{self, Adopt, Inventory, Outline, Plan, PlanningContext};
+use windlass_engine::plan::{
+    self, Adopt, Inventory, Outline, Plan, PlanCautionsExt as _, PlanningContext,
+};
 use windlass_model::ids::{Digest, NodeName, NodePath};
 use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Release};
 use windlass_model::snapshot::Snapshot;
 
 use super::prepare::{PreparedCommit, RenderedCommit};
+use crate::pipeline::prepare::RenderedCommitExt as _;
 
 /// Options that an operator gives for a plan.
 #[derive(Debug, Clone, Default)]

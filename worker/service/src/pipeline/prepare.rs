@@ -7,7 +7,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
-use windlass_adapters::check::{Cancelled, CheckCache, Checker, Progress};
+use windlass_adapters::check::{Cancelled, CheckCache, Checker, CheckerExt as _, Progress};
 use windlass_adapters::secrets::repository::{self, DecryptedCache};
 use windlass_adapters::secrets::{self, Directories};
 use windlass_engine::members;
@@ -50,14 +50,13 @@ pub struct RenderedCommit {
     pub bundle: Arc<Bundle>,
 }
 
+#[easy_ext::ext(RenderedCommitExt)]
 impl RenderedCommit {
-    #[doc(hidden)]
     pub fn comparison(&self, plan: &Plan) -> Comparison {
         Comparison::new(&self.model, &self.components, &self.bundle, plan)
     }
 
     /// Renders `offers.shows` and `offers.cautions`.
-    #[doc(hidden)]
     pub fn remarks(&self) -> Remarks {
         render::remarks(&self.model, &self.components)
     }
@@ -168,7 +167,7 @@ pub async fn check(
     prepared.findings.extend(of_steps);
     let (mut trials, mut running) = (trials.into_iter(), FuturesUnordered::new());
     loop {
-        for trial in trials.by_ref().take(checker.parallel - running.len()) {
+        for trial in trials.by_ref().take(checker.parallel() - running.len()) {
             running.push(async move {
                 let found = checker
                     .run(&trial.bundle, &cache.checks, &|_| {}, cancel)

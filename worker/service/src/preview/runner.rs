@@ -10,7 +10,7 @@ use windlass_adapters::git::merge::Merged;
 use windlass_adapters::ports::NodeReader;
 use windlass_adapters::secrets;
 use windlass_engine::observed::Observed;
-use windlass_engine::plan::{Inventory, Plan};
+use windlass_engine::plan::{Inventory, Plan, PlanCautionsExt as _};
 use windlass_model::codes::checks;
 use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::model::Model;

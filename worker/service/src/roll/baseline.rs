@@ -22,22 +22,6 @@ const SCRIPT_SECONDS: u32 = 12;
 type Answers = Vec<(ProbeQuery, ProbeAnswer)>;
 
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
-    /// Adds the first part of what each turn is compared with: the machines' facts, which staging
-    /// may change by installing packages.
-    #[doc(hidden)]
-    pub async fn add_baseline(
-        &self,
-        plan: &mut Plan,
-        comparison: impl FnOnce(&Plan) -> Comparison,
-    ) {
-        let is_rolled = !plan.turns.is_empty() && !plan.findings.has_errors();
-        if is_rolled && self.prober.vantage().is_some() {
-            let comparison = comparison(plan);
-            let facts = Box::pin(self.facts(&comparison)).await;
-            RollBaseline::new(comparison, facts, String::new(), Timestamp::now()).store_in(plan);
-        }
-    }
-
     /// The plan's baseline with its second part, the probes. They mostly wait for ports that a
     /// firewall drops, so they run while the nodes are staged.
     pub(super) async fn probed_baseline(&self, plan: &Plan) -> Option<RollBaseline> {
@@ -140,5 +124,23 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         let limit = Duration::from_secs(SCRIPT_SECONDS.into());
         let (_, output) = timeout(limit, running).await.ok()?.ok()?;
         Some(output)
+    }
+}
+
+#[easy_ext::ext(ProbesExt)]
+impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
+    /// Adds the first part of what each turn is compared with: the machines' facts, which staging
+    /// may change by installing packages.
+    pub async fn add_baseline(
+        &self,
+        plan: &mut Plan,
+        comparison: impl FnOnce(&Plan) -> Comparison,
+    ) {
+        let is_rolled = !plan.turns.is_empty() && !plan.findings.has_errors();
+        if is_rolled && self.prober.vantage().is_some() {
+            let comparison = comparison(plan);
+            let facts = Box::pin(self.facts(&comparison)).await;
+            RollBaseline::new(comparison, facts, String::new(), Timestamp::now()).store_in(plan);
+        }
     }
 }

@@ -121,11 +121,6 @@ impl SurveyCache {
         self.with_details(cluster).0
     }
 
-    #[doc(hidden)]
-    pub fn with_details(&self, cluster: &ClusterName) -> (ClusterSurvey, SurveyDetails) {
-        self.0.lock().get(cluster).cloned().unwrap_or_default()
-    }
-
     pub fn change(&self, cluster: &ClusterName, change: impl FnOnce(&mut ClusterSurvey)) {
         self.change_with_details(cluster, |survey, _| change(survey));
     }
@@ -188,5 +183,12 @@ impl SurveyCache {
                 standings: standings.to_vec(),
             }));
         });
+    }
+}
+
+#[easy_ext::ext(SurveyCacheExt)]
+impl SurveyCache {
+    pub fn with_details(&self, cluster: &ClusterName) -> (ClusterSurvey, SurveyDetails) {
+        self.0.lock().get(cluster).cloned().unwrap_or_default()
     }
 }

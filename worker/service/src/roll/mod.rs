@@ -9,7 +9,6 @@ mod comparison;
 pub mod driver;
 mod error;
 mod executor;
-mod gate_loop;
 mod gate_pace;
 mod gates;
 mod instance_gates;
@@ -32,6 +31,7 @@ pub mod turns;
 #[cfg(test)]
 mod tests;
 
+pub use baseline::ProbesExt;
 pub use driver::Driver;
 pub use error::RollError;
 pub use journal::{Journal, JournalError, OpenRoll, RollId, StoreJournal};

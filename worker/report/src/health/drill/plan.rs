@@ -7,8 +7,11 @@ use serde::Serialize;
 use serde_json::Value;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::HostName;
-use windlass_model::model::{Defined, Model, Site, Zone, edge_networks, zone_of};
-use windlass_render::component::Components;
+use windlass_model::model::{
+    Defined, DefinedExt as _, DefinedForwardExt as _, DefinedNodeExt as _, Model, Site, Zone,
+    edge_networks, zone_of,
+};
+use windlass_render::component::{Components, FolderExt as _};
 
 use super::subject::DrillSubject;
 use crate::report::terminal::Layout;
@@ -176,7 +179,7 @@ impl<'a> NodeLoss<'a> {
 
     fn site(&self, site: &Defined<Site>) -> Option<SoleDependency> {
         let model = self.model;
-        let stack = stacks(model).find(|(name, _)| site.further.stack.as_deref() == Some(*name));
+        let stack = stacks(model).find(|(name, _)| site.further().stack.as_deref() == Some(*name));
         let edges = with_role(model, model.cluster.edge.role.as_str());
         self.takes(&model.instances(site))
             .or_else(|| self.stack(stack?.1))

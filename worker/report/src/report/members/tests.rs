@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
+use windlass_engine::members::{ComponentLookPolicyExt as _, ComponentLookStepsExt as _};
 
 mod forged;
 
 use windlass_engine::members::{Answer, ComponentLook, JobKind, Machines, Wait};
-use windlass_engine::observed::{DueMark, NodeObservation, Observed};
+use windlass_engine::observed::{DueMark, NodeObservation, Observed, UnusableRelease};
 use windlass_engine::plan::fixtures::{self, member, node, now, says};
 use windlass_engine::stored::set_rolling_task;
 use windlass_model::gate::Probe;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::stored::WatchView;
+use windlass_model::stored::{Extensible as _, Extension, WatchView};
 
 use crate::report;
 
@@ -115,6 +116,37 @@ fn only_the_three_words_with_their_keys_are_answers() {
     }
     let members = parse("in id=1 members=a,stranger").unwrap().members;
     assert_eq!(Vec::from_iter(members.unwrap()), ["a"]);
+}
+
+#[test]
+fn a_member_with_a_newer_release_is_not_taken_for_lost() {
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Newer(u8);
+    impl Extension for Newer {
+        const NAME: &str = "newer";
+        const VERSION: u32 = 1;
+        const REQUIRED: bool = true;
+    }
+    let mut state = Scene::new(IN).observed.state(&node("c")).unwrap().clone();
+    let release = state.current.as_mut().unwrap();
+    release.set_extension(&Newer(1)).unwrap();
+    let newer = UnusableRelease::of(&state).unwrap().to_string();
+    for (why, acts) in [("another host key", true), (newer.as_str(), false)] {
+        let scene = |said| {
+            let mut scene = Scene::new(IN);
+            scene.say(said);
+            let refused = NodeObservation::Refused(why.to_owned());
+            scene.observed.nodes.insert(node("c"), refused);
+            scene
+        };
+        let steps = scene(["in id=x", "none", ""]).due(true);
+        assert_eq!(!steps.is_empty(), acts, "{steps:?}");
+        scene(["out id=x position=7", "out id=x position=9", ""]).with(|look| {
+            assert_eq!(look.decide(true).choice.is_some(), acts);
+            assert_eq!(look.choose(&node("b")).is_some(), acts);
+            assert_eq!(!look.notes().is_empty(), acts);
+        });
+    }
 }
 
 #[test]

@@ -71,14 +71,16 @@ impl ClusterFacts {
         nodes.collect()
     }
 
-    /// Whether the machine does not answer, as opposed to refusing the login.
-    #[doc(hidden)]
-    pub fn is_dark(seen: &NodeObservation) -> bool {
-        matches!(NodeStand::of(Some(seen), None), NodeStand::Away(_))
-    }
-
     /// Whether a node holds the commit that the others hold, where that is known.
     pub fn is_current(&self, node: &NodeName) -> Option<bool> {
         self.held.as_ref().map(|held| held.nodes.contains(node))
+    }
+}
+
+#[easy_ext::ext(ClusterFactsExt)]
+impl ClusterFacts {
+    /// Whether the machine does not answer, as opposed to refusing the login.
+    pub fn is_dark(seen: &NodeObservation) -> bool {
+        matches!(NodeStand::of(Some(seen), None), NodeStand::Away(_))
     }
 }

@@ -81,16 +81,6 @@ impl TargetConfig {
         kind.check(self.unencrypted)
     }
 
-    #[doc(hidden)]
-    pub async fn send(
-        &self,
-        notification: &Notification,
-        options: &SendOptions,
-    ) -> Result<(), NotifyError> {
-        self.send_to_rest(notification, options, ServedRecipients::default())
-            .await
-    }
-
     pub(super) async fn send_to_rest(
         &self,
         notification: &Notification,
@@ -102,5 +92,17 @@ impl TargetConfig {
         let mut attempt = SendAttempt::new(options, self.unencrypted);
         attempt.served = served;
         attempt.finish(kind.send(notification, &attempt)).await
+    }
+}
+
+#[easy_ext::ext(TargetConfigExt)]
+impl TargetConfig {
+    pub async fn send(
+        &self,
+        notification: &Notification,
+        options: &SendOptions,
+    ) -> Result<(), NotifyError> {
+        self.send_to_rest(notification, options, ServedRecipients::default())
+            .await
     }
 }

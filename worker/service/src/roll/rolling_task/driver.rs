@@ -61,12 +61,17 @@ impl<N: NodeWriter, P: Prober, S: RollingSupervisor> RollingDriver<'_, N, P, S> 
 
     /// Drives an abandoned run to its end, or leaves it untouched for a version that can.
     pub async fn resume(&self, run: &str) -> Result<(), RollingError> {
+        self.understands_releases().await?;
+        self.drive(run).await
+    }
+
+    async fn understands_releases(&self) -> Result<(), RollingError> {
         let nodes = self.conditions.nodes.iter();
         let states = join_all(nodes.map(|node| self.client.nodes.glance(node))).await;
         if let Some(unusable) = states.iter().flatten().find_map(UnusableRelease::of) {
             return Err(RollingError::Stopped(Obstacle::Release(unusable)));
         }
-        self.drive(run).await
+        Ok(())
     }
 
     /// Drives an open run to its end.
@@ -93,6 +98,8 @@ impl<N: NodeWriter, P: Prober, S: RollingSupervisor> RollingDriver<'_, N, P, S> 
         match &result {
             Err(RollingError::Busy(..)) => return result,
             Err(error @ (RollingError::Failed(node, _) | RollingError::NotReady(node, _))) => {
+                // A node that was rebooting when the run was resumed has not been checked yet.
+                self.understands_releases().await?;
                 ending = "failed";
                 // Before the run is closed, so that a crash cannot lose the alert.
                 self.report(&records, node, error).await;

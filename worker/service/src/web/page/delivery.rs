@@ -2,6 +2,7 @@
 
 use jiff::Zoned;
 use windlass_adapters::store::Store;
+use windlass_adapters::store::notifications::StoreExt as _;
 use windlass_report::report::times::moment;
 
 /// Safe as HTML: a target's name has only letters, digits, `-` and `_`.
