@@ -71,7 +71,7 @@ pub struct Command {
     pub timeout: u32,
 }
 
-/// A check: a program asked whether the candidate is good. Judged by `windlass_render::check::judge` from the exit
+/// A check: a program asked whether the candidate is good. Judged by `crate::check::judge` from the exit
 /// status *and* the output, on the worker and on the node alike.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Check {

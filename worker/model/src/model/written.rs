@@ -36,6 +36,7 @@ extra_keys! {
     #[schemars(rename = "Cluster")]
     pub struct ClusterKeys {
         internal: Option<Several<Label>>,
+        #[schemars(skip)]
         policy: WrittenPolicy,
         acme: Option<Extended<Acme, AcmeKeys>>,
         components: BTreeMap<ComponentName, WrittenOverride>,
@@ -46,6 +47,7 @@ extra_keys! {
     #[derive(Debug, Default, PartialEq, Eq, JsonSchema)]
     #[schemars(rename = "Acme")]
     struct AcmeKeys {
+        #[schemars(skip)]
         dns: Option<WrittenChallengeZone>,
     }
 }
