@@ -89,7 +89,8 @@ impl<T: JsonSchema, X: JsonSchema> JsonSchema for Extended<T, X> {
     }
 }
 
-/// A key that both have is described by the base, unless the extra field has a doc comment.
+/// A key that both have is described by the base, unless the extra field or its inlined type has a
+/// doc comment. `#[schemars(skip)]` always leaves it to the base.
 fn merged(
     mut base: Schema,
     extra: fn(&mut SchemaGenerator) -> Schema,
