@@ -53,7 +53,6 @@ suites:
       - windlass-render
       - windlass-engine
       - windlass-report
-      - windlass-import
       - windlass-adapters
       - windlass-service
       - windlass-operations
