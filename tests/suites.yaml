@@ -110,6 +110,7 @@ suites:
       - worker/tests/surface/
       - worker/model/src/backoff.rs
       - worker/model/src/codes/
+      - worker/model/src/collect.rs
       - worker/model/src/finding.rs
       - worker/model/src/ids.rs
       - worker/model/src/percent.rs

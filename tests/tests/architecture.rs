@@ -17,7 +17,7 @@ const MODULE_ORDER: [(&str, &[&[&str]]); 4] = [
     (
         "model",
         &[
-            &["ids", "backoff", "percent", "shell"],
+            &["ids", "backoff", "collect", "percent", "shell"],
             &["reason"],
             &["fence"],
             &["codes"],

@@ -7,6 +7,7 @@ use windlass_adapters::git::merge::Merged;
 use windlass_engine::effects::{self, Surface};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{Inventory, Plan};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Severity;
 use windlass_model::ids::NodeName;
 use windlass_operations::console::Console as _;
@@ -150,7 +151,7 @@ fn differences(old: &RenderedCommit, new: &RenderedCommit) -> Diffs {
         let files = diff::releases(before, after, &Fingerprints(&key));
         (node.clone(), files)
     });
-    nodes.filter(|(_, files)| !files.is_empty()).collect()
+    nodes.filter(|(_, files)| !files.is_empty()).collect_map()
 }
 
 /// The sentences of the comment.

@@ -9,6 +9,7 @@ use windlass_adapters::ports::NodeReader as _;
 use windlass_engine::effects::new_ports;
 use windlass_engine::observed::Observed;
 use windlass_model::codes::plan::NOT_LISTENING;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
@@ -32,7 +33,7 @@ pub(super) async fn find(
     let queries = queried
         .into_iter()
         .map(async |node| Some((node, nodes.listening(node).await.ok()?)));
-    let listening: BTreeMap<_, _> = join_all(queries).await.into_iter().flatten().collect();
+    let listening: BTreeMap<_, _> = join_all(queries).await.into_iter().flatten().collect_map();
     let mut findings = Findings::default();
     for site in &needed {
         let is_silent = |node: &&NodeName| {

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::model::names::DomainName;
 
@@ -85,7 +86,7 @@ impl ImportDraft {
             let covered: BTreeMap<String, String> = hosts
                 .iter()
                 .filter_map(|host| Some((format!("*.{}", host.split_once('.')?.1), host.clone())))
-                .collect();
+                .collect_map();
             hosts = self.remove(|_, item| {
                 let (wildcard, host) = item
                     .hosts

@@ -5,6 +5,7 @@
 pub mod acme;
 pub mod backoff;
 pub mod codes;
+pub mod collect;
 pub mod encrypted_secrets;
 pub mod fence;
 pub mod finding;

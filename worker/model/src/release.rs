@@ -18,6 +18,7 @@ use globset::{GlobBuilder, GlobMatcher};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::collect::CollectMap as _;
 use crate::finding::Finding;
 use crate::gate::{Gate, Sources};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
@@ -220,7 +221,7 @@ impl ReleaseMeta {
                 (takes_all && file.component == *name)
                     || globs.iter().any(|glob| glob.is_match(path.as_str()))
             })
-            .collect()
+            .collect_map()
     }
 }
 

@@ -2,6 +2,7 @@
 //! working tree. What cannot be a definition (symlinks, submodules, files too large to read) is
 //! kept as such, so that the loader reports it instead of silently missing it.
 
+use crate::collect::CollectMap as _;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -114,7 +115,7 @@ impl Snapshot {
                     SnapshotEntry::File(Arc::from(text.as_bytes())),
                 )
             })
-            .collect();
+            .collect_map();
         Self {
             commit: commit.to_owned(),
             entries,

@@ -15,6 +15,7 @@ use windlass_adapters::probe::NetProber;
 use windlass_adapters::secrets::{Directories, keys};
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::plan::base_commit;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::model::{self, Loaded, Model};
 use windlass_model::release::Bundle;
@@ -230,7 +231,7 @@ impl Checkout {
             Err(why) => {
                 let locked_out = |name| (name, NodeObservation::Unreachable(why.clone()));
                 Observed {
-                    nodes: real.into_iter().map(locked_out).collect(),
+                    nodes: real.into_iter().map(locked_out).collect_map(),
                     ..Observed::default()
                 }
             }

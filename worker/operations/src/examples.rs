@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use windlass_adapters::node::SshTarget;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 
@@ -21,7 +22,7 @@ pub fn example_nodes(
         let why = format!("{host} is an example address: put your machine's into {file}");
         is_example(host).then(|| (name.clone(), why))
     };
-    targets.iter().filter_map(example).collect()
+    targets.iter().filter_map(example).collect_map()
 }
 
 fn is_example(host: &str) -> bool {

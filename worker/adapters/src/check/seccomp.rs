@@ -13,6 +13,7 @@ use seccompiler::{
     BackendError, BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition,
     SeccompFilter, SeccompRule, TargetArch, sock_filter,
 };
+use windlass_model::collect::CollectMap as _;
 
 /// The number of the open file from which bubblewrap reads the filter.
 pub(super) const NUMBER: &str = "8";
@@ -147,7 +148,7 @@ fn rules() -> Result<BTreeMap<i64, Vec<SeccompRule>>, BackendError> {
         SeccompCondition::new(argument, SeccompCmpArgLen::Dword, operator, value)
     };
     let mut rules: BTreeMap<i64, Vec<SeccompRule>> =
-        REFUSED.iter().map(|call| (*call, Vec::new())).collect();
+        REFUSED.iter().map(|call| (*call, Vec::new())).collect_map();
     let mut clone = Vec::new();
     for flag in NAMESPACES {
         let flag = u64::from(flag.unsigned_abs());

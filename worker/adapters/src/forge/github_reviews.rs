@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use windlass_model::collect::CollectMap as _;
 
 use super::github::GitHub;
 use super::github_comments::join;
@@ -107,7 +108,7 @@ impl GitHub {
         let sent = reviews.into_iter().filter(|it| it.submitted_at.is_some());
         let mut joined: BTreeMap<u64, Comment> = sent
             .map(|review| (review.id, review.comment(Comment::UNNUMBERED, &edits)))
-            .collect();
+            .collect_map();
         for line in lines {
             let review = line.pull_request_review_id;
             let review = review.and_then(|review| joined.get_mut(&review));

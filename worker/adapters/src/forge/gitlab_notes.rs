@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use windlass_model::collect::CollectMap as _;
 
 use super::http::Http;
 use super::json::{User, account, known, plain, time};
@@ -102,5 +103,5 @@ async fn edits(http: &Http, notes: &[u64]) -> Result<BTreeMap<u64, Option<Timest
         };
         Some((*id, edited))
     };
-    Ok(notes.iter().filter_map(edited).collect())
+    Ok(notes.iter().filter_map(edited).collect_map())
 }

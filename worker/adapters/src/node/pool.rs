@@ -10,6 +10,7 @@ use std::time::Instant;
 
 use tempfile::TempDir;
 use tokio::sync::{Mutex, Semaphore};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::model::{DefinedNodeExt as _, Model};
 
@@ -62,7 +63,7 @@ impl Pool {
                 };
                 (node, slot)
             })
-            .collect();
+            .collect_map();
         Ok(Self {
             login,
             dir,

@@ -10,6 +10,7 @@ use std::{fs, io};
 use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD};
 use sha2::{Digest as _, Sha256};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::model::definitions::Node;
 use windlass_model::model::{Model, address_of};
@@ -50,7 +51,7 @@ impl SshTarget {
             }
             Some((name.clone(), target))
         });
-        targets.collect()
+        targets.collect_map()
     }
 
     /// Whether `ssh` names one of the node's host keys in this text, by its fingerprint.
@@ -112,7 +113,7 @@ impl SshTarget {
                 format!("ssh {jump}{port}{}@{}", target.user, target.host),
             )
         };
-        targets.iter().map(login).collect()
+        targets.iter().map(login).collect_map()
     }
 }
 

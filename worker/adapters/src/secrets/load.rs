@@ -8,6 +8,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use windlass_model::codes::{Code, checks};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::model::Model;
 use windlass_model::secrets::{CertificateFacts, RenderSecrets, SecretText};
@@ -194,7 +195,7 @@ fn files(directory: Option<&Path>, findings: &mut Findings) -> BTreeMap<String, 
         let wanted = !name.starts_with('.') && name.chars().all(allowed) && entry.path().is_file();
         wanted.then(|| (name, entry.path()))
     };
-    entries.flatten().filter_map(named).collect()
+    entries.flatten().filter_map(named).collect_map()
 }
 
 /// The text of one file. A file that other users can read is a warning, not an error.

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::Model;
 use windlass_model::release::{OfferedPort, PortRange};
@@ -30,14 +31,14 @@ impl Permissions {
         let components = model.cluster.components.iter();
         let nodes = model.nodes.iter();
         Self {
-            given: given.collect(),
+            given: given.collect_map(),
             telling: offered.iter().map(|port| port.component.clone()).collect(),
             of_cluster: components
                 .map(|(name, own)| (name.clone(), own.vars.clone()))
-                .collect(),
+                .collect_map(),
             of_nodes: nodes
                 .map(|(name, node)| (name.clone(), node.vars.clone()))
-                .collect(),
+                .collect_map(),
         }
     }
 

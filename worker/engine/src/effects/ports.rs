@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::ids::NodeName;
 use windlass_model::model::{Model, published_address};
@@ -28,7 +29,7 @@ impl PublicPorts {
         let mut ports = Self {
             nodes: nodes
                 .map(|name| (name.clone(), published_address(model, name)))
-                .collect(),
+                .collect_map(),
             open: BTreeMap::new(),
             permissions: Permissions::new(model, offered),
         };
@@ -121,13 +122,13 @@ impl PublicPorts {
         let renamed: BTreeMap<IpAddr, &NodeName> = others
             .filter(|(name, _)| !self.nodes.contains_key(*name))
             .filter_map(|(name, address)| Some(((*address)?, name)))
-            .collect();
+            .collect_map();
         let nodes = self.nodes.iter().filter_map(|(name, address)| {
             let same = other.nodes.get_key_value(name).map(|(name, _)| name);
             let same = same.or_else(|| renamed.get(&(*address)?).copied());
             Some((name, same?))
         });
-        nodes.collect()
+        nodes.collect_map()
     }
 }
 

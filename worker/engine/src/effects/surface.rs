@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::model::Model;
 use windlass_model::release::OfferedPort;
@@ -62,7 +63,7 @@ impl Surface {
         Self {
             sites,
             guards,
-            certificates: certificates.collect(),
+            certificates: certificates.collect_map(),
             records: PublicRecords::new(model),
             ports: PublicPorts::new(model, ports),
         }

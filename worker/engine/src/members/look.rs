@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::release::{Members, ReleaseComponent};
 
@@ -159,7 +160,7 @@ impl<'a> ComponentLook<'a> {
             is_read_only: UnusableRelease::among(observed).is_some(),
         };
         let answers = observed.nodes.keys();
-        look.table.answers = answers.map(|n| (n.clone(), look.answer(n))).collect();
+        look.table.answers = answers.map(|n| (n.clone(), look.answer(n))).collect_map();
         look.learn();
         look
     }

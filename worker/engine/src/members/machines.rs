@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::gate::{DnsExpect, Gate, Probe};
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::Model;
@@ -26,7 +27,7 @@ impl Machines {
             let own = node.addresses.values().map(|address| address.value);
             (name.clone(), own.collect())
         });
-        let by_node: BTreeMap<NodeName, BTreeSet<IpAddr>> = by_node.collect();
+        let by_node: BTreeMap<NodeName, BTreeSet<IpAddr>> = by_node.collect_map();
         let addresses = by_node.iter().flat_map(|(name, own)| {
             own.iter()
                 .map(|address| (address.to_string(), name.clone()))
@@ -34,7 +35,7 @@ impl Machines {
         Self {
             cluster: former.chain([model.cluster.name.clone()]).collect(),
             order: model.in_order().map(|(name, _)| name.clone()).collect(),
-            addresses: addresses.collect(),
+            addresses: addresses.collect_map(),
             addresses_by_node: by_node,
         }
     }

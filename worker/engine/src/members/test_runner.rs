@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::ids::{Digest, NodeName};
 use windlass_model::model::Model;
@@ -136,7 +137,7 @@ fn trial(test: &Test<'_>, mut release: Release, wanted: &At<String>) -> Option<S
         fail_on: None,
         finding: Some("(?m)^(?<message>state says .*)".to_owned()),
         on: CheckOn::Worker,
-        scripts: programs.collect(),
+        scripts: programs.collect_map(),
     }];
     release.meta.files.retain(|_, file| !file.fetched);
     for (path, text) in &given.files {

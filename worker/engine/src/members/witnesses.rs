@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 
 use super::stored_note::{Membership, NoteLine, StoredNote};
@@ -110,8 +111,8 @@ impl<'a> Witnesses<'a> {
         let founded = self.newest(|copy| Some(&copy.founded), |_, founded| *founded);
         let waits = self.newest(|copy| Some(&copy.waits), |_, _| true);
         StoredNote {
-            machines: parts.collect(),
-            addresses: addresses.collect(),
+            machines: parts.collect_map(),
+            addresses: addresses.collect_map(),
             begins: begins.unwrap_or_default(),
             wanted: self.wanted().unwrap_or_default(),
             founded: founded.unwrap_or_default(),

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodePath;
 use windlass_model::release::{FileMeta, ReleaseMeta};
 
@@ -103,7 +104,7 @@ fn sources<'a>(
     let gone = gone.filter(|input| !target.sources.contains_key(*input));
     now.chain(gone.map(|input| (input.as_str(), "removed")))
         .filter(|(input, _)| is_comparable(input, base, target))
-        .collect()
+        .collect_map()
 }
 
 /// A release lists only the sources that fed its files. If just one of two releases lists a file of

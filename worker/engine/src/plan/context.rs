@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use serde_json::Value;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::regressions::RegressionPolicy;
 use windlass_model::model::{
@@ -74,7 +75,7 @@ impl PlanningContext {
             .sites
             .iter()
             .filter_map(|(name, site)| Some((name.to_string(), site_check(model, site)?)))
-            .collect();
+            .collect_map();
         context
     }
 
@@ -98,7 +99,7 @@ impl PlanningContext {
             let jumps = std::iter::once(first).chain(further);
             (node.clone(), jumps.cloned().collect())
         });
-        all.collect()
+        all.collect_map()
     }
 
     /// Whether `from` asks the instance on `node` at another address or for another answer than

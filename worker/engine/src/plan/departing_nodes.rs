@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use windlass_model::codes::plan as codes;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Finding;
 use windlass_model::ids::{ComponentName, NodeName};
 
@@ -86,7 +87,7 @@ fn renamed<'a>(input: &Input<'a>) -> BTreeMap<&'a str, &'a str> {
         }
         NodeObservation::Unreachable(_) | NodeObservation::Refused(_) => None,
     });
-    renamed.collect()
+    renamed.collect_map()
 }
 
 /// How many backends the roll removes though the definitions do not say so. A renamed machine keeps

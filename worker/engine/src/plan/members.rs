@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_model::codes::plan as codes;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Finding;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::SkipReason;
@@ -72,7 +73,7 @@ impl<'a> System<'a> {
         });
         let members: Vec<NodeName> = members.cloned().collect();
         let all_answer = members.iter().all(|node| observed.state(node).is_some());
-        Witnesses::hear(copies.collect(), (&members, all_answer), self.input.now).1
+        Witnesses::hear(copies.collect_map(), (&members, all_answer), self.input.now).1
     }
 
     fn held(&self, node: &NodeName) -> Option<&'a ReleaseComponent> {

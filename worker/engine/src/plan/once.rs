@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::fence::generation;
 use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
 use windlass_model::release::{ReleaseMeta, ReleaseMetaExt as _};
@@ -28,7 +29,7 @@ impl<'a> Holders<'a> {
     pub(super) fn new(input: &Input<'a>, context: &PlanningContext, name: &ComponentName) -> Self {
         let digests = |release: &'a ReleaseMeta| -> Digests<'a> {
             let files = release.once_files(name).into_iter();
-            files.map(|(path, file)| (path, file.digest)).collect()
+            files.map(|(path, file)| (path, file.digest)).collect_map()
         };
         let holder = |node: &NodeName, target: &'a ReleaseMeta| {
             let state: &'a NodeState = input.observed.state(node)?;
@@ -44,7 +45,7 @@ impl<'a> Holders<'a> {
         Self(
             releases
                 .filter_map(|(node, release)| Some((node, holder(node, &release.meta)?)))
-                .collect(),
+                .collect_map(),
         )
     }
 

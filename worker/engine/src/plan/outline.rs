@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::{Model, Node, Policy};
@@ -87,10 +88,10 @@ impl Outline {
                 .as_ref()
                 .map(|at| at.value.clone()),
             order: model.in_order().map(|(name, _)| name.clone()).collect(),
-            roles: roles.collect(),
+            roles: roles.collect_map(),
             retired: retired.map(|(name, _)| name.clone()).collect(),
-            jumps: jumps.collect(),
-            addresses: addresses.collect(),
+            jumps: jumps.collect_map(),
+            addresses: addresses.collect_map(),
             policy: model.cluster.policy.clone(),
             inventory: Inventory::from_model(model),
         }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_model::codes::plan as codes;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::fence::next_generation;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::gate::{Gate, GateScope, Sources};
@@ -132,7 +133,7 @@ fn sources(input: &Input<'_>, plan: &Plan) -> Sources {
     let known = gates.filter_map(|subject| input.bundle.sources.get_key_value(subject));
     known
         .map(|(subject, sources)| (subject.clone(), sources.clone()))
-        .collect()
+        .collect_map()
 }
 
 fn timing(policy: &Policy) -> Timing {
@@ -203,7 +204,7 @@ fn known(
         (!labels.is_empty()).then(|| (node.clone(), labels))
     });
     KnownGates {
-        gates: gates.collect(),
+        gates: gates.collect_map(),
         insists: input.retry,
     }
 }
@@ -285,7 +286,9 @@ fn turn(
         forward,
         backward,
         gates: gates(base, target),
-        units: units.map(|c| (c.name.clone(), c.units.clone())).collect(),
+        units: units
+            .map(|c| (c.name.clone(), c.units.clone()))
+            .collect_map(),
         adopt: adopted(input, node, &changes, replaced),
         serials: BTreeMap::new(),
         company: Vec::new(),

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::gate::{Gate, GateScope, Probe, Source, SourceKind};
 use windlass_model::ids::{ComponentName, NodeName};
@@ -147,7 +148,7 @@ impl<'a> SiteGates<'a> {
                 let used = applications.range(range);
                 used.map(|((node, port), _)| ((node, *port), &offer.component))
             })
-            .collect();
+            .collect_map();
         Self {
             input,
             context,
@@ -391,7 +392,7 @@ impl Turn {
 fn confirms_unjudged(plan: &Plan) -> bool {
     let waves: BTreeMap<&NodeName, usize> = (plan.waves.iter().enumerate())
         .flat_map(|(index, wave)| wave.iter().map(move |node| (node, index)))
-        .collect();
+        .collect_map();
     plan.turns.iter().any(|(edge, turn)| {
         turn.awaited(plan)
             .any(|node| waves.get(node) > waves.get(edge))

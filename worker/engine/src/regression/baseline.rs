@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 
 use super::comparison::Comparison;
@@ -44,7 +45,7 @@ impl RollBaseline {
     pub fn behaviour(&self, now: Timestamp) -> Option<Behaviour> {
         (now.duration_since(self.taken) < MAX_AGE).then(|| Behaviour {
             machines: self.machines.clone(),
-            answers: self.answers.iter().cloned().collect(),
+            answers: self.answers.iter().cloned().collect_map(),
         })
     }
 }

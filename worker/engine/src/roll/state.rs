@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Findings;
 use windlass_model::ids::NodeName;
 
@@ -139,7 +140,7 @@ impl RollState {
             holder: String::new(),
             fence: plan.fence,
             tokens: BTreeMap::new(),
-            nodes: plan.turns.keys().map(fresh).collect(),
+            nodes: plan.turns.keys().map(fresh).collect_map(),
             failure: None,
             cancelled: false,
             newer: None,

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use windlass_model::collect::CollectMap as _;
+
 use super::acl::{Acl, NamedAcls};
 use super::config::{CfgLine, CfgSection};
 use super::endpoint::ProxyEndpoint;
@@ -129,7 +131,7 @@ fn variables(section: &CfgSection) -> BTreeMap<String, String> {
     variables
         .into_iter()
         .filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned())))
-        .collect()
+        .collect_map()
 }
 
 /// With `use_backend be_%[req.hdr(host)]`, the backends name the hosts.

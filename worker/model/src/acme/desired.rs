@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 
+use crate::collect::CollectMap as _;
 use crate::ids::{Digest, NodeName};
 use crate::model::acme::{Authority, KeyType, Ordered};
 use crate::model::http_routing::{RoutedAddress, Routing, reach_through};
@@ -191,7 +192,7 @@ fn name_servers(model: &Model) -> BTreeMap<DomainName, Vec<HostName>> {
     let servers = |zone: &Zone| zone.nameservers.iter().map(|at| at.value.clone()).collect();
     let all = model.zones.iter();
     all.map(|(name, zone)| (name.clone(), servers(zone)))
-        .collect()
+        .collect_map()
 }
 
 fn dns(model: &Model, certificate: &Certificate) -> Option<Dns> {
@@ -216,7 +217,7 @@ fn dns(model: &Model, certificate: &Certificate) -> Option<Dns> {
     Some(Dns {
         primary: servers(model, &definition.primary).into_iter().next()?,
         secondaries: servers(model, definition.answering()),
-        names: names.collect(),
+        names: names.collect_map(),
         zone,
     })
 }

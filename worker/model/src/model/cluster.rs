@@ -17,6 +17,7 @@ use super::recipient::Recipient;
 use super::regressions::{OnRegression, RegressionId, RegressionPolicy};
 use super::scalars::{OneOrMany, Percent, Seconds, Several};
 use super::selector::Selector;
+use crate::collect::CollectMap as _;
 use crate::ids::{ClusterName, ComponentName, NodeName};
 use crate::yaml::At;
 
@@ -127,7 +128,7 @@ pub(super) fn variables_of(
     written: &BTreeMap<ComponentName, WrittenOverride>,
 ) -> BTreeMap<ComponentName, ComponentOverride> {
     let plain = |(name, WrittenOverride { vars, .. })| (name, ComponentOverride { vars });
-    written.clone().into_iter().map(plain).collect()
+    written.clone().into_iter().map(plain).collect_map()
 }
 
 /// How a roll proceeds, and what stops it.

@@ -12,6 +12,7 @@ use super::record_set::{
 use super::scalars::Seconds;
 use super::zone::{RecordType, Zone};
 use super::{Defined, Model, Node, Site, address_of, challenge, rdata, zone_of};
+use crate::collect::CollectMap as _;
 use crate::finding::Location;
 use crate::yaml::At;
 
@@ -42,14 +43,14 @@ pub fn zones(model: &Model) -> BTreeMap<&DomainName, Vec<RecordSet>> {
     challenge::publish(model, &mut zones);
     complete_wildcards(model, &mut zones, &edge, wildcards);
     let in_order = |(name, sets): (_, Sets)| (name, sets.into_values().collect());
-    zones.into_iter().map(in_order).collect()
+    zones.into_iter().map(in_order).collect_map()
 }
 
 fn written(model: &Model) -> BTreeMap<&DomainName, Sets> {
     let zones = model.zones.iter();
     zones
         .map(|(name, zone)| (name, own_records(model, name, zone)))
-        .collect()
+        .collect_map()
 }
 
 /// By host, with `edge.aliases`: what it is an alias of, or why it cannot be one.
@@ -116,7 +117,7 @@ fn aliases<'a>(model: &'a Model, zones: &BTreeMap<&DomainName, Sets>) -> Aliases
         };
         Some((host.as_str(), alias.map_err(|why| (why, site.place(host)))))
     });
-    aliases.collect()
+    aliases.collect_map()
 }
 
 fn own_records(model: &Model, name: &DomainName, zone: &Defined<Zone>) -> Sets {
@@ -247,7 +248,7 @@ fn complete_wildcards<'a>(
         let names = sets.keys().flat_map(|(owner, _)| upwards(owner));
         let hidden: BTreeMap<String, _> = names
             .filter_map(|name| Some((name.to_owned(), parents.get(upwards(name).nth(1)?)?)))
-            .collect();
+            .collect_map();
         for (owner, (ttl, from)) in hidden {
             let host = format!("{owner}.{zone}");
             let is_taken = of_sites.contains(host.as_str()) || model.zones.contains_key(&*host);

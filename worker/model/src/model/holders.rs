@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::names::{HostName, Label};
 use super::{Defined, Model, Site};
+use crate::collect::CollectMap as _;
 
 type Named<'a> = (&'a Label, &'a Defined<Site>);
 
@@ -85,7 +86,7 @@ pub(super) fn derive_holders(model: &mut Model) {
             let (holder, _) = by_host.holder(host.as_str())?;
             (holder != name).then(|| (HostName::clone(host), holder.clone()))
         });
-        (name.clone(), holders.collect())
+        (name.clone(), holders.collect_map())
     });
     let found: Vec<(Label, BTreeMap<HostName, Label>)> = found.collect();
     for (name, holders) in found {

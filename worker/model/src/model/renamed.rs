@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::{Defined, Model, Node};
+use crate::collect::CollectMap as _;
 use crate::ids::NodeName;
 
 type Found<'a> = Vec<(&'a NodeName, &'a Defined<Node>)>;
@@ -17,7 +18,7 @@ impl Model {
             let (back, _) = alone_with_its_key(node, &removed)?;
             (back == *old).then(|| ((*old).clone(), name.clone()))
         });
-        renamed.collect()
+        renamed.collect_map()
     }
 
     fn only_here(&self, other: &Self) -> Found<'_> {

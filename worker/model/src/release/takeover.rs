@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use globset::{GlobBuilder, GlobMatcher};
 
 use super::{Question, ReleaseMeta};
+use crate::collect::CollectMap as _;
 use crate::ids::{ComponentName, Digest, NodePath};
 
 impl Question {
@@ -34,7 +35,7 @@ impl Questions {
         let files = release.files.iter().filter(|(path, _)| is_new(path));
         let files: BTreeMap<NodePath, (Digest, bool)> = files
             .map(|(path, file)| (path.clone(), (file.digest, file.secret)))
-            .collect();
+            .collect_map();
         let had = |name: &ComponentName| {
             before.is_some_and(|old| old.components.iter().any(|own| &own.name == name))
         };

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use windlass_adapters::git::{blobs, checkout};
+use windlass_model::collect::CollectMap as _;
 
 use super::catalog::{ComponentCatalog, ShippedCopy};
 use super::files::{self, BlobIds, FolderFiles, blob_ids};
@@ -109,6 +110,6 @@ fn unreleased(
     });
     Ok(MergeBase {
         ids: origin.files.clone(),
-        files: files.collect(),
+        files: files.collect_map(),
     })
 }

@@ -9,6 +9,7 @@ use flate2::read::GzDecoder;
 use include_dir::{Dir, DirEntry};
 use schemars::JsonSchema;
 use serde::Deserialize;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::yaml;
 use windlass_render::component::format::Selector;
 
@@ -101,7 +102,7 @@ impl ComponentCatalog {
         let archives: BTreeMap<&Path, &[u8]> = folder
             .flat_map(Dir::files)
             .map(|file| (file.path(), file.contents()))
-            .collect();
+            .collect_map();
         let releases = archives.into_iter().map(|(path, bytes)| {
             release(path, bytes).with_context(|| format!("cannot read {}", path.display()))
         });

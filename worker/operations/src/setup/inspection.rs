@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use anyhow::{Context as _, Result, ensure};
 use ipnet::IpNet;
+use windlass_model::collect::CollectMap as _;
 
 use super::login::Login;
 
@@ -84,7 +85,9 @@ impl Inspection {
                 .collect(),
             // A VPN's two halves of the default route are no networks in use.
             routes: routes.filter(|route| route.prefix_len() >= 8).collect(),
-            services: services.filter(|(port, _)| *port != arrival.1).collect(),
+            services: services
+                .filter(|(port, _)| *port != arrival.1)
+                .collect_map(),
         })
     }
 }

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::release::{Bundle, Release};
@@ -307,7 +308,7 @@ fn changed_values(file: &str, base: &Snapshot, result: &Snapshot) -> Vec<ValueTa
     let lines = LinesKnown::new(before, after);
     let values = single_values(file, before.as_bytes()).into_iter();
     let values = values.map(|value| (value.path, before.get(value.range).unwrap_or_default()));
-    let values: BTreeMap<Vec<String>, &str> = values.collect();
+    let values: BTreeMap<Vec<String>, &str> = values.collect_map();
     let is_component = file.starts_with("components/");
     let mut changed = Vec::new();
     if old.is_none() && !is_component && !base.entries.is_empty() {

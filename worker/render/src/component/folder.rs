@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::model::clauses::{Clause, single_path};
@@ -96,7 +97,7 @@ impl Folder {
             let members = self.members(model);
             members.map(move |(node, _)| (entry.stored_name(node), entry))
         });
-        all.collect()
+        all.collect_map()
     }
 
     /// The secrets that it only names, each with the place that names it.

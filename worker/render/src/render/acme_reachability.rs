@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde_json::Value as Json;
 use tera::Value;
 use windlass_model::codes::components as codes;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Finding, Location};
 use windlass_model::model::names::CertName;
 use windlass_model::model::{Certificate, Defined, Model};
@@ -49,7 +50,7 @@ pub(super) fn challenges(model: &Model) -> Arc<Named> {
 pub(super) fn unreachable_paths(model: &Model) -> Vec<Finding> {
     let proven: BTreeMap<&str, &Defined<Certificate>> = proven_over_http(model)
         .map(|(certificate, name)| (name.as_str(), certificate))
-        .collect();
+        .collect_map();
     let is_challenge = |path: &str| {
         let rest = path.strip_prefix(CHALLENGE_PATH);
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rayon::prelude::*;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::Digest;
 use windlass_model::release::{Bundle, Release};
@@ -85,7 +86,7 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     }
     *cache = RenderCache {
         engines: by_digest(inputs.components, engines),
-        files: used.into_iter().collect(),
+        files: used.into_iter().collect_map(),
         rendered,
     };
     if findings.has_errors() {
@@ -187,11 +188,11 @@ fn by_digest(components: &Components, engines: Engines<'_>) -> BTreeMap<Digest, 
     let digests = components
         .iter()
         .map(|folder| (folder.name().as_str(), folder.digest));
-    let digests: BTreeMap<&str, Digest> = digests.collect();
+    let digests: BTreeMap<&str, Digest> = digests.collect_map();
     let engines = engines.into_iter();
     engines
         .filter_map(|(name, compiled)| Some((*digests.get(name)?, compiled)))
-        .collect()
+        .collect_map()
 }
 
 /// A template's mistake is reported for the first node only.

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_model::codes::components as codes;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::encrypted_secrets;
 use windlass_model::finding::Finding;
 use windlass_model::model::names::HostName;
@@ -126,7 +127,7 @@ fn missing_secrets(inputs: &Inputs<'_>, folders: &[&Folder], offered: &Offered) 
     let (model, materials) = (inputs.model, inputs.materials);
     let made = model.secrets_to_make();
     let of_components = folders.iter().flat_map(|it| it.declared_secrets(model));
-    let of_components: BTreeMap<String, &SecretEntry> = of_components.collect();
+    let of_components: BTreeMap<String, &SecretEntry> = of_components.collect_map();
     let (mut missing, mut seen) = (Vec::new(), BTreeSet::new());
     for folder in folders {
         // The component that declares an offered secret reports it.

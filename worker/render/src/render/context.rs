@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use rayon::prelude::*;
 use tera::Context;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::model::{Defined, Model, Node};
 use windlass_model::snapshot::{Snapshot, SnapshotEntry};
@@ -107,7 +108,7 @@ impl<'a> SharedContext<'a> {
     /// The content digests of repository files. A path that is no file of the snapshot is left out.
     pub(super) fn digests_of(&self, files: BTreeSet<&str>) -> BTreeMap<String, Digest> {
         let digest = |file: &str| Some((file.to_owned(), *self.digests.get(file)?));
-        files.into_iter().filter_map(digest).collect()
+        files.into_iter().filter_map(digest).collect_map()
     }
 
     /// All nodes in the cluster's order.
@@ -152,9 +153,9 @@ impl<'a> SharedContext<'a> {
                 let lists = lists
                     .filter(|(_, values)| values.differs_for(name, folder))
                     .map(|(list, values)| (*list, values.on(name, Some(folder))));
-                (folder.name(), lists.collect())
+                (folder.name(), lists.collect_map())
             })
-            .collect()
+            .collect_map()
     }
 
     /// The same without secrets, for commands: process lists show these.

@@ -7,6 +7,7 @@ use rayon::prelude::*;
 use tera::Value;
 use tera::value::Key;
 use windlass_model::codes::components as codes;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::encrypted_secrets::is_name;
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::ids::ComponentName;
@@ -61,7 +62,7 @@ impl Offered {
         let declared = inputs.components.offered.iter().map(String::as_str);
         // The firewall reads meshes, also in a repository that has no component for one.
         let names = declared.chain([PORTS, MESHES]);
-        let mut lists: Lists<'_> = names.map(|name| (name, List::default())).collect();
+        let mut lists: Lists<'_> = names.map(|name| (name, List::default())).collect_map();
         for own in &offering {
             for entry in inline_templates::offers(&own.folder.definition.offers) {
                 let list = lists.entry(entry.list).or_default();
@@ -269,7 +270,7 @@ fn values(
     let lists = lists.into_iter();
     let lists: BTreeMap<&str, (Value, BTreeSet<Arc<str>>)> = lists
         .map(|(name, list)| (name, (Value::from(list.values), list.files)))
-        .collect();
+        .collect_map();
     let mut all = BTreeMap::new();
     for folder in inputs.components.iter() {
         let engine = engines.get(folder.name().as_str());

@@ -2,6 +2,7 @@
 //! breaking its users, so those who compare commits ask for them apart.
 
 use tera::Value;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::model::Model;
 use windlass_model::release::Remarks;
 use windlass_model::secrets::{RenderSecrets, SecretText};
@@ -31,7 +32,7 @@ pub fn remarks(model: &Model, components: &Components) -> Remarks {
         .iter()
         .filter(has_remarks)
         .map(|folder| (folder.name().as_str(), engine_of(folder, &cache)))
-        .collect();
+        .collect_map();
     let mut remarks = Remarks::default();
     if engines.is_empty() {
         return remarks;

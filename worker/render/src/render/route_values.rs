@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use rayon::prelude::*;
 use tera::{Map, Value};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::model::definitions::{Client, Redirect};
 use windlass_model::model::names::{Host, HostPattern, Label};
@@ -217,7 +218,7 @@ impl<'a> RouteValues<'a> {
                         (text(name), peer_address(model, node, name).map(text)),
                     )
                 })
-                .collect();
+                .collect_map();
             let digest = digest(&peers);
             let known = viewpoints.iter().position(|other| other.digest == digest);
             viewpoint_of.insert(node, known.unwrap_or(viewpoints.len()));

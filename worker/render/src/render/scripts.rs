@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::shell::shell_quote;
 
 use crate::component::Folder;
@@ -20,7 +21,7 @@ pub(super) fn named(folder: &Folder, run: &str) -> BTreeMap<String, String> {
             let text = std::str::from_utf8(folder.files.get(word)?).ok()?;
             Some((word.to_owned(), text.to_owned()))
         })
-        .collect()
+        .collect_map()
 }
 
 /// Whether the text runs the file. Any other word is no reason to change a command or a gate, by which

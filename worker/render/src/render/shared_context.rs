@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tera::Value;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_model::model::{Defined, DefinedExt as _, Model, Site};
@@ -27,9 +28,9 @@ pub(super) fn definitions(model: &Model) -> Arc<Named> {
             let files = [&value.file].into_iter().chain(value.files_beside());
             (name.to_string(), files.cloned().collect())
         });
-        (kind.to_string(), files.collect())
+        (kind.to_string(), files.collect_map())
     });
-    Named::of_kinds(named(kinds), files.collect())
+    Named::of_kinds(named(kinds), files.collect_map())
 }
 
 /// All defined certificates that are not pending, and those without a definition that serve a host

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use rayon::prelude::*;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::gate::{Gate, Probe, Source, SourceKind, Sources};
 use windlass_model::model::SitesByHost;
@@ -32,7 +33,7 @@ pub(super) fn sources(inputs: &Inputs<'_>, bundle: &Bundle, places: &Places) -> 
         }
         (subject.to_owned(), found)
     });
-    all.collect::<Vec<_>>().into_iter().collect()
+    all.collect::<Vec<_>>().into_iter().collect_map()
 }
 
 fn source(kind: SourceKind, at: Location) -> Source {

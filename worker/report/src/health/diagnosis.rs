@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_engine::stored::RollingTaskView as _;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 
 use super::advice;
@@ -79,7 +80,7 @@ impl HealthReport {
             Disk(_, disk) if disk.is_borderline() => (item.id(), HealthState::Unknown),
             _ => (item.id(), item.state(facts)),
         });
-        let states = states.collect();
+        let states = states.collect_map();
         items.retain(|item| item.state(facts).is_failing());
         let graph = FaultGraph::new(facts, &items);
         let mut groups: BTreeMap<AlertKey, Group<'_>> = BTreeMap::new();

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 
 use super::facts::HealthFacts;
@@ -126,7 +127,7 @@ impl HealthGrid {
             .sites
             .iter()
             .map(|site| (clean(&site.name), site.state))
-            .collect();
+            .collect_map();
     }
 
     fn add_resources(&mut self, node: &NodeName, facts: &HealthFacts) {

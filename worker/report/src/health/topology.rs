@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::http_routing::{Routing, reach};
 use windlass_model::model::names::HostName;
@@ -114,5 +115,5 @@ pub fn published_hosts(model: &Model) -> PublishedHosts {
             )),
             Routing::Elsewhere | Routing::Nowhere => None,
         })
-        .collect()
+        .collect_map()
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_engine::observed::{DueMark, NodeState};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::ComponentName;
 use windlass_render::render::shell_quote;
 
@@ -136,7 +137,7 @@ impl UnitActivity {
         let all: BTreeMap<&str, &str> = properties
             .split(' ')
             .filter_map(|it| it.split_once('='))
-            .collect();
+            .collect_map();
         let get = |key: &str| all.get(key).copied().unwrap_or_default();
         let is_unused = get("LoadState") == "not-found" || get("UnitFileState") == "disabled";
         let is_idle = is_unused

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use windlass_engine::members::Machines;
 use windlass_engine::observed::Observed;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::gate::{DnsExpect, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::HostName;
@@ -59,7 +60,7 @@ impl ZoneStatus {
             is_rolled_out.then(|| Self {
                 name: name.as_str().to_owned(),
                 primary,
-                servers: servers.collect(),
+                servers: servers.collect_map(),
                 has_other_servers: !zone.secondaries.address.is_empty(),
             })
         });

@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::plan::ChangeKind;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::release::{Bundle, Part, ReleaseMeta, ReleaseStep, ReleaseStepExt as _};
 use windlass_model::stored::ReleaseStepKind;
@@ -74,7 +75,7 @@ pub fn of_bundle(bundle: &Bundle) -> Releases<'_> {
     let releases = bundle.releases.iter();
     releases
         .map(|(node, release)| (node, &release.meta))
-        .collect()
+        .collect_map()
 }
 
 /// The releases that the nodes hold, as far as they reported them.
@@ -83,7 +84,7 @@ pub fn of_nodes(observed: &Observed) -> Releases<'_> {
         NodeObservation::State(state) => Some((node, state.current.as_ref()?)),
         _ => None,
     });
-    states.collect()
+    states.collect_map()
 }
 
 /// What differs on the nodes of `new`.
@@ -228,7 +229,7 @@ fn varied(release: &ReleaseMeta, before: &Steps, after: &Steps) -> Vec<CommandDi
         .iter()
         .filter(varying)
         .map(|(digest, step)| ((*digest, step.label.as_str()), step))
-        .collect();
+        .collect_map();
     let new = after.0.iter().filter(varying);
     let pairs = new.filter_map(|(digest, step)| {
         let old = old.get(&(*digest, step.label.as_str()))?;
@@ -313,7 +314,7 @@ fn text(step: &ReleaseStep) -> String {
 fn settings(old: &ReleaseStep, new: &ReleaseStep) -> Option<String> {
     let all = |step: &ReleaseStep| -> BTreeMap<&'static str, String> {
         let settings = step.settings.iter().chain(&step.varying);
-        settings.cloned().collect()
+        settings.cloned().collect_map()
     };
     let (old, new) = (all(old), all(new));
     let names: BTreeSet<&str> = old.keys().chain(new.keys()).copied().collect();

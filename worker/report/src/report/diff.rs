@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 use windlass_engine::plan::{ChangeKind, FileChange, Plan};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{Digest, NodeName, NodePath};
 use windlass_model::release::{Bundle, FileMeta, Release};
 
@@ -63,7 +64,7 @@ pub fn releases(
                 )
             })
         });
-        files.collect()
+        files.collect_map()
     }
     let (old, new) = (sides(before), sides(after));
     let mut paths: Vec<&NodePath> = old.keys().chain(new.keys()).copied().collect();
@@ -96,7 +97,7 @@ pub fn of_plan(
             });
             (node.clone(), diffs.collect())
         })
-        .collect()
+        .collect_map()
 }
 
 fn planned(

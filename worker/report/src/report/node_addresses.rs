@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::net::{IpAddr, Ipv4Addr};
 
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_model::model::{Model, address_of};
@@ -24,7 +25,7 @@ pub fn addresses(model: &Model) -> NodeAddresses {
         let addresses = addresses.map(|address| address.unwrap_or(NONE));
         (name.clone(), addresses.collect())
     });
-    nodes.collect()
+    nodes.collect_map()
 }
 
 /// The numbers of nodes by what a text calls them.
@@ -46,7 +47,7 @@ impl<'a> NodesInText<'a> {
         let names = nodes.keys().map(NodeName::as_str).zip(0..);
         // A number is rather a port than a name.
         let names = names.filter(|(name, _)| name.contains(|c: char| c.is_ascii_alphabetic()));
-        let names: BTreeMap<&str, usize> = names.collect();
+        let names: BTreeMap<&str, usize> = names.collect_map();
         let mut addresses = BTreeMap::new();
         for (node, own) in nodes.values().enumerate() {
             for (place, address) in own.iter().enumerate() {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use windlass_model::acme::desired::Dns;
 use windlass_model::acme::{ChallengeProof, DesiredCertificate, OrderFailure};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::model::challenge::ModelChallengeExt as _;
 use windlass_model::model::names::CertName;
 use windlass_model::model::{Challenge, Model};
@@ -92,7 +93,7 @@ impl Dns01Records {
         zones.map_err(broken)?;
         let asked = names.iter().filter_map(|name| dns.names.get(&name.base()));
         let texts = asked.map(|asked| (asked.target.to_string(), BTreeSet::new()));
-        update(dns, &texts.collect(), key).await
+        update(dns, &texts.collect_map(), key).await
     }
 
     /// Replaces the records of earlier orders with these proofs. Waits until every server has them

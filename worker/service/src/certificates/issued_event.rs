@@ -9,6 +9,7 @@ use windlass_adapters::queue::{
     CertificatesIssued, Event, EventKind, EventQueue as _, QueueBackend,
 };
 use windlass_adapters::secrets::{self, AtRest, Directories};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::ClusterName;
 use windlass_model::model::names::Label;
 use windlass_model::secrets::SecretText;
@@ -44,7 +45,7 @@ pub(crate) async fn sealed(
     let all: BTreeMap<&Label, &str> = issued
         .iter()
         .map(|(name, pem)| (name, pem.reveal()))
-        .collect();
+        .collect_map();
     let text = serde_json::to_string(&all).map_err(|error| error.to_string())?;
     let (text, at_rest) = (SecretText::new(&text), at_rest.clone());
     let sealing = tokio::task::spawn_blocking(move || at_rest.seal(&text));

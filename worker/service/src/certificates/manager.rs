@@ -10,6 +10,7 @@ use windlass_adapters::secrets::x509::LeafCertificate;
 use windlass_adapters::secrets::{self, Directories};
 use windlass_adapters::store::Store;
 use windlass_model::acme::{DesiredCertificate, Issued, OrderHistory, desired};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::encrypted_secrets;
 use windlass_model::ids::{ClusterName, Digest};
 use windlass_model::model::names::Label;
@@ -133,7 +134,7 @@ impl CertificateManager {
             ordered: desired(&model)
                 .into_iter()
                 .map(|wanted| (wanted.name.clone(), wanted))
-                .collect(),
+                .collect_map(),
             model,
         }))
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 use tokio::time::Instant;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::ClusterName;
 use windlass_model::model::http_routing::{Routing, reach};
 use windlass_model::model::names::{HostName, Label};
@@ -134,7 +135,7 @@ fn judged(model: &Model, lookups: &Lookups) -> BTreeMap<Label, SiteLookup> {
         let worst = all.into_iter().flatten().min()?;
         (worst != SiteLookup::Here || !is_unsure).then(|| (name.clone(), worst))
     });
-    sites.collect()
+    sites.collect_map()
 }
 
 #[cfg(test)]

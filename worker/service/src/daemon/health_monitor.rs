@@ -16,6 +16,7 @@ use windlass_adapters::node::{Nodes, SshTarget, SshTargetExt as _};
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_engine::members::{Standing, Wait};
 use windlass_engine::observed::{AttemptPhase, NodeState, Observed};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::{NodeName, is_full_commit};
 use windlass_model::model::Drift;
@@ -154,7 +155,7 @@ impl HealthMonitor {
         let mut credits: BTreeMap<_, _> = commits
             .into_iter()
             .map(|id| (id, CommitCredit::default()))
-            .collect();
+            .collect_map();
         for (commit, author, title) in found.await.unwrap_or_default() {
             credits.insert(commit, CommitCredit { author, title });
         }
@@ -341,7 +342,7 @@ impl HealthMonitor {
             });
             (node.clone(), gates.cloned().collect())
         });
-        defined.site_gates = gates.collect();
+        defined.site_gates = gates.collect_map();
         let ports = Arc::new(bundle.map(|own| own.ports.clone()).unwrap_or_default());
         self.surveys
             .change(&reconciler.cluster, |own| own.ports = ports);

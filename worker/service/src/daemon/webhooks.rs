@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use windlass_adapters::queue::QueueBackend;
+use windlass_model::collect::CollectMap as _;
 
 use crate::config::{Config, HookConfig};
 use crate::inbound::commands::CommandApi;
@@ -19,7 +20,7 @@ pub(super) fn build_webhooks(config: &Config, hook: &HookConfig, queue: &QueueBa
     let watched = clusters
         .clone()
         .map(|c| (c.name.clone(), c.repository.branch.clone()));
-    let git = Hook::new(queue.clone(), secrets.clone(), watched.collect());
+    let git = Hook::new(queue.clone(), secrets.clone(), watched.collect_map());
     let watched = clusters.map(|cluster| Watch {
         cluster: cluster.name.clone(),
         branch: cluster.repository.branch.clone(),

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use futures_util::future::join_all;
 use windlass_adapters::ports::Prober;
 use windlass_engine::plan::{ChangeKind, Plan};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::gate::Probe;
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::model::names::DomainName;
@@ -35,7 +36,7 @@ pub async fn add_known_serials(plan: &mut Plan, bundle: &Bundle, prober: &impl P
                 Some((change.path.clone(), serials.reduce(later)?))
             })
         });
-        let serials = join_all(queries).await.into_iter().flatten().collect();
+        let serials = join_all(queries).await.into_iter().flatten().collect_map();
         found.insert(node.clone(), serials);
     }
     for (node, serials) in found {

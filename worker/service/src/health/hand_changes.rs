@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::{NodeReader as _, NodeWriter as _};
 use windlass_engine::observed::{DriftKind, Found, NodeState};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::release::{Command, FileMeta, Question, Questions};
 use windlass_report::report::drift::{HandChange, changed_lines};
@@ -59,7 +60,7 @@ async fn read(
         timeout: SECONDS,
     };
     let questions = Questions {
-        files: asked.collect(),
+        files: asked.collect_map(),
         commands: vec![Question {
             command,
             scripts: BTreeMap::new(),
@@ -81,7 +82,7 @@ async fn read(
     let said = said.iter().flat_map(|(_, said)| said.lines());
     let attributes = said.filter_map(|line| line.split_once(' '));
     let attributes = attributes.map(|(path, now)| (path.to_owned(), now.to_owned()));
-    (stored.unwrap_or_default(), texts, attributes.collect())
+    (stored.unwrap_or_default(), texts, attributes.collect_map())
 }
 
 /// "mode 0600 instead of 0644". `now`: mode and owner on the node.

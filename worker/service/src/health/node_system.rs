@@ -7,6 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_engine::observed::{Found, NodeState, Observed};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::release::{Command, Question, Questions};
 
@@ -39,7 +40,7 @@ pub(crate) async fn of_all(
         };
         Some((node.clone(), system?))
     });
-    join_all(all).await.into_iter().flatten().collect()
+    join_all(all).await.into_iter().flatten().collect_map()
 }
 
 async fn ask(nodes: &Nodes, node: &NodeName, state: &NodeState) -> Option<NodeSystem> {

@@ -12,6 +12,7 @@ use windlass_adapters::probe::site_answers;
 use windlass_engine::members::Machines;
 use windlass_engine::observed::{NodeState, Observed};
 use windlass_engine::probe::{DnsAnswer, verdict};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::model::{Model, Placement, published_address};
@@ -92,7 +93,7 @@ async fn probe_ipv6<P: VisitorProber>(
             (connect, result)
         });
     }
-    join_all(queries).await.into_iter().collect()
+    join_all(queries).await.into_iter().collect_map()
 }
 
 /// A route alone proves nothing: containers and home networks often have one, and no global
@@ -131,7 +132,7 @@ async fn dark_edges<P: VisitorProber>(
             });
         }
     }
-    join_all(queries).await.into_iter().collect()
+    join_all(queries).await.into_iter().collect_map()
 }
 
 async fn probe_zones<P: VisitorProber>(prober: &P, zones: &mut [ZoneStatus]) {

@@ -18,6 +18,7 @@ use windlass_engine::members::{
     DueStep, JobKind, Machines, Standing, StepBatch, Wait, Watched,
 };
 use windlass_engine::observed::Observed;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::Model;
 use windlass_render::component::{Components, FolderExt as _};
@@ -51,7 +52,7 @@ impl Wanted {
             .iter()
             .filter(|(own, _)| own.definition.members.is_some());
         let nodes = systems.map(|(own, nodes)| (own.name().clone(), nodes.clone()));
-        let nodes = nodes.collect();
+        let nodes = nodes.collect_map();
         (!all.is_empty()).then_some(Self { nodes, rolled_out })
     }
 
@@ -180,7 +181,7 @@ pub(crate) async fn membership<N: NodeWriter>(
     let choices = all
         .iter()
         .filter_map(|look| Some((look.component.clone(), look.prompt_choice()?)));
-    (standings, choices.collect())
+    (standings, choices.collect_map())
 }
 
 impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {

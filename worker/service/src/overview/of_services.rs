@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::SignedDuration;
 use windlass_model::acme::served::ServedStatus;
 use windlass_model::codes::checks::{CERTIFICATE_BEHIND, CERTIFICATE_ORDER};
+use windlass_model::collect::CollectMap as _;
 use windlass_report::report::alert::{Alert, AlertKey, AlertKind};
 use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_report::report::refusal::{finding_step, hinted};
@@ -72,7 +73,7 @@ pub(super) fn silent_nodes(known: &KnownCluster) -> BTreeMap<AlertKey, BTreeSet<
         let key = AlertKind::Certificate.about(view.name.as_str());
         (key, serving(view, ServedStatus::Silent))
     });
-    silent.filter(|(_, nodes)| !nodes.is_empty()).collect()
+    silent.filter(|(_, nodes)| !nodes.is_empty()).collect_map()
 }
 
 fn serving(view: &CertificateView, status: ServedStatus) -> BTreeSet<String> {

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
 use windlass_engine::plan::{self, Inventory, Outline, Plan, PlanCautionsExt as _};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::release::Release;
 
 use super::prepare::RenderedCommit;
@@ -30,7 +31,7 @@ pub fn plan(base: &RenderedCommit, head: &RenderedCommit, subject: &str) -> Plan
         outline.renamed_from = None;
     }
     let observed = Observed {
-        nodes: nodes.collect(),
+        nodes: nodes.collect_map(),
         found: BTreeMap::new(),
     };
     let before = Inventory::before(&base.model, &head.model);

@@ -10,6 +10,7 @@ use windlass_engine::observed::Observed;
 use windlass_engine::plan::{
     self, Adopt, Inventory, Outline, Plan, PlanCautionsExt as _, PlanningContext,
 };
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{Digest, NodeName, NodePath};
 use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Release};
@@ -113,7 +114,7 @@ pub async fn old_contents(
         }
         (node.clone(), held)
     });
-    join_all(turns).await.into_iter().collect()
+    join_all(turns).await.into_iter().collect_map()
 }
 
 fn same(release: &Release, path: &NodePath, digest: Digest) -> Option<Vec<u8>> {

@@ -6,6 +6,7 @@ use std::io::{ErrorKind, Read, Result, Write};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::gate::Sources;
 use windlass_model::ids::Digest;
@@ -149,8 +150,8 @@ fn read_secrets(input: impl Read) -> Result<RenderSecrets> {
         .into_iter()
         .map(|bytes| SecretText::new(&String::from_utf8_lossy(&bytes)));
     Ok(RenderSecrets {
-        certificates: head.certificates.into_iter().zip(&mut values).collect(),
-        secrets: head.secrets.into_iter().zip(&mut values).collect(),
+        certificates: head.certificates.into_iter().zip(&mut values).collect_map(),
+        secrets: head.secrets.into_iter().zip(&mut values).collect_map(),
         stand_in_certificate: values.next().ok_or(ErrorKind::UnexpectedEof)?,
         facts: head.facts,
         sealed: head.sealed,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::plan::{self, Inventory, Plan};
 use windlass_model::codes::git as codes;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::ids::NodeName;
 use windlass_model::release::Bundle;
@@ -54,7 +55,7 @@ pub(super) fn against_base(base: Option<&Bundle>, head: &Bundle, key: &[u8]) -> 
         let files = diff::releases(before, after, &Fingerprints(key));
         (node.clone(), files)
     });
-    diffs.filter(|(_, files)| !files.is_empty()).collect()
+    diffs.filter(|(_, files)| !files.is_empty()).collect_map()
 }
 
 /// Keeps only the reasons that come from the request. A definition that changed on the branch

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tokio::task::JoinSet;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::encrypted_secrets;
 use windlass_model::finding::Findings;
 use windlass_model::ids::{Digest, is_full_commit};
@@ -127,7 +128,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             findings: answer.findings,
             secrets: encrypted_secrets::all(&snapshot)
                 .map(|secret| (secret.name.to_owned(), Digest::of(secret.armored)))
-                .collect(),
+                .collect_map(),
             passes,
         })
     }

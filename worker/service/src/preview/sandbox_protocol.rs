@@ -6,6 +6,7 @@ use std::io::{Error, ErrorKind, Read, Result, Write};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Findings;
 use windlass_model::ids::{Digest, NodeName};
 use windlass_model::model::names::Label;
@@ -88,7 +89,7 @@ pub(super) fn encode_response(answer: &RenderResponse, output: impl Write) -> Re
             .releases
             .iter()
             .map(|(node, release)| (node.clone(), release.meta.clone()))
-            .collect(),
+            .collect_map(),
         incomplete: bundle.incomplete.iter().cloned().collect(),
         pending: bundle.pending.clone(),
         ports: bundle.ports.clone(),
@@ -108,7 +109,7 @@ pub(super) fn decode_response(bytes: &[u8]) -> Result<RenderResponse> {
     let contents = contents.into_iter();
     let contents: BTreeMap<Digest, Arc<[u8]>> = contents
         .map(|bytes| (Digest::of(&bytes), Arc::from(bytes)))
-        .collect();
+        .collect_map();
     let bundle = head
         .bundle
         .map(|meta| bundle(meta, &contents))

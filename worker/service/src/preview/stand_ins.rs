@@ -9,6 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use windlass_adapters::secrets::{self, Directories};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::encrypted_secrets;
 use windlass_model::model::Model;
 use windlass_model::secrets::{CertificateFacts, RenderSecrets, SecretText};
@@ -36,7 +37,9 @@ impl StandIns {
         let ordered = ordered.map(|folder| secrets::shelf(folder, at_rest));
         let facts = |ordered: BTreeMap<String, (SecretText, CertificateFacts)>| {
             let ordered = ordered.into_iter();
-            ordered.map(|(name, (_, facts))| (name, facts)).collect()
+            ordered
+                .map(|(name, (_, facts))| (name, facts))
+                .collect_map()
         };
         Ok(Self {
             stand_in: materials.stand_in_certificate.reveal().to_owned(),
@@ -51,13 +54,15 @@ impl StandIns {
         let stand_in = SecretText::new(&self.stand_in);
         let mut materials = RenderSecrets::none(stand_in.clone());
         let names = self.certificates.keys();
-        materials.certificates = names.map(|name| (name.clone(), stand_in.clone())).collect();
+        materials.certificates = names
+            .map(|name| (name.clone(), stand_in.clone()))
+            .collect_map();
         materials.facts.clone_from(&self.certificates);
         // Each name has its own stand-in, so that a file rendered from another secret shows as
         // changed.
         let names = self.secrets.iter();
         let stubs = names.map(|name| (name.clone(), stub(name.as_bytes())));
-        materials.secrets = stubs.collect();
+        materials.secrets = stubs.collect_map();
         for encrypted in encrypted_secrets::all(snapshot) {
             let name = encrypted.name.to_owned();
             if !self.decrypts {
@@ -84,7 +89,7 @@ impl StandIns {
             let ordered = ordered.iter();
             let ordered =
                 ordered.map(|(name, facts)| (name.clone(), (stand_in.clone(), facts.clone())));
-            materials.add_ordered(model, ordered.collect());
+            materials.add_ordered(model, ordered.collect_map());
         }
         materials
     }

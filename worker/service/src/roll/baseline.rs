@@ -12,6 +12,7 @@ use windlass_engine::regression::answer::NodeQueries;
 use windlass_engine::regression::{
     Behaviour, Comparison, MachineFacts, ProbeAnswer, ProbeQuery, RollBaseline, TimedQuery,
 };
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 
 use super::jumped_gates::Probes;
@@ -66,8 +67,8 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         let machines = join_all(nodes.iter().map(|node| self.machine(comparison, node)));
         let (machines, answers) = tokio::join!(machines, self.answers(queries));
         Behaviour {
-            machines: machines.into_iter().flatten().collect(),
-            answers: answers.into_iter().collect(),
+            machines: machines.into_iter().flatten().collect_map(),
+            answers: answers.into_iter().collect_map(),
         }
     }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use windlass_engine::members::Standing;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ClusterName, ComponentName, NodeName};
 use windlass_model::model::Model;
 use windlass_model::release::OfferedPort;
@@ -97,7 +98,7 @@ impl Lasting {
             let known = before.and_then(|before| before.get(&fault));
             (fault, Self::after(known, now))
         });
-        lasting.collect()
+        lasting.collect_map()
     }
 
     fn after(known: Option<&Self>, now: Timestamp) -> Self {
@@ -166,7 +167,7 @@ impl SurveyCache {
         }
         let before = self.get(cluster).members.unwrap_or_default();
         let all = before.standings.iter().chain(standings);
-        let all: BTreeMap<_, _> = all.map(|own| (&own.component, own.clone())).collect();
+        let all: BTreeMap<_, _> = all.map(|own| (&own.component, own.clone())).collect_map();
         self.put_standings(cluster, &all.into_values().collect::<Vec<_>>(), now);
     }
 
@@ -179,7 +180,7 @@ impl SurveyCache {
                 (own.component.clone(), since.unwrap_or(now))
             });
             survey.members = Some(Arc::new(MemberSurvey {
-                unwell: unwell.collect(),
+                unwell: unwell.collect_map(),
                 standings: standings.to_vec(),
             }));
         });

@@ -9,6 +9,7 @@ use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{Plan, settled_by};
 use windlass_engine::regression::RollBaseline;
 use windlass_engine::roll::{RollEvent, RollState};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::release::Bundle;
 use windlass_model::stored::Extensible as _;
@@ -207,5 +208,5 @@ pub(super) fn tokens(plan: &Plan) -> BTreeMap<NodeName, String> {
         let random = uuid::Uuid::new_v4().simple();
         (node.clone(), format!("{}-{node}-{random}", plan.fence))
     };
-    plan.turns.keys().map(token).collect()
+    plan.turns.keys().map(token).collect_map()
 }

@@ -9,6 +9,7 @@ use windlass_adapters::ports::{NodeError, NodeReader, NodeWriter};
 use windlass_engine::observed::{
     Found, NodeObservation, NodeState, Observed, StateReply, UnusableRelease,
 };
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::release::{Bundle, Questions};
 
@@ -21,7 +22,7 @@ pub async fn all<N: NodeReader + 'static>(
         tasks.spawn(one(Arc::clone(nodes), name));
     }
     Observed {
-        nodes: tasks.join_all().await.into_iter().collect(),
+        nodes: tasks.join_all().await.into_iter().collect_map(),
         ..Observed::default()
     }
 }
@@ -48,7 +49,7 @@ pub async fn inspect<N: NodeWriter + 'static>(
             (name, found)
         });
     }
-    observed.found = tasks.join_all().await.into_iter().collect();
+    observed.found = tasks.join_all().await.into_iter().collect_map();
     members(&**nodes, observed).await;
 }
 
@@ -66,7 +67,7 @@ pub async fn release_fences<N: NodeWriter>(
         let (_, output) = nodes.run(node, SCRIPT, 10).await.ok()?;
         Some((node.clone(), output.trim().parse().ok()?))
     });
-    join_all(asked).await.into_iter().flatten().collect()
+    join_all(asked).await.into_iter().flatten().collect_map()
 }
 
 /// As `all` and `members`, without the drift.
@@ -80,7 +81,10 @@ pub async fn glance<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed {
 pub async fn releases<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed {
     let one = async |name: &NodeName| (name.clone(), seen(nodes.glance(name).await));
     Observed {
-        nodes: join_all(names.iter().map(one)).await.into_iter().collect(),
+        nodes: join_all(names.iter().map(one))
+            .await
+            .into_iter()
+            .collect_map(),
         ..Observed::default()
     }
 }

@@ -7,6 +7,7 @@ use windlass_adapters::ports::{Fence, NodeError, NodeWriter};
 use windlass_engine::members::AnswerWord;
 use windlass_engine::observed::{Attempt, Observed};
 use windlass_engine::outcome::{Outcome, StuckNode};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::{BY_A_PERSON, StuckReason};
 
@@ -33,7 +34,7 @@ pub fn members(observed: &Observed, wanted: &BTreeSet<NodeName>) -> Members {
         let systems: BTreeSet<_> = systems.map(|own| own.name.clone()).collect();
         (!systems.is_empty()).then(|| (node.clone(), systems))
     });
-    members.collect()
+    members.collect_map()
 }
 
 impl<N: NodeWriter> TakeBack<'_, N> {

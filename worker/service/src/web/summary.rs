@@ -8,6 +8,7 @@ use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Response};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::ClusterName;
 use windlass_report::report::applications::ApplicationTable;
 use windlass_report::report::message::Text;
@@ -67,7 +68,7 @@ impl<'a> SummaryResponse<'a> {
             .iter()
             .map(|it| (&it.known.cluster, &*it.known.details.applications))
             .filter(|(_, table)| !table.is_empty())
-            .collect();
+            .collect_map();
         let sum = |count: fn(&ApplicationTable) -> usize| {
             (!tables.is_empty()).then(|| tables.values().copied().map(count).sum::<usize>())
         };

@@ -2,14 +2,13 @@
 //! its attributes are headers as well, so that an operator or another program can see what a
 //! message is without parsing it.
 
-use std::collections::BTreeMap;
-
 use jiff::Timestamp;
 use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use windlass_model::collect::CollectMap as _;
 
 use crate::queue::admin::{is_plain, made_up_id, named};
 use crate::queue::{Event, ReplicationEvent};
@@ -94,7 +93,7 @@ pub(super) fn again(delivery: &Delivery, count: Count, why: &str) -> Outgoing {
         .filter(|(name, _)| !name.as_str().starts_with("x-"));
     headers = ours
         .map(|(name, value)| (name.clone(), value.clone()))
-        .collect::<BTreeMap<_, _>>()
+        .collect_map()
         .into();
     Outgoing {
         body: delivery.data.clone(),

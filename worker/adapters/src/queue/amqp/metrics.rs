@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use windlass_model::collect::CollectMap as _;
 
 use super::session::{BrokerSession, inspect};
 use super::state::{AmqpState, DeadLetterScan};
@@ -134,7 +135,7 @@ async fn oldest_dead_letters(
         return Ok(known);
     }
     let found = dead_letters::oldest(Arc::clone(session), unknown.clone()).await?;
-    let found: BTreeMap<_, _> = found.into_iter().collect();
+    let found: BTreeMap<_, _> = found.into_iter().collect_map();
     let mut scans = inner.dead_letter_scans.lock();
     for name in unknown {
         let scan = DeadLetterScan {

@@ -12,6 +12,7 @@ use super::servers::{
 use super::stack::{Mount, Service, ServiceKind, Stack, Storage};
 use super::units::{TARGET, is_within, name_and_tag};
 use crate::codes::definitions as codes;
+use crate::collect::CollectMap as _;
 use crate::finding::{Finding, Findings};
 
 /// Programs that run their arguments.
@@ -38,7 +39,7 @@ pub(super) fn servers(services: &BTreeMap<String, Service>) -> BTreeMap<String, 
     servers
         .into_iter()
         .map(|(service, server)| (service.name.value.clone(), server))
-        .collect()
+        .collect_map()
 }
 
 fn server(service: &Service) -> Option<DatabaseServer> {

@@ -14,6 +14,7 @@ use super::{
     placement, ports, process,
 };
 use crate::codes::definitions as codes;
+use crate::collect::CollectMap as _;
 use crate::encrypted_secrets;
 use crate::finding::{Finding, Location};
 use crate::ids::NodeName;
@@ -91,7 +92,7 @@ fn service_labels(services: &BTreeMap<String, Service>) -> BTreeMap<String, BTre
     let labels = services
         .iter()
         .map(|(name, service)| (name.clone(), service.wishes.service_labels.clone()));
-    labels.filter(|(_, keys)| !keys.is_empty()).collect()
+    labels.filter(|(_, keys)| !keys.is_empty()).collect_map()
 }
 
 fn parse(reader: &StackReader<'_>) -> Result<Written, Box<Finding>> {

@@ -9,6 +9,7 @@ use super::stack::Service;
 use super::text::Interpolated;
 use super::units::{SWITCH, Unit};
 use crate::codes::definitions as codes;
+use crate::collect::CollectMap as _;
 use crate::finding::{Finding, Location};
 use crate::snapshot::{as_text, not_text};
 use crate::yaml::{At, Written, YamlContent};
@@ -175,7 +176,7 @@ pub(super) fn options(
         let value = reader.without_secrets(&value.unwrap_or_default(), &name)?;
         Some((name.value, value))
     });
-    literal.collect()
+    literal.collect_map()
 }
 
 pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut Service) {

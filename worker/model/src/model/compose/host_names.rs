@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::stack::{Service, ServiceKind, Stack};
 use crate::codes::definitions as codes;
+use crate::collect::CollectMap as _;
 use crate::finding::{Finding, Findings};
 
 #[derive(Clone, Copy)]
@@ -52,7 +53,7 @@ fn check_shared_names(stacks: &[Stack], findings: &mut Findings) {
     for (stack, client) in services() {
         let used: BTreeMap<_, _> = used_names(stack, client)
             .filter_map(|name| bearers.get_key_value(name))
-            .collect();
+            .collect_map();
         for (name, by_network) in used {
             let visible = || {
                 client

@@ -14,6 +14,7 @@ use super::units::{COUNT, MODE, OBJECT_NAME, TARGET};
 use super::unset::Usage;
 use super::variables::Unresolved;
 use crate::codes::definitions as codes;
+use crate::collect::CollectMap as _;
 use crate::finding::Location;
 use crate::yaml::{At, Written};
 
@@ -37,7 +38,7 @@ pub(super) fn declared<'n>(
         reader.check_keys(node, &keys::FILE_SOURCE);
         (name.as_str(), (name, node))
     });
-    let by_name = by_name.collect();
+    let by_name = by_name.collect_map();
     FileSources { key, by_name }
 }
 

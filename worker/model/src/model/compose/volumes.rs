@@ -9,6 +9,7 @@ use super::reader::{StackReader, short};
 use super::stack::NETWORK_FILE_SYSTEMS;
 use super::units::{OBJECT_NAME, SWITCH};
 use crate::codes::definitions as codes;
+use crate::collect::CollectMap as _;
 use crate::finding::Finding;
 use crate::yaml::{At, Written};
 
@@ -35,7 +36,7 @@ impl Volume {
 pub(super) fn declared(reader: &mut StackReader<'_>, document: &Written) -> Volumes {
     let entries = reader.entries(document.get("volumes")).iter();
     let volumes = entries.map(|(key, node)| (key.value.clone(), volume(reader, key, node)));
-    let volumes = volumes.collect();
+    let volumes = volumes.collect_map();
     check_project_name(reader, document, &volumes);
     volumes
 }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::resolver::resolve;
 use super::view::{View, ZoneView};
 use crate::codes::definitions as codes;
+use crate::collect::CollectMap as _;
 use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
 use crate::model::RecordType;
@@ -158,5 +159,5 @@ fn nodes_by_address<'a>(view: &View<'a>) -> BTreeMap<String, &'a NodeName> {
                 .values()
                 .map(move |it| (it.to_string(), name))
         })
-        .collect()
+        .collect_map()
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::public_authorities::{self, LETS_ENCRYPT};
 use super::view::View;
 use crate::codes::definitions as codes;
+use crate::collect::CollectMap as _;
 use crate::finding::{Finding, Findings, Location};
 use crate::model::{Authority, spelling};
 use crate::yaml::At;
@@ -130,7 +131,7 @@ pub(super) fn authorities(view: &View<'_>, findings: &mut Findings) {
         .sites
         .values()
         .flat_map(|site| site.held().map(|host| (host.as_str(), site.place(host))))
-        .collect();
+        .collect_map();
     for certificate in model.certificates.values() {
         let Some(ordered) = &certificate.acme else {
             continue;

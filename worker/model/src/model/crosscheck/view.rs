@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::collect::CollectMap as _;
 use crate::finding::Location;
 use crate::model::names::DomainName;
 use crate::model::rdata::{self, Pointer, Problem, Rdata};
@@ -73,7 +74,7 @@ impl<'a> View<'a> {
         Self {
             model,
             snapshot,
-            zones: zones.collect(),
+            zones: zones.collect_map(),
             aliased,
         }
     }

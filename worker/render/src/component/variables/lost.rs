@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::yaml::may_have_password;
 
 use super::reader::identity;
@@ -37,8 +38,10 @@ fn collect(var_type: &VarType, old: &Value, new: &Value, path: &str, names: &mut
             let new = new
                 .as_array()
                 .map_or_else(|| std::slice::from_ref(new), Vec::as_slice);
-            let new: BTreeMap<String, &Value> =
-                new.iter().map(|it| (item_key(var_type, it), it)).collect();
+            let new: BTreeMap<String, &Value> = new
+                .iter()
+                .map(|it| (item_key(var_type, it), it))
+                .collect_map();
             for item in items {
                 match (new.get(&item_key(var_type, item)), identity(var_type, item)) {
                     (Some(kept), Some(name)) => {

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
+use windlass_model::collect::CollectMap as _;
 
 use super::lost::{item_key, lost};
 use super::problem::{PathStep, VarFault};
@@ -191,7 +192,7 @@ impl<'t> VarReader<'t> {
         let item_type = list.of_items().0;
         let mut items = above.as_array().cloned().unwrap_or_default();
         let keys = items.iter().map(|item| item_key(list, item));
-        let mut indexes: BTreeMap<String, usize> = keys.zip(0..).collect();
+        let mut indexes: BTreeMap<String, usize> = keys.zip(0..).collect_map();
         self.each_item(list, value, |reader, item| {
             let index = identity(list, item).and_then(|name| indexes.get(&name));
             if let Some(inherited) = index.and_then(|index| items.get_mut(*index)) {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use windlass_model::collect::CollectMap as _;
 
 use super::subject::{DrillSample, DrillSubject};
 use crate::health::state::HealthState;
@@ -35,7 +36,11 @@ impl DrillTimeline {
             .into_iter()
             .flat_map(|sample| sample.0)
             .filter(|(_, state)| *state == HealthState::Up);
-        Self(subjects.map(|(subject, _)| (subject, Vec::new())).collect())
+        Self(
+            subjects
+                .map(|(subject, _)| (subject, Vec::new()))
+                .collect_map(),
+        )
     }
 
     pub fn record(&mut self, round: Range<Duration>, sample: DrillSample) {

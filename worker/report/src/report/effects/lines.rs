@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_engine::effects::{PublicChange, PublicThing, ShownChange, ShownChangeKind};
 use windlass_engine::stored::EffectsView;
+use windlass_model::collect::CollectMap as _;
 
 use super::lasting::lasting;
 use super::place::{is_everywhere, place};
@@ -104,7 +105,7 @@ fn rows(changes: &[PublicChange]) -> Vec<Row> {
         .into_iter()
         .filter_map(value)
         .filter(|(value, _)| added.contains(value))
-        .collect();
+        .collect_map();
     let mut told = BTreeSet::new();
     let mut rows = Vec::new();
     for change in changes {

@@ -139,7 +139,7 @@ fn a_member_with_a_newer_release_is_not_taken_for_lost() {
             scene.observed.nodes.insert(node("c"), refused);
             scene
         };
-        let steps = scene(["in id=x", "none", ""]).due(true);
+        let steps = scene(["in id=x", "out id=x", ""]).due(true);
         assert_eq!(!steps.is_empty(), acts, "{steps:?}");
         scene(["out id=x position=7", "out id=x position=9", ""]).with(|look| {
             assert_eq!(look.decide(true).choice.is_some(), acts);

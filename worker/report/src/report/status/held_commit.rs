@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_engine::observed::Observed;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{Digest, NodeName, NodePath};
 use windlass_model::release::{Bundle, FileMeta, ReleaseMeta};
 
@@ -50,7 +51,7 @@ fn is_same(held: &ReleaseMeta, given: &ReleaseMeta, with_secrets: bool) -> bool 
             let content = (file.digest, file.mode.clone(), file.owner.clone());
             (path.clone(), content)
         };
-        compared.map(entry).collect()
+        compared.map(entry).collect_map()
     };
     held.digest == given.digest || files(held) == files(given)
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use windlass_engine::plan::ChangeKind;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_report::preview::{RenderedFinding, counted};
 use windlass_report::report::diff::{FileDiff, SharedDiff};
@@ -115,7 +116,7 @@ fn groups<'a>(diffs: &'a [SharedDiff], alike: &[Vec<usize>]) -> Vec<Vec<Numbered
     let of_group = alike.iter().enumerate();
     let group_of: BTreeMap<usize, usize> = of_group
         .flat_map(|(group, indexes)| indexes.iter().map(move |index| (*index, group)))
-        .collect();
+        .collect_map();
     let mut groups: BTreeMap<usize, Vec<Numbered<'a>>> = BTreeMap::new();
     let mut firsts: BTreeMap<(usize, &NodePath), usize> = BTreeMap::new();
     for (index, shared) in diffs.iter().enumerate() {

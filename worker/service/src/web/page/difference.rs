@@ -15,6 +15,7 @@ use windlass_adapters::git::source::GitSource;
 use windlass_adapters::secrets::Directories;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::ClusterName;
 use windlass_report::report::alike;
 use windlass_report::report::diff::{self, Fingerprints, SharedDiff};
@@ -189,5 +190,5 @@ fn differences(old: &RenderedCommit, new: &RenderedCommit) -> Vec<SharedDiff> {
         let files = diff::releases(old.get(node), new.get(node), &Fingerprints(&key));
         (node.clone(), files)
     });
-    diff::shared(&nodes.collect())
+    diff::shared(&nodes.collect_map())
 }

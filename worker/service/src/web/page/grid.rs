@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_report::health::{AvailabilitySlot, GridCell, GridRow, HealthState, SiteStatus};
 use windlass_report::report::applications::{ApplicationHealth, ApplicationState};
@@ -26,9 +27,9 @@ pub(super) fn groups(view: &PageView, nodes: &[&NodeName]) -> Vec<Value> {
         let cells = row
             .iter()
             .map(|(node, state)| (node.clone(), application(state)));
-        (name.clone(), cells.collect())
+        (name.clone(), cells.collect_map())
     });
-    let applications: BTreeMap<String, GridRow> = applications.collect();
+    let applications: BTreeMap<String, GridRow> = applications.collect_map();
     let is_stale = health.is_stale(&view.known().now);
     let groups = [
         ("", &health.grid.resources),

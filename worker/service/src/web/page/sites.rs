@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::response::Response;
 use serde_json::{Value, json};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::model::names::Label;
 use windlass_model::model::{Model, Site, zone_of};
 use windlass_model::release::Audience;
@@ -45,7 +46,7 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
         .iter()
         .flat_map(|own| &own.certificates);
     let certificates = certificates.flat_map(|own| own.sites.iter().map(move |site| (site, own)));
-    let certificates: BTreeMap<&Label, &CertificateView> = certificates.collect();
+    let certificates: BTreeMap<&Label, &CertificateView> = certificates.collect_map();
     let not_asked = (StateMark::Wait, "unknown".to_owned());
     let health = |name: &Label| healths.get(name).unwrap_or(&not_asked);
     let mut sites: Vec<_> = model.sites.iter().collect();
@@ -173,7 +174,7 @@ fn healths(view: &PageView) -> Healths<'_> {
                 (StateMark::of_health(status.state), words),
             ))
         });
-    sites.collect()
+    sites.collect_map()
 }
 
 fn names(site: &Site) -> String {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::collect::CollectMap as _;
 use crate::finding::{Finding, Findings, Location};
 use crate::model::Model;
 use crate::snapshot::Snapshot;
@@ -69,7 +70,7 @@ impl<'a> Successors<'a> {
         Self {
             by_name: services(new)
                 .map(|service| (service.key(), service))
-                .collect(),
+                .collect_map(),
             added,
             used: services(new).flat_map(media).collect(),
         }
