@@ -59,7 +59,8 @@ if [ -n "$untracked" ] || ! git diff --quiet HEAD; then
     exit 1
 fi
 program=${PROGRAM:-$target/release/windlass}
-if [ -z "${PROGRAM:-}" ]; then cargo build --release --locked --package windlass; fi
+# With its symbols, which are kept beside the package. cargo-deb strips the packed program.
+if [ -z "${PROGRAM:-}" ]; then CARGO_PROFILE_RELEASE_STRIP=debuginfo cargo build --release --locked --package windlass; fi
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
 
@@ -72,6 +73,7 @@ for shell in bash zsh fish; do "$program" completions "$shell" >"$work/stage/rel
 name=windlass_$(version "$program")_$(dpkg --print-architecture)
 say "packing $name.deb"
 pack "$program" "$(version "$program")" "$work/out/$name.deb"
+objcopy --only-keep-debug "$program" "$work/out/$name.symbols"
 
 # cargo-cyclonedx writes beside every manifest.
 git ls-files -z | tar --null --files-from=- --create | tar --extract --directory "$work/source"
