@@ -152,7 +152,7 @@ super::codes! {
     STACK_VARIABLE = "WL184", "a variable of a stack that cannot be resolved",
         "`${NAME}` comes from `.env` beside the Compose file, else from the secret `name`, else from its default. The environment of Windlass is never read. `.env` must be committed: if `.gitignore` or your global Git settings ignore it, run `git add -f`. Secrets can go only into `environment`, `labels`, commands, `configs` and `secrets`.";
     STACK_REFERENCE = "WL185", "a stack names something that does not exist",
-        "Services, volumes, networks, configs and secrets are declared in the same Compose file, and the database of `x-database` in `databases/`. `depends_on` and `extends` must not form a cycle.";
+        "Services, volumes, networks, configs and secrets are declared in the same Compose file, and the database of `x-database` in `databases/`. `depends_on` and `extends` must not form a cycle. In the first deployment, a service does not exist yet for those that start before it.";
     STACK_FILE = "WL186", "a file that a stack cannot use",
         "Relative paths stay within the stack's folder, and the files must be committed. A relative path that is not in Git, and does not look like a file, is a data folder on the node.";
     STACK_PLACEMENT = "WL187", "a service that cannot run where or as often as written",

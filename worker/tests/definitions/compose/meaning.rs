@@ -152,3 +152,43 @@ fn no_part_of_a_password_is_shown() {
         "x-secrets: [db_password]",
     );
 }
+
+#[test]
+fn a_client_that_starts_before_its_server_is_reported() {
+    let with = |client: &str, server: &str| {
+        shop(&format!(
+            "x-node: vps1\nservices:\n  app: {{ {client} }}\n  store: {{ {server} }}"
+        ))
+    };
+    let (plain, redis) = ("image: 'a:1'", "image: 'redis:7'");
+    for (client, server) in [
+        (
+            "image: 'a:1', restart: 'no', command: 'await store:80'",
+            plain,
+        ),
+        (
+            "image: 'nginx:1', environment: ['UP=http://store/a']",
+            plain,
+        ),
+        ("image: 'a:1', environment: [CACHE_HOST=store]", redis),
+        ("image: 'a:1', command: 'redis://me@store:6379'", redis),
+    ] {
+        assert_only(&with(client, server), "warning WL185", "add `store` to");
+        let edited = format!("{client}, depends_on: [store]");
+        assert_eq!(findings(&with(&edited, server)), "");
+    }
+    for (client, server) in [
+        ("image: 'a:1', command: 'store:80'", plain),
+        (
+            "image: 'a:1', restart: 'no', environment: [CACHE_HOST=store]",
+            redis,
+        ),
+        ("image: 'a:1', command: 'store redis://other/store'", redis),
+        (
+            "image: 'a:1', command: 'store:80'",
+            "image: 'redis:7', depends_on: [app]",
+        ),
+    ] {
+        assert_eq!(findings(&with(client, server)), "", "{client}");
+    }
+}

@@ -11,7 +11,7 @@ use super::units::{Unit, is_name, name_and_tag};
 use super::volumes::{self, Volumes};
 use super::{
     addresses, data_folders, databases, dependencies, deploy, environment, extends, keys, mounts,
-    placement, ports, process,
+    placement, ports, process, start_order,
 };
 use crate::codes::definitions as codes;
 use crate::collect::CollectMap as _;
@@ -85,6 +85,7 @@ pub(super) fn read(
     databases::check(reader, &stack);
     data_folders::check(reader, &stack);
     addresses::check(reader, &document);
+    start_order::check(reader, &stack);
     Some(stack)
 }
 

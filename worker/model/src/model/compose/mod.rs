@@ -48,6 +48,7 @@ mod schedule;
 mod servers;
 mod sites;
 mod stack;
+mod start_order;
 mod text;
 mod units;
 mod unset;
