@@ -192,3 +192,9 @@ fn a_client_that_starts_before_its_server_is_reported() {
         assert_eq!(findings(&with(client, server)), "", "{client}");
     }
 }
+
+#[test]
+fn the_hint_for_a_missing_secret_gives_the_generated_length() {
+    let repository = web("environment: ['A=${SIGNING_SECRET}']");
+    assert_only(&repository, "error WL184", "32 characters");
+}

@@ -52,7 +52,7 @@ impl Usage<'_> {
         } else if is_sensitive(name) {
             format!(
                 "list `{lower}` in `x-secrets: [{lower}]` at the top of the file and run `windlass secret make`, \
-                 or run `windlass secret set {lower}`"
+                 or run `windlass secret set {lower}` if it must be longer than 32 characters or have a certain form"
             )
         } else if name == "PWD" {
             "write `.` for the stack's folder".to_owned()
