@@ -87,7 +87,9 @@ fn add_wordpress(platform: &Platform) -> Result<String> {
         VPSS.iter().all(has_it) && platform.worker.live().is_ok_and(|live| live.is_empty())
     })?;
     let installer = "/wp-admin/install.php?step=2";
-    let page = platform.fetch("vps1", "blog", installer, &["--data", INSTALL])?;
+    // It creates every table through Galera, which is slow on a busy machine.
+    let form = ["--max-time", "180", "--data", INSTALL];
+    let page = platform.fetch("vps1", "blog", installer, &form)?;
     ensure!(page.contains("<h1>Success!</h1>"), "{page}");
     let answer = platform.fetch("vps2", "blog", "/xmlrpc.php", &["--data", UPLOAD])?;
     let (_, url) = answer
