@@ -48,8 +48,9 @@ fn needed<'s>(stack: &Stack, client: &Service, later: &[&'s Service]) -> Vec<&'s
     let mut found = Vec::new();
     for &other in later {
         let name = other.name.value.as_str();
-        let mut awaited = other.wishes.dependencies.iter();
-        if awaited.any(|it| dependants.contains(it.service.as_str())) {
+        let dependencies = other.wishes.dependencies.iter();
+        let mut awaited = dependencies.map(|dependency| dependency.service.as_str());
+        if awaited.any(|service| dependants.contains(service)) {
             dependants.insert(name);
             continue;
         }
