@@ -1,7 +1,10 @@
 //! A cluster at rest: every command can read the stored state, a push is rolled, and `rollback`
 //! restores the release before it.
 
-use anyhow::{Result, ensure};
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use windlass_tests::lab::wait_until;
 
 use super::fixture::{ARCHIVED, StoredClusterFixture, all_hold};
 
@@ -9,6 +12,12 @@ use super::fixture::{ARCHIVED, StoredClusterFixture, all_hold};
 #[ignore = "lab: needs root"]
 fn what_0_1_0_left_at_rest_is_read_and_rolled_on() -> Result<()> {
     let mut place = StoredClusterFixture::restore("at-rest")?;
+    // The secondaries are restored before their primary, and have no zone until it notifies them.
+    wait_until(Duration::from_secs(180), || {
+        let status = place.says("state", &["status"]);
+        status.is_ok_and(|status| !status.to_string().contains("SERVFAIL"))
+    })
+    .context("a secondary has not loaded the zone")?;
     reads(&place)?;
     place.start_worker()?;
     place.add_record()?;
