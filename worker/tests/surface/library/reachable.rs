@@ -49,6 +49,8 @@ fn subjects(line: &str) -> Vec<&str> {
         // The trait and the type, but not the value of an associated type.
         let header = line.split_once(" = ").map(|(left, _)| left);
         let header = header.and_then(|left| left.rsplit_once(": "));
+        // A bound such as `I: Iterator<Item = u8>` is part of the header.
+        let header = header.filter(|(_, associated)| !associated.contains(is_separator));
         return names(header.map_or(line, |(header, _)| header));
     }
     names(without_generics(line)).into_iter().take(1).collect()
