@@ -209,3 +209,8 @@ fixes:
     after: "0.3.0"
     kind: other
     problem: a forward with a stack's own port number stays closed on that stack's nodes
+  - id: base-settings
+    components: [base]
+    after: "0.3.0"
+    kind: security
+    problem: ICMP redirects stay on, a removed kernel setting stays in force, and a rollback leaves a changed login shell

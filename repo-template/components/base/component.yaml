@@ -8,6 +8,10 @@ vars:
     net.ipv4.tcp_syncookies: 1
     net.ipv4.conf.all.accept_redirects: 0
     net.ipv4.conf.all.send_redirects: 0
+    # An interface's own value is enough to allow redirects. The `-` ignores an interface that has just gone.
+    -net.ipv4.conf.*.accept_redirects: 0
+    -net.ipv4.conf.*.send_redirects: 0
+    -net.ipv6.conf.*.accept_redirects: 0
 
 var_types:
   users:
@@ -40,7 +44,7 @@ var_types:
           hint: '`sudo: true` allows every command as root. For single commands, add a file in /etc/sudoers.d to `files` of a component'
       hint: to take away a person's keys and sudo, delete the whole entry
   sysctl:
-    description: Kernel settings.
+    description: Kernel settings. One that is taken off the list gets its earlier value back, except IP forwarding.
     pattern: '-?[A-Za-z0-9_][A-Za-z0-9_./*:@+-]*'
     example: { vm.swappiness: 10 }
     map:
@@ -94,4 +98,14 @@ apply:
   - when: [/etc/windlass/users, /usr/local/sbin/windlass-users]
     run: /usr/local/sbin/windlass-users
   - when: /etc/sysctl.d/60-windlass.conf
-    run: sysctl --load /etc/sysctl.d/60-windlass.conf
+    label: load the kernel settings
+    run: sh sysctl.sh
+
+remove:
+  - { label: restore the kernel settings, run: sh sysctl.sh }
+  - label: restore login shells after a failed first roll
+    run: |
+      [ -n "${WINDLASS_ROLLBACK:-}" ] && [ -e /var/lib/windlass-users ] || exit 0
+      while read -r kind name shell; do
+          if [ "$kind" = shell ] && id -u "$name" >/dev/null 2>&1; then usermod --shell "$shell" "$name"; fi
+      done </var/lib/windlass-users

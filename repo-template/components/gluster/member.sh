@@ -5,6 +5,7 @@ brick=/srv/brick/shared
 config=/var/lib/glusterd
 # While it exists, state.sh reports no member, so an interrupted join is repeated.
 joining=$config/windlass-joining
+options_before=/var/lib/windlass-gluster.options
 patience=420
 
 volume() { gluster --mode=script volume "$@"; }
@@ -42,6 +43,13 @@ peers_are_ready() {
 }
 
 set_options() {
+    # The volume would keep an option that was taken out of the file, also after a rollback.
+    touch "$options_before"
+    while read -r name _; do
+        if grep -q "^$name " /etc/windlass/gluster/options || ! grep -q "^$name=" "$config/vols/shared/info"; then continue; fi
+        retry 60 volume reset shared "$name" </dev/null
+    done <"$options_before"
+    cp /etc/windlass/gluster/options "$options_before"
     while read -r name value; do
         # A volume of one brick has no options for replication.
         case $name in cluster.*) [ "$(count)" -gt 1 ] || continue ;; esac

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use windlass_tests::lab::{Lab, LabSpec, Node, wait_until};
 
-use super::fixture::{SOON, roll, rolled_out, set};
+use super::fixture::{SOON, roll, rolled_out, set, without_services};
 
 /// Logs in as this user with the lab's key; returns what the command prints.
 fn login(node: &Node, user: &str, command: &str) -> Result<String> {
@@ -78,6 +78,39 @@ fn people_kernel_settings_and_logins_are_as_the_definitions_say() -> Result<()> 
         vps1.sh("ls /etc/sudoers.d /etc/ssh/authorized_keys.d | grep mia; true")?,
         ""
     );
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_rollback_restores_kernel_settings_addresses_and_login_shells() -> Result<()> {
+    let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
+    let vps1 = lab.node("vps1");
+    vps1.sh("sysctl -qw net.ipv6.conf.host0.disable_ipv6=0
+        ip address add fd81::11/128 dev host0 nodad
+        ip route add fd81::1 dev host0; ip route add fd82::/64 via fd81::1")?;
+    let cluster = without_services(&lab)?;
+    roll(&cluster)?;
+    let redirects = "cd /proc/sys/net; sort -u */conf/*/accept_redirects */conf/*/send_redirects";
+    assert_eq!(vps1.sh(redirects)?, "0");
+    let state = "sysctl -a -r 'disable_ipv6|forward|redirects|fin_timeout'; getent passwd admin
+        ip -6 -brief address show scope global; ip -6 route show root fd80::/12";
+    let before = vps1.sh(state)?;
+
+    let harmful = "{ base: { users: [{ name: admin, shell: /usr/sbin/nologin }], sysctl+: {
+        net.ipv6.conf.all.disable_ipv6: 1, net.ipv4.ip_forward: 1, net.ipv6.ip_nonlocal_bind: maybe } } }";
+    set(&cluster, "vps1", harmful)?;
+    let said = cluster.says(&["roll", "--yes"])?;
+    said.ended(1).names(&["Rolled back", "Invalid argument"]);
+    assert_eq!(vps1.sh(state)?, before);
+
+    let valid = "{ base: { sysctl+: { net.ipv4.tcp_fin_timeout: 17 } } }";
+    set(&cluster, "vps1", valid)?;
+    roll(&cluster)?;
+    assert_eq!(vps1.sh("sysctl -n net.ipv4.tcp_fin_timeout")?, "17");
+    set(&cluster, "vps1", "{}")?;
+    roll(&cluster)?;
+    assert_eq!(vps1.sh(state)?, before);
     Ok(())
 }
 
