@@ -1,6 +1,6 @@
 # Every command that the README names. `make` alone lists them.
 .DEFAULT_GOAL := help
-.PHONY: help setup demo check test test-due test-release test-all suites lint bench package image lab-base lab-up lab-ssh lab-down
+.PHONY: help setup demo check test test-due test-release test-all suites lint bench dist package image lab-base lab-up lab-ssh lab-down
 BASE ?= core
 NODE ?= vps1
 # DEBIAN=13: the lab's machines have that release.
@@ -44,6 +44,11 @@ lint: ## Check format, lints, dependencies and shell scripts
 
 bench: ## Measure Windlass beside a shell script, pyinfra and Ansible (ONLY=backups: backup and restore)
 	@tests/bench/run.sh
+
+dist: ## Build signed tarballs, Debian packages and an apt repository for amd64 and arm64 (target/dist)
+	@scripts/setup.sh dist
+	@scripts/setup.sh packers
+	@packaging/dist.sh
 
 package: ## Build the Debian package and try it on Debian 12 and 13 (target/package)
 	@tests/lab/preflight.sh "make package"

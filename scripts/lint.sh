@@ -21,6 +21,12 @@ if command -v docker-compose >/dev/null; then
     echo "lint: compose file"
     (cd docker && docker-compose config --quiet)
 fi
+if command -v actionlint >/dev/null; then
+    echo "lint: release workflow"
+    actionlint
+else
+    echo "lint: release workflow skipped, because actionlint is not in PATH"
+fi
 echo "lint: dependencies"
 cargo deny --log-level error check bans licenses sources
 echo "lint: clippy"

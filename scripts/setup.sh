@@ -6,6 +6,7 @@
 #   setup.sh lab     what the lab's machines need
 #   setup.sh bench   what `make bench` needs: also Python environments for the tools that it compares
 #   setup.sh image   what `make image` needs on top: podman, which builds and runs images without a daemon
+#   setup.sh dist    what `make dist` needs, with `setup.sh packers`
 #   setup.sh package what `make package` needs of Debian; `setup.sh packers`: cargo-deb and cargo-cyclonedx, which are compiled
 #   setup.sh lint    what `make lint` needs on top: cargo-deny, which is compiled
 set -euo pipefail
@@ -36,10 +37,11 @@ demo) groups="build libraries check lab outside authority" ;;
 lab) groups="build lab" ;;
 bench) groups="build check secrets lab outside authority broker mariadb python" ;;
 image) groups="$everything image" ;;
-package) groups="build lab package" ;;
+dist) groups="build dist" ;;
+package) groups="build lab dist package" ;;
 packers) cargo_tool deb 3.8.0; cargo_tool cyclonedx 0.5.10; exit ;;
 lint) cargo_tool deny; exit ;;
-*) echo "usage: setup.sh [test [GROUP...]|demo|lab|bench|image|package|packers|lint]" >&2; exit 2 ;;
+*) echo "usage: setup.sh [test [GROUP...]|demo|lab|bench|image|dist|package|packers|lint]" >&2; exit 2 ;;
 esac
 if [ "$wanted" = demo ] && [ "${QUEUE:-}" = amqp ]; then groups+=" broker"; fi
 if [ "$wanted" = demo ] && [ "${STACK:-}" = 1 ]; then groups+=" secrets"; fi
@@ -75,6 +77,7 @@ group page "to look at the page of a preview" chromium-headless-shell
 group monitoring "to check metrics, alert rules and dashboards" prometheus
 group scripts "to check the scripts" shellcheck python3-venv python3-yaml
 group python "to install from PyPI" python3-venv
+group dist "to build and sign the release files" mmdebstrap debian-archive-keyring bubblewrap apt-utils gpg gpg-agent xz-utils
 group package "to build the package and a repository for its trial" dpkg-dev
 group image "to build the image and to read the compose file" podman runc docker-compose
 
