@@ -5,12 +5,16 @@ after: [base]
 
 vars:
   allow_users: []
+  key_files: [.ssh/authorized_keys2]
   port: null
 
 var_types:
   allow_users:
     description: "The users that may log in, as in sshd's `AllowUsers`; the worker's user must be among them. Empty: every user with a key."
     list: { type: text, pattern: '[A-Za-z0-9_.*?$!-]+(@[A-Za-z0-9_.*?:/,!-]+)?', example: mia }
+  key_files:
+    description: "Further files with authorized keys, as in sshd's `AuthorizedKeysFile`, besides `.ssh/authorized_keys` and those of `base`."
+    list: { type: text, pattern: '[A-Za-z0-9_./%@+~*-]+', example: /etc/ssh/keys/%u }
   port: { description: "Leave it unset: sshd's port is `ssh.listen` in the node's file. A port here wins.", type: port }
 
 offers:
@@ -46,6 +50,12 @@ checks:
       {%- for n in nodes %}{% if node.name in n.ssh.jumps %} {{ n.name }} {{ n.ssh.address | shell_quote }} {{ n.ssh.port }}{% endif %}{% endfor %}
     on: node
     finding: '(?<message>the worker could not reach .+)'
+
+takeover:
+  - label: key files in use
+    run: sh takeover.sh
+    given: |
+      .ssh/authorized_keys /etc/ssh/authorized_keys.d/%u {{ vars.key_files | join(sep=" ") }}
 
 apply:
   - when: /etc/ssh/sshd_config.d/**

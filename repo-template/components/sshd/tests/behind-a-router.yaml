@@ -19,3 +19,4 @@ expect:
       - Port 22
       - PermitRootLogin no
       - AllowUsers ops mia
+      - .ssh/authorized_keys2
