@@ -9,6 +9,7 @@ vars:
   attempts: 5
   downtime: 1h
   notify: ""
+  notify_secret: ""
   skip: []
   config: ""
 
@@ -18,28 +19,43 @@ var_types:
   attempts: { description: How often in a row a check must fail before Icinga notifies., type: integer, min: 1, max: 100 }
   downtime: { description: When the downtime of a turn ends if the node does not end it., type: duration, unit: s, min: 1m, max: 1d }
   notify:
-    description: A shell command for each problem and recovery. It gets `$TYPE`, `$NODE`, `$CHECK`, `$STATE` and `$OUTPUT`.
+    description: A shell command for each problem and recovery. It gets `$TYPE`, `$NODE`, `$CHECK`, `$STATE`, `$OUTPUT` and `$SECRET_FILE`.
     type: lines
     empty: true
-    example: 'echo "$OUTPUT" | mail -s "$NODE $CHECK is $STATE" root'
+    example: 'echo "$NODE $CHECK is $STATE" | curl -fsS -K "$SECRET_FILE" --data-binary @-'
+  notify_secret: { description: "The name of a secret, which `notify` finds in the file `$SECRET_FILE`.", type: text, empty: true, example: alert_target }
   skip:
     description: Checks to leave out, as `NODE/CHECK`. A `*` stands for any text.
     list: { type: text, pattern: '[^/]+/.+', example: "*/*public6" }
   config: { description: Further objects and apply rules in Icinga's language., type: lines, empty: true }
 
+secrets: [offers.notify_logins.secret]
+
 offers:
+  notify_logins: [{ when: vars.notify_secret, secret: "{{ vars.notify_secret }}" }]
   ports: [{ port: "{{ vars.port }}", for: all }]
   monitors: [{ port: "{{ vars.port }}", interval: "{{ vars.interval }}" }]
 
-packages: [icinga2, monitoring-plugins-basic, bind9-dnsutils, iputils-ping, openssl, python3]
+packages: [icinga2, monitoring-plugins-basic, bind9-dnsutils, ca-certificates, curl, iputils-ping, openssl, python3]
 units: [icinga2, windlass-icinga-receiver.socket]
 
 files:
   - { path: /etc/windlass/icinga2/icinga2.conf, template: icinga2.conf.tera }
   - { path: /etc/windlass/icinga2/rules.conf, source: rules.conf }
   - { path: /etc/windlass/icinga2/hosts.conf, template: hosts.conf.tera }
-  - { path: /etc/windlass/icinga2/local.conf, content: "{{ vars.config }}\n" }
-  - { path: /etc/windlass/icinga2/notify.sh, content: "{{ vars.notify }}\n" }
+  - { path: /etc/windlass/icinga2/local.conf, content: "{{ vars.config }}\n", mode: "0640", owner: "root:nagios" }
+  - path: /etc/windlass/icinga2/notify.sh
+    content: |
+      export SECRET_FILE=/etc/windlass/icinga2/notify.secret
+      {{ vars.notify }}
+    mode: "0640"
+    owner: root:nagios
+  - path: /etc/windlass/icinga2/notify.secret
+    when: vars.notify_secret
+    content: "{{ secrets[vars.notify_secret] }}"
+    secret: true
+    mode: "0640"
+    owner: root:nagios
   - path: /etc/windlass/icinga2/records.json
     content: |
       { {%- for zone in zones %}
@@ -103,6 +119,16 @@ watch: *running
 tasks:
   problems: { description: Lists the checks that are not OK., run: windlass-icinga problems }
   checks: { description: Lists all checks with their last results., run: windlass-icinga checks }
+  test-notification:
+    description: Runs `notify` as Icinga would, and fails if it does.
+    run: |
+      if [ "$(grep -c . /etc/windlass/icinga2/notify.sh)" = 1 ]; then
+          echo 'nobody is notified: set components.icinga2.vars.notify in cluster.yaml'
+          exit 1
+      fi
+      cd /
+      timeout 60 setpriv --reuid nagios --regid nagios --init-groups --reset-env \
+          env TYPE=CUSTOM NODE={{ node.name }} CHECK=test STATE=OK OUTPUT='A test of the notifications.' sh /etc/windlass/icinga2/notify.sh
 
 remove:
   - stop: windlass-icinga-receiver.socket

@@ -1,9 +1,10 @@
 //! Icinga beside sites, DNS, Galera and GlusterFS: its generated checks pass, and fail when they should.
 
+use std::fs::{self, File};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use windlass_tests::cluster::Cluster;
+use windlass_tests::cluster::{Cluster, Said};
 use windlass_tests::lab::{Lab, Node, wait_until};
 
 use super::fixture::{add, connect, give, roll, stack_lab};
@@ -14,7 +15,8 @@ const VARS: &str = r#"components:
     vars:
       interval: 10s
       attempts: 2
-      notify: echo "$TYPE $NODE/$CHECK $STATE" >>/tmp/notifications
+      notify: echo "$TYPE $NODE/$CHECK $STATE $(cat "$SECRET_FILE")" >>/tmp/notifications
+      notify_secret: alert_token
       skip: ["*/unwanted"]
       config: ""
   icinga2-agent:
@@ -38,6 +40,10 @@ fn monitored(lab: &Lab, roles: &[&str]) -> Result<Cluster> {
     }
     cluster.append("cluster.yaml", VARS)?;
     cluster.says(&["secret", "make"])?.ended(0);
+    let token = cluster.dir().join("token");
+    fs::write(&token, "swordfish")?;
+    let mut set = cluster.windlass(&["secret", "set", "alert_token"]);
+    Said::of(set.stdin(File::open(token)?))?.ended(0);
     roll(&cluster, "Monitor the cluster")?.ended(0);
     all_ok(lab)?;
     Ok(cluster)
@@ -117,6 +123,9 @@ fn a_turn_is_a_downtime_and_a_broken_monitor_stops_no_roll() -> Result<()> {
     let lab = stack_lab(&["homelab", "vps1"])?;
     let (monitor, vps1) = (lab.node("homelab"), lab.node("vps1"));
     let cluster = monitored(&lab, &[])?;
+    let test = ["run", "icinga2", "test-notification"];
+    cluster.says(&test)?.ended(0).hides("swordfish");
+    notified(&lab, &["CUSTOM homelab/test OK swordfish"])?;
 
     cluster.write("components/slow/component.yaml", SLOW)?;
     cluster.commit("Take a while")?;
