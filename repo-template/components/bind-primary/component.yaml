@@ -10,6 +10,7 @@ vars:
   networks: []
   listen: []
   allow_query: [any]
+  rate_limit: 100
 
 var_types:
   unsigned:
@@ -26,6 +27,7 @@ var_types:
         - choice: [any, none, localhost, localnets]
         - { type: text, pattern: '! ?[A-Za-z0-9.:/]+|[0-9]+(\.[0-9]+){0,2}/[0-9]+|key [A-Za-z0-9._"-]+', example: '!192.0.2.7' }
   allow_query: { description: The clients that may query it., list: *addresses }
+  rate_limit: { description: 'Equal answers per second to one network; 0: no limit.', type: integer, min: 0, max: 1000 }
   zone: { description: 'In a zone: lines of its `zone` statement in named.conf.', type: lines }
 
 # What a zone may set below `vars.bind-primary`.

@@ -55,6 +55,11 @@ files:
     template: zone.db.tera
   - path: /etc/unbound/windlass/names
     template: names.tera
+  - path: /etc/default/unbound
+    content: |
+      # Written by Windlass (component home-dns). resolvconf would replace the forwarders with this machine's own
+      # name servers, which may be this resolver.
+      USE_RESOLVCONF_FORWARDS=false
 
 checks:
   - label: unbound-checkconf

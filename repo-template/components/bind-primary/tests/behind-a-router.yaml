@@ -15,3 +15,4 @@ expect:
       - |
         listen-on { 127.0.0.1; 10.0.0.9; 192.168.1.50; };
             listen-on-v6 { ::1; fd00::50; };
+      - "rate-limit { responses-per-second 100; };"

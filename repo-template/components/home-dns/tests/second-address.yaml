@@ -31,3 +31,5 @@ expect:
   - file: /etc/unbound/unbound.conf
     contains: ["interface: 192.168.50.53"]
     not_contains: ["interface: 192.168.50.20"]
+  - file: /etc/default/unbound
+    contains: [USE_RESOLVCONF_FORWARDS=false]
