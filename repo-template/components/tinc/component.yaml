@@ -20,7 +20,7 @@ var_types:
   port: { description: The port on which the node listens., type: port }
   mtu: { description: The MTU of the mesh interface., type: integer, min: 576, max: 65535 }
   udp:
-    description: UDP is faster on a line that loses packets. But tinc 1.0 may then keep an outdated key, and two nodes do not hear each other until one restarts.
+    description: Only UDP packets are authenticated, and UDP is faster on a line that loses packets. But tinc 1.0 may then keep an outdated key, and two nodes do not hear each other until one restarts.
     type: boolean
 
 secrets: [{ name: tinc, make: rsa, each: node }]
