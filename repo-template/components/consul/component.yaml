@@ -8,6 +8,7 @@ vars:
   sha256: ""
   inside: consul
   network: mesh
+  raft_multiplier: 5
 
 var_types:
   url:
@@ -24,6 +25,7 @@ var_types:
     empty: true
   inside: { description: "The program's path in the download; `usr/bin/consul` for a Debian package.", type: text }
   network: { description: 'The private network of the servers; only IPv4. Only their gossip is encrypted.', type: network_name }
+  raft_multiplier: { description: "Scales the election timeouts. Consul's default of 5 suits small or distant machines, and 1 dedicated ones in one data centre.", type: integer, min: 1, max: 10 }
 
 secrets: [{ name: gossip, make: random }]
 
@@ -33,7 +35,7 @@ offers:
     # 8503 is gRPC with TLS, from Consul 1.14 on.
     - { port: [8500, 8503, 8600, 8600/udp], on: local }
   # Without ACLs every caller may read and write.
-  unauthenticated: [{ port: 8500 }]
+  unauthenticated: [{ port: 8300 }, { port: 8500 }]
   # For consul-dns.
   forwarded: [{ each: route in routes, when: 'route.protocol != "http" and route.here', name: "{{ route.name }}" }]
 
@@ -82,7 +84,7 @@ members:
   parallel: true
 
 drain:
-  # Consul before 1.15 cannot: the others then elect a leader once it is stopped, which takes a second or two.
+  # Consul before 1.15 cannot: the others then elect a leader once it is stopped, which takes some seconds.
   - label: transfer leadership
     run: if consul info | grep -q 'leader = true'; then consul operator raft transfer-leader 2>/dev/null || true; fi
 
