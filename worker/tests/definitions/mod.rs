@@ -32,6 +32,7 @@ mod import;
 #[cfg(test)]
 mod kinds;
 #[cfg(test)]
+mod lockouts;
 mod mistakes;
 #[cfg(test)]
 mod networks;

@@ -73,6 +73,10 @@ super::codes! {
         "A device that is not a node needs an address in the mesh's network that no node and no other device has. Otherwise it would get nothing, or the traffic of another machine.";
     NOBODY_IN_MESH = "WL262", "a target in the mesh belongs to no machine",
         "The site or forward points to an address in the mesh that no node and no device has, so every connection fails. List the machine in the variable `devices` of `wireguard`, or correct the address.";
+    LOCKS_OUT = "WL270", "the firewall's `deny` shuts out wanted sources",
+        "`deny` wins over `allow` and `open`, and applies to every port, including SSH and your sites. It cannot express \"everyone but these\", and need not: a port that only `allow` names is closed to all other sources. To limit SSH logins to some addresses, write `USER@ADDRESS` entries in sshd's `allow_users`, including one for the worker.";
+    UNSAFE_PERMISSIONS = "WL271", "a file's mode or owner does harm",
+        "Whoever can change a file that root runs or obeys, such as a unit, a crontab or a sudoers file, can become root. sshd, sudo and cron ignore such files, which can lock people out. A secret must not belong to a user or group that unrelated programs share. Without `mode` and `owner`, a file belongs to root, and only root can write it.";
     CAUTION = "WL280", "a component warns of what this change does",
         "The roll changes a file for which a component has an entry in `offers.cautions`, for example because a service is down while it is replaced. The text is the component's. This warning never stops a roll.";
     BAD_TASK = "WL290", "a mistake in `tasks`",

@@ -13,13 +13,14 @@ use windlass_model::release::{Bundle, Release};
 use super::acme_reachability::{unanswered, unreachable_paths};
 use super::cache::{Compiled, Engines, RenderCache};
 use super::carriers::uncarried;
-use super::certificates::{missing, pending, pending_hosts};
+use super::certificates::{missing, needing_action, pending, pending_hosts};
 use super::context::{NodeScope, SharedContext};
 use super::engine::Engine;
 use super::files::RenderedFile;
 use super::forward_carriers::unclear;
 use super::inputs::Inputs;
 use super::keys::malformed;
+use super::lockouts::lockouts;
 use super::member_rules::at_risk;
 use super::node_values::unread_listen;
 use super::offered::Offered;
@@ -99,7 +100,7 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     bundle.ports = offered.ports;
     // Freeing the values of many sites takes as long as this does.
     (bundle.sources, ()) = rayon::join(|| sources(&inputs, &bundle, &places), || drop(shared));
-    let findings = findings.into_iter().chain(bundle.incomplete.clone());
+    let findings = findings.into_iter().chain(needing_action(&inputs, &bundle));
     let findings = findings.chain(pending(&inputs));
     RenderResult {
         findings: findings.collect(),
@@ -124,6 +125,7 @@ fn before_rendering(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Findings {
         findings.extend(bare_edges(inputs));
         findings.extend(unused_roles(inputs));
     }
+    findings.extend(lockouts(inputs));
     findings.extend(unusable_users(inputs));
     findings.extend(malformed(inputs));
     findings

@@ -21,6 +21,7 @@ mod engine;
 #[cfg(test)]
 mod example;
 mod fetched;
+mod file_modes;
 mod files;
 mod filters;
 mod forward_carriers;
@@ -35,6 +36,7 @@ mod inline_templates;
 mod inputs;
 mod keys;
 mod lame_delegations;
+mod lockouts;
 mod member_rules;
 #[cfg(test)]
 mod members_tests;
@@ -73,10 +75,11 @@ mod values;
 mod vars;
 mod zone_values;
 
+pub use acme_reachability::proven_over_http;
 pub use bundle::{RenderResult, render};
 pub use cache::RenderCache;
 pub use inputs::Inputs;
 pub use remarks::remarks;
-pub use typed_vars::typed_model;
+pub use typed_vars::{typed_model, variable_findings};
 pub use vars::var;
 pub use windlass_model::shell::shell_quote;

@@ -16,6 +16,7 @@ use super::cache::{Engines, RenderCache};
 use super::commands::{Commands, NamedUnits};
 use super::context::{NodeScope, Scope, SharedContext, context_of};
 use super::engine::Engine;
+use super::file_modes::unsafe_permissions;
 use super::files::{self, RenderedFile};
 use super::gate_values::Promise;
 use super::gates::Gates;
@@ -245,6 +246,8 @@ impl<'a> NodeRelease<'a> {
             };
             if let Some(made) = output.made.as_ref() {
                 let meta = files::meta(folder, entry, made, std::mem::take(&mut output.inputs));
+                self.findings
+                    .extend(unsafe_permissions(folder, entry, &made.path, &meta));
                 let place = folder.place(&entry.path);
                 self.add(made.path.clone(), meta, Arc::clone(&made.content), place);
             }

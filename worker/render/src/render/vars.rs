@@ -194,6 +194,24 @@ fn place(snapshot: &Snapshot, file: &str, keys: &[&str], count: usize) -> Locati
     place.unwrap_or_else(|| Location::file(file))
 }
 
+/// The line that sets a node's variable last.
+pub(super) fn place_of_var(
+    snapshot: &Snapshot,
+    folder: &Folder,
+    node: &Defined<Node>,
+    variable: &str,
+) -> Location {
+    let mut files = [&*node.file, CLUSTER].into_iter();
+    let line = files.find_map(|file| line_of_var(snapshot, folder, file, variable));
+    line.unwrap_or_else(|| Location::file(folder.file.as_str()))
+}
+
+fn line_of_var(snapshot: &Snapshot, folder: &Folder, file: &str, name: &str) -> Option<Location> {
+    let bytes = snapshot.file(file)?;
+    let mut keys = spellings(name).into_iter();
+    keys.find_map(|key| locate_key(file, bytes, &keys_of(file, folder, &key)))
+}
+
 /// Moves a template's failure over a variable to the line that overrides the variable. `files` are
 /// those that `vars` returned for the node.
 pub(super) fn at_override(
@@ -211,11 +229,7 @@ pub(super) fn at_override(
         let variable = variable_at(template, &at)?;
         let default = folder.definition.vars.get(variable)?;
         let mut files = files.iter().rev().filter(|file| ***file != folder.file);
-        let line = files.find_map(|file| {
-            let bytes = snapshot.file(file)?;
-            let mut keys = spellings(variable).into_iter();
-            keys.find_map(|key| locate_key(file, bytes, &keys_of(file, folder, &key)))
-        })?;
+        let line = files.find_map(|file| line_of_var(snapshot, folder, file, variable))?;
         Some((at, variable, default, line))
     };
     let Some((template, variable, default, line)) = found() else {
