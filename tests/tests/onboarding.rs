@@ -2,7 +2,11 @@
 
 mod application;
 mod growth;
+mod lockouts;
+mod on_the_node;
 mod owner;
 mod provider;
 mod quick_start;
 mod refusals;
+mod registrar;
+mod vps;

@@ -98,6 +98,19 @@ systemctl list-units --type=service --state=running,failed,auto-restart --plain 
     fi
 done
 
+# Files through which another user could become root. In older installations the group staff may write /usr/local.
+exposed() (
+    set +f
+    writable() { find "$@" ! -type l \( ! -user root -o -perm -002 -o -perm -020 ! -group root ! -group staff \) -print -prune; }
+    writable / /etc /root /root/.bashrc /root/.profile /usr /usr/bin /usr/sbin /usr/local /etc/windlass /var/lib/windlass -maxdepth 0
+    writable /etc/apt /etc/cron* /etc/default /etc/group /etc/init.d /etc/ld.so* /etc/logrotate* /etc/pam.d /etc/passwd /etc/profile* \
+        /etc/security /etc/shadow /etc/ssh/sshd_config* /etc/sudoers* /etc/systemd/system /root/.ssh /usr/local/bin /usr/local/sbin -maxdepth 3
+    find /etc /run/docker.sock -xdev -maxdepth 4 ! -type l -perm -002 ! -perm -1000 -print -prune
+    find /etc/shadow /etc/gshadow /etc/ssh/ssh_host_*_key /etc/ssl/private /etc/windlass/ssh-key /etc/windlass/worker \
+        /root/.ssh/id_* -maxdepth 0 ! -type l ! -name '*.pub' -perm -004
+)
+echo "exposed $(exposed | sort -u | head -n 100 | tr -c '!-~\n' '?' | paste -sd ' ')"
+
 for service; do
     getent services "$service/tcp" | awk '{ print "named", $2 + 0 }'
 done

@@ -2,6 +2,7 @@
 //! nothing itself. `journal` stores every step before it runs, so that after a crash the next
 //! worker finishes or reverts the roll. `permit` keeps two processes from rolling one cluster.
 
+mod access;
 mod baseline;
 mod clock;
 pub mod cluster_survey;
@@ -18,6 +19,7 @@ pub mod live_status;
 pub mod observe;
 mod observer;
 pub mod permit;
+pub(crate) mod progress;
 mod remote_gates;
 pub mod rolling_task;
 mod run;
