@@ -45,15 +45,25 @@ offers:
     - each: stack in definitions.stacks
       what: stack {{ stack.key }}
       value: "{{ stack.value.version }}"
-      removed: its volumes stay
+      removed: >-
+        {%- set_global kept = [] -%}
+        {%- for name, service in stack.value.services -%}
+        {%- for mount in service.mounts -%}
+        {%- if mount.source | default(value="") and (mount.type != "bind" or not mount.read_only and mount.create) -%}
+        {%- set_global kept = [...kept, ("folder " if mount.type == "bind" else "volume ") ~ mount.source] -%}
+        {%- endif -%}
+        {%- endfor -%}
+        {%- endfor -%}
+        {%- set left = [...kept, ...["secret " ~ name for name in stack.value.secrets]] | unique -%}
+        {%- if left %}not deleted: {{ left | join(sep=", ") }}{% endif -%}
     - each: &services [stack in definitions.stacks, service in stack.value.services]
       when: service.value.image is not ending_with(pat=":" ~ stack.value.version)
       what: service {{ service.key }} of stack {{ stack.key }}
       value: "{{ service.value.image }}"
   cautions:
-    - each: [stack in definitions.stacks, service in stack.value.services, 'folder in ["services", "secrets"]']
+    - each: [stack in definitions.stacks, service in stack.value.services, 'folder in ["services", "secrets", "files"]']
       when: service.value.kind in ["published", "internal"] and service.value.nodes == [node.name]
-      path: /etc/windlass/stacks/{{ stack.key }}/{{ folder }}/{{ service.key }}.json
+      path: /etc/windlass/stacks/{{ stack.key }}/{{ folder }}/{{ service.key }}.{{ "txt" if folder == "files" else "json" }}
       text: "{{ service.key }} of the stack {{ stack.key }} runs only on {{ node.name }}, so it is down while it is replaced."
 
 packages: [python3, iptables, iproute2]
@@ -67,6 +77,8 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/adjustments.py, source: windlass_stacks/adjustments.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/cli.py, source: windlass_stacks/cli.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/consent.py, source: windlass_stacks/consent.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/crash_plan.py, source: windlass_stacks/crash_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/crashes.py, source: windlass_stacks/crashes.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/definitions.py, source: windlass_stacks/definitions.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/deploy.py, source: windlass_stacks/deploy.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/docker.py, source: windlass_stacks/docker.py }
@@ -81,11 +93,14 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/instances.py, source: windlass_stacks/instances.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/jobs.py, source: windlass_stacks/jobs.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/lock.py, source: windlass_stacks/lock.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/log_plan.py, source: windlass_stacks/log_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/logs.py, source: windlass_stacks/logs.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/manual.py, source: windlass_stacks/manual.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/password_plan.py, source: windlass_stacks/password_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/passwords.py, source: windlass_stacks/passwords.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/patience.py, source: windlass_stacks/patience.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/processes.py, source: windlass_stacks/processes.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/progress.py, source: windlass_stacks/progress.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/queries.py, source: windlass_stacks/queries.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/records.py, source: windlass_stacks/records.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/references.py, source: windlass_stacks/references.py }
@@ -94,6 +109,7 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/roll_plan.py, source: windlass_stacks/roll_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/services.py, source: windlass_stacks/services.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/spec.py, source: windlass_stacks/spec.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/status.py, source: windlass_stacks/status.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/storage_plan.py, source: windlass_stacks/storage_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/update_plan.py, source: windlass_stacks/update_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/updates.py, source: windlass_stacks/updates.py }
@@ -110,7 +126,11 @@ files:
     template: stack.json.tera
   - each: *services
     path: /etc/windlass/stacks/{{ stack.key }}/services/{{ service.key }}.json
-    content: "{{ service.value | json(pretty=true) }}\n"
+    template: service.json.tera
+  - each: *services
+    when: service.value.files | length > 0
+    path: /etc/windlass/stacks/{{ stack.key }}/files/{{ service.key }}.txt
+    template: files.txt.tera
   # Apart, so that a preview can show the differences of the rest.
   - each: *services
     path: /etc/windlass/stacks/{{ stack.key }}/secrets/{{ service.key }}.json
@@ -193,7 +213,7 @@ watch:
 
 tasks:
   logs:
-    description: Show the output of a stack on all nodes. After `--` it takes `--follow` and `--tail N`.
+    description: Show the output of a stack on all nodes. After `--` it takes `--follow`, `--tail N`, or `--failed` for the last failed start or job.
     args: &selection
       stack: &stack { type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_.-]*', example: shop, required: true }
       service: { type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_.-]*', example: web }

@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use anyhow::{Result, ensure};
+use windlass_tests::lab::Lab;
 
 use crate::members::fixture::{add, bare, connect, give, stack_lab};
 
@@ -33,11 +34,25 @@ fn databases_on_another_node_get_folders_and_passwords() -> Result<()> {
     run("databases", &["vps1", "vps2"])
 }
 
-/// The script runs in the checkout. Nothing is rolled yet.
+#[test]
+#[ignore = "lab: needs root"]
+fn failures_name_their_cause_and_keep_their_logs() -> Result<()> {
+    let lab = stack_lab(&["vps1"])?;
+    // For the worker. nspawn covers /proc/kmsg, which keeps the checks' sandbox from starting.
+    lab.node("vps1")
+        .offer_packages(&["age", "bubblewrap", "git"])?;
+    lab.node("vps1").sh("umount /proc/kmsg")?;
+    run_in(&lab, "failures", &["vps1"])
+}
+
 fn run(script: &str, names: &[&str]) -> Result<()> {
-    let lab = stack_lab(names)?;
-    let mut cluster = bare(&lab, &COMPONENTS)?;
-    connect(&mut cluster, &lab)?;
+    run_in(&stack_lab(names)?, script, names)
+}
+
+/// The script runs in the checkout. Nothing is rolled yet.
+fn run_in(lab: &Lab, script: &str, names: &[&str]) -> Result<()> {
+    let mut cluster = bare(lab, &COMPONENTS)?;
+    connect(&mut cluster, lab)?;
     add(&cluster, &["stacks"])?;
     give(&cluster, "swarm", names)?;
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/applications/data");

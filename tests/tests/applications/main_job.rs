@@ -67,6 +67,10 @@ fn migrate(platform: &Platform) -> Result<()> {
     serves(platform, "2")?;
     let applied = migrations(platform)?;
     ensure!(applied == "0001_initial,0002_stars", "{applied}");
+    let logs = platform
+        .cluster
+        .says(&["run", "stacks", "logs", "notes", "migrate"])?;
+    logs.names(&["Applying notes.0002_stars"]);
     a_note_is_processed(platform, "a note after the migration", "2")
 }
 
@@ -79,7 +83,10 @@ fn roll_back(platform: &Platform) -> Result<()> {
     println!("{}", report.text);
     ensure!(report.outcome == "rolled-back", "{}", report.text);
     let text = report.text.split_whitespace().collect::<Vec<_>>().join(" ");
-    for expected in ["Rolled back", "django:crash", "Worker failed to boot"] {
+    for expected in [
+        "Rolled back: notes crash crashed at start on vps1.",
+        "status 3: ModuleNotFoundError: No module named 'payments'",
+    ] {
         ensure!(text.contains(expected), "{}", report.text);
     }
     serves(platform, "2")?;

@@ -2,9 +2,10 @@
 
 import argparse
 import sys
+import threading
 from contextlib import suppress
 
-from . import addresses, consent, deploy, docker, drain, instances, jobs, lock, manual, queries
+from . import addresses, consent, crashes, deploy, docker, drain, instances, jobs, lock, manual, progress, queries, status
 from .definitions import load, load_all
 from .docker import DockerError
 from .errors import StepError
@@ -27,6 +28,7 @@ def _parser() -> argparse.ArgumentParser:
     of_stack["status"].add_argument("--local", action="store_true", help="only what is bound to this node")
     of_stack["logs"].add_argument("-n", "--tail", type=int, default=100)
     of_stack["logs"].add_argument("-f", "--follow", action="store_true")
+    of_stack["logs"].add_argument("--failed", action="store_true", help="the last failed start or job")
     of_stack["exec"].add_argument("words", nargs=argparse.REMAINDER)
     of_stack["job"].add_argument("--timer", action="store_true")
     return parser
@@ -43,9 +45,11 @@ def _drain_node() -> None:
 def _run(arguments: argparse.Namespace) -> int:
     match arguments.verb:
         case "status":
-            return queries.status(load(arguments.stack), arguments.local, lock.is_held())
+            return status.show(load(arguments.stack), arguments.local, lock.is_held())
+        case "logs" if arguments.failed:
+            queries.show_failures(arguments.stack, arguments.service)
         case "logs":
-            queries.logs(load(arguments.stack), arguments.service, max(arguments.tail, 1), arguments.follow)
+            queries.show_logs(arguments.stack, arguments.service, max(arguments.tail, 1), arguments.follow)
         case "exec":
             queries.execute(load(arguments.stack), arguments.service, arguments.words)
         case "digests":
@@ -64,6 +68,7 @@ def _run(arguments: argparse.Namespace) -> int:
             with lock.exclusive():
                 consent.give(arguments.stack)
         case "follow":
+            threading.Thread(target=crashes.follow, daemon=True).start()
             addresses.follow()
         case "check":
             load_all()
@@ -82,7 +87,10 @@ def main(words: list[str]) -> int:
         return _run(_parser().parse_args(words))
     except StepError as error:
         sys.stdout.flush()
-        print(*(f"  | {line}" for line in error.output), f"error: {error}", sep="\n", file=sys.stderr)
+        for line in (*(f"  | {line}" for line in error.output), f"error: {error}"):
+            print(line, file=sys.stderr)
+            if words[0] in STEPS:
+                progress.journal(line)
         # To a task, 75 means that another node should try.
         return 1 if words[0] in ("restart", "stop", "moved", "job") else error.status
     except OSError as error:

@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections import Counter
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
@@ -56,9 +57,19 @@ class Service:
     service_labels: list[str] = field(default_factory=list)
     # It is a job that needs a published service, or it waits for such a job.
     is_late: bool = False
+    # It runs the application's image, not that of a database or proxy beside it.
+    is_main: bool = True
 
     def __str__(self) -> str:
         return f"{self.stack}: {self.name} ({short_image(self.compose['image'])})"
+
+    @property
+    def release(self) -> str:
+        """As a headline names it: "cms 2.0.0", or "redis 7 of cms"."""
+        version = version_of(self.compose["image"])
+        if self.is_main:
+            return f"{self.stack} {version}"
+        return self.stack if self.kind in ("job", "scheduled") else f"{self.name} {version} of {self.stack}"
 
     @property
     def name(self) -> str:
@@ -113,7 +124,7 @@ class Service:
 
     def mask(self, text: str) -> str:
         for name, value in sorted(self.secrets.items(), key=lambda item: -len(item[1])):
-            for part in (*value.splitlines(), quote(value, safe="")):
+            for part in (*value.splitlines(), quote(value, safe=""), json.dumps(value)[1:-1], repr(value)[1:-1]):
                 if len(part) >= SHORTEST_MASKED:
                     text = text.replace(part, f"${{{name}}}")
         return text
@@ -150,14 +161,43 @@ def load(name: str) -> Stack:
     # Each service gets all of them, because its output may quote another's.
     secrets = {key: value for service in stack["order"] for key, value in _secrets(name, service).items()}
     services, late = [], set(stack.get("late_jobs", []))
-    for service in stack["order"]:
+    composed = {service: _compose(name, service) for service in stack["order"]}
+    main = main_image(list(composed.values()))
+    for service, compose in composed.items():
         needs = stack.get("dependencies", {}).get(service, [])
         if late.intersection(needs):
             late.add(service)
-        compose = read(f"{name}/services/{service}.json")
+        is_main = compose["image"] == main
         server, labels = stack.get("servers", {}).get(service, {}), stack.get("service_labels", {}).get(service, [])
-        services.append(Service(name, compose, secrets, stack["writer"], server, needs, labels, service in late))
+        services.append(Service(name, compose, secrets, stack["writer"], server, needs, labels, service in late, is_main))
     return Stack(name, services)
+
+
+def main_image(composed: list[Json]) -> str:
+    """The image of most services, or else of a published service."""
+    ordered = sorted(composed, key=lambda compose: compose["kind"] != "published")
+    counts = Counter(str(compose["image"]) for compose in ordered)
+    return max(counts, key=lambda image: counts[image], default="")
+
+
+def _compose(stack: str, service: str) -> Json:
+    compose = read(f"{stack}/services/{service}.json")
+    if compose["files"]:
+        texts = mounted_texts((FOLDER / stack / "files" / f"{service}.txt").read_bytes().decode())
+        for file in (file for file in compose["files"] if file["target"] in texts):
+            file["text"] = texts[file["target"]]
+    return compose
+
+
+def mounted_texts(listing: str) -> dict[str, str]:
+    """By target, from what files.txt.tera wrote."""
+    texts = {}
+    for paragraph in filter(str.strip, listing.split("\n\n")):
+        header, *lines = paragraph.strip("\n").split("\n")
+        kind, _, target = header.partition(" ")
+        text = "\n".join(line.partition("| ")[2] for line in lines)
+        texts[json.loads(target)] = text if kind == "template" else text.replace("$", "$$")
+    return texts
 
 
 def load_all() -> list[Stack]:
@@ -177,4 +217,4 @@ def short_image(image: str) -> str:
 
 def version_of(image: str) -> str:
     _, _, tag = short_image(image).partition(":")
-    return tag or image.rpartition(":")[2][:12]
+    return tag or (image.rpartition(":")[2][:12] if "@" in image else "latest")

@@ -4,6 +4,7 @@ import os
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import assert_never
 
@@ -16,6 +17,7 @@ from . import (
     image_facts,
     images,
     jobs,
+    logs,
     records,
     retention,
     roll_plan,
@@ -207,6 +209,8 @@ def _forget_records(stacks: list[Stack]) -> None:
     for kind in ("image", "job", image_facts.RECORD):
         for record in retention.outdated_records(records.newest_first(kind), stacks, in_use):
             records.forget(record)
+    for record in retention.outdated_logs(records.newest_first(logs.RECORD), stacks, datetime.now(UTC)):
+        records.forget(record)
 
 
 @contextmanager

@@ -4,13 +4,20 @@ from collections.abc import Sequence
 
 
 class StepError(Exception):
-    """`output` is what the container printed last."""
+    """`output` is an excerpt of the container's log."""
 
     status = 1
 
     def __init__(self, message: str, output: Sequence[str] = ()) -> None:
         super().__init__(message)
         self.output = output
+
+
+class ContainerError(StepError):
+    """Windlass takes this form apart. Only `headline` goes into notifications, so it quotes no log."""
+
+    def __init__(self, headline: str, cause: str, command: str, output: Sequence[str]) -> None:
+        super().__init__(f"{headline}; cause: {cause[:400]}; see `{command}`", output)
 
 
 class RetryLater(StepError):

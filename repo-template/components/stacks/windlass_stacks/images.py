@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from . import docker, records, retention
-from .definitions import Service, Stack, node, read
+from . import docker, progress, records, retention
+from .definitions import Service, Stack, node, read, short_image
 from .docker import DockerError, Json
 from .errors import RetryLater
 
@@ -61,10 +61,11 @@ def registry_digest(image: str) -> str:
 
 
 def _pull(reference: str, platform: str = "") -> str:
-    print(f"pulling {reference}", flush=True)
+    progress.step(f"pulling {short_image(reference)}")
     digest = ""
     query = {"fromImage": without_tag(reference) if "@" in reference else reference, "platform": platform}
     for line in docker.request("POST", "/images/create", query, login=login_for(reference), timeout=PULL_TIMEOUT):
+        progress.heartbeat()
         event = json.loads(line)
         if "error" in event:
             raise DockerError(event["error"])

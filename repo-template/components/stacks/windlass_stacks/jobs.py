@@ -4,12 +4,13 @@ import json
 import time
 from datetime import UTC, datetime
 
-from . import docker, records, services, update_plan, verdicts
+from . import crashes, docker, logs, progress, records, services, update_plan, verdicts
 from .definitions import Service, node
 from .docker import DockerError, Json
 from .errors import RetryLater, StepError
 from .spec import DIGEST, on_node
 from .update_plan import SLOT
+from .verdicts import Problem
 
 # The label of a scheduled job's service that tells how its last run ended.
 RESULT = "windlass.result"
@@ -33,6 +34,7 @@ def await_end(name: str) -> Json:
             return task
         if task.get("DesiredState") == "shutdown" and task.get("NodeID") not in services.ready_nodes():
             return task | {"Status": {"State": "orphaned", "Err": "its node went down"}}
+        progress.heartbeat()
         time.sleep(services.POLL)
 
 
@@ -42,7 +44,7 @@ def _await_job(service: Service, name: str) -> Json:
     if task["Status"]["State"] == "preparing":
         raise RetryLater(f"{service} is still pulling its image, and runs afterwards")
     if verdicts.has_started(task):
-        raise StepError(f"{service} {_overrun(service)}", services.last_lines(service, task))
+        raise services.failure(service, task, _overrun(service))
     return task
 
 
@@ -63,7 +65,7 @@ def run_once(service: Service, spec: Json) -> None:
         _await_job(service, spec["Name"])
     is_done = existing and update_plan.is_current(existing, spec) and await_end(spec["Name"])["Status"]["State"] == "complete"
     if not is_done:
-        print(f"running {service}", flush=True)
+        progress.step(f"{service.stack}: running {service.name}")
         if service.may_run_here:
             spec["TaskTemplate"]["Placement"]["Constraints"] = on_node(node()["name"])
         services.apply(spec, existing)
@@ -71,6 +73,7 @@ def run_once(service: Service, spec: Json) -> None:
     error = None if task["Status"]["State"] == "complete" else services.failure(service, task, verdicts.describe(task))
     if not error:
         records.put("job", digest, "done", service.stack)
+        logs.keep(service, task, logs.read(service, task), has_failed=False)
     # Swarm could run it again when a node is replaced.
     docker.remove_unused(f"/services/{spec['Name']}")
     if error:
@@ -111,17 +114,26 @@ def trigger(service: Service, by_timer: bool) -> None:
             if docker.call("GET", f"/services/{name}")["Version"] == existing["Version"]:
                 raise
     task = _await_job(service, name)
-    outcome = services.failure(service, task, verdicts.describe(task))
-    has_failed = task["Status"]["State"] != "complete"
-    result = {
-        "time": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S}",
-        "error": str(outcome) if has_failed else "",
-        "lines": outcome.output,
-    }
+    log, failed = logs.read(service, task), _failure(service, task)
+    error = services.failure(service, task, verdicts.describe(task)) if failed else None
+    result: Json = {"time": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S}", "error": "", "lines": []}
+    if failed:
+        result |= {"error": verdicts.quoting(failed.detail, log.first_error), "summary": failed.summary, "node": failed.node_id}
+    else:
+        logs.keep(service, task, log, has_failed=False)
     _record(name, result)
-    if has_failed:
-        raise outcome
-    print(*outcome.output, sep="\n")
+    if error:
+        raise error
+    for text in log.texts():
+        print(text)
+
+
+def _failure(service: Service, task: Json) -> Problem | None:
+    if task["Status"]["State"] == "complete":
+        return None
+    if crashes.ran_out_of_memory(task):
+        return Problem("ran out of memory", verdicts.describe_memory(service.compose["limits"]), task["NodeID"])
+    return Problem("failed", service.mask(verdicts.describe(task)), task.get("NodeID", ""))
 
 
 def _record(name: str, result: Json) -> None:
@@ -134,17 +146,19 @@ def _record(name: str, result: Json) -> None:
             time.sleep(1)
 
 
-def problem(service: Service, existing: Json) -> str | None:
+def problem(service: Service, existing: Json) -> Problem | None:
     """Of a scheduled job. Nothing records the end of a run that outlasted its deadline, so its task is judged."""
     for task in services.tasks(existing) if update_plan.is_started_job(existing["Spec"]) else []:
         if verdicts.has_ended(task):
-            return None if task["Status"]["State"] == "complete" else verdicts.describe(task)
+            return _failure(service, task)
         if (datetime.now(UTC) - datetime.fromisoformat(task["CreatedAt"])).total_seconds() > node()["vars"]["job_deadline"]:
-            return _overrun(service)
+            return Problem("is overdue", _overrun(service), task.get("NodeID", ""))
     result = last_result(existing)
-    return f"failed at {result['time']} UTC: {(result['lines'] or [result['error']])[-1]}" if result["error"] else None
+    detail = f"at {result['time']} UTC: {result['error']}"
+    return Problem(result.get("summary", "failed"), detail, result.get("node", "")) if result["error"] else None
 
 
 def last_result(existing: Json) -> Json:
+    """Only earlier versions of this program fill `lines`."""
     result: Json = json.loads(existing["Spec"]["Labels"].get(RESULT, '{"time": "", "error": "", "lines": []}'))
     return result

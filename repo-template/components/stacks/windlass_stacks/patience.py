@@ -4,7 +4,7 @@ import time
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
-from . import docker, processes, verdicts
+from . import crashes, docker, processes, progress, verdicts
 from .definitions import Service, node
 from .docker import DockerError, Json
 
@@ -26,19 +26,21 @@ class Patience:
         keeps_crashing = sum(map(verdicts.has_ended, tasks)) >= verdicts.CRASHES
         if not self._service.has_data or keeps_crashing or not any(map(self._is_working, filter(verdicts.has_started, tasks))):
             return True
-        print(f"{self._service} is still working on its data", flush=True)
+        progress.step(f"{self._service} is still working on its data")
         self._deadline = time.monotonic() + node()["vars"]["deadline"]
         return False
 
     def _is_working(self, task: Json) -> bool:
-        container = task["Status"].get("ContainerStatus", {}).get("ContainerID")
-        if not container:
+        container = verdicts.container_id(task)
+        if not container or crashes.ran_out_of_memory(task):
             return False
         is_overdue = time.monotonic() - self._began > node()["vars"]["job_deadline"]
         if verdicts.reports_recovery(_recent_lines(task), is_overdue):
             return True
+        # Short of memory, a program keeps reading its own code from the disk.
+        may_thrash = bool(self._service.compose["limits"].get("memory")) and not self._service.engine
         # An application may use its disk for ever without becoming healthy.
-        return (bool(self._service.engine) or not is_overdue) and _is_busy(container)
+        return (bool(self._service.engine) or not is_overdue) and _is_busy(container, may_thrash)
 
 
 def _recent_lines(task: Json) -> list[str]:
@@ -48,11 +50,11 @@ def _recent_lines(task: Json) -> list[str]:
     return []
 
 
-def _is_busy(container: str) -> bool:
+def _is_busy(container: str, without_paging: bool) -> bool:
     """Never, for a container on another node."""
-    before = processes.disk_bytes(container)
+    before = processes.disk_bytes(container, without_paging)
     for _ in range(SAMPLE if before else 0):
         time.sleep(1)
-        if processes.disk_bytes(container) - before >= BUSY_BYTES:
+        if processes.disk_bytes(container, without_paging) - before >= BUSY_BYTES:
             return True
     return False

@@ -1,5 +1,6 @@
 """The processes of this node's containers."""
 
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -13,6 +14,9 @@ def read(container_id: str, name: str) -> Iterator[tuple[int, str]]:
                 yield int(folder.name), (folder / name).read_text(errors="replace")
 
 
-def disk_bytes(container_id: str) -> int:
-    lines = [line for _, text in read(container_id, "io") for line in text.splitlines()]
-    return sum(int(line.split()[1]) for line in lines if line.startswith(("read_bytes:", "write_bytes:")))
+def disk_bytes(container_id: str, without_paging: bool) -> int:
+    totals: Counter[str] = Counter()
+    for _, text in read(container_id, "io"):
+        totals.update({name: int(count) for name, count in (line.split(": ") for line in text.splitlines())})
+    # `rchar` counts only what the program asked to read.
+    return totals["write_bytes"] + min(totals["read_bytes"], totals["rchar" if without_paging else "read_bytes"])

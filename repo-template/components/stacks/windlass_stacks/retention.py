@@ -1,13 +1,16 @@
 """Decides which images, records and networks can go, and which a rollback still needs. No I/O."""
 
+import json
 from collections import Counter
+from datetime import datetime, timedelta
 
 from .definitions import Stack
 from .docker import Json
-from .records import STACK
+from .records import STACK, VALUE
 
 # For each stack: how many pinned tags and finished jobs the swarm remembers.
 REMEMBERED = 50
+LOGS_KEPT = timedelta(days=7)
 # For each stack the image lists of its last releases, the newest first.
 History = dict[str, list[list[str]]]
 
@@ -45,6 +48,13 @@ def outdated_records(newest_first: list[Json], stacks: list[Stack], in_use: set[
         if not is_remembered and record["Spec"]["Name"] not in in_use:
             outdated.append(record)
     return outdated
+
+
+def outdated_logs(logs: list[Json], stacks: list[Stack], now: datetime) -> list[Json]:
+    """A job may run only once a year, so its logs stay while it is defined."""
+    jobs = {(job.stack, job.name) for stack in stacks for job in stack.services if job.kind in ("job", "scheduled")}
+    old = [(log, log["Spec"]["Labels"]) for log in logs if now - datetime.fromisoformat(log["UpdatedAt"]) > LOGS_KEPT]
+    return [log for log, labels in old if (labels[STACK], json.loads(labels[VALUE])["service"]) not in jobs]
 
 
 def unused_networks(networks: list[Json], stacks: list[Stack]) -> list[Json]:

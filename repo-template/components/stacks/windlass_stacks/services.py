@@ -2,20 +2,17 @@
 
 import time
 from collections.abc import Callable
-from contextlib import suppress
-from itertools import groupby
 
-from . import docker, images, update_plan, verdicts
-from .definitions import Service, node
+from . import crashes, docker, images, logs, progress, records, update_plan, verdicts
+from .definitions import Service, node, short_image
 from .docker import DockerError, Json
-from .errors import StepError
+from .errors import ContainerError, StepError
 from .patience import Patience
 from .spec import MILLISECOND, NODE, SECOND, container_of
 from .update_plan import Change
 from .verdicts import Progress, Verdict
 
 POLL = 0.2
-LOG_LINES = 15
 
 
 def deployed(name: str) -> Json | None:
@@ -76,10 +73,11 @@ def _update(existing: Json, spec: Json, login: str) -> None:
 
 
 def remove(existing: Json) -> None:
-    print(f"removing {existing['Spec']['Name']}", flush=True)
+    progress.step(f"removing {existing['Spec']['Name']}")
     # Swarm does not report when the containers of a removed service have released their ports and volumes.
     stop(existing)
     docker.remove_unused(f"/services/{existing['ID']}")
+    records.drop(crashes.VERIFIED, existing["Spec"]["Name"])
 
 
 def tasks(existing: Json) -> list[Json]:
@@ -104,19 +102,22 @@ def wanted(service: Service, existing: Json) -> int:
     return int(mode["Replicated"]["Replicas"]) if "Replicated" in mode else len({*service.nodes} & {*ready_nodes().values()})
 
 
-def last_lines(service: Service, task: Json) -> list[str]:
-    lines: list[tuple[str, str]] = []
-    if task["Status"].get("ContainerStatus", {}).get("ContainerID"):
-        with suppress(DockerError, OSError):
-            lines.extend(docker.log_lines(task, LOG_LINES))
-    texts = (service.mask(text)[:300] for _, text in sorted(lines, key=lambda line: line[0]) if text.strip())
-    # Each probe makes a broken application repeat itself.
-    return [text for text, _ in groupby(texts)]
-
-
 def failure(service: Service, task: Json | None, reason: str) -> StepError:
-    lines = last_lines(service, task) if task else []
-    return StepError(service.mask(f"{service} {reason}") + (f": {lines[-1].strip()}" if lines else ""), lines)
+    """Also keeps the task's log, which a rollback may delete."""
+    task = task or {"Status": {"State": "pending"}}
+    log = logs.read(service, task)
+    logs.keep(service, task, log, has_failed=True)
+    is_out_of_memory = crashes.ran_out_of_memory(task)
+    if is_out_of_memory:
+        memory = verdicts.describe_memory(service.compose["limits"])
+        reason = memory if verdicts.has_ended(task) else f"{memory}, and {reason}"
+    cause = f"{service.name} ({short_image(service.compose['image'])}) {logs.shown(service, reason)}"
+    return ContainerError(
+        verdicts.headline(service, task, is_out_of_memory, ready_nodes().get(task.get("NodeID", ""), "")),
+        verdicts.quoting(cause, log.first_error),
+        f"windlass run stacks logs {service.stack} {service.name} -- --failed",
+        log.texts(),
+    )
 
 
 def start_time(service: Service, existing: Json) -> float:
@@ -147,7 +148,7 @@ def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[],
         if ids != stable_ids:
             stable_ids, stable_since = ids, time.monotonic()
         problem = probe() if probe and len(up) >= count else None
-        progress = Progress(
+        observed = Progress(
             wanted=count,
             up=len(up),
             crashes=len(ended),
@@ -157,8 +158,12 @@ def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[],
             is_new=is_new,
             is_late=(len(up) < count or bool(problem or ended)) and patience.has_ended(current),
         )
-        match verdicts.of_update(progress):
+        match verdicts.of_update(observed):
             case Verdict.HEALTHY:
+                crashes.settle(name, service.stack)
+                if is_new and up:
+                    # If something else fails, the rollback removes this service.
+                    logs.keep(service, up[-1], logs.read(service, up[-1]), has_failed=False)
                 return
             case Verdict.PROBE_FAILED:
                 raise failure(service, up[-1], str(problem))
@@ -166,4 +171,5 @@ def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[],
                 task = next(reversed([*current, *ended.values()]), None)
                 raise failure(service, task, verdicts.describe(task) if task else f"has not started after {seconds:.0f} s")
             case Verdict.UNDECIDED:
+                progress.heartbeat()
                 time.sleep(POLL)

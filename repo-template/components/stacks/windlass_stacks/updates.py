@@ -12,6 +12,7 @@ from . import (
     instances,
     jobs,
     passwords,
+    progress,
     records,
     references,
     roll_plan,
@@ -22,7 +23,7 @@ from . import (
     verdicts,
     volume_plan,
 )
-from .definitions import Service, Stack, node
+from .definitions import Service, Stack, node, short_image, version_of
 from .docker import Json
 from .errors import RetryLater
 from .storage_plan import name_of
@@ -85,7 +86,7 @@ def pull_elsewhere(due: list[Update]) -> None:
     others = {name for member, name in services.ready_nodes().items() if member in active} - {node()["name"]}
     for node_name, image in roll_plan.pulls(due, node()["name"]):
         if node_name in others:
-            print(f"pulling {image} on {node_name}", flush=True)
+            progress.step(f"pulling {short_image(image)} on {node_name}")
             helpers.provide(node_name, image, [])
 
 
@@ -111,7 +112,6 @@ def strays(stacks: list[Stack]) -> list[Json]:
 def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:
     service = update.service
     require_unpaused(service.stack)
-    print(f"deploying {service}", flush=True)
     for stray in strays(stacks):
         if volume_plan.are_rivals(stray["Spec"], update.wanted):
             services.remove(stray)
@@ -120,6 +120,7 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
         return jobs.run_once(service, update.wanted)
     if method is Method.SCHEDULE:
         return services.apply(update.wanted, update.existing)
+    progress.step(f"{service.stack}: starting {service.name}")
     # Without this, a retry would take a service for healthy because its specification is current.
     records.put("unverified", update.name, update.name, service.stack)
     if method is Method.DRAIN_AND_REPLACE and update.node_name == node()["name"]:
@@ -133,6 +134,7 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
             # Its node probes it in its turn.
             return
     records.drop("unverified", update.name)
+    progress.step(f"{service.stack}: {service.name} switched to {version_of(service.compose['image'])}")
 
 
 def _apply(update: Update) -> None:

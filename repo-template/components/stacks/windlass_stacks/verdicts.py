@@ -4,10 +4,13 @@ import re
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from .definitions import Service
 from .docker import Json
 from .spec import PAUSED, STACK, data_marker, is_stopped
 
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
+# The exit status after SIGKILL. Docker does not always notice that the kernel sent it for lack of memory.
+KILLED = 137
 # Seconds for which a container that nothing can probe must stay up.
 SETTLE = 3
 # After so many crashes an update has failed. A new service may crash until the deadline, while what it needs starts.
@@ -19,6 +22,10 @@ RECOVERING = re.compile(r"the database system is (starting up|not yet accepting 
 
 def has_ended(task: Json) -> bool:
     return task["Status"]["State"] in ENDED
+
+
+def container_id(task: Json) -> str:
+    return str(task["Status"].get("ContainerStatus", {}).get("ContainerID", ""))
 
 
 def has_started(task: Json) -> bool:
@@ -86,11 +93,62 @@ def describe(task: Json) -> str:
         stack = task["Spec"]["ContainerSpec"]["Labels"][STACK]
         return f"does not start on a new machine. Restore its volumes, then run `windlass run stacks moved {stack}`"
     code = status.get("ContainerStatus", {}).get("ExitCode", 0)
-    if status["State"] == "complete" or (
-        status["State"] == "failed" and "non-zero exit" in status.get("Err", "") and "unhealthy" not in status["Err"]
-    ):
-        return f"exited with status {code}"
+    if _has_exited(task):
+        return f"exited with status {code}" + (" (killed, possibly for lack of memory)" if code == KILLED else "")
     return f"is {status['State']}" + (f": {status['Err']}" if status.get("Err") else "")
+
+
+def _has_exited(task: Json) -> bool:
+    state, error = task["Status"]["State"], task["Status"].get("Err", "")
+    return bool(state == "complete" or (state == "failed" and "non-zero exit" in error and "unhealthy" not in error))
+
+
+def describe_memory(limits: Json) -> str:
+    limit = f"its limit is {limits['memory'] / 2**20:.0f} MiB" if limits.get("memory") else "it has no limit, so the node ran out"
+    return f"had a process killed for lack of memory ({limit})"
+
+
+def quoting(reason: str, line: str) -> str:
+    return f"{reason}: {line}" if line else reason
+
+
+def headline(service: Service, task: Json, is_out_of_memory: bool, node_name: str) -> str:
+    if service.kind in ("job", "scheduled"):
+        verb = "timed out" if has_started(task) else "failed"
+        event = f"{'ran out of memory' if is_out_of_memory else verb} in its job {service.name}"
+    elif is_out_of_memory:
+        event = "ran out of memory at start"
+    elif _has_exited(task):
+        event = "crashed at start"
+    elif has_started(task) or "unhealthy" in task["Status"].get("Err", ""):
+        event = "did not become healthy"
+    else:
+        event = "could not start"
+    return f"{service.release} {event}" + (f" on {node_name}" if node_name else "")
+
+
+@dataclass(frozen=True)
+class Problem:
+    """Of a service between rolls. `summary` goes into notifications, so only `detail` may quote a program."""
+
+    summary: str
+    detail: str = ""
+    node_id: str = ""
+
+
+def status_line(version: str, problems: list[Problem]) -> str:
+    if not problems:
+        return version
+    summary = "; ".join(problem.summary for problem in problems)
+    detail = "; ".join(" ".join(problem.detail.split()) for problem in problems if problem.detail)
+    return f"{version}: cause: {summary}" + (f" | {detail}" if detail else "")
+
+
+def node_of_shortfall(tasks: list[Json]) -> str:
+    """Where a container last exited. A task that cannot start at all moves from node to node, so it belongs to none."""
+    ended = [task for task in tasks if has_ended(task)]
+    has_run = ended and (_has_exited(ended[-1]) or "unhealthy" in ended[-1]["Status"].get("Err", ""))
+    return str(ended[-1].get("NodeID", "")) if has_run else ""
 
 
 def describe_shortfall(tasks: list[Json], up: int, wanted: int) -> str:

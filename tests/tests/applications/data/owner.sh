@@ -46,10 +46,14 @@ names() {
     for words; do [[ $(tr -s ' \n' ' ' <<<"$said") == *"$words"* ]] || fail "the output lacks '$words'"; done
 }
 
-roll() {
+commit() {
     windlass secret make >/dev/null
     git add --all
     git -c user.name=You -c user.email=you@example.org commit --quiet --allow-empty --message Change
+}
+
+roll() {
+    commit
     windlass roll --yes --retry
 }
 

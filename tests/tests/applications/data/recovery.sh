@@ -81,4 +81,4 @@ is '' containers vps1 shop_endless
 fails windlass run stacks job shop report
 names 'STILL RUNNING'
 fails on vps1 'windlass-stacks status shop'
-names 'report has exceeded'
+names 'the job report is overdue' 'report has exceeded'

@@ -1,0 +1,84 @@
+"""Records this node's crashes from Docker's events. Swarm keeps only a few tasks, and never sees a child process die."""
+
+import http.client
+import json
+import time
+from contextlib import suppress
+from dataclasses import asdict
+from datetime import datetime
+from pathlib import Path
+
+from . import crash_plan, docker, records, verdicts
+from .crash_plan import Crash, Kind
+from .docker import Json
+from .errors import StepError
+from .spec import STACK
+
+STATE = Path("/run/windlass-stacks.crashes")
+# Records: when a Swarm service was last found healthy, and a node's last containers that ran out of memory.
+VERIFIED, OUT_OF_MEMORY = "verified", "memory"
+FILTERS = {"type": ["container"], "label": [STACK], "event": ["die", "kill", "oom", "health_status"]}
+RECONNECT = 2
+
+
+def _known() -> dict[str, list[Crash]]:
+    """By Swarm service."""
+    try:
+        stored = json.loads(STATE.read_text())
+        return {name: [Crash(**entry | {"kind": Kind(entry["kind"])}) for entry in found] for name, found in stored.items()}
+    except (FileNotFoundError, ValueError, TypeError):
+        return {}
+
+
+def follow() -> None:
+    """Sleeps while no container ends."""
+    containers = crash_plan.Containers()
+    while True:
+        query = {"filters": json.dumps(FILTERS), "since": int(time.time()) - 2 * RECONNECT}
+        # Docker may be stopped, or end in the middle of an event.
+        with suppress(StepError, OSError, ValueError, http.client.HTTPException):
+            for event in map(json.loads, docker.request("GET", "/events", query, timeout=None)):
+                container, labels = event["Actor"]["ID"], event["Actor"]["Attributes"]
+                if kind := containers.judge(container, event["Action"], labels.get("signal", "")):
+                    _record(kind, event["timeNano"] / 1e9, container, labels)
+        time.sleep(RECONNECT)
+
+
+def _record(kind: Kind, moment: float, container: str, labels: dict[str, str]) -> None:
+    details = docker.inspect(f"/containers/{container}/json")
+    uptime = moment - datetime.fromisoformat(details["State"]["StartedAt"]).timestamp() if details else 0
+    crash = Crash(kind, moment, container, labels.get("com.docker.swarm.task.id", ""), uptime)
+    known = crash_plan.with_crash(_known(), labels.get("com.docker.swarm.service.name", ""), crash)
+    temporary = STATE.with_suffix(".new")
+    temporary.write_text(json.dumps(known, default=asdict))
+    temporary.replace(STATE)
+    if kind is Kind.MEMORY:
+        # The roll or timer that waits for this container may run on another node.
+        with suppress(StepError):
+            node_id = labels.get("com.docker.swarm.node.id", "")
+            if container not in (earlier := (records.get(OUT_OF_MEMORY, node_id) or "").split()):
+                records.put(OUT_OF_MEMORY, node_id, " ".join([*earlier[-20:], container]))
+
+
+def ran_out_of_memory(task: Json) -> bool:
+    if not (container := verdicts.container_id(task)):
+        return False
+    details = docker.inspect(f"/containers/{container}/json")
+    return bool(details and details["State"]["OOMKilled"]) or container in (records.get(OUT_OF_MEMORY, task["NodeID"]) or "")
+
+
+def settle(name: str, stack: str) -> None:
+    """On all nodes, the service's earlier crashes no longer count."""
+    records.put(VERIFIED, name, str(time.time()), stack)
+
+
+def ongoing(name: str) -> list[Crash]:
+    """Queries Docker only after a recent crash."""
+    known, now = _known().get(name), time.time()
+    if not known or now - known[-1].time > crash_plan.REMEMBERED:
+        return []
+    running = [container["Id"] for container in docker.find("containers/json", label=STACK)]
+    # Without quorum, a crash cannot be told from one that a release has fixed.
+    with suppress(StepError):
+        return crash_plan.ongoing(known, now, float(records.get(VERIFIED, name) or 0), running)
+    return []

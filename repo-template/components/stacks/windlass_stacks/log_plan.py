@@ -1,0 +1,103 @@
+"""Finds the line of a log that names the cause. A program reports it early, and then logs its shutdown. No I/O."""
+
+import re
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+
+# Time and text.
+Line = tuple[str, str]
+
+# An older error did not end the container.
+LAST_MOMENTS = timedelta(seconds=30)
+CONTROL = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|[\x00-\x08\x0a-\x1f\x7f-\x9f\u2028\u2029]")
+# Credentials that Windlass does not know, such as those in an image.
+CREDENTIAL = re.compile(
+    r"(://[^:/@\s]*:)(?!\$\{)[^/@\s]+(?=@)"
+    r"|((?:password|passwd|secret|token|_key)(?:=|[\"']?: ?(?=[\"']))[\"']?)(?!\$\{)[^\s\"'&;,]+",
+    re.IGNORECASE,
+)
+NOISE = re.compile(
+    r"^.{0,60}?(\b(WARN|WARNING|INFO|DEBUG|NOTICE)\b|(?i:warning:|deprecated:|\[(warn|warning|info|note|notice|[wi])\]))"
+    r"|level\"?[=:] ?\"?(warn|info|debug)|HTTP/[\d.]+\" \d|^\s+(at|from|File|raise|throw) "
+)
+# The first pattern that any line matches decides.
+ERRORS = (
+    re.compile(
+        # Uncaught exceptions of Python, Node and Java; of Ruby; then PHP, Go, Rust, .NET and servers.
+        r"^[\w.$]*(Error|Exception)( \[\w+\])?: |^Exception in thread \""
+        r"|:in [`'].*\([A-Z][\w:]+\)$"
+        r"|(Fatal|Parse) error: |SQLSTATE\[|^panic: | panicked at |^Unhandled exception"
+        r"|\b(FATAL|PANIC|CRITICAL)\b|(?i:\bfatal( error)?:|\[(emerg|crit|f)\]|level\"?[=:] ?\"?(fatal|panic))"
+    ),
+    re.compile(r"\bERR(OR)?\b|\w(Error|Exception)\b|(?i:\berror:|\[(error|e)\]|level\"?[=:] ?\"?error)"),
+    re.compile(r"(?i)\b(error|cannot|can't|could not|unable to|failed|denied|refused|not found|no such|invalid|missing)\b"),
+)
+PYTHON_TRACEBACK = "Traceback (most recent call last):"
+PYTHON_EXCEPTION = re.compile(r"([a-zA-Z_]\w*\.)*[A-Z]\w*[a-z]\w*(: |$)")
+JAVA_CAUSE = "Caused by: "
+# It passes every error on as a notice.
+PHP_FPM = "PHP message: "
+
+
+def without_credentials(text: str) -> str:
+    return CREDENTIAL.sub(lambda found: f"{found[1] or found[2]}***", text)
+
+
+def first_error(lines: Sequence[Line], has_ended: bool = False) -> int | None:
+    """Its index."""
+    start = _last_moments(lines) if has_ended and lines else 0
+    texts = [text for _, text in lines]
+    in_traceback, best = False, None
+    for index, text in enumerate(texts[start:], start):
+        # Python's exceptions may have any name.
+        if in_traceback and PYTHON_EXCEPTION.match(text):
+            return index
+        in_traceback |= text.endswith(PYTHON_TRACEBACK)
+        if NOISE.search(text.rpartition(PHP_FPM)[2]) or (in_traceback and text.startswith(" ")):
+            continue
+        rank = next((rank for rank, pattern in enumerate(ERRORS) if pattern.search(text)), None)
+        if rank == 0:
+            return _root_cause(texts, index)
+        if rank and (not best or rank < best[0]):
+            best = (rank, index)
+    return _root_cause(texts, best[1]) if best else None
+
+
+def _last_moments(lines: Sequence[Line]) -> int:
+    since = f"{datetime.fromisoformat(lines[-1][0]) - LAST_MOMENTS:%Y-%m-%dT%H:%M:%S}"
+    return next(index for index, (time, _) in enumerate(lines) if time >= since)
+
+
+def _root_cause(texts: list[str], index: int) -> int:
+    """Java prints the innermost exception last, and Rust its message below the place."""
+    if texts[index].endswith(":") and index + 1 < len(texts):
+        return index + 1
+    is_in_message = True
+    for later, text in enumerate(texts[index + 1 :], index + 1):
+        if text.startswith(JAVA_CAUSE):
+            index, is_in_message = later, True
+        elif text[:1].isspace():
+            is_in_message = False
+        elif not is_in_message:
+            break
+    return index
+
+
+def excerpt(lines: Sequence[Line], error: int | None, size: int) -> list[Line]:
+    """The lines nearest to the error and to the end that fit into `size` bytes."""
+    last = len(lines) - 1
+    centre = last if error is None else error
+    chosen = []
+    for index in sorted(range(len(lines)), key=lambda index: min(abs(index - centre), 1 + 2 * (last - index))):
+        # A line also takes room for its time or prefix.
+        size -= len(lines[index][1].encode()) + 30
+        if size < 0:
+            break
+        chosen.append(index)
+    result, following = [], 0
+    for index in sorted(chosen):
+        if index > following:
+            result.append((lines[index][0], f"({index - following} lines omitted)"))
+        result.append(lines[index])
+        following = index + 1
+    return result

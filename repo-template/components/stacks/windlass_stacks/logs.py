@@ -1,0 +1,68 @@
+"""Reads a task's log without secrets, and keeps it in the swarm: Docker deletes it with the service."""
+
+import http.client
+import json
+import re
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import groupby
+
+from . import docker, log_plan, records, verdicts
+from .definitions import Service
+from .docker import Json
+from .errors import StepError
+from .log_plan import Line
+
+RECORD = "log"
+SEARCHED_LINES = 5000
+LONGEST_LINE = 1000
+KEPT_BYTES = 40_000
+# Windlass reads the last 16 KiB of a failed action.
+REPORTED_BYTES = 10_000
+TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
+
+
+@dataclass(frozen=True)
+class Log:
+    lines: list[Line]
+    # The index of the first error.
+    error: int | None
+
+    @property
+    def first_error(self) -> str:
+        return "" if self.error is None else self.lines[self.error][1].strip()
+
+    def texts(self) -> list[str]:
+        return [text for _, text in log_plan.excerpt(self.lines, self.error, REPORTED_BYTES)]
+
+
+def shown(service: Service, text: str) -> str:
+    return log_plan.without_credentials(service.mask(log_plan.CONTROL.sub("", text)))
+
+
+def read(service: Service, task: Json, tail: int = SEARCHED_LINES) -> Log:
+    found: list[Line] = []
+    if verdicts.container_id(task):
+        with suppress(StepError, OSError, http.client.HTTPException):
+            found.extend(docker.log_lines(task, tail))
+    found.sort(key=lambda line: line[0])
+    # Docker's own errors have no time.
+    masked = ((time, shown(service, text)[:LONGEST_LINE]) for time, text in found if TIME.fullmatch(time) and text.strip())
+    # Each probe makes a broken application repeat itself.
+    lines = [next(equal) for _, equal in groupby(masked, key=lambda line: line[1])]
+    return Log(lines, log_plan.first_error(lines, verdicts.has_ended(task)))
+
+
+def keep(service: Service, task: Json, log: Log, has_failed: bool) -> None:
+    """One failure and one success of each service. Losing a log must not fail a roll."""
+    lines = log_plan.excerpt(log.lines, log.error, KEPT_BYTES)
+    value = {"service": service.name, "task": task.get("ID"), "failed": has_failed, "lines": lines}
+    with suppress(StepError):
+        records.put(RECORD, f"{service.stack}/{service.name}/{has_failed}", json.dumps(value), service.stack)
+
+
+def kept(stack: str, name: str) -> list[Json]:
+    """Of one service, or without a name of all."""
+    labels = [record["Spec"]["Labels"] for record in records.newest_first(RECORD)]
+    found = [json.loads(label[records.VALUE]) for label in labels if label[records.STACK] == stack]
+    return [log for log in found if name in ("", log["service"])]

@@ -1,0 +1,85 @@
+"""A stack's version and health on this node, for its gate and for the health checks between rolls."""
+
+from . import crash_plan, crashes, docker, health, instances, jobs, logs, records, services, verdicts
+from .crash_plan import Kind
+from .definitions import Service, Stack, node, version_of
+from .docker import DockerError, Json
+from .verdicts import Problem
+
+# Every health check reads them while a service keeps crashing.
+SEARCHED_LINES = 300
+
+
+def show(stack: Stack, only_local: bool, is_changing: bool) -> int:
+    """`only_local` judges the present moment of what is bound to this node."""
+    local = [service for service in stack.services if service.may_run_here and (service.is_bound or not only_local)]
+    main = sorted(local, key=lambda service: ("published", "internal", "scheduled", "job").index(service.kind))[:1]
+    version, problems = "unknown", []
+    try:
+        for service in main:
+            version = _version(service)
+        local = [service for service in local if service.kind != "job"]
+        # A drained instance is no incident, and the step that drains it judges the result.
+        updating = [service for service in local if is_changing and not only_local and _is_updating(service)]
+        if updating:
+            version += " (updating)"
+        for service in (service for service in local if service not in updating):
+            if problem := (None if only_local else _crashes(service)) or _problem(service):
+                name = f"the job {service.name}" if service.kind == "scheduled" else service.name
+                detail = problem.detail and service.mask(f"{service.name} {problem.detail}")
+                problems.append(Problem(f"{name} {problem.summary}", detail))
+    except DockerError as error:
+        problems = [Problem("Docker cannot be queried", str(error))]
+    print(verdicts.status_line(version, problems))
+    return int(bool(problems))
+
+
+def _is_updating(service: Service) -> bool:
+    name = service.swarm_name(node()["name"])
+    return bool(records.get("unverified", name)) or not services.deployed(name)
+
+
+def _version(service: Service) -> str:
+    if service.is_bound and (found := instances.containers(service)):
+        return version_of(docker.call("GET", f"/containers/{found[0]['Id']}/json")["Config"]["Image"])
+    existing = services.deployed(service.swarm_name(node()["name"]))
+    return version_of(existing["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"]) if existing else "none"
+
+
+def _crashes(service: Service) -> Problem | None:
+    name = service.swarm_name(node()["name"])
+    if service.kind == "scheduled" or not (found := crashes.ongoing(name)):
+        return None
+    if not (existing := services.deployed(name)) or verdicts.why_stopped(existing):
+        return None
+    detail = ""
+    if found[-1].kind is Kind.MEMORY:
+        detail = verdicts.describe_memory(service.compose["limits"])
+    elif task := docker.inspect(f"/tasks/{found[-1].task}"):
+        detail = verdicts.quoting(verdicts.describe(task), logs.read(service, task, SEARCHED_LINES).first_error)
+    return Problem(crash_plan.describe(found), detail)
+
+
+def _problem(service: Service) -> Problem | None:
+    if service.kind == "published" and (found := instances.containers(service)):
+        answer = health.problem(service)
+        return Problem("fails its health check", answer or "") if answer or "(unhealthy)" in found[0]["Status"] else None
+    existing = services.deployed(service.swarm_name(node()["name"]))
+    if not existing:
+        return Problem("is not deployed")
+    if reason := verdicts.why_stopped(existing):
+        return Problem("is stopped", reason)
+    problem = jobs.problem(service, existing) if service.kind == "scheduled" else _shortfall(service, existing)
+    # Another node reports what happened there, unless it is down.
+    if problem and services.ready_nodes().get(problem.node_id) in {*service.nodes} - {node()["name"]}:
+        return None
+    return problem
+
+
+def _shortfall(service: Service, existing: Json) -> Problem | None:
+    tasks = services.tasks(existing)
+    count, wanted = sum(map(verdicts.is_up, tasks)), services.wanted(service, existing)
+    if count >= wanted:
+        return None
+    summary = f"runs {count} of {wanted} replicas" if count else "is not running"
+    return Problem(summary, verdicts.describe_shortfall(tasks, count, wanted), verdicts.node_of_shortfall(tasks))
