@@ -44,6 +44,7 @@ const MODULE_ORDER: [(&str, &[&[&str]]); 4] = [
             &["plan"],
             &["outcome", "effects"],
             &["regression"],
+            &["acceptance"],
             &["roll"],
         ],
     ),

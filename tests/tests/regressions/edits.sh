@@ -22,6 +22,7 @@ on_vps1() { echo "vars: { $1: { $2 } }" >>nodes/vps1.yaml; }
 record() { echo "  - { name: '$1', type: $2, value: '$3' }" >>"$ZONE"; }
 www() { echo "$1" >>sites/www.yaml; }
 backend() { www "vars: { haproxy: { backend: '$1' } }"; }
+frontend() { sed -i "/acl acme path_beg/i\\    $1" "$HAPROXY"; }
 site() { sed "s/www/$1/; s/8081/$2/" sites/www.yaml >"sites/$1.yaml"; }
 
 service() { # service NAME COMMAND: a component on vps1
@@ -39,6 +40,7 @@ remove: [{ stop: $1 }]
 COMPONENT
 }
 
+watched() { echo "watch: [{ label: it runs, command: systemctl is-active $1 }]" >>"components/$1/component.yaml"; }
 listener() { service "$1" "socat TCP6-LISTEN:$2,fork,reuseaddr,ipv6only=0 EXEC:hostname"; }
 
 start() {

@@ -67,6 +67,59 @@
     finds: parallel-client https://shop.example.org/
     turn: vps1
 
+- - name: a template that hides dot files
+    edit: >-
+      frontend 'http-request deny if { path_beg /. }'
+    finds: acme-blocked http://shop.example.org/.well-known/acme-challenge/windlass-probe
+    turn: vps1
+  - name: a template that forgets DELETE
+    edit: >-
+      frontend 'http-request deny unless { method GET HEAD POST PUT PATCH OPTIONS }'
+    finds: request-refused DELETE https://shop.example.org/
+    turn: vps1
+  - name: a body limit in the wrong unit
+    edit: >-
+      frontend 'http-request deny deny_status 413 if { req.hdr_val(content-length) gt 10240 }'
+    finds: request-refused upload https://shop.example.org/
+    turn: vps1
+  - name: no WebSockets
+    edit: >-
+      frontend 'http-request del-header Upgrade'
+    finds: request-refused websocket https://shop.example.org/
+    turn: vps1
+  - name: too few headers
+    edit: >-
+      var haproxy global 'tune.http.maxhdr 20'
+    finds: request-refused login https://shop.example.org/
+    turn: vps1
+  - name: a timeout of two seconds
+    edit: >-
+      var haproxy timeout 2s
+    finds: low-limit timeout server 2s in defaults
+    turn: vps1
+  - name: a site that refuses POST
+    edit: >-
+      www 'vars:'; www '  haproxy:'; www '    backend: http-request deny if METH_POST'
+    finds: request-refused POST https://www.example.org/
+    turn: vps1
+  - name: a site's rule that takes a path from all hosts
+    edit: >-
+      www '    frontend: use_backend site-www if { path_beg /api }'
+    finds: site-replaced https://shop.example.org/api
+    turn: vps1
+  - name: a rate limit below one page view
+    edit: >-
+      frontend 'stick-table type ipv6 size 1k expire 1m store http_req_rate(10s)';
+      frontend 'http-request track-sc0 src unless { path / /health }';
+      frontend 'http-request deny deny_status 429 if { sc_http_req_rate(0) gt 10 } !{ path / /health }'
+    finds: request-refused burst https://shop.example.org/
+    turn: vps1
+  - name: a name server's rate limit
+    edit: >-
+      var bind-secondary rate_limit 4
+    finds: low-limit responses-per-second 4 in BIND
+    turn: vps1
+
 - - name: a forward to the wrong port
     edit: >-
       swap forwards/mail.yaml 2526 2562
@@ -75,10 +128,24 @@
 
 - - name: a service without a gate that crashes
     given: >-
-      service queue 'sleep infinity'
+      service queue 'sleep infinity'; service clock 'sleep infinity'; watched clock
     edit: >-
       service queue 'timeout 1 sleep 9'
     finds: service-failed queue.service
+    turn: vps1
+  - name: a service that ends quietly
+    edit: >-
+      service clock 'sleep 0.5'; watched clock
+    finds: service-failed clock.service
+    turn: vps1
+  - name: a health check that fails
+    edit: ":"
+    finds: unhealthy clock it runs
+    turn: vps1
+  - name: a new service that crashes
+    edit: >-
+      service extra 'timeout 1 sleep 9'
+    finds: service-failed extra.service
     turn: vps1
 
 - - name: every client trusted as a proxy

@@ -28,7 +28,7 @@ fn policy_accepts_exactly_what_it_names_and_warns_by_default() -> Result<()> {
     trial.edit(OPEN_DATABASE)?;
     let said = trial.roll()?.ended(1);
     println!("{said}");
-    said.names(&["regression on homelab", "policy.accept", ENTRY]);
+    said.names(&["regression on homelab", "windlass roll --accept", ENTRY]);
     trial.edit("policy accept '[port 3306]'")?;
     trial
         .roll()?
@@ -116,6 +116,47 @@ fn workers_compare_alone_and_with_the_baseline_of_one_that_died() -> Result<()> 
         report.contains("regression on vps1") && report.contains("- slow-client"),
         "{report}"
     );
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn one_command_accepts_what_was_reported_for_one_commit() -> Result<()> {
+    let trial = Trial::rolled_out()?;
+    let accept = || trial.cluster.says(&["roll", "--accept", "--yes"]);
+    let harm = "record shop A $NET.99; backend 'http-request deny if METH_POST'";
+    trial.edit(harm)?;
+    accept()?.ended(2).names(&["nothing to accept"]);
+    let refused = trial.roll()?.ended(1);
+    println!("{refused}");
+    refused.names(&["WL433", "WL121", "windlass roll --accept"]);
+    // The regression was not reported yet.
+    let rolled_back = accept()?.ended(1);
+    println!("{rolled_back}");
+    rolled_back.names(&["request-refused POST", "No site is down"]);
+    accept()?.ended(0).names(&["Accepted for", "Rolled out"]);
+    trial.edit_base(":")?;
+    trial.roll()?.ended(0);
+
+    let commit = trial.edit("record shop A $NET.99")?;
+    trial.roll()?.ended(1).names(&["WL433"]);
+    trial.cluster.push()?;
+    let worker = trial.cluster.worker()?;
+    let report = report_of(&worker, &commit)?;
+    assert!(report.contains("windlass accept"), "{report}");
+    worker.says(&["accept", "0000000"])?.ended(2);
+    worker.says(&["accept", &commit[..7]])?.ended(0);
+    let is_out = || report_of(&worker, &commit).is_ok_and(|text| text.contains("Rolled out"));
+    wait_until(Duration::from_secs(150), is_out).with_context(|| worker.log_tail(40))?;
+    drop(worker);
+
+    // The last sentence follows a visitor's way, also over IPv6.
+    trial
+        .lab
+        .node("vps2")
+        .sh("ip -6 address flush dev host0 scope global")?;
+    trial.edit(OPEN_DATABASE)?;
+    trial.roll()?.ended(1).names(&["Degraded: vps2"]);
     Ok(())
 }
 

@@ -22,3 +22,10 @@
 - - name: both edges in one wave
     edit: >-
       policy serial '[3]'; var haproxy buffer_size 32K
+  - name: sensible limits
+    edit: >-
+      var haproxy timeout 15s; var haproxy maxconn 200;
+      frontend 'stick-table type ipv6 size 1k expire 1m store http_req_rate(10s)';
+      frontend 'http-request track-sc0 src';
+      frontend 'http-request deny deny_status 429 if { sc_http_req_rate(0) gt 100 }';
+      frontend 'http-request deny if METH_TRACE || { path_beg /.git } || { req.hdr_val(content-length) gt 1000000 }'

@@ -6,16 +6,22 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use windlass_adapters::git::checkout;
 use windlass_adapters::node::Nodes;
-use windlass_adapters::probe::{self, NetProber};
-use windlass_engine::members::Machines;
+use windlass_adapters::probe::NetProber;
+use windlass_adapters::store::Store;
+use windlass_adapters::store::accepted::Acceptance;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{Inventory, Plan, PlanningContext, base_commit};
+use windlass_engine::regression::ComparisonExt as _;
+use windlass_engine::roll::history::narrow_reasons;
 use windlass_model::finding::Findings;
 use windlass_model::ids::NodeName;
-use windlass_model::model::Model;
+use windlass_model::model::regressions::RegressionId;
+use windlass_model::model::{self, Loaded, Model};
+use windlass_report::health::{HealthTopology, site_health};
 use windlass_report::report::site_health::SiteHealth;
 use windlass_service::deploy::{moved_nodes, renamed_cluster};
+use windlass_service::health::probe_visitors;
 use windlass_service::members::Wanted;
 use windlass_service::pipeline::plan::{self, PlanOptions};
 use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
@@ -24,7 +30,7 @@ use windlass_service::roll::{Probes, ProbesExt as _, observe};
 use super::members::{self, Kept};
 use super::outlook::Outlook;
 use super::session::Session;
-use super::{silent_ports, stack_warnings};
+use super::{history, silent_ports, stack_warnings};
 
 /// What is rolled unless another revision is named.
 pub(super) const HEAD: &str = "HEAD";
@@ -41,6 +47,9 @@ pub(super) struct Candidate {
     base: Option<Arc<Model>>,
     /// The newest commit on the nodes.
     rolled: Option<Arc<Model>>,
+    /// The same with its warnings, if it is another commit than this one.
+    before: Option<Loaded>,
+    accepted: Vec<RegressionId>,
     /// From the comparison with `rolled`.
     warnings: Findings,
     /// Whether it is the newest commit, and not an older one that was named.
@@ -76,6 +85,8 @@ pub(super) fn candidate(session: &Session<'_>, rev: &str) -> anyhow::Result<Look
         release_fences: BTreeMap::new(),
         base: None,
         rolled: None,
+        before: None,
+        accepted: Vec::new(),
         skips_checks: false,
         warnings: Findings::default(),
         is_head: rev == HEAD,
@@ -83,6 +94,14 @@ pub(super) fn candidate(session: &Session<'_>, rev: &str) -> anyhow::Result<Look
 }
 
 impl Candidate {
+    /// Reads what earlier manual rolls stored about this commit.
+    pub(super) async fn recall(&mut self, store: &Store) -> anyhow::Result<()> {
+        self.skips_checks = history::was_rolled_last(store, &self.rendered).await;
+        let cluster = &self.rendered.model.cluster.name;
+        self.accepted = Acceptance::load(store, cluster, &self.prepared.snapshot.commit).await?;
+        Ok(())
+    }
+
     /// Runs the checks and queries the nodes at the same time, because both mostly wait. `None` if
     /// a check has found errors.
     pub(super) async fn examine(
@@ -115,6 +134,8 @@ impl Candidate {
             .rolled_before(&observed)
             .filter(|commit| *commit != self.prepared.snapshot.commit)
         {
+            let snapshot = checkout::snapshot_rev(session.repo(), commit).ok();
+            self.before = snapshot.map(|snapshot| model::load(&snapshot));
             self.warnings.extend(stack_warnings::changed_since(
                 session,
                 commit,
@@ -192,6 +213,9 @@ impl Candidate {
             base,
         );
         plan.findings.extend(self.warnings.clone());
+        if let Some(before) = &self.before {
+            plan::object_to_harm(&mut plan, before, &self.prepared, &self.accepted);
+        }
         plan
     }
 
@@ -201,8 +225,25 @@ impl Candidate {
             prober,
         };
         probes
-            .add_baseline(plan, |plan| self.rendered.comparison(plan))
+            .add_baseline(plan, |plan| {
+                self.rendered.comparison(plan).accepting(&self.accepted)
+            })
             .await;
+    }
+
+    /// Has a failure blame only what changed since the last rollout, if that can be read.
+    pub(super) fn narrow_reasons(
+        &self,
+        session: &Session<'_>,
+        plan: &mut Plan,
+        observed: &Observed,
+    ) {
+        if !plan.turns.is_empty()
+            && let Some(rolled) = session.rolled_before(observed)
+            && let Ok(before) = session.snapshot(Some(rolled))
+        {
+            narrow_reasons(plan, &before, &self.prepared.snapshot);
+        }
     }
 
     pub(super) fn outlook(
@@ -256,15 +297,14 @@ impl Candidate {
         let asking = Box::pin(async {
             let names = Vec::from_iter(self.rendered.model.nodes.keys().cloned());
             let observed = observe::releases(&*self.nodes, &names).await;
-            let machines = Machines::from_model(&self.rendered.model);
+            let is_out = matches!(outcome, Outcome::RolledOut { .. });
+            let model = self.rolled.as_ref().filter(|_| !is_out);
+            let model = Arc::clone(model.unwrap_or(&self.rendered.model));
+            let topology = HealthTopology::new(model, &self.rendered.components, BTreeMap::new());
             let nodes = &*self.nodes;
-            probe::own_site_health(
-                &Probes { nodes, prober },
-                &observed,
-                &machines,
-                &BTreeMap::new(),
-            )
-            .await
+            let probes = Probes { nodes, prober };
+            let (_, sites) = probe_visitors(&probes, &topology, &observed, None, None).await;
+            site_health(&sites, &observed)
         });
         session.cancel.run_until_cancelled(asking).await
     }

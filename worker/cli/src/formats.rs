@@ -43,7 +43,7 @@ fn prints(command: &ProgramCommand) -> Prints {
         | ProgramCommand::Roll { .. }
         | ProgramCommand::Rollback { .. }
         | ProgramCommand::Bootstrap { .. }
-        | ProgramCommand::Status
+        | ProgramCommand::Status(_)
         | ProgramCommand::Drift
         | ProgramCommand::Adopt { .. }
         | ProgramCommand::Schema { .. }
@@ -80,6 +80,7 @@ fn prints(command: &ProgramCommand) -> Prints {
         | ProgramCommand::Cert(_)
         | ProgramCommand::Event(_)
         | ProgramCommand::Retry { .. }
+        | ProgramCommand::Accept { .. }
         | ProgramCommand::AcceptRewind { .. } => Prints::Words,
     }
 }

@@ -56,6 +56,6 @@ pub(super) fn run(
         rev: HEAD.to_owned(),
         retry: true,
     };
-    let roll_head = move || roll::roll(session, what, true).boxed_local();
+    let roll_head = move || roll::roll(session, what, false, true).boxed_local();
     rebuild::run(session, files, &options, &roll_head)
 }

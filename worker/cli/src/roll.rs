@@ -22,7 +22,7 @@ use windlass_report::report::message::Text;
 use windlass_report::report::refusal::refusal;
 use windlass_report::report::roll::RollSubject;
 use windlass_report::report::site_health::SiteHealth;
-use windlass_service::deploy::zone_serials;
+use windlass_service::deploy::{acceptance, zone_serials};
 use windlass_service::pipeline::plan::PlanOptions;
 use windlass_service::pipeline::prepare::PreparedCommit;
 use windlass_service::roll::{Driver, RollPermit};
@@ -52,18 +52,40 @@ pub(super) struct Begun {
 pub(super) async fn roll(
     session: &Session<'_>,
     what: &RollArgs,
+    accepts: bool,
     yes: bool,
 ) -> anyhow::Result<Exit> {
     let options = PlanOptions {
-        retry: what.retry,
+        retry: what.retry || accepts,
         ..PlanOptions::default()
     };
     let typed = |retry| typed("roll", &what.rev, retry);
     let begun = Begun::now("roll", yes, (typed(false), typed(true)));
     match candidate(session, &what.rev)? {
-        Looked::Sound(candidate) => carry_out(session, candidate, begun, |_| options).await,
+        Looked::Sound(candidate) => {
+            if accepts {
+                accept(session, &candidate).await?;
+            }
+            carry_out(session, candidate, begun, |_| options).await
+        }
         Looked::Broken(prepared) => broken(session, &prepared, begun).await,
     }
+}
+
+async fn accept(session: &Session<'_>, candidate: &Candidate) -> anyhow::Result<()> {
+    let store = history::open(&session.state_dir()?)?;
+    let cluster = &candidate.rendered.model.cluster.name;
+    let commit = &candidate.prepared.snapshot.commit;
+    let Some(pending) = acceptance::pending(&store, cluster, commit).await? else {
+        bail!(
+            "nothing to accept: the last manual roll reported no regression or WL433 for this commit; roll it without --accept first"
+        );
+    };
+    pending.save(&store, cluster).await?;
+    let message = report::retry::accepted(commit, &pending.accepted);
+    let text = session.output.layout_of_errors().message(&message);
+    session.output.error(text.trim_end());
+    Ok(())
 }
 
 impl Begun {
@@ -120,7 +142,7 @@ pub(super) async fn carry_out(
     let store = history::open(&state)?;
     let driver = driver(session, &candidate.nodes, &store)?;
     finish_unfinished(session, &driver, &store, &permit).await?;
-    candidate.skips_checks = history::was_rolled_last(&store, &candidate.rendered).await;
+    candidate.recall(&store).await?;
     let (mut options, mut given) = (Some(options), PlanOptions::default());
     let (mut kept, mut waited) = (Kept::default(), BTreeSet::new());
     loop {
@@ -156,6 +178,7 @@ pub(super) async fn carry_out(
             };
         }
         candidate.add_baseline(&mut plan, &driver.prober).await;
+        candidate.narrow_reasons(session, &mut plan, &observed);
         let waiting = held_back(&plan, &observed);
         let of = (bundle, begun.clone());
         let rolled = carry_out_plan(session, &driver, (&permit, &store), plan, of).await?;

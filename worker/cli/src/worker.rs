@@ -1,8 +1,9 @@
-//! `windlass worker`, and the commands that query it or leave it a request: `health`, `retry` and
-//! `accept-rewind`.
+//! `windlass worker`, and the commands that query it or leave it a request: `health`, `retry`,
+//! `accept` and `accept-rewind`.
 
 use std::path::{Path, PathBuf};
 
+use anyhow::Context as _;
 use windlass_operations::console::Console as _;
 use windlass_operations::runtime::runtime;
 use windlass_service::config::{self, Config};
@@ -61,6 +62,14 @@ pub(super) fn health(output: &Output, path: &Path) -> anyhow::Result<Exit> {
 pub(super) fn retry(output: &Output, path: &Path, cluster: &str) -> anyhow::Result<Exit> {
     let (config, cluster) = (read_without_keys(path)?, cluster.parse()?);
     let reply = runtime()?.block_on(daemon::operator_requests::retry(&config, &cluster))?;
+    output.text(&output.layout().message(&reply));
+    Ok(Exit::Done)
+}
+
+pub(super) fn accept(output: &Output, path: &Path, commit: Option<String>) -> anyhow::Result<Exit> {
+    require_worker(path).context("after a manual roll, use `windlass roll --accept`")?;
+    let (config, commit) = (read_without_keys(path)?, commit.unwrap_or_default());
+    let reply = runtime()?.block_on(daemon::operator_requests::accept(&config, &commit))?;
     output.text(&output.layout().message(&reply));
     Ok(Exit::Done)
 }

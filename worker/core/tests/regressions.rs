@@ -11,6 +11,8 @@ use std::path::Path;
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use windlass_engine::acceptance::reported;
+use windlass_engine::outcome::Outcome;
 use windlass_engine::regression::{Behaviour, Regression, TurnScope};
 use windlass_model::ids::NodeName;
 
@@ -81,12 +83,12 @@ fn verdict(roll: &Roll, start: &Start, case: &Case) -> (Option<NodeName>, BTreeS
 }
 
 fn check_case(repository: &mut Repository, start: &Start, case: &Case) -> Result<(), String> {
-    let found = verdict(&repository.roll(&case.given, &case.edit)?, start, case);
+    let found = verdict(&repository.roll(&case.given, &case.edit, &[])?, start, case);
     if (&found.0, &found.1) != (&case.turn, &case.finds) {
         return Err(format!("found {found:?}"));
     }
     if !case.otherwise.is_empty() {
-        let unrelated = repository.roll(&case.given, &start.unrelated)?;
+        let unrelated = repository.roll(&case.given, &start.unrelated, &[])?;
         let (_, found) = verdict(&unrelated, start, case);
         if found != case.otherwise {
             return Err(format!("without its edit, found {found:?}"));
@@ -95,12 +97,38 @@ fn check_case(repository: &mut Repository, start: &Start, case: &Case) -> Result
     Ok(())
 }
 
+/// The plan waits for exactly the warnings of `finds`, until all that it reported is accepted.
+fn check_harm(repository: &mut Repository, _: &Start, case: &Case) -> Result<(), String> {
+    let findings = repository.roll(&case.given, &case.edit, &[])?.plan.findings;
+    let entries = reported(&Outcome::Refused { findings });
+    let codes = entries
+        .iter()
+        .map(|entry| entry.subject.rsplit(['(', ')']).nth(1).unwrap().to_owned());
+    if BTreeSet::from_iter(codes) != case.finds {
+        return Err(format!("found {entries:?}"));
+    }
+    for count in 1..=entries.len() {
+        let plan = repository
+            .roll(&case.given, &case.edit, &entries[..count])?
+            .plan;
+        let is_complete = entries.iter().all(|entry| entries[..count].contains(entry));
+        if plan.findings.has_errors() == is_complete {
+            return Err(format!("with {count} accepted: {:?}", plan.findings));
+        }
+    }
+    Ok(())
+}
+
 fn check(table: &str) {
+    check_each(table, check_case);
+}
+
+fn check_each(table: &str, test: fn(&mut Repository, &Start, &Case) -> Result<(), String>) {
     let start: Start = load("start.yaml");
     let mut repository = Repository::new(&start.definitions);
     let mut wrong = Vec::new();
     for case in load::<Vec<Case>>(table) {
-        if let Err(why) = check_case(&mut repository, &start, &case) {
+        if let Err(why) = test(&mut repository, &start, &case) {
             wrong.push(format!("{}: {why}", case.name));
         }
     }
@@ -125,4 +153,9 @@ fn sites() {
 #[test]
 fn machines() {
     check("machines.yaml");
+}
+
+#[test]
+fn harmful_definitions() {
+    check_each("harm.yaml", check_harm);
 }

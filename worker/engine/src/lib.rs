@@ -2,6 +2,7 @@
 //!
 //! Internal to Windlass: only what `windlass-core` re-exports is stable.
 
+pub mod acceptance;
 pub mod effects;
 pub mod members;
 pub mod observed;

@@ -3,6 +3,7 @@
 //! and a record: the truth is on the nodes and in Git, so a damaged file is moved aside and
 //! replaced with a new one.
 
+pub mod accepted;
 pub mod clusters;
 pub mod counters;
 mod error;

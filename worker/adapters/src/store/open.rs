@@ -32,6 +32,7 @@ const STEPS: &[M<'static>] = &[
     M::up(include_str!("migrations/17_notifications.sql")),
     M::up(include_str!("migrations/18_counters.sql")),
     M::up(include_str!("migrations/19_holds.sql")),
+    M::up(include_str!("migrations/20_acceptance.sql")),
 ];
 const MIGRATIONS: Migrations<'static> = Migrations::from_slice(STEPS);
 

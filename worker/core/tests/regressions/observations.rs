@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 
 use windlass_engine::regression::{
-    Behaviour, MachineFacts, PageAnswer, PageClient, ProbeAnswer, ProbeQuery, ProbeRequest,
-    TimedQuery,
+    Behaviour, BehaviourChecksExt as _, MachineFacts, PageAnswer, PageClient, ProbeAnswer,
+    ProbeQuery, ProbeRequest, TimedQuery,
 };
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::release::Bundle;
@@ -40,6 +40,7 @@ impl<'a> Observations<'a> {
             let output = Vec::from_iter(lines).join("\n") + "\nend";
             let facts = MachineFacts::parse(&output).unwrap();
             behaviour.machines.insert(node.clone(), facts);
+            behaviour.add_checks(node, &output);
         }
         behaviour
     }

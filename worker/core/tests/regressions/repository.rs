@@ -9,9 +9,12 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
+use windlass_engine::plan::harm::DefinitionChange;
 use windlass_engine::plan::{self, Input, Inventory, Outline, Plan, PlanningContext};
 use windlass_engine::regression::Comparison;
-use windlass_model::model::{self, Model};
+use windlass_model::finding::Findings;
+use windlass_model::model::regressions::RegressionId;
+use windlass_model::model::{self, Loaded, Model};
 use windlass_model::release::{Bundle, Release};
 use windlass_model::secrets::{RenderSecrets, SecretText};
 use windlass_model::snapshot::Snapshot;
@@ -40,6 +43,8 @@ pub(super) struct Roll {
 }
 
 struct Commit {
+    loaded: Loaded,
+    findings: Findings,
     model: Arc<Model>,
     components: Components,
     bundle: Bundle,
@@ -71,7 +76,12 @@ impl Repository {
         }
     }
 
-    pub(super) fn roll(&mut self, given: &Edits, edit: &Edits) -> Result<Roll, String> {
+    pub(super) fn roll(
+        &mut self,
+        given: &Edits,
+        edit: &Edits,
+        accepted: &[RegressionId],
+    ) -> Result<Roll, String> {
         let files = edited(self.start.clone(), given);
         let (old, new) = (
             self.commit(files.clone())?,
@@ -80,20 +90,27 @@ impl Repository {
         let releases = old.bundle.releases.iter();
         let observed = Observed {
             nodes: releases
-                .map(|(node, release)| (node.clone(), running(release)))
+                .map(|(node, release)| (node.clone(), running(release, &old.model)))
                 .collect(),
             found: BTreeMap::new(),
         };
         let outline = Outline::from_model(&new.model);
         let base = Inventory::before(&old.model, &new.model);
         let now = Timestamp::UNIX_EPOCH;
-        let plan = plan::make_with(
+        let mut plan = plan::make_with(
             &Input::new(&outline, &new.bundle, "Edit", &observed, Some(&base), now),
             &PlanningContext::new(&new.model, Some(&new.components)),
         );
         if plan.findings.has_errors() || plan.turns.is_empty() {
             return Err(format!("nothing is rolled: {:?}", plan.findings));
         }
+        let change = DefinitionChange {
+            before: &old.loaded,
+            model: &new.model,
+            components: &new.components,
+            findings: &new.findings,
+        };
+        change.object(&mut plan, accepted);
         Ok(Roll {
             comparison: Comparison::new(&new.model, &new.components, &new.bundle, &plan),
             bundle: new.bundle.clone(),
@@ -109,8 +126,8 @@ impl Repository {
         let snapshot = Snapshot::of_texts(&format!("{:040}", self.commits.len()), texts);
         let loaded = model::load(&snapshot);
         let (components, mut findings) = component::load(&snapshot);
-        findings.extend(loaded.findings);
-        let Some(model) = loaded.model.filter(|_| !findings.has_errors()) else {
+        findings.extend(loaded.findings.clone());
+        let Some(model) = loaded.model.clone().filter(|_| !findings.has_errors()) else {
             return Err(format!("{findings:?}"));
         };
         let inputs = Inputs {
@@ -123,7 +140,10 @@ impl Repository {
         let Some(bundle) = rendered.bundle else {
             return Err(format!("{:?}", rendered.findings));
         };
+        findings.extend(rendered.findings);
         let commit = Rc::new(Commit {
+            loaded,
+            findings,
             model,
             components,
             bundle,
@@ -171,7 +191,12 @@ fn secrets() -> RenderSecrets {
     secrets
 }
 
-fn running(release: &Release) -> NodeObservation {
+fn running(release: &Release, model: &Model) -> NodeObservation {
+    let node = &model.nodes[&release.meta.node];
+    let held = node
+        .addresses
+        .keys()
+        .filter_map(|network| model::held_address(node, network));
     NodeObservation::State(Box::new(NodeState {
         boot_id: "boot".to_owned(),
         clock: 0,
@@ -186,6 +211,9 @@ fn running(release: &Release) -> NodeObservation {
         rolled_back: Vec::new(),
         components: BTreeMap::new(),
         failed: Vec::new(),
-        addresses: HeldAddresses::default(),
+        addresses: HeldAddresses {
+            all: held.collect(),
+            ..HeldAddresses::default()
+        },
     }))
 }

@@ -94,7 +94,53 @@
   turn: vps1
   finds: [site-exposed https://www.example.org/]
 
+- name: a site with the port of another
+  edit: { sites/shop.yaml port: 8081 }
+  after: [https://shop.example.org/ = 200 from www]
+  turn: vps1
+  finds: [site-replaced https://shop.example.org/]
+
+- name: two sites with swapped ports
+  edit: { sites/shop.yaml port: 8081, sites/www.yaml port: 8082 }
+  after: [https://shop.example.org/ = 200 from www, https://www.example.org/ = 200 from shop]
+  turn: vps1
+  finds: [site-replaced https://shop.example.org/, site-replaced https://www.example.org/]
+
+- name: a mistyped address of a machine that is no node
+  given: { sites/shop.yaml on: { address: 198.51.100.7 } }
+  edit: { sites/shop.yaml on: { address: 198.51.100.77 } }
+  after: [https://shop.example.org/ = 503]
+  turn: vps1
+  finds: [site-broken https://shop.example.org/]
+
+- name: challenges redirected to https
+  edit: *template
+  after: [http://shop.example.org/.well-known/acme-challenge/windlass-probe = 302]
+  turn: vps1
+  finds: &acme [acme-blocked http://shop.example.org/.well-known/acme-challenge/windlass-probe]
+
+- name: a wrong port for the worker's challenges
+  given:
+    cluster.yaml acme: { contact: [admin@example.org], authorities: [{ name: ca, directory: "https://ca.example.net/directory" }] }
+    cluster.yaml components.haproxy.vars.acme_server: 192.0.2.1:8402
+    certificates/wildcard.yaml: { names: [shop.example.org, www.example.org], acme: {} }
+  edit: { cluster.yaml components.haproxy.vars.acme_server: 192.0.2.1:8420 }
+  after: [http://shop.example.org/.well-known/acme-challenge/windlass-probe = 503 undated]
+  turn: vps1
+  finds: *acme
+
+- name: only what a node's checks newly find
+  edit: *template
+  before: [check passed unhealthy a, "check failed unhealthy b # why", "check wrong low-limit c # why"]
+  after: ["check failed unhealthy a # why", "check failed unhealthy new # why", "check wrong low-limit d # why"]
+  turn: vps1
+  finds: [unhealthy a, low-limit d]
+
 # Valid changes
+
+- name: a closed shop with one entry
+  edit: { cluster.yaml policy.accept: [site-broken https://shop.example.org/], sites/shop.yaml vars.haproxy.backend: "# Closed." }
+  after: [https://shop.example.org/ = 503]
 
 - name: a new site
   edit: { sites/app.yaml: { hosts: [app.example.org], "on": { role: web }, port: 8110, tls: { certificate: wildcard } } }

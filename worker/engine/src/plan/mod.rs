@@ -11,6 +11,7 @@ mod cluster_wide;
 mod context;
 mod departing_nodes;
 mod guards;
+pub mod harm;
 mod held_addresses;
 #[cfg(test)]
 mod held_tests;
@@ -37,6 +38,7 @@ mod rollback;
 pub mod rolling_task;
 mod shared_ports;
 mod site_gates;
+pub mod stray_names;
 mod takeover;
 mod value;
 mod waves;

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::model::Model;
+use windlass_model::model::names::HostPattern;
+use windlass_model::model::{Defined, Model, Site};
 use windlass_model::release::{Bundle, Protocol};
 use windlass_render::component::{Components, FolderExt as _};
 use windlass_render::render;
@@ -34,6 +35,10 @@ impl<'a> Commit<'a> {
     pub(super) fn edited_files(&self) -> BTreeSet<&'a str> {
         let reasons = self.changes().flat_map(|change| &change.because);
         reasons.map(|(file, _)| file.as_str()).collect()
+    }
+
+    pub(super) fn is_secure(&self, site: &Defined<Site>, host: &HostPattern) -> bool {
+        self.model.holder(site, host).tls.is_some() && !self.bundle.pending.contains(host.as_str())
     }
 
     pub(super) fn is_proxy(&self, component: &ComponentName) -> bool {

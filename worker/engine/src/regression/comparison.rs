@@ -1,16 +1,21 @@
 //! Decides what is probed before a roll and in each turn, and which differences count.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
-use windlass_model::model::regressions::{OnRegression, RegressionKind as Kind, RegressionPolicy};
+use windlass_model::model::regressions::{
+    OnRegression, RegressionId, RegressionKind as Kind, RegressionPolicy,
+};
 use windlass_model::model::{DefinedExt as _, Model};
 use windlass_model::release::Bundle;
 use windlass_render::component::Components;
 use windlass_render::render;
 
+use super::challenges::{self, ChallengeRule};
+use super::check_results::CheckResults;
+use super::checks::{self, NodeChecks};
 use super::commit::Commit;
 use super::difference::Regression;
 use super::expectation::ExpectedBehaviour;
@@ -18,7 +23,7 @@ use super::intent::{Intents, intents};
 use super::machine::MachineFacts;
 use super::names::{self, NameRule};
 use super::ports::{self, PortRule};
-use super::query::{Behaviour, ProbeQuery, TimedQuery};
+use super::query::{Behaviour, ProbeAnswer, ProbeQuery, TimedQuery};
 use super::sites::{SiteExpectations, SiteRule};
 use crate::plan::Plan;
 
@@ -39,6 +44,10 @@ pub struct Comparison {
     tunnel_turns: Vec<NodeName>,
     names: Vec<ExpectedBehaviour<NameRule>>,
     sites: SiteExpectations,
+    #[serde(default)]
+    challenges: Vec<ExpectedBehaviour<ChallengeRule>>,
+    #[serde(default)]
+    checks: BTreeMap<NodeName, NodeChecks>,
 }
 
 /// Where the roll stands when a node is compared.
@@ -80,6 +89,7 @@ struct Due<'a> {
     ports: Vec<ExpectedBehaviour<PortRule<'a>>>,
     names: Vec<&'a ExpectedBehaviour<NameRule>>,
     sites: Vec<&'a ExpectedBehaviour<SiteRule>>,
+    challenges: Vec<&'a ExpectedBehaviour<ChallengeRule>>,
 }
 
 impl Comparison {
@@ -91,7 +101,10 @@ impl Comparison {
     pub fn new(model: &Model, components: &Components, bundle: &Bundle, plan: &Plan) -> Self {
         let policy = model.cluster.further().regressions();
         if policy.on_regression == OnRegression::Ignore {
-            return Self::default();
+            return Self {
+                policy,
+                ..Self::default()
+            };
         }
         let commit = Commit {
             model: &render::typed_model(model, components),
@@ -105,6 +118,8 @@ impl Comparison {
             policy,
             names: names::expectations(&commit, &intents),
             sites: SiteExpectations::new(&commit, &intents, &tunnel_turns),
+            challenges: challenges::expectations(&commit, &intents),
+            checks: checks::all(&commit, &intents),
             intents,
             tunnel_turns,
         }
@@ -158,6 +173,7 @@ impl Comparison {
         let ports = ports::expectations(&self.intents, &self.tunnel_turns, before, before);
         of(&ports, plan)
             .chain(of(&self.sites.all, plan))
+            .chain(of(&self.challenges, plan))
             .chain(of(&self.names, plan).filter(is_listening))
             .filter(|query| {
                 query
@@ -175,7 +191,12 @@ impl Comparison {
             ports: ports::expectations(&self.intents, &self.tunnel_turns, before, after),
             names: self.names.iter().collect(),
             sites: self.sites.all.iter().collect(),
+            challenges: self.challenges.iter().collect(),
         };
+        due.challenges.retain(|it| {
+            scope.includes(it)
+                && matches!(before.answers.get(&it.query), Some(ProbeAnswer::Page(_)))
+        });
         due.ports
             .retain(|it| scope.includes(it) && it.rule.can_worsen(&it.query, before));
         due.names
@@ -199,6 +220,7 @@ impl Comparison {
             .map(|it| (&it.query, it.rule.expects_silence()));
         ports
             .chain(due.sites.iter().map(|it| (&it.query, false)))
+            .chain(due.challenges.iter().map(|it| (&it.query, false)))
             .chain(due.names.iter().map(|it| (&it.query, false)))
             .filter(|(query, _)| !after.answers.contains_key(*query))
             .map(|(query, is_silent)| {
@@ -241,13 +263,23 @@ impl Comparison {
                 .iter()
                 .filter_map(|it| self.sites.judge(it, before, now(&it.query)?)),
         );
-        found.retain(|it| {
-            !self
-                .policy
-                .accept
+        found.extend(
+            due.challenges
                 .iter()
-                .any(|entry| it.is_accepted_by(entry))
-        });
+                .filter_map(|it| it.rule.judge(&it.query, before, now(&it.query)?)),
+        );
+        for (node, facts) in &after.machines {
+            let was = before
+                .machines
+                .get(node)
+                .and_then(|was| was.checks.as_ref());
+            if let (Some(was), Some(now)) = (was, &facts.checks) {
+                let worse = now.worse_than(was);
+                found
+                    .extend(worse.map(|(id, why)| Regression::on(node, id.kind, &id.subject, why)));
+            }
+        }
+        found.retain(|regression| !self.accepts(regression));
         found.sort_by(|one, other| (&one.id, &one.query).cmp(&(&other.id, &other.query)));
         found
     }
@@ -259,7 +291,25 @@ impl Comparison {
         after: &Behaviour,
     ) -> Option<Vec<Regression>> {
         let (was, now) = (before.machines.get(node)?, after.machines.get(node)?);
-        let mut found = self.intents.get(node)?.logins.regressions(node, was, now);
+        let intent = self.intents.get(node)?;
+        let mut found = intent.logins.regressions(node, was, now);
+        for address in intent.addresses.iter().filter(|address| address.is_public) {
+            if was.addresses.contains(&address.held) && !now.addresses.contains(&address.held) {
+                let what = format!("the machine no longer has the address {}", address.held);
+                found.push(Regression::on(
+                    node,
+                    Kind::AddressLost,
+                    &address.network,
+                    &what,
+                ));
+            }
+        }
+        if let (Some(was), Some(now)) = (&was.exposed, &now.exposed) {
+            found.extend(now.difference(was).map(|path| {
+                let what = format!("the permissions of {path} now open it to other users");
+                Regression::on(node, Kind::FileExposed, path, &what)
+            }));
+        }
         found.extend(was.running.intersection(&now.failed).map(|unit| {
             Regression::on(
                 node,
@@ -269,5 +319,46 @@ impl Comparison {
             )
         }));
         Some(found)
+    }
+}
+
+#[easy_ext::ext(ComparisonExt)]
+impl Comparison {
+    /// As if `policy.accept` had these entries too.
+    pub fn accepting(self, entries: &[RegressionId]) -> Comparison {
+        let mut comparison = self;
+        comparison.policy.accept.extend_from_slice(entries);
+        comparison
+    }
+
+    pub fn accepts(&self, found: &Regression) -> bool {
+        let mut entries = self.policy.accept.iter();
+        entries.any(|entry| found.is_accepted_by(entry))
+    }
+
+    /// What the nodes check themselves in this turn, or without one for the baseline.
+    pub fn check_scripts(&self, scope: Option<&TurnScope>) -> Vec<(NodeName, String)> {
+        let is_last_turn = scope.is_none_or(|scope| scope.pending.is_empty());
+        let scripts = self.checks.iter().filter_map(|(node, checks)| {
+            let is_own_turn = scope.is_none_or(|scope| scope.node == *node);
+            Some((node.clone(), checks.script(is_own_turn, is_last_turn)?))
+        });
+        scripts.collect()
+    }
+}
+
+#[easy_ext::ext(BehaviourChecksExt)]
+impl Behaviour {
+    /// Adds the output of a script of `check_scripts` to the node's facts.
+    pub fn add_checks(&mut self, node: &NodeName, output: &str) {
+        if let Some(facts) = self.machines.get_mut(node) {
+            facts.checks = CheckResults::parse(output);
+        }
+    }
+
+    pub fn has_checks(&self, node: &NodeName) -> bool {
+        self.machines
+            .get(node)
+            .is_some_and(|facts| facts.checks.is_some())
     }
 }

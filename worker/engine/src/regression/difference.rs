@@ -65,12 +65,22 @@ impl Regression {
                 | Kind::SlowClient
                 | Kind::ParallelClient
                 | Kind::ServiceFailed
+                | Kind::AddressLost
+                | Kind::AcmeBlocked
+                | Kind::Unhealthy
         )
     }
 
     pub(super) fn is_accepted_by(&self, entry: &RegressionId) -> bool {
         let on_node = entry.subject.strip_suffix(&format!(" on {}", self.node));
-        entry.kind == self.id.kind && on_node.unwrap_or(&entry.subject) == self.id.subject
+        // A page that is closed on purpose is closed to every client.
+        let is_implied = entry.kind == RegressionKind::SiteBroken
+            && matches!(
+                self.id.kind,
+                RegressionKind::SlowClient | RegressionKind::ParallelClient
+            );
+        (entry.kind == self.id.kind || is_implied)
+            && on_node.unwrap_or(&entry.subject) == self.id.subject
     }
 
     /// Lines for `policy.accept`, each with its reason as a comment.
@@ -82,6 +92,12 @@ impl Regression {
             .map(|found| format!("- {}  # {found}", found.id))
             .collect()
     }
+}
+
+/// Reads a line of `Regression::entries`.
+pub(crate) fn parse_entry(line: &str) -> Option<RegressionId> {
+    let (entry, _) = line.strip_prefix("- ")?.split_once("  # ")?;
+    entry.to_owned().try_into().ok()
 }
 
 impl fmt::Display for Regression {

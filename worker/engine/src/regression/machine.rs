@@ -6,6 +6,8 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use windlass_render::render::shell_quote;
 
+use super::check_results::CheckResults;
+
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct MachineFacts {
     /// Where the worker's connection comes from.
@@ -19,6 +21,12 @@ pub struct MachineFacts {
     pub(super) running: BTreeSet<String>,
     /// Only enabled services.
     pub(super) failed: BTreeSet<String>,
+    /// Root's files that others can change, and keys that they can read. `None`: not known.
+    #[serde(default)]
+    pub(super) exposed: Option<BTreeSet<String>>,
+    /// They come from a script of their own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) checks: Option<CheckResults>,
 }
 
 /// `None`: the node could not tell.
@@ -69,6 +77,9 @@ impl MachineFacts {
                 ["password", user, state] => facts.account(user).password = Some(state == "yes"),
                 ["sudo", user, state] => facts.account(user).sudo = Some(state == "yes"),
                 ["managed", user] => facts.account(user).is_managed = true,
+                ["exposed", ref paths @ ..] => {
+                    facts.exposed = Some(paths.iter().map(|&path| path.to_owned()).collect());
+                }
                 ["running", unit] => facts.running.extend([unit.to_owned()]),
                 ["failed", unit] => facts.failed.extend([unit.to_owned()]),
                 _ => {}

@@ -4,8 +4,12 @@
 //! A difference is explained by the definitions that are rolled, not by their difference to one
 //! earlier commit: nodes may run releases of several commits, or of one that is gone.
 
+mod access;
 pub mod answer;
 mod baseline;
+mod challenges;
+mod check_results;
+mod checks;
 mod commit;
 mod comparison;
 mod difference;
@@ -18,8 +22,10 @@ mod ports;
 mod query;
 mod sites;
 
+pub use access::OwnerAccess;
 pub use baseline::RollBaseline;
-pub use comparison::{Comparison, TurnScope};
+pub use comparison::{BehaviourChecksExt, Comparison, ComparisonExt, TurnScope};
+pub(crate) use difference::parse_entry;
 pub use difference::{ComparisonWarning, Regression};
 pub use machine::MachineFacts;
 pub use query::{

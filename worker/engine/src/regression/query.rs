@@ -155,8 +155,9 @@ impl Behaviour {
     /// Fills the gaps from a later observation, which this worker made.
     pub fn complete_with(&mut self, later: Self) {
         for (node, facts) in later.machines {
-            let worker = facts.worker;
-            self.machines.entry(node).or_insert(facts).worker = worker;
+            let known = self.machines.entry(node).or_insert_with(|| facts.clone());
+            known.worker = facts.worker;
+            known.checks = known.checks.take().or(facts.checks);
         }
         for (query, answer) in later.answers {
             self.answers.entry(query).or_insert(answer);

@@ -38,6 +38,9 @@ pub(super) enum SiteRule {
 pub(super) struct WantedPage {
     /// The application's, which tells sites with the same content from those that got mixed up.
     port: Option<u16>,
+    /// The site's, for one that is given the port of another.
+    #[serde(default)]
+    file: String,
     is_guarded: bool,
     /// Whoever was refused still has to be.
     keeps_guard: bool,
@@ -124,7 +127,7 @@ impl<'a> Visit<'a> {
         rank: usize,
     ) -> Self {
         let holder = commit.model.holder(site, host);
-        let is_secure = holder.tls.is_some() && !commit.bundle.pending.contains(host.as_str());
+        let is_secure = commit.is_secure(site, host);
         let path = site.paths().next().map_or("", |path| path.as_str());
         let url = |scheme: &str| format!("{scheme}://{}{path}/", host.example());
         let is_edited = edited.contains(&*site.file);
@@ -142,6 +145,7 @@ impl<'a> Visit<'a> {
             plain_url: (is_secure && holder.redirect.to_https()).then(|| url("http")),
             wanted: WantedPage {
                 port: site.port.map(|port| port.get()),
+                file: site.file.to_string(),
                 is_guarded: site.is_guarded(),
                 keeps_guard: !is_alias && (site.auth.is_some() || keeps_allow),
                 redirects: is_alias || site.redirect.url().is_some(),
@@ -160,6 +164,10 @@ impl<'a> Visit<'a> {
         let mut all = Vec::new();
         if entrance.is_first || is_thorough {
             all.push(page(PageClient::Plain));
+        }
+        // A machine that is no node gets no other request than the health check sends.
+        if !self.site.addresses().is_empty() {
+            return all;
         }
         if let Some(peer) = entrance
             .address
@@ -209,9 +217,8 @@ impl SiteExpectations {
         let entrances = entrances(intents, &edges);
         let changes_only_proxy = commit.changes().all(|it| commit.is_proxy(&it.component));
         let edited = commit.edited_files();
-        // A request for any other site would leave the cluster.
-        let mut sites = Vec::from_iter(model.sites.values().filter(|it| it.addresses().is_empty()));
-        sites.sort_by_key(|site| !edited.contains(&*site.file));
+        let mut sites = Vec::from_iter(model.sites.values());
+        sites.sort_by_key(|site| (!site.addresses().is_empty(), !edited.contains(&*site.file)));
         let hosts = sites
             .into_iter()
             .flat_map(|site| site.names().map(move |host| (site, host)));
@@ -361,10 +368,12 @@ impl SiteExpectations {
                 return None;
             };
             let content = page_of(before, &other.query)?.fingerprint.as_ref()?;
-            (Some(content) == now.fingerprint.as_ref()).then_some(site.port)
+            (Some(content) == now.fingerprint.as_ref()).then_some((site.port, &site.file))
         });
-        let ports = BTreeSet::from_iter(same_content);
-        (self.changes_only_proxy && !ports.is_empty() && !ports.contains(&wanted.port))
+        let sites = BTreeSet::from_iter(same_content);
+        // A new version of an application may well look like its staging site.
+        let may_be_rerouted = self.changes_only_proxy || wanted.is_edited;
+        (may_be_rerouted && !sites.is_empty() && !sites.contains(&(wanted.port, &wanted.file)))
             .then_some("now shows another site")
     }
 }

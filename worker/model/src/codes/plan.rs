@@ -65,6 +65,10 @@ super::codes! {
         "The commit takes a clustered service from a node that is a member now. Once all remaining members are healthy, the node leaves and the service is stopped there. Its data stays on its disk. If that is not intended, look for a misspelt or missing role in the node's file. `windlass help members` has the steps.";
     NOT_PROBED = "WL432", "gates are not probed, because the node that probes them is skipped",
         "A gate with `from` is probed from another node. While that node is unreachable the roll continues, and the gate neither passes nor fails. It is probed again in the next turn of its own node. With `unreachable: refuse` in the policy, nothing is rolled instead.";
+    NEEDS_ACCEPTANCE = "WL433", "a harmful change needs acceptance",
+        "The commit brings a new warning that names real harm, and `policy.on_regression` is `refuse`. Correct the definition. If the change is intended, accept it once the roll was refused: `windlass accept` with a worker, also as a comment in the pull request, or `windlass roll --accept` without one. `windlass help regressions` lists these warnings.";
+    STRAY_NAME = "WL434", "a name would resolve to an address that does not serve it",
+        "After this commit a record has the former address of a node, a name server is not one of the zone's servers, or a site's host resolves to a node without the edge's role. Change the records together with the node, and those at a registrar or DNS provider before it.";
     NOT_LISTENING = "WL440", "nothing listens on a site's port",
         "The site is new on this node or has a new port, no program listens there, and no component offers the port. Unless the roll starts the application, the site's gate fails and the roll is rolled back. Start the application or correct `port`. If a component of yours starts it, list the port under that component's `offers.ports`.";
     STORAGE_LEFT = "WL441", "a service leaves its storage",

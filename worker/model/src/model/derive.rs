@@ -178,7 +178,7 @@ fn held_names(model: &Model) -> impl Iterator<Item = (&Defined<Site>, &At<HostPa
 }
 
 /// The addresses that sites are published at.
-pub(super) fn edge_addresses(model: &Model) -> Vec<IpAddr> {
+pub fn edge_addresses(model: &Model) -> Vec<IpAddr> {
     let role = model.cluster.edge.role.as_str();
     let nodes = model.in_order().map(|(_, node)| node);
     let edge = nodes.filter(|node| node.has_role(role) && !node.is_leaving());

@@ -27,6 +27,7 @@ pub struct RegressionPolicy {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RegressionKind {
+    AddressLost,
     PortOpened,
     Unfiltered,
     PortClosed,
@@ -44,11 +45,18 @@ pub enum RegressionKind {
     PasswordLogin,
     SudoLost,
     SudoGained,
+    Lockout,
+    FileExposed,
     ServiceFailed,
+    AcmeBlocked,
+    RequestRefused,
+    LowLimit,
+    Unhealthy,
+    Warning,
 }
 
 impl RegressionKind {
-    const WORDS: [(Self, &'static str); 18] = [
+    const WORDS: [(Self, &'static str); 26] = [
         (Self::PortOpened, "port-opened"),
         (Self::Unfiltered, "unfiltered"),
         (Self::PortClosed, "port-closed"),
@@ -66,7 +74,15 @@ impl RegressionKind {
         (Self::PasswordLogin, "password-login"),
         (Self::SudoLost, "sudo-lost"),
         (Self::SudoGained, "sudo-gained"),
+        (Self::Lockout, "lockout"),
+        (Self::FileExposed, "file-exposed"),
         (Self::ServiceFailed, "service-failed"),
+        (Self::AddressLost, "address-lost"),
+        (Self::AcmeBlocked, "acme-blocked"),
+        (Self::RequestRefused, "request-refused"),
+        (Self::LowLimit, "low-limit"),
+        (Self::Unhealthy, "unhealthy"),
+        (Self::Warning, "warning"),
     ];
 }
 

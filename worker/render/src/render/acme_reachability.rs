@@ -24,7 +24,9 @@ const ANSWERS: &str = "acme_server";
 const CHALLENGE_PATH: &str = "/.well-known/acme-challenge";
 
 /// The names that the worker proves over HTTP, each with its certificate.
-fn proven_over_http(model: &Model) -> impl Iterator<Item = (&Defined<Certificate>, &At<CertName>)> {
+pub fn proven_over_http(
+    model: &Model,
+) -> impl Iterator<Item = (&Defined<Certificate>, &At<CertName>)> {
     let certificates = model.certificates.values();
     certificates
         .filter(|it| it.acme.is_some() && !model.by_dns(it))

@@ -13,6 +13,7 @@ use windlass_model::secrets::{RenderSecrets, SecretText};
 use windlass_model::snapshot::Snapshot;
 
 use super::inputs::Inputs;
+use super::lockouts::lockouts;
 use super::values::lines_of;
 use crate::component::definition_vars::{DefinitionVars, LineRules};
 use crate::component::variables::{Layer, VarReader, findings_in};
@@ -68,13 +69,27 @@ pub(super) fn typed<'a>(inputs: &Inputs<'a>) -> (Cow<'a, Model>, Findings) {
 
 /// The same for a commit that is known to render.
 pub fn typed_model(model: &Model, components: &Components) -> Model {
+    without_files(model, components).0
+}
+
+/// What is wrong with the variables, without the lines at which it is written.
+pub fn variable_findings(model: &Model, components: &Components) -> Findings {
+    without_files(model, components).1
+}
+
+fn without_files(model: &Model, components: &Components) -> (Model, Findings) {
     let inputs = Inputs {
         snapshot: &Snapshot::default(),
         model,
         components,
         materials: &RenderSecrets::none(SecretText::new("")),
     };
-    typed(&inputs).0.into_owned()
+    let (model, mut findings) = typed(&inputs);
+    findings.extend(lockouts(&Inputs {
+        model: &model,
+        ..inputs
+    }));
+    (model.into_owned(), findings)
 }
 
 struct Typing<'a> {

@@ -1,6 +1,18 @@
 //! What `windlass retry` and `windlass accept-rewind` say: the worker does the rest.
 
+use windlass_model::model::regressions::RegressionId;
+
 use super::message::{Level, Message, Step, Text};
+
+/// The reply to `windlass accept`.
+pub fn accepted(commit: &str, entries: &[RegressionId]) -> Message {
+    let headline = Text::from("Accepted for ").join(Text::commit(commit, ""));
+    let message = Message::new(Level::Fine, headline.words(" only:"));
+    let lines = entries
+        .iter()
+        .map(|entry| Text::fill("{}", [&entry.to_string()]));
+    lines.fold(message, Message::about)
+}
 
 /// `freed`: how many bundles had gone back; `last`: the commit of the one that did last.
 pub fn retried(cluster: &str, freed: usize, last: Option<(&str, &str)>) -> Message {

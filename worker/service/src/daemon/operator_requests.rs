@@ -10,16 +10,21 @@ use windlass_adapters::store::replication_export::ReplicatedRow;
 use windlass_adapters::store::{Store, StoreError};
 use windlass_model::ids::{ClusterName, is_full_commit};
 use windlass_report::report::message::Message;
-use windlass_report::report::retry::{retried, rewind_accepted};
+use windlass_report::report::retry::{accepted, retried, rewind_accepted};
 
 use super::queues;
 use crate::config::Config;
+use crate::deploy::acceptance;
 
 pub const DATABASE: &str = "windlass.db";
 
 /// Applies a request that an operator made at any worker. The worker that stored it applies it a
 /// second time, which is harmless.
 pub(super) async fn apply(store: &Store, event: &Event) -> Result<(), StoreError> {
+    if let Some(acceptance) = acceptance::requested(event) {
+        acceptance.save(store, &event.subject).await?;
+        return store.lift_quarantine(&event.subject).await.map(drop);
+    }
     let data = event.data.clone();
     let request = data.and_then(|data| serde_json::from_value(data).ok());
     match request {
@@ -46,6 +51,27 @@ pub async fn retry(config: &Config, cluster: &ClusterName) -> anyhow::Result<Mes
     let last = last.as_ref();
     let last = last.map(|report| (report.commit.as_str(), report.subject.as_str()));
     Ok(retried(cluster.as_str(), freed, last))
+}
+
+/// Accepts what was reported of a cluster's latest commit, whose id begins with `commit`.
+pub async fn accept(config: &Config, commit: &str) -> anyhow::Result<Message> {
+    if commit.is_empty() && config.clusters.len() > 1 {
+        bail!("this worker has several clusters: name the commit, as its report does");
+    }
+    let store = open_store(config)?;
+    for cluster in config.clusters.iter() {
+        let id = Uuid::new_v4().to_string();
+        if let Some(event) = acceptance::event(&store, &cluster.name, commit, "/cli", id).await?
+            && let Some(acceptance) = acceptance::requested(&event)
+        {
+            queues::publish_for_worker(config, store, &event).await?;
+            let message = accepted(&acceptance.commit, &acceptance.accepted);
+            return Ok(message.about("The worker now rolls it out."));
+        }
+    }
+    bail!(
+        "nothing to accept: only the latest commit can be accepted, after a regression or WL433 stopped it; see `windlass status`"
+    )
 }
 
 /// Allows the roll of this one commit although the branch was rewound to it.

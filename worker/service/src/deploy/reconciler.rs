@@ -7,9 +7,12 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::Store;
+use windlass_adapters::store::accepted::Acceptance;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{self, Outline, Plan, PlanValueExt as _};
+use windlass_engine::regression::ComparisonExt as _;
+use windlass_engine::roll::history::narrow_reasons;
 use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::codes::plan as plan_codes;
 use windlass_model::finding::{Finding, Findings};
@@ -28,7 +31,7 @@ use super::resume::resume;
 use super::review_gate::{PlanContext, ReviewGate};
 use super::rollback::{self, Rollback};
 use super::roller::Roller;
-use super::{hold, moved_nodes, quarantine, renamed_cluster, rewound, zone_serials};
+use super::{acceptance, hold, moved_nodes, quarantine, renamed_cluster, rewound, zone_serials};
 use crate::acme::OrderJournal;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::{EventError, of_git};
@@ -109,13 +112,15 @@ impl<F: Fleet> Reconciler<F> {
             nodes,
             ..
         } = &mut *planned;
+        let accepted = Acceptance::load(&self.store, &self.cluster, &plan.commit).await?;
         let probes = Probes {
             nodes: &**nodes,
             prober: &*prober,
         };
         probes
-            .add_baseline(plan, |plan| rendered.comparison(plan))
+            .add_baseline(plan, |plan| rendered.comparison(plan).accepting(&accepted))
             .await;
+        self.narrow_reasons(plan).await;
         if self.sharing.is_shared() {
             if let Some(abandoned) = &planned.abandoned {
                 let by = (self.roller.holder.as_str(), event.kind.word());
@@ -127,6 +132,19 @@ impl<F: Fleet> Reconciler<F> {
         let outcome = self.roller.roll(permit, &planned, source, store).await?;
         let ended = ReportDraft::of_plan(&planned.plan, outcome);
         Ok(RollResult::Ended(Box::new(ended)))
+    }
+
+    /// Has a failure blame only what changed since the last rollout, if that can be read.
+    async fn narrow_reasons(&self, plan: &mut Plan) {
+        let source = &self.pipeline.source;
+        if !plan.turns.is_empty()
+            && let Ok(record) = self.store.cluster(&self.cluster).await
+            && let Some(rolled) = record.rolled
+            && let Ok(before) = source.snapshot(&rolled).await
+            && let Ok(now) = source.snapshot(&plan.commit).await
+        {
+            narrow_reasons(plan, &before, &now);
+        }
     }
 
     /// All stages up to the plan. Changes nothing on a node.
@@ -299,6 +317,7 @@ impl<F: Fleet> Reconciler<F> {
             let findings = review.findings(&context).await?;
             plan.findings.extend(findings);
         }
+        acceptance::examine(&self.store, &self.pipeline, prepared, observed, plan).await?;
         // Last, so that a hold which came while the commit was planned still counts.
         let held = hold::examine(&self.store, &self.cluster, &plan.commit).await?;
         plan.findings.extend(held);

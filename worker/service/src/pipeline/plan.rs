@@ -7,12 +7,14 @@ use futures_util::future::join_all;
 use jiff::Timestamp;
 use windlass_adapters::ports::NodeReader;
 use windlass_engine::observed::Observed;
+use windlass_engine::plan::harm::DefinitionChange;
 use windlass_engine::plan::{
     self, Adopt, Inventory, Outline, Plan, PlanCautionsExt as _, PlanningContext,
 };
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{Digest, NodeName, NodePath};
-use windlass_model::model::Model;
+use windlass_model::model::regressions::RegressionId;
+use windlass_model::model::{Loaded, Model};
 use windlass_model::release::{Bundle, Release};
 use windlass_model::snapshot::Snapshot;
 
@@ -66,6 +68,24 @@ pub fn make_with(
         plan.add_cautions(&rendered.remarks());
     }
     plan
+}
+
+/// `before`: the newest commit on the nodes.
+pub fn object_to_harm(
+    plan: &mut Plan,
+    before: &Loaded,
+    prepared: &PreparedCommit,
+    accepted: &[RegressionId],
+) {
+    if let Some(rendered) = &prepared.rendered {
+        let change = DefinitionChange {
+            before,
+            model: &rendered.model,
+            components: &rendered.components,
+            findings: &prepared.findings,
+        };
+        change.object(plan, accepted);
+    }
 }
 
 /// The plan of merging a request, without history and options.

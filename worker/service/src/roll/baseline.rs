@@ -10,7 +10,8 @@ use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::{Plan, PortProbe};
 use windlass_engine::regression::answer::NodeQueries;
 use windlass_engine::regression::{
-    Behaviour, Comparison, MachineFacts, ProbeAnswer, ProbeQuery, RollBaseline, TimedQuery,
+    Behaviour, BehaviourChecksExt as _, Comparison, ComparisonExt as _, MachineFacts, ProbeAnswer,
+    ProbeQuery, RollBaseline, TimedQuery,
 };
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
@@ -39,7 +40,7 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
 
     async fn facts(&self, comparison: &Comparison) -> Behaviour {
         let nodes = comparison.nodes().cloned().collect();
-        self.behaviour(comparison, &nodes, &[]).await
+        self.behaviour(comparison, &nodes, &[], &[]).await
     }
 
     async fn with_answers(
@@ -49,7 +50,13 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         mut before: Behaviour,
     ) -> Behaviour {
         let queries = comparison.baseline_queries(plan, &before);
-        before.answers.extend(self.answers(&queries).await);
+        let mut scripts = comparison.check_scripts(None);
+        scripts.retain(|(node, _)| before.machines.contains_key(node));
+        let (answers, outputs) = tokio::join!(self.answers(&queries), self.outputs(&scripts));
+        before.answers.extend(answers);
+        for (node, output) in outputs {
+            before.add_checks(&node, &output);
+        }
         let again: Vec<TimedQuery> = before
             .doubtful()
             .map(|query| (query.clone(), Comparison::RETRY_LIMIT))
@@ -63,13 +70,27 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         comparison: &Comparison,
         nodes: &BTreeSet<NodeName>,
         queries: &[TimedQuery],
+        checks: &[(NodeName, String)],
     ) -> Behaviour {
         let machines = join_all(nodes.iter().map(|node| self.machine(comparison, node)));
-        let (machines, answers) = tokio::join!(machines, self.answers(queries));
-        Behaviour {
+        let (machines, answers, outputs) =
+            tokio::join!(machines, self.answers(queries), self.outputs(checks));
+        let mut behaviour = Behaviour {
             machines: machines.into_iter().flatten().collect_map(),
             answers: answers.into_iter().collect_map(),
+        };
+        for (node, output) in outputs {
+            behaviour.add_checks(&node, &output);
         }
+        behaviour
+    }
+
+    async fn outputs(&self, scripts: &[(NodeName, String)]) -> Vec<(NodeName, String)> {
+        let mut running = Vec::new();
+        for (node, script) in scripts {
+            running.push(async move { Some((node.clone(), self.output(node, script).await?)) });
+        }
+        join_all(running).await.into_iter().flatten().collect()
     }
 
     async fn machine(

@@ -9,13 +9,16 @@ use tokio::sync::OnceCell;
 use tokio::time::{Duration, Instant, sleep};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::regression::{
-    Behaviour, Comparison, ComparisonWarning, Regression, RollBaseline, TurnScope,
+    Behaviour, BehaviourChecksExt as _, Comparison, ComparisonExt as _, ComparisonWarning,
+    Regression, RollBaseline, TurnScope,
 };
 use windlass_engine::roll::{Hold, RollEvent, RollStep, TurnAction};
 use windlass_model::ids::NodeName;
 
 use super::executor::StepExecutor;
 
+/// So much earlier the owner's login is repeated, in order to end with the soak.
+const LOGIN_TIME: Duration = Duration::from_secs(3);
 const CONFIRMATIONS: u32 = 2;
 const CONFIRMATION_DELAY: Duration = Duration::from_secs(1);
 
@@ -53,6 +56,11 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
             RollStep::Hold(hold) if hold.act == TurnAction::Soak => {
                 Box::pin(self.soak(hold, pending)).await
             }
+            RollStep::Check { node } => {
+                let step = RollStep::Check { node: node.clone() };
+                let checking = Box::pin(Arc::clone(&self.executor).perform(step));
+                tokio::join!(checking, Box::pin(self.executor.record_access(&node))).0
+            }
             step => {
                 if matches!(step.act(), Some(TurnAction::Drain | TurnAction::Activate)) {
                     Box::pin(self.complete_baseline()).await;
@@ -87,8 +95,14 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
         };
         // A gate's failure says more, so the comparison's waits for the gates.
         let comparing = async { Ok(Box::pin(self.compare(&scope, delay)).await) };
-        match tokio::try_join!(gates, comparing) {
-            Ok((done, failure)) => failure.unwrap_or(done),
+        let access = async {
+            sleep(delay.saturating_sub(LOGIN_TIME)).await;
+            let comparison = self.stored.as_ref().map(|stored| &stored.comparison);
+            let lockout = Box::pin(self.executor.lockout(&scope.node, comparison)).await;
+            lockout.map(Box::new).map_or(Ok(()), Err)
+        };
+        match tokio::try_join!(gates, comparing, access) {
+            Ok((done, failure, ())) => failure.unwrap_or(done),
             Err(failed) => *failed,
         }
     }
@@ -147,9 +161,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
     ) -> Behaviour {
         let probes = self.executor.probes();
         let mut nodes = BTreeSet::from([scope.node.clone()]);
+        let mut checks = comparison.check_scripts(Some(scope));
+        checks.retain(|(node, _)| before.machines.contains_key(node));
+        nodes.extend(checks.iter().map(|(node, _)| node.clone()));
         nodes.retain(|node| before.machines.contains_key(node));
         let known = comparison.queries(scope, before, &Behaviour::default());
-        let mut after = probes.behaviour(comparison, &nodes, &known).await;
+        let mut after = probes.behaviour(comparison, &nodes, &known, &checks).await;
         // New listeners, and what a busy node did not get to in time.
         let mut rest = comparison.queries(scope, before, &after);
         for timed in &mut rest {
@@ -159,6 +176,8 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
         }
         after.answers.extend(probes.answers(&rest).await);
         nodes.retain(|node| !after.machines.contains_key(node));
+        checks.retain(|(node, _)| !before.has_checks(node) || !after.has_checks(node));
+        nodes.extend(checks.into_iter().map(|(node, _)| node));
         rest.retain(|(query, _)| !after.answers.contains_key(query));
         nodes.extend(rest.into_iter().filter_map(|(query, _)| query.from));
         for node in nodes {
@@ -188,12 +207,19 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
                     .iter()
                     .filter_map(|it| Some((it.query.clone()?, Comparison::ANSWER_LIMIT))),
             );
+            let mut checks = comparison.check_scripts(Some(scope));
+            checks.retain(|(node, _)| {
+                found
+                    .iter()
+                    .any(|it| it.node == *node && it.query.is_none())
+            });
             let after = self
                 .executor
                 .probes()
-                .behaviour(comparison, &nodes, &queries)
+                .behaviour(comparison, &nodes, &queries, &checks)
                 .await;
-            if after.machines.len() < nodes.len() && Instant::now() < end {
+            let lacks_checks = checks.iter().any(|(node, _)| !after.has_checks(node));
+            if (lacks_checks || after.machines.len() < nodes.len()) && Instant::now() < end {
                 // A busy node may respond next time.
                 continue;
             }
