@@ -26,7 +26,7 @@ release:
     # Sites, zones and databases on six machines, through the loss of a VPS and a restore.
     - suite: whole-stack
       components: [
-        backup-store, backups, base, bind-primary, bind-secondary, consul, consul-dns, databases, db-proxy, fail2ban,
+        backup-store, backups, base, bind-primary, bind-secondary, consul, consul-dns, container-firewall, databases, db-proxy, fail2ban,
         firewall, galera, gluster, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
         registry-trust, sshd, stacks, swarm, tinc, windlass-worker, xinetd,
         ]
@@ -303,6 +303,7 @@ suites:
       - worker/adapters/src/probe/behaviour.rs
       - worker/adapters/src/probe/http
       - worker/engine/src/probe/
+      - worker/engine/src/regression/check
 
   - name: regressions-valid
     image: core
@@ -323,6 +324,8 @@ suites:
       - worker/engine/src/stored/baseline.rs
       - worker/service/src/roll/baseline.rs
       - worker/service/src/roll/comparison.rs
+      - worker/engine/src/acceptance.rs
+      - worker/service/src/deploy/acceptance.rs
 
   - name: regressions-crash
     image: core
@@ -367,6 +370,19 @@ suites:
       - worker/operations/src/remote_worker/
       - worker/operations/src/setup/
       - worker/adapters/src/node/shell.rs
+
+  - name: following
+    image: core
+    tests:
+      - "windlass-tests::e2e worker_install::following::"
+    inputs:
+      - repo-template/hooks/
+      - tests/tests/worker_install/following.
+      - worker/cli/src/wait.rs
+      - worker/report/src/health/serving.rs
+      - worker/service/src/daemon/follow/
+      - worker/service/src/overview/deployment.rs
+      - worker/service/src/roll/progress.rs
 
   - name: worker-failover
     image: core
@@ -628,6 +644,22 @@ suites:
       - worker/report/src/report/alert.rs
       - worker/service/src/web/page/
 
+  - name: application-health
+    image: core
+    needs: [page]
+    tests:
+      - "windlass-tests::e2e application_health::"
+    inputs:
+      - tests/tests/application_health.rs
+      - worker/cli/src/status.rs
+      - worker/report/src/health/tables.rs
+      - worker/service/src/daemon/health_
+      - worker/service/src/daemon/status_socket.rs
+      - worker/service/src/roll/application_log.rs
+      - worker/service/src/overview/short_status.rs
+      - worker/service/src/web/page/grid.rs
+      - worker/service/src/web/page/logs.
+
   - name: incidents-node
     image: core
     needs: [page]
@@ -703,6 +735,18 @@ suites:
       - worker/service/src/preview/
       - worker/service/src/pull_request/
       - worker/adapters/src/tls_client.rs
+
+  - name: real-gitea
+    image: core
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e forge::real_gitea::"
+    inputs:
+      - tests/gitea/
+      - tests/tests/forge/real_gitea.rs
+      - worker/service/src/deploy/unresolved.rs
+      - worker/service/src/preview/
+      - worker/service/src/pull_request/
 
   - name: workers
     image: core
@@ -1014,6 +1058,18 @@ suites:
       - tests/tests/applications/forwards.rs
       - worker/model/src/model/compose/forwards.rs
 
+  - name: applications-isolation
+    image: stack
+    needs: [authority]
+    tests:
+      - "windlass-tests::e2e applications::isolation::"
+      - "windlass-tests::e2e components::their_packet_rules_"
+    inputs:
+      - repo-template/components/container-firewall/
+      - repo-template/components/firewall/
+      - tests/packets/
+      - tests/tests/applications/isolation.rs
+
   - name: applications-storage
     image: stack
     tests:
@@ -1022,6 +1078,17 @@ suites:
       - repo-template/components/stacks/
       - tests/lab/images/
       - tests/tests/applications/data
+
+  - name: applications-failures
+    image: stack
+    needs: [python]
+    tests:
+      - "windlass-tests::e2e applications::data::failures_name_their_cause_and_keep_their_logs"
+    inputs:
+      - repo-template/components/stacks/
+      - tests/lab/images/
+      - tests/tests/applications/data
+      - worker/report/src/report/failure.rs
 
   - name: applications-proxies
     image: stack
@@ -1251,7 +1318,7 @@ suites:
   - name: quick-start
     image: bare
     debian_13: true
-    needs: [authority, package]
+    needs: [authority, delay, package]
     tests:
       - "windlass-tests::e2e onboarding::quick_start::"
     inputs:
@@ -1264,6 +1331,40 @@ suites:
       - worker/operations/src/remote_worker/
       - worker/operations/src/setup/
 
+  - name: on-the-node
+    image: bare
+    needs: [authority, delay, package]
+    tests:
+      - "windlass-tests::e2e onboarding::on_the_node::"
+    inputs:
+      - packaging/install.sh
+      - tests/lab/busy-apt.sh
+      - tests/lab/delay.py
+      - tests/tests/onboarding
+      - worker/operations/src/init/
+      - worker/operations/src/remote_worker/
+      - worker/operations/src/setup/
+
+  - name: lockouts-network
+    image: core
+    debian_13: true
+    tests: ["windlass-tests::e2e onboarding::lockouts::the_network_"]
+    inputs:
+      - repo-template/components/firewall/
+      - tests/tests/onboarding/lockouts
+      - worker/engine/src/regression/access
+      - worker/service/src/roll/access.rs
+
+  - name: lockouts-sshd
+    image: core
+    debian_13: true
+    tests: ["windlass-tests::e2e onboarding::lockouts::sshd_"]
+    inputs:
+      - repo-template/components/sshd/
+      - tests/tests/onboarding/lockouts
+      - worker/engine/src/regression/access
+      - worker/service/src/roll/access.rs
+
   - name: onboarding
     needs: [authority]
     image: core
@@ -1271,6 +1372,7 @@ suites:
       - "windlass-tests::e2e onboarding::"
     inputs:
       - tests/tests/onboarding
+      - worker/cli/src/doctor_delegation.rs
       - worker/cli/src/doctor_dns.rs
       - worker/cli/src/init.rs
       - worker/operations/src/init/

@@ -3,6 +3,7 @@
 mod data;
 mod fixture;
 mod forwards;
+mod isolation;
 mod main_job;
 mod one_node;
 mod recovery;

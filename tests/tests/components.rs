@@ -27,3 +27,20 @@ fn their_embedded_shell_passes_shellcheck() -> Result<()> {
         .hides("Ran 0 tests");
     Ok(())
 }
+
+#[test]
+#[ignore = "lab: needs root"]
+fn their_packet_rules_pass_only_what_they_should() -> Result<()> {
+    let python = unittest("packets");
+    let mut isolated = Command::new("unshare");
+    isolated
+        .args(["--net", "--mount"])
+        .arg(python.get_program());
+    isolated
+        .args(python.get_args())
+        .env("WINDLASS_BIN", program()?);
+    Said::of(isolated.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/packets")))?
+        .ended(0)
+        .hides("Ran 0 tests");
+    Ok(())
+}

@@ -19,7 +19,7 @@ init:
 # `windlass init --example NAME` copies these instead, and the files of examples/NAME.
 examples:
   stack: [
-    backup-store, backups, base, bind-primary, bind-secondary, consul, consul-dns, databases, db-proxy, fail2ban,
+    backup-store, backups, base, bind-primary, bind-secondary, consul, consul-dns, container-firewall, databases, db-proxy, fail2ban,
     firewall, galera, gluster, gre, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
     registry-trust, sshd, stacks, swarm, tinc, windlass-worker, xinetd,
     ]
@@ -157,6 +157,11 @@ fixes:
     after: "0.3.0"
     kind: other
     problem: nginx keeps the address of a replaced service, data folders belong to root, and services stop before their image arrives
+  - id: unnoticed-crashes
+    components: [stacks]
+    after: "0.3.0"
+    kind: other
+    problem: crash loops and out-of-memory kills raise no alert, and the logs of jobs and failed releases are lost
   - id: unrestorable-galera
     components: [backups]
     after: "0.3.0"
@@ -214,3 +219,68 @@ fixes:
     after: "0.3.0"
     kind: security
     problem: ICMP redirects stay on, a removed kernel setting stays in force, and a rollback leaves a changed login shell
+  - id: challenges-behind-nat
+    components: [haproxy]
+    after: "0.3.0"
+    kind: other
+    problem: behind NAT and without a mesh, a worker on the edge node gets no certificate
+  - id: upgrades-wait-for-apt
+    components: [upgrades]
+    after: "0.3.0"
+    kind: other
+    problem: an upgrade fails while another apt refreshes the package lists
+  - id: container-firewall
+    components: [swarm]
+    after: "0.3.0"
+    kind: security
+    problem: containers reach the cluster's services, other stacks, private networks and the provider's metadata service
+    action: These are closed to containers now, as are sites that allow only private addresses. Allow what your stacks need; see "Containers" in `windlass help firewall`.
+  - id: public-broadcasts
+    components: [firewall]
+    after: "0.3.0"
+    kind: security
+    problem: neighbours reach closed UDP ports by broadcast, and a node with 1 GB tracks too few connections
+    action: Broadcasts and multicasts on public interfaces are filtered now. If you use VRRP, mDNS or a DHCP server there, open it.
+  - id: published-api
+    components: [windlass-worker]
+    after: "0.3.0"
+    kind: security
+    problem: a site on port 8320 publishes the worker's API without a finding
+    action: "A site on port 8320 now needs `allow`, `auth` or `path: [/hooks, /previews]`."
+  - id: nat-forwarding
+    components: [nat]
+    after: "0.3.0"
+    kind: other
+    problem: IP forwarding stays on after the last UDP forward is removed or rolled back
+  - id: probe-rule
+    components: [haproxy]
+    after: "0.3.0"
+    kind: other
+    problem: a roll does not notice rules that block POST, uploads or ordinary visitors
+  - id: sshd-key-files
+    components: [sshd]
+    after: "0.3.0"
+    kind: other
+    problem: sshd stops reading `.ssh/authorized_keys2` and other key files, which can lock you out
+    action: Keys in `.ssh/authorized_keys2` work again, unless you empty `key_files`.
+  - id: icinga-notify-secret
+    components: [icinga2]
+    after: "0.3.0"
+    kind: security
+    problem: "`notify` cannot use a secret, and every local user can read a token in it"
+  - id: primary-rate-limit
+    components: [bind-primary]
+    after: "0.3.0"
+    kind: security
+    problem: a public primary has no rate limit, so it can reflect floods
+  - id: resolvconf-forwarders
+    components: [home-dns]
+    after: "0.3.0"
+    kind: other
+    problem: resolvconf replaces the resolver's forwarders
+  - id: consul-election-timing
+    components: [consul]
+    after: "0.3.0"
+    kind: other
+    problem: small or distant servers keep electing new leaders
+    action: The Consul servers restart one at a time.

@@ -1,7 +1,7 @@
 name: swarm
 description: Docker, and one swarm in which every node is a manager. `windlass help swarm` says how to set it up.
 on: { role: swarm }
-after: [base, firewall]
+after: [base, firewall, container-firewall]
 
 vars:
   network: mesh
@@ -54,6 +54,9 @@ var_types:
 offers:
   ports:
     - { when: vars.network in node.addresses, port: [2377, 7946, 7946/udp, 4789/udp], on: "{{ vars.network }}" }
+  unauthenticated: [{ port: 4789 }]
+  # For container-firewall.
+  bridge_pools: [{ range: "{{ vars.bridge_pool }}" }]
   cautions:
     - when: '[n for n in nodes if "swarm" in n.roles] | length == 1'
       path: /etc/windlass/swarm/startup-settings

@@ -184,6 +184,8 @@ remove)
     systemctl disable --quiet docker.socket docker.service
     set_aside
     rm -rf "$spare"
+    # Docker leaves its bridges, whose routes may hide a network. It makes them again if it is started.
+    for bridge in docker0 docker_gwbridge; do ip link delete "$bridge" 2>/dev/null || true; done
     ;;
 *) fail "unknown step: $1" ;;
 esac

@@ -128,7 +128,8 @@ fn one_node_is_taken_over_and_grows_and_shrinks() -> Result<()> {
     take(&cluster, "swarm", "vps1")?;
     let shrunk = roll(&cluster, "Shrink")?.ended(0);
     shrunk.names(&["forgot vps1", "swarm is up on vps2 and vps3."]);
-    vps1.sh("! systemctl is-active docker docker.socket")?;
+    vps1.sh("! systemctl is-active docker docker.socket && ! ip link show docker0")?;
+    vps1.sh("! iptables-save | grep WINDLASS-EGRESS")?;
     let left = lab.node("vps2").sh("docker node ls --quiet")?;
     assert_eq!(left.lines().count(), 2);
     Ok(())

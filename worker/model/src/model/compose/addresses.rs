@@ -61,7 +61,7 @@ pub(super) fn check(reader: &mut StackReader<'_>, document: &Written) {
             "no service will have the address {address}, because Swarm chooses the addresses"
         );
         let hint = format!(
-            "{edit}; where only an address will do, publish that service's port and write its node's internal address"
+            "{edit}; where only an address will do, publish that service's port, write its node's internal address, and `allow` both in container-firewall"
         );
         reader.report(
             Finding::warning(codes::STACK_IGNORED, message)
