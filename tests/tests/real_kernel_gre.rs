@@ -202,6 +202,16 @@ fn the_target_bans_the_client_and_not_the_edge(trial: &GreTrial) -> Result<()> {
     Ok(())
 }
 
+/// With the machine's 512 MB, the kernel itself would track about 4,000 connections.
+fn the_firewall_sizes_the_connection_table(trial: &GreTrial) -> Result<()> {
+    let script = "sysctl -n net.netfilter.nf_conntrack_max net.netfilter.nf_conntrack_buckets
+        echo net.netfilter.nf_conntrack_max=30000 >/etc/sysctl.d/owner.conf
+        systemctl reload windlass-firewall
+        sysctl -n net.netfilter.nf_conntrack_max";
+    assert_eq!(trial.machine.sh(script)?, "65536\n65536\n30000");
+    Ok(())
+}
+
 fn removal_leaves_nothing(trial: &GreTrial) -> Result<()> {
     trial.sh("cd cluster; rm -r forwards components/gre; sed -i 's/gre, //' nodes/*")?;
     trial.roll()?;
@@ -221,6 +231,7 @@ fn through_the_kernels_gre_the_target_sees_and_bans_the_client() -> Result<()> {
         large_transfers_need_the_clamp_where_icmp_is_lost,
         a_tunnel_that_is_deleted_returns,
         the_target_bans_the_client_and_not_the_edge,
+        the_firewall_sizes_the_connection_table,
         removal_leaves_nothing,
     ];
     for (number, case) in (1..).zip(cases) {

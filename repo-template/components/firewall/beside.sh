@@ -18,7 +18,7 @@ ports() {
     awk -v ssh="${WINDLASS_SSH_PORT:-}/tcp" '
         $1 == "address" || $1 == "interface" { is_public = 1 }
         $1 == "private" { sub(/:[0-9]+/, "", $2); private[$2] = 1; print $2, ($4 == "" ? "outside" : $4), $3 }
-        /^-A WINDLASS-IN .*--dports? .*(-j ACCEPT|-g WINDLASS-PROXIES)$/ {
+        /^-A WINDLASS-IN .*--dports? .*(-j ACCEPT|-g WINDLASS-PROXIES)$/ && !/--sport/ {
             for (i = 1; i < NF; i++) if ($i == "-p") protocol = $(i + 1); else if ($i ~ /^--dports?$/) list = $(i + 1)
             number = split(list, part, ",")
             for (i = 1; i <= number; i++) {

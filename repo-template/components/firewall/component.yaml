@@ -227,6 +227,16 @@ gates:
     closed: { tcp: "{{ offer.port }}", on: "{{ offer.on }}" }
     from: "{{ prober }}"
 
+watch:
+  - value: connection table
+    unit: percent
+    command: |
+      cd /proc/sys/net/netfilter && count=$(cat nf_conntrack_count) && most=$(cat nf_conntrack_max) && [ "$most" -gt 0 ] || exit 75
+      echo "$((100 * count / most)): $count of $most connections"
+      [ "$((100 * count / most))" -lt 80 ]
+    impact: When the table is full, the node drops new connections, including SSH.
+    advice: windlass help firewall
+
 remove:
   # The installed script is already gone.
   - run: sh remove.sh

@@ -9,3 +9,10 @@ for filter in iptables ip6tables; do
         $1 == "-A" && $2 !~ ours && $NF ~ ours { sub(/^-A/, "-D"); print }
         $1 == "COMMIT" { print flush remove "COMMIT" }' | "$filter-restore" --noflush --wait 10 || true
 done
+former_size=/run/windlass-firewall-conntrack
+if [ -e "$former_size" ]; then
+    while read -r setting size; do
+        if [ "$(cat "$setting")" = 65536 ]; then echo "$size" >"$setting"; fi
+    done <"$former_size"
+fi
+rm -rf "$former_size" /var/lib/windlass-firewall
