@@ -74,10 +74,9 @@ takeover:
       {% endfor -%}
 
 apply:
-  # When the file goes, forwarding stays on until the next boot: Docker may need it.
   - when: /etc/sysctl.d/61-windlass-nat.conf
-    label: turn IP forwarding on
-    run: if [ -e /etc/sysctl.d/61-windlass-nat.conf ]; then sysctl --quiet --load /etc/sysctl.d/61-windlass-nat.conf; fi
+    label: set IP forwarding
+    run: sh forwarding.sh
   - when: /etc/windlass/nat/ports/*
     label: end the flows of changed forwards
     run: sed -n 's|^/etc/windlass/nat/ports/udp-||p' "$WINDLASS_CHANGED" | sh flows.sh
@@ -98,3 +97,4 @@ gates:
 remove:
   - label: end the flows of the forwards
     run: sh remove.sh | sh flows.sh
+  - { label: restore IP forwarding, run: sh forwarding.sh }

@@ -12,6 +12,7 @@ fn a_udp_flow_follows_every_change_of_its_forward() -> Result<()> {
     let trial = Trial::new(&["vps1"], &["nat"])?;
     let vps1 = trial.node("vps1");
     let (first, second) = (format!("7001 {}", vps1.ip()), format!("7002 {}", vps1.ip()));
+    vps1.sh("sysctl net.ipv4.ip_forward=0")?;
     // Flows do not expire meanwhile.
     let sysctl = "components: { base: { vars: { sysctl+: {\n  \
         -net.netfilter.nf_conntrack_udp_timeout: 900, -net.netfilter.nf_conntrack_udp_timeout_stream: 900 } } } }\n";
@@ -46,6 +47,7 @@ fn a_udp_flow_follows_every_change_of_its_forward() -> Result<()> {
     fs::remove_dir_all(trial.cluster.checkout().join("components/nat"))?;
     trial.roll()?;
     assert_eq!(vps1.sh("conntrack -L -p udp --dst-nat")?, "");
+    assert_eq!(vps1.sh("sysctl --values net.ipv4.ip_forward")?, "0");
     assert_eq!(trial.answer(CLIENT, "vps1", "700/udp"), "");
     Ok(())
 }
