@@ -72,6 +72,7 @@ offers:
   ports:
     - { port: [4444, 4567, 4568], on: "{{ vars.network }}" }
     - { port: 3306, on: "{{ vars.network }}", for: all }
+  unauthenticated: [{ port: 4444 }, { port: 4567 }, { port: 4568 }]
   checks:
     - name: "galera: replication"
       command: |

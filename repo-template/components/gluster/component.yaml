@@ -22,6 +22,7 @@ var_types:
 
 offers:
   ports: [{ port: [24007, "49152:49251"], on: "{{ vars.network }}" }]
+  unauthenticated: [{ port: 24007 }]
   shared_folders: [{ path: /srv/shared }]
 
 packages: [glusterfs-server, glusterfs-client, e2fsprogs, procps]

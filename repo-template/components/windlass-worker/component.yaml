@@ -16,6 +16,8 @@ var_types:
 
 offers:
   ports: [{ port: 8402, for: all }]
+  # The API and the metrics need no token. Webhooks are signed, and a preview's address is its secret.
+  unauthenticated: [{ port: 8320, public_paths: /hooks /previews /healthz /readyz }]
 
 # Not in `units`: a rollback must never stop the worker that carries it out.
 watch:

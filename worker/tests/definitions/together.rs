@@ -243,6 +243,41 @@ fn a_port_without_authentication_is_published_only_to_some() {
     );
 }
 
+#[test]
+fn only_the_workers_webhooks_and_previews_are_published_to_everyone() {
+    for (more, is_refused) in [
+        ("", true),
+        ("path: [/hooks/git, /previews]", false),
+        ("path: [/hooks, /api]", true),
+        ("path: [/hooks, /]", true),
+        ("path: /hooksmith", true),
+        ("path: /hooks\nstrip_path: true", true),
+    ] {
+        let site = format!("hosts: [ops.example.org]\non: {{ role: edge }}\nport: 8320\n{more}\n");
+        let repository = with_roles(Repository::starter(), "windlass-worker");
+        let said = found(&repository.with(&[("sites/x.yaml", &site)]), "WL229");
+        assert_eq!(said.contains("port 8320"), is_refused, "{more}: {said}");
+    }
+}
+
+#[test]
+fn keys_and_backups_in_the_swarm_get_a_warning() {
+    for (roles, is_exposed) in [
+        ("swarm", false),
+        ("windlass-worker", false),
+        ("swarm, windlass-worker", true),
+        ("swarm, backup-store", true),
+    ] {
+        let repository = with_roles(with_networks(Repository::starter()), roles);
+        let said = found(&repository, "WL199");
+        assert_eq!(
+            said.contains("warning WL199 nodes/"),
+            is_exposed,
+            "{roles}: {said}"
+        );
+    }
+}
+
 /// The files that the page on applications has its reader write.
 fn documented_shop() -> Repository {
     let page = fs::read_to_string(root().join("docs/applications.md")).unwrap();

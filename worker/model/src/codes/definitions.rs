@@ -179,4 +179,6 @@ super::codes! {
         "`components.NAME.on` in cluster.yaml replaces the `on` of the component. DNS still sends visitors to every node with the edge's role, and without the component no gate would notice that nothing answers there. Include the edge's role, or take that role from the node.";
     EXAMPLE_NAME = "WL198", "an example name in a real zone",
         "example.org, example.net and example.com are reserved for documentation. Mail and DNS queries that a record sends there are lost. Replace the name with your own, or remove the record.";
+    KEYS_IN_SWARM = "WL199", "the worker or the backup store is in the swarm",
+        "Every Swarm node is a manager, and can start a container with the disk of any other. An intruder with root on one therefore gets all that this machine holds. The worker's keys open every node, including the backup store, so backups resist an intruder only while both are outside the swarm.";
 }

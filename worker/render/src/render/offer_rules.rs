@@ -7,14 +7,14 @@ use windlass_model::codes::components as codes;
 use windlass_model::finding::Finding;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Host;
-use windlass_model::model::{Model, Node, Placement};
+use windlass_model::model::{Model, Node, Placement, Site};
 use windlass_model::release::OfferedPort;
 
 use super::inputs::Inputs;
 
 /// Entries have `network`.
 pub(super) const MESHES: &str = "meshes";
-/// Entries have `port`.
+/// Entries have `port`, and perhaps `public_paths`.
 pub(super) const UNAUTHENTICATED: &str = "unauthenticated";
 
 /// A value of an offer's entry as text, since a template gives a port as one too.
@@ -83,13 +83,21 @@ pub(super) fn published_without_authentication(
     let edges = model.nodes_of(&Placement::Role(model.cluster.edge.role.clone()));
     let sites = model.sites.values().filter_map(|site| {
         let port = site.port.as_ref().filter(|_| !site.is_guarded())?;
-        offered.iter().find(|(offered, _)| *offered == port.get())?;
+        let (_, entry) = offered.iter().find(|(offered, _)| *offered == port.get())?;
+        let public = field(entry, "public_paths").unwrap_or_default();
+        let public: Vec<&str> = public.split_whitespace().collect();
+        if stays_within(site, &public) {
+            return None;
+        }
         let mut nodes = model.instances(site);
         for host in site.addresses() {
             nodes.extend(nodes_at(model, host, &edges));
         }
         let finding = finding(&nodes, port.get()..=port.get())?;
-        let hint = "add `allow: [ADDRESS]` or `auth: { users: SECRET }` to the site";
+        let mut hint = "add `allow: [ADDRESS]` or `auth: { users: SECRET }` to the site".to_owned();
+        if !public.is_empty() {
+            hint += &format!(", or publish only `path: [{}]`", public.join(", "));
+        }
         Some(finding.at(site.place(port)).hint(hint))
     });
     let open = model.forwards.values().filter(|it| it.allow.is_none());
@@ -106,6 +114,17 @@ pub(super) fn published_without_authentication(
         Some(finding.at(forward.place(&forward.to)).hint(hint))
     });
     sites.chain(forwards).collect()
+}
+
+/// Whether the application gets only requests for these paths and those below them.
+fn stays_within(site: &Site, public: &[&str]) -> bool {
+    let is_public = |path: &str| {
+        let mut rests = public
+            .iter()
+            .filter_map(|prefix| path.strip_prefix(*prefix));
+        rests.any(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
+    !site.is_whole() && !site.strip_path.value && site.paths().all(|path| is_public(path.as_str()))
 }
 
 /// The nodes that are reached when those of `from` connect to the host.

@@ -34,6 +34,7 @@ mod retired;
 mod sites;
 mod spf;
 mod ssh;
+mod swarm;
 mod targets;
 mod unknown;
 mod unreachable;
@@ -77,7 +78,7 @@ const ALWAYS: [Check; 24] = [
 ];
 
 /// Checks for something missing. If a file could not be read, they would blame the wrong ones.
-const ONLY_COMPLETE: [Check; 31] = [
+const ONLY_COMPLETE: [Check; 32] = [
     access::passwords,
     acme::ordered,
     acme::provable,
@@ -105,6 +106,7 @@ const ONLY_COMPLETE: [Check; 31] = [
     retired::edge_stays,
     sites::zones_exist,
     ssh::jumps,
+    swarm::holds_no_keys,
     targets::resolve,
     targets::dots,
     unusual_hosts::authorities,
