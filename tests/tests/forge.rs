@@ -11,6 +11,7 @@ mod merge_queue;
 mod moved;
 mod noticed;
 mod quirks;
+mod real_gitea;
 mod recorded;
 mod reviewed;
 mod rights;

@@ -328,7 +328,7 @@ pub mod probe {
 /// Comments, statuses and commands on pull requests.
 pub mod pull_request {
     pub mod comment_commands {
-        pub use windlass_service::pull_request::comment_commands::CommentCommand;
+        pub use windlass_service::pull_request::compat::CommentCommand;
     }
     pub mod error {
         pub use windlass_service::pull_request::error::of_forge;

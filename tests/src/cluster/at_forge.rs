@@ -26,4 +26,13 @@ impl Cluster {
         );
         Ok(forge.push_main(&[]))
     }
+
+    /// Has workers watch `ops/cluster` at a real Gitea.
+    pub fn watch_gitea(&mut self, url: &str, token_file: &std::path::Path) {
+        let token = format!("token_file: {}", token_file.display());
+        self.watched = format!(
+            "repository: {{ url: {url}/ops/cluster.git, {token} }}\n    \
+             forge: {{ kind: gitea, url: '{url}', project: ops/cluster, poll: 5s, {token} }}"
+        );
+    }
 }

@@ -46,14 +46,16 @@ impl Report {
         Ok(Self {
             outcome: roll["outcome"].as_str().unwrap_or_default().to_owned(),
             bundle: roll["bundle"].as_str().map(str::to_owned),
-            text: text(&outcome),
+            text: text(&outcome, roll),
             value: roll.clone(),
         })
     }
 }
 
-fn text(outcome: &Outcome) -> String {
+fn text(outcome: &Outcome, roll: &Value) -> String {
     let of = RollSubject {
+        commit: roll["commit"].as_str().unwrap_or_default(),
+        subject: roll["subject"].as_str().unwrap_or_default(),
         retry: "windlass retry demo",
         ..RollSubject::default()
     };
@@ -135,6 +137,15 @@ impl Worker {
     pub fn says(&self, arguments: &[&str]) -> anyhow::Result<Said> {
         let mut command = Command::new(&self.program);
         Said::of(command.args(arguments).arg("--config").arg(&self.config))
+    }
+
+    /// `windlass status` as on the worker's machine, without a checkout.
+    pub fn status(&self, options: &[&str]) -> anyhow::Result<Said> {
+        let mut command = Command::new(&self.program);
+        command
+            .current_dir("/")
+            .env("WINDLASS_CONFIG", &self.config);
+        Said::of(command.arg("status").args(options))
     }
 
     /// kill -9, as a crash would.

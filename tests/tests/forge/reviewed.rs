@@ -102,7 +102,7 @@ fn a_merge_is_held_over_a_restart_released_and_tried_again() -> Result<()> {
     assert_eq!(place.deliver("opened", Word::Opened(12)), 202);
     place.says(12, "Merging changes `/etc/app.conf` on vps1")?;
     types(&place, 12, "alice", "windlass hold");
-    place.has_status(&head, "pending", "on hold by alice")?;
+    place.has_status(&head, "success", "on hold by alice")?;
     place.fake.merge(12);
     assert_eq!(place.deliver("merged", Word::Merged(12)), 202);
     assert_eq!(place.deliver("push", Word::Push), 202);
@@ -153,7 +153,7 @@ fn commands_whose_webhook_was_lost_are_found_and_carried_out_once() -> Result<()
         .comment(12, "alice", "windlass explain WL602");
     place.fake.state().comment(12, "alice", "windlass hold");
     place.start()?;
-    place.has_status(&head, "pending", "on hold by alice")?;
+    place.has_status(&head, "success", "on hold by alice")?;
     place.until("the other explanation", |state| state.own(12).len() == 3)?;
     // Another worker finds the same comments, and has nothing left to do.
     place.restart()?;
@@ -162,7 +162,7 @@ fn commands_whose_webhook_was_lost_are_found_and_carried_out_once() -> Result<()
     place.until("a look at the comments", |state| listed(state) > before)?;
     let release = place.fake.state().comment(12, "alice", "windlass release");
     place.deliver("release", Word::Commented(12, release));
-    place.has_status(&head, "success", "changes /etc/app.conf on vps1")?;
+    place.says(12, "Merging changes `/etc/app.conf` on vps1")?;
     assert_eq!(explained(&place), 2);
     Ok(())
 }

@@ -46,7 +46,7 @@ fn a_merge_is_judged_by_a_worker_that_never_heard_of_the_request() -> Result<()>
     let mut b = place.worker("b")?;
     let (comment, _) = place.says(&b, "Merging changes `/etc/app.conf` on vps1")?;
     place.types(&b, "windlass hold")?;
-    place.has_status(&b, &head, "pending", "on hold by alice")?;
+    place.has_status(&b, &head, "success", "on hold by alice")?;
     b.kill()?;
 
     // No delivery reports the merge either.

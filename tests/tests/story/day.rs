@@ -26,15 +26,13 @@ fn an_ordinary_day_at_a_forge() -> Result<()> {
 
 fn a_site_is_added(day: &Day) -> Result<()> {
     let head = day.adds(1, site("blog", 8082));
-    let status = "puts blog.example.org online; nothing answers on port 8082 yet";
+    let status = "puts blog.example.org online";
     let first = "Merging puts `blog.example.org` online.** Nothing is removed.\n";
     day.tells(1, first, ("success", status))?;
-    day.shows(
-        1,
-        "**Start the application first:** nothing answers on port 8082 of vps1, vps2 and vps3 yet.",
-    )?;
     day.shows(1, "\n+ site  https://blog.example.org/\n")?;
     let shown = day.above_the_fold(1)?;
+    // The same roll starts its application.
+    ensure!(!shown.contains("Start the application"), "{shown}");
     ensure!(shown.len() < LONGEST, "{} bytes:\n{shown}", shown.len());
 
     let merged = day.fake.merge(1);
@@ -86,7 +84,7 @@ fn a_merge_is_held(day: &Day) -> Result<()> {
     day.fake.state().comment(4, "alice", "windlass hold");
     let first = "On hold by `alice`: merging rolls nothing out until someone comments `windlass release`.**";
     let status = "on hold by alice; puts wiki.example.org online";
-    day.tells(4, first, ("pending", status))?;
+    day.tells(4, first, ("success", status))?;
     let merged = day.fake.merge(4);
     let report = day.outcome(&merged)?;
     ensure!(report.text.contains("on hold by alice"), "{}", report.text);

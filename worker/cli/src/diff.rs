@@ -1,16 +1,17 @@
 //! `windlass diff`: what merging one revision into another would change. It begins as the comment
 //! under a request does, and merges and checks as a preview does, but contacts no node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_adapters::git::merge::Merged;
-use windlass_engine::effects::{self, Surface};
+use windlass_engine::effects;
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{Inventory, Plan};
+use windlass_engine::plan::{Inventory, Plan, harm, stray_names};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Severity;
 use windlass_model::ids::NodeName;
 use windlass_operations::console::Console as _;
+use windlass_operations::setup::dns_records;
 use windlass_report::preview::{
     Against, CommentLimits, ForgeKind, Preview, Request, Verdict, describe_merge,
 };
@@ -18,11 +19,12 @@ use windlass_report::report::alike::NodeAddresses;
 use windlass_report::report::conflict::{self, ConflictDiff};
 use windlass_report::report::diff::{self, FileDiff, Fingerprints};
 use windlass_report::report::effects::lines;
-use windlass_report::report::message::Message;
+use windlass_report::report::message::{Message, Step, Text};
 use windlass_report::report::terminal::Layout;
 use windlass_report::report::{alike, commands};
 use windlass_service::pipeline::offline_plan;
 use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
+use windlass_service::preview::added_findings::without_warnings_of;
 use windlass_service::preview::assemble;
 
 use super::session::Session;
@@ -63,6 +65,11 @@ pub(super) async fn run(
     let of_data = stack_warnings::changed_since(session, base, &new);
     new.findings.extend(of_data.clone());
     new.findings.extend(plan.findings.clone());
+    new.findings
+        .extend(stray_names::find(&before.model, &rendered.model));
+    let added = without_warnings_of(new.findings.clone(), &old.findings);
+    new.findings
+        .extend(harm::predicted(&rendered.model, &added));
     new.findings = std::mem::take(&mut new.findings).sorted();
     if new.findings.has_errors() {
         return refused(session, preview, &new);
@@ -75,6 +82,7 @@ pub(super) async fn run(
     };
     let provenance = outdated::provenance(files, &old.snapshot, &new.snapshot)?;
     message.about.extend(provenance);
+    message.steps.extend(unused_records(before, &rendered));
     let verdict = message.headline.plain();
     if session.output.annotated(&new.findings, &verdict)? {
         return Ok(Exit::Done);
@@ -89,6 +97,21 @@ pub(super) async fn run(
         layout.with_details(&message, &details)
     })?;
     Ok(Exit::Done)
+}
+
+/// Records outside of the repository's zones keep pointing at the nodes after their site is gone.
+fn unused_records(old: &RenderedCommit, new: &RenderedCommit) -> Option<Step> {
+    let names = |commit: &RenderedCommit| -> BTreeSet<String> {
+        let records = dns_records::needed(&commit.model);
+        records.into_keys().map(|(name, _)| name).collect()
+    };
+    let mut unused = &names(old) - &names(new);
+    for host in new.model.sites.values().flat_map(|site| site.held()) {
+        unused.remove(host.as_str());
+    }
+    let text =
+        Text::from("Afterwards delete the records of ").join(Text::list(&unused, MOST_CHANGES));
+    (!unused.is_empty()).then(|| Step::new(text.words(" at your DNS provider.")))
 }
 
 /// The preview that a request with this base would get, as far as the base decides it.
@@ -126,8 +149,8 @@ fn compared(
         &commands::of_bundle(&old.bundle),
         &commands::of_bundle(&new.bundle),
     );
-    let surface = |commit: &RenderedCommit| Surface::new(&commit.model, &commit.bundle.ports);
-    preview.effects = effects::between(Some(&surface(old)), &surface(new));
+    preview.effects =
+        effects::between_commits((&old.model, &old.bundle), (&new.model, &new.bundle));
     let shown = effects::shown_between(&old.remarks(), &new.remarks());
     preview.effects.extend(shown);
     let before = Inventory::before(&old.model, &new.model);

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use windlass_adapters::git::checkout;
-use windlass_engine::effects::{PublicChange, Surface, between, shown_between};
+use windlass_engine::effects::{PublicChange, between_commits, shown_between};
 use windlass_engine::observed::Observed;
 use windlass_engine::plan::Plan;
 use windlass_model::model;
@@ -71,14 +71,12 @@ fn effects(
     rendered: &RenderedCommit,
     observed: &Observed,
 ) -> Option<Vec<PublicChange>> {
-    let surface = |own: &RenderedCommit| Surface::new(&own.model, &own.bundle.ports);
-    let new = surface(rendered);
-    let Some(held) = session.rolled_before(observed) else {
-        // Machines that answer and hold nothing: all of it is new.
-        return observed.states().next().map(|_| between(None, &new));
-    };
+    let held = session.rolled_before(observed)?;
     let held = session.render(Some(held)).ok()?.rendered?;
-    let mut changes = between(Some(&surface(&held)), &new);
+    let mut changes = between_commits(
+        (&held.model, &held.bundle),
+        (&rendered.model, &rendered.bundle),
+    );
     changes.extend(shown_between(&held.remarks(), &rendered.remarks()));
     Some(changes)
 }

@@ -15,7 +15,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_report::report::node_list::node_list;
 use windlass_service::pipeline::prepare::RenderedCommit;
-use windlass_service::preview::outside::starts;
+use windlass_service::preview::outside::must_listen;
 
 pub(super) async fn find(
     nodes: &Nodes,
@@ -25,9 +25,8 @@ pub(super) async fn find(
 ) -> Findings {
     let mut needed = new_ports(rolled, &planned.model);
     for site in &mut needed {
-        site.nodes.retain(|node| {
-            observed.state(node).is_some() && !starts(&planned.bundle, node, site.port)
-        });
+        site.nodes
+            .retain(|node| must_listen(&planned.bundle, observed, node, site.port));
     }
     let queried: BTreeSet<&NodeName> = needed.iter().flat_map(|site| &site.nodes).collect();
     let queries = queried

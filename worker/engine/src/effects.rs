@@ -2,6 +2,7 @@
 //! People read this before any file.
 
 mod change;
+mod firewall;
 #[cfg(any(test, feature = "fixtures"))]
 pub mod fixtures;
 mod listening;
@@ -12,6 +13,7 @@ mod shown;
 mod surface;
 
 pub use change::{Extent, PublicChange, PublicThing, ShownChange, ShownChangeKind, SitePort};
+pub use firewall::{ALL_PORTS, between_commits};
 pub use listening::new_ports;
 pub(crate) use ports::by_definition;
 pub(crate) use records::absolute;

@@ -149,3 +149,59 @@ async fn the_workers_own_files_are_no_matter_of_a_request() {
     let preview = world.look(&asked).await;
     assert_eq!(preview.findings, [], "{preview:#?}");
 }
+
+#[tokio::test]
+async fn effects_include_what_the_branch_has_not_rolled_out() {
+    let world = SandboxFixture::new();
+    let record = "records:\n  - { name: t4, type: A, value: 192.0.2.4 }\n";
+    world.edit("zones/example.org.yaml", "records:\n", record);
+    world.commit("Merged, and not rolled out");
+    let asked = world.request(1, |world| world.write("README.md", "Words.\n"));
+    let text = comment(
+        &world.look(&asked).await,
+        &CommentLimits::for_forge(ForgeKind::GitHub),
+    );
+    assert!(
+        text.starts_with("**Merging adds the address of `t4.example.org`")
+            && text.contains("not rolled out yet"),
+        "{text}"
+    );
+
+    let asked = world.request(2, |world| {
+        world.edit("zones/example.org.yaml", record, "records:\n")
+    });
+    let preview = world.look(&asked).await;
+    assert_eq!(first_sentence(&preview), "Merging changes no node.");
+    assert_eq!(preview.effects, []);
+}
+
+#[tokio::test]
+async fn a_node_that_loses_the_firewall_opens_its_ports() {
+    let world = SandboxFixture::new();
+    let path = "components/firewall/component.yaml";
+    world.edit(path, "  open: []", "  open: [587]");
+    world.commit("Open a port");
+    world.roll();
+    let asked = world.request(1, |world| {
+        world.edit(path, "\non: all", "\non: { role: edge }")
+    });
+    let expected = "Merging removes the firewall and opens all ports to everyone, on homelab.";
+    assert_eq!(first_sentence(&world.look(&asked).await), expected);
+    assert!(diff(&world).starts_with(expected), "{}", diff(&world));
+}
+
+#[tokio::test]
+async fn no_failure_is_predicted_for_an_application_that_the_roll_starts() {
+    let world = SandboxFixture::new();
+    let asked = world.request(1, |world| {
+        world.write("sites/blog.yaml", "hosts: [blog.example.org]\non: { role: web }\nport: 8082\n");
+        let app = "name: blog\ndescription: A blog.\non: { role: web }\nfiles: [{ path: /etc/blog.conf, content: 'listen :8082' }]\napply: [{ restart: blog }]\n";
+        world.write("components/blog/component.yaml", app);
+    });
+    let preview = world.look(&asked).await;
+    assert_eq!(
+        first_sentence(&preview),
+        "Merging puts blog.example.org online."
+    );
+    assert_eq!(preview.silent, []);
+}

@@ -31,9 +31,15 @@ impl Stage<'_> {
         )?;
         screen.say(&report.text);
         let place = format!("{template}:{}", line.unwrap_or_default());
-        let expected = [&place, "/etc/haproxy/haproxy.cfg:", "timeout conect"];
+        let expected = [
+            &place,
+            "/etc/haproxy/haproxy.cfg:",
+            "timeout conect",
+            "did you mean 'connect'",
+        ];
         screen.claim(
-            expected.iter().all(|words| report.text.contains(*words)),
+            expected.iter().all(|words| report.text.contains(*words))
+                && !report.text.contains("WL327"),
             "told: the file and line to mend, the line that HAProxy read, and what to do",
         )?;
         screen.claim(
@@ -108,7 +114,8 @@ impl Stage<'_> {
         screen.say(&report.text);
         let expected = ["tried ", "port 22", "cluster.yaml: changed in this roll"];
         screen.claim(
-            expected.iter().all(|words| report.text.contains(words)),
+            expected.iter().all(|words| report.text.contains(words))
+                && !report.text.contains("sites/"),
             "told: how the worker tried to come back, and what the roll had changed",
         )?;
         let words = format!("node={node} why=");

@@ -53,7 +53,7 @@ pub(super) fn of_gate(
         // Nothing was changed on the node yet.
         return lines;
     }
-    let changed = of_component(plan, gate);
+    let changed = of_component(plan, gate, failure);
     if is_away(sources, seen) {
         // The service in front of the applications is down, or its port cannot be reached.
         let causes = [changed, of_turn(plan, node), of_turn(plan, turn_of), lines];
@@ -113,7 +113,7 @@ pub(super) fn of_action(plan: &Plan, failure: &RollFailure) -> Vec<Cause> {
     let mut causes = changed(changes.map(|change| (change, 0)), usize::MAX);
     let node_file = format!("nodes/{}.yaml", failure.node);
     causes.sort_by_key(|cause| cause.at.file != node_file);
-    shortened(causes, MOST)
+    shortened(named_first(causes, failure), MOST)
 }
 
 /// A site's port, as the probes of its instances have it.
@@ -139,11 +139,30 @@ fn find_gate<'p>(plan: &'p Plan, node: &NodeName, label: &str) -> Option<&'p Gat
 }
 
 /// What the roll changed, on all nodes, of the component that has the gate.
-fn of_component(plan: &Plan, gate: Option<&Gate>) -> Vec<Cause> {
+fn of_component(plan: &Plan, gate: Option<&Gate>, failure: &RollFailure) -> Vec<Cause> {
     let component = gate.map(|gate| &gate.component);
     let changes = plan.turns.values().flat_map(|turn| &turn.changes);
     let changes = changes.filter(|change| Some(&change.component) == component);
-    changed(changes.map(|change| (change, 0)), MOST)
+    let causes = changed(changes.map(|change| (change, 0)), usize::MAX);
+    shortened(named_first(causes, failure), MOST)
+}
+
+/// One component may serve many definitions. Those that the failure names come first, a folder
+/// (`stacks/shop/`) before a file (`sites/shop.yaml`).
+fn named_first(mut causes: Vec<Cause>, failure: &RollFailure) -> Vec<Cause> {
+    let separates = |c: char| !c.is_alphanumeric() && c != '-';
+    let texts = [subject(&failure.what, &failure.node), &failure.message];
+    let words: BTreeSet<&str> = texts
+        .into_iter()
+        .flat_map(|text| text.split(separates))
+        .collect();
+    causes.sort_by_key(|cause| match Vec::from_iter(cause.at.file.split('/'))[..] {
+        ["components", ..] => 2,
+        [_, folder, _, ..] if words.contains(folder) => 0,
+        [_, file] if words.contains(file.trim_end_matches(".yaml")) => 1,
+        _ => 2,
+    });
+    causes
 }
 
 /// The causes if a node cannot be reached after its turn: all that the turn changed there. The

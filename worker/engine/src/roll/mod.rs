@@ -11,6 +11,7 @@ mod attempt_status;
 mod blame;
 mod event;
 pub mod gate_evaluator;
+pub mod history;
 mod next;
 mod outcome;
 mod state;

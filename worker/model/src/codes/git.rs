@@ -33,4 +33,8 @@ super::codes! {
         "`api.token_file` names a file with the token (16 characters at least) that requests must present to wake a cluster or to replay and drop dead letters over the API; `listen` sets where the API is served. Without `api` it is read-only.";
     CONFLICT = "WL641", "a pull request has merge conflicts",
         "The pull request and the watched branch both changed the named files, and Git cannot merge the changes. Nothing was rendered. Merge the branch into the pull request, or rebase onto it, and resolve the conflict. The preview is then updated automatically.";
+    FAILED_BEFORE = "WL642", "the branch contains a change that failed",
+        "A change on the watched branch was rolled back or waits for acceptance. Every roll includes the whole branch, so merging another pull request tries that change again. Fix, revert or accept it first. The pull request's status stays `success`, because it may be the fix.";
+    NOT_ROLLED_OUT = "WL643", "the branch has changes that are not rolled out",
+        "The preview compares the merge with what was rolled out last, so it also shows changes that were merged earlier and have not reached the nodes. `windlass status` shows why they have not.";
 }

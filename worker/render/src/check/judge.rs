@@ -10,7 +10,7 @@ use windlass_model::ids::NodePath;
 use windlass_model::release::{Check, CheckOn, Release, ReleaseComponentExt as _};
 
 use super::summary::{is_summary, message};
-use super::{origin, redact};
+use super::{keywords, origin, redact};
 
 const MAX_PATTERN_BYTES: usize = 256 * 1024;
 const MAX_FINDINGS: usize = 20;
@@ -129,12 +129,17 @@ impl Judgement<'_> {
     fn one(&self, captures: &Captures<'_>, failed: bool) -> Finding {
         let group = |name| captures.name(name).map(|group| group.as_str().trim());
         let message = message(captures);
-        let finding = self.finding(failed, format!("{}: {}", self.label(), cut(message)));
-        let Some(path) = group("file").and_then(|file| self.path(file)) else {
-            return finding;
-        };
-        let line = group("line").and_then(|line| line.parse().ok());
-        self.placed(finding, path, line.unwrap_or(0))
+        let labelled = |message: &str| format!("{}: {}", self.label(), cut(message));
+        let mut finding = self.finding(failed, labelled(message));
+        if let Some(path) = group("file").and_then(|file| self.path(file)) {
+            let line = group("line").and_then(|line| line.parse().ok());
+            finding = self.placed(finding, path, line.unwrap_or(0));
+        }
+        let refused = finding.excerpt.as_ref().map_or("", |excerpt| &excerpt.text);
+        if let Some(shorter) = keywords::mistyped(message, refused) {
+            finding.message = labelled(&shorter);
+        }
+        finding
     }
 
     /// Adds the rendered line and where it came from.

@@ -2,6 +2,7 @@
 //! and only print what is wrong.
 
 mod judge;
+mod keywords;
 mod locate;
 mod merge;
 mod origin;

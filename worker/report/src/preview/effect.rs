@@ -58,7 +58,11 @@ pub(super) fn going(preview: &Preview) -> Option<Text> {
 pub(super) fn knows_outside(preview: &Preview) -> bool {
     let is_read = |roll: &Roll| roll.radius.dns_records.is_some();
     let is_read = preview.roll.as_ref().is_some_and(is_read);
-    is_read && preview.broken.is_none() && !preview.alike.is_empty()
+    // An edited template or variable can change ports and records that no definition names.
+    let mut paths = preview.diffs.iter().map(|shared| shared.file.path.as_str());
+    let is_uncertain = paths
+        .any(|path| path.starts_with("/etc/windlass/firewall") || path.starts_with("/etc/bind/"));
+    is_read && preview.broken.is_none() && !preview.alike.is_empty() && !is_uncertain
 }
 
 /// Whether the merge takes something away, for the outside or from a node.

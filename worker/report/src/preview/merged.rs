@@ -1,9 +1,12 @@
 //! Says how the roll after a merge ended, and what a person must do.
 
+use windlass_engine::acceptance::reported;
 use windlass_engine::effects::{PublicChange, PublicThing};
 use windlass_engine::outcome::{Outcome, RollFailure, RollFailureExt as _, StuckNode};
 use windlass_engine::plan::Skipped;
+use windlass_engine::regression::Regression;
 use windlass_engine::roll::TurnAction;
+use windlass_engine::roll::history::ChangeFate;
 use windlass_model::finding::Findings;
 use windlass_model::gate::subject;
 use windlass_model::ids::{NodeName, short_commit};
@@ -14,25 +17,105 @@ use super::divergence::Divergence;
 use super::effect::going;
 use super::limits::CommentLimits;
 use super::merging::silent_ports;
-use super::outcome::{PostMerge, WaitsFor};
+use super::outcome::{MergeResult, PostMerge, Sequel, WaitsFor};
 use super::refusal::{advice, first_error, reason};
 use super::words::{MOST, capital, nodes, of_nodes, sentence, verb};
 use crate::report::effects::{self, Tense};
-use crate::report::failure::{gate_name, http_answer};
+use crate::report::failure::{explanation, gate_name, headline, http_answer};
 use crate::report::message::{Level, Message, Step, Text};
+
+/// Characters of a regression in the first line.
+const LONGEST_REGRESSION: usize = 200;
 
 const LATER: &str =
     "Until this is resolved, later merges may fail too. If they cannot wait, revert this one.";
 
 /// The sentences for comment, page and notification. `limits` says how people type commands.
-pub(super) fn describe_roll(after: &PostMerge<'_>, limits: &CommentLimits) -> Message {
+pub(super) fn describe_roll(result: &MergeResult<'_>, limits: &CommentLimits) -> Message {
+    let after = &result.after;
+    let mut message = describe_outcome(after, limits);
+    match result.sequel {
+        Some(Sequel::Deploying) => {
+            let headline = "Deploying: the nodes run the release, but not everything serves yet.";
+            return Message::new(Level::Fine, headline)
+                .step(Text::fill("{} shows the progress.", ["windlass status"]));
+        }
+        Some(Sequel::Later { commit, fate }) => return later(after.outcome, commit, *fate),
+        Some(Sequel::Inherited(culprit)) => {
+            let headline = format!(
+                "Not rolled out because of {culprit}, which failed in the same way before."
+            );
+            let failure = std::mem::replace(&mut message.headline, headline.into());
+            message.about.insert(0, failure);
+            message.steps = vec![
+                format!("Resolve {culprit}: this one then goes live with it, and needs no revert.")
+                    .into(),
+            ];
+            return message;
+        }
+        Some(Sequel::Shared) => {
+            message.steps = Vec::from_iter(after.outcome.failure().and_then(look_first));
+            message = message.step("Probably not because of this pull request: the roll included other changes. Fix or revert those, and this one goes live too.");
+        }
+        None => {}
+    }
+    message.steps.splice(..0, acceptance(after, limits));
+    message
+}
+
+/// The way past a reported difference.
+fn acceptance(after: &PostMerge<'_>, limits: &CommentLimits) -> Option<Step> {
+    let ids = Vec::from_iter(reported(after.outcome).iter().map(ToString::to_string));
+    let accept = limits.typed("accept", &after.reviewed.cluster);
+    let text = Text::fill("If this is intended: comment {}. That accepts ", [accept])
+        .join(Text::list(&ids, MOST))
+        .words(", for this change only.");
+    (!ids.is_empty()).then(|| Step::new(text))
+}
+
+/// The preview's effects are not repeated, because they may include what was reverted since.
+fn later(outcome: &Outcome, commit: &str, fate: ChangeFate) -> Message {
+    let words = match fate {
+        ChangeFate::Kept => "Rolled out later, with {}.",
+        ChangeFate::Edited => "Superseded: later commits edited this change, and {} is rolled out.",
+        ChangeFate::Reverted => "Reverted: {} is rolled out without this change.",
+    };
+    let message = Message::new(Level::Fine, Text::fill(words, [short_commit(commit)]));
+    match outcome {
+        Outcome::RolledOut { skipped, .. } | Outcome::Unchanged { skipped } => {
+            behind(message, skipped)
+        }
+        _ => message,
+    }
+}
+
+fn look_first(failure: &RollFailure) -> Option<Step> {
+    let cause = failure.causes.first()?;
+    Some(Step::new(Text::fill(
+        "Look here first: {}",
+        [cause.to_string()],
+    )))
+}
+
+/// The first words for a merge, or for a commit that may have been pushed directly.
+fn opening(after: &PostMerge<'_>, merged: &str, pushed: &str) -> Text {
+    match after.reviewed.request.number {
+        0 => pushed.into(),
+        _ => merged.into(),
+    }
+}
+
+fn describe_outcome(after: &PostMerge<'_>, limits: &CommentLimits) -> Message {
     let of = of_nodes(after.planned.unwrap_or(after.reviewed));
     let fine = |words: &str| Message::new(Level::Fine, words);
     match after.outcome {
-        Outcome::Unchanged { skipped } => behind(fine("Merged: no node had to change."), skipped),
+        Outcome::Unchanged { skipped } => {
+            let headline = opening(after, "Merged: no", "No").words(" node had to change.");
+            behind(Message::new(Level::Fine, headline), skipped)
+        }
         Outcome::RolledOut { nodes, skipped } => behind(rolled_out(after, nodes, of), skipped),
         Outcome::RolledBack { failure, kept, .. } => rolled_back(after, failure, kept, limits),
-        Outcome::Overtaken { by, nodes, left } => overtaken(by, (nodes, left), of),
+        Outcome::Overtaken { by, nodes, left } => overtaken(after, by, (nodes, left), of),
         Outcome::TakenBack { nodes: back } if back.is_empty() => fine("Nothing was rolled back."),
         Outcome::TakenBack { nodes: back } => {
             let (on, hold) = (nodes(back, of), verb(back.len(), "run", "runs"));
@@ -41,7 +124,7 @@ pub(super) fn describe_roll(after: &PostMerge<'_>, limits: &CommentLimits) -> Me
         }
         Outcome::Refused { findings } => match WaitsFor::of(after) {
             Some(waits) => waiting(after, waits, limits),
-            None => refused(findings, &limits.typed("retry", &after.reviewed.cluster)),
+            None => refused(after, findings, limits),
         },
         Outcome::Stuck { nodes, failure } => stuck(nodes, failure.as_ref()),
     }
@@ -69,9 +152,14 @@ fn rolled_out(after: &PostMerge<'_>, done: &[NodeName], of: usize) -> Message {
     }
 }
 
-fn overtaken(by: &str, (had, left): (&[NodeName], &[NodeName]), of: usize) -> Message {
-    let words = "Merged: it is rolled out together with {}, which is newer.";
-    let headline = Text::fill(words, [short_commit(by)]);
+fn overtaken(
+    after: &PostMerge<'_>,
+    by: &str,
+    (had, left): (&[NodeName], &[NodeName]),
+    of: usize,
+) -> Message {
+    let words = " is rolled out together with {}, which is newer.";
+    let headline = opening(after, "Merged: it", "It").join(Text::fill(words, [short_commit(by)]));
     let has = verb(had.len(), "have", "has");
     let has = (!had.is_empty()).then(|| format!("{} {has} it already.", capital(&nodes(had, of))));
     let get = verb(left.len(), "get", "gets");
@@ -139,9 +227,8 @@ fn rolled_back(
         let words = format!("Start the {what}: nothing answered on {ports} before the merge.");
         message = message.step(Text::from(words).join(Text::fill(" Then comment {}.", [retry])));
     } else {
-        let causes = failure.causes.iter().take(1);
-        let look = causes.map(|cause| Text::fill("Look here first: {}", [cause.to_string()]));
-        message.steps.extend(look.map(Step::new));
+        message.steps.extend(explanation(&failure.message));
+        message.steps.extend(look_first(failure));
         let again = "Push a fix, or comment {} to retry.";
         message = message.step(Text::fill(again, [retry]));
     }
@@ -162,6 +249,12 @@ fn is_of_new_site(reviewed: &Preview, failure: &RollFailure) -> bool {
 /// "`https://blog.example.org/` answered 503 on vps2", "`reload haproxy` on vps2: `exit status 1`"
 fn failed(failure: &RollFailure) -> Text {
     let (node, message) = (&failure.node, failure.message.as_str());
+    if failure.what == Regression::FAILURE {
+        return regression(message);
+    }
+    if let Some(headline) = headline(message) {
+        return headline;
+    }
     let asked = gate_name(&failure.what, node);
     let Some(answer) = http_answer(asked, message) else {
         return Text::fill(&format!("{{}} on {node}: {{}}"), [asked, message]);
@@ -174,15 +267,33 @@ fn failed(failure: &RollFailure) -> Text {
     text.words(format!(" on {node}"))
 }
 
-fn refused(findings: &Findings, retry: &str) -> Message {
-    let words = "Merged, but not rolled out: ";
+/// The message begins with the node that shows it, which need not be the turn's.
+fn regression(message: &str) -> Text {
+    let mut shown: String = message.chars().take(LONGEST_REGRESSION).collect();
+    if shown.len() < message.len() {
+        shown.push('…');
+    }
+    match shown.split_once(": ") {
+        Some((node, seen)) if node.parse::<NodeName>().is_ok() => {
+            Text::from(format!("on {node}, ")).join(Text::told(seen))
+        }
+        _ => Text::told(&shown),
+    }
+}
+
+fn refused(after: &PostMerge<'_>, findings: &Findings, limits: &CommentLimits) -> Message {
+    let words = opening(after, "Merged, but not", "Not").words(" rolled out");
     let Some(error) = first_error(findings) else {
-        return Message::new(Level::Attention, "Merged, but not rolled out.");
+        return Message::new(Level::Attention, sentence(words));
     };
-    let headline = sentence(Text::from(words).join(reason(error)));
+    let step = match reported(after.outcome).is_empty() {
+        true => advice(error, &limits.typed("retry", &after.reviewed.cluster)),
+        false => "Otherwise push a fix, or revert this one.".into(),
+    };
+    let headline = sentence(words.words(": ").join(reason(error)));
     Message::new(Level::Attention, headline)
         .about("No node was touched.")
-        .step(advice(error, retry))
+        .step(step)
 }
 
 fn stuck(stuck: &[StuckNode], failure: Option<&RollFailure>) -> Message {
@@ -227,7 +338,7 @@ fn waiting(after: &PostMerge<'_>, waits: WaitsFor<'_>, limits: &CommentLimits) -
         }
         WaitsFor::Other(why) => Message::new(
             Level::Attention,
-            Text::fill("Merged, but waiting: {}.", [why]),
+            opening(after, "Merged, but waiting", "Waiting").join(Text::fill(": {}.", [why])),
         ),
     }
 }

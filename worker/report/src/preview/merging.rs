@@ -2,6 +2,7 @@
 
 use windlass_engine::effects::SitePort;
 use windlass_model::codes::Code;
+use windlass_model::codes::git::FAILED_BEFORE;
 use windlass_model::codes::plan::{DATABASE_VERSION, FIRST_START_ONLY, STORAGE_LEFT};
 use windlass_model::finding::Severity;
 use windlass_model::ids::short_commit;
@@ -109,6 +110,13 @@ fn good(preview: &Preview, limits: &CommentLimits) -> Message {
 /// What follows the first sentence. `is_held`: that is about a hold.
 fn about(preview: &Preview, is_held: bool) -> Option<Text> {
     let (is_broken, is_blocked) = (preview.broken.is_some(), preview.blocked.is_some());
+    let obstacle = preview
+        .blocked
+        .as_ref()
+        .and_then(|blocked| blocked.finding.as_ref());
+    if obstacle.is_some_and(|finding| finding.code == FAILED_BEFORE) && !is_held {
+        return Some("Merging tries that change again together with this one, and this preview shows both. If it fails again, neither goes live.".into());
+    }
     let (before, after) = match (is_held, is_broken, is_blocked) {
         (false, true, _) if preview.roll.is_none() => {
             return Some("There is nothing to compare it with.".into());
@@ -228,7 +236,7 @@ fn start(silent: &[SitePort], of: usize) -> Option<Text> {
     let ports = silent_ports(silent, of)?;
     let what = verb(silent.len(), "applications", "application");
     let words = format!(
-        "Start the {what} first: nothing answers on {ports} yet. Otherwise the rollout fails and is rolled back."
+        "Start the {what} first: nothing answers on {ports} yet. Unless this change starts it, the rollout may be rolled back."
     );
     Some(words.into())
 }

@@ -2,11 +2,13 @@
 
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::ReviewState;
+use windlass_engine::roll::history::ChangeFate;
 use windlass_model::codes::plan::{
     CANCELLED, DIVERGED, FROZEN, HELD, LOCKED, QUARANTINED, UNFINISHED,
 };
 use windlass_model::codes::{Code, nodes};
 use windlass_model::finding::{Finding, Severity};
+use windlass_model::ids::short_commit;
 use windlass_model::reason::ReviewBlock;
 
 use super::Preview;
@@ -25,6 +27,52 @@ pub struct PostMerge<'a> {
     /// Names the roll in hidden lines, so that people are told of it once. Empty: nobody gets a
     /// notice.
     pub roll: &'a str,
+}
+
+/// The roll after the merge, among the branch's other rolls.
+#[derive(Debug, Clone, Copy)]
+pub struct MergeResult<'a> {
+    pub after: PostMerge<'a>,
+    /// `None`: the outcome says it all.
+    pub sequel: Option<&'a Sequel>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Sequel {
+    /// The nodes run the release, but not everything serves yet.
+    Deploying,
+    /// An earlier change failed in the same way, and is still on the branch.
+    Inherited(Culprit),
+    /// The roll included other changes, and the likely causes are among those.
+    Shared,
+    /// The merge was not rolled out, but this later commit was.
+    Later { commit: String, fate: ChangeFate },
+}
+
+/// The commit whose roll showed a failure first.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Culprit {
+    pub commit: String,
+    /// The pull request that it merges.
+    pub request: Option<u64>,
+}
+
+impl std::fmt::Display for Culprit {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.request {
+            Some(number) => write!(f, "pull request {number}"),
+            None => write!(f, "commit {}", short_commit(&self.commit)),
+        }
+    }
+}
+
+impl<'a> MergeResult<'a> {
+    pub(super) fn alone(after: PostMerge<'a>) -> Self {
+        Self {
+            after,
+            sequel: None,
+        }
+    }
 }
 
 /// Whether the merge is good, and only waits for a person to release it.

@@ -1,10 +1,12 @@
 //! Says why something is refused, by its first error.
 
 use windlass_model::codes::checks::CHECK_REFUSED;
-use windlass_model::codes::plan::{DRIFT, QUARANTINED};
+use windlass_model::codes::git::{FAILED_BEFORE, NOT_ROLLED_OUT, REWOUND};
+use windlass_model::codes::plan::{DRIFT, NEEDS_ACCEPTANCE, QUARANTINED};
 use windlass_model::finding::{Finding, Severity};
 
 use crate::report::message::Text;
+use crate::report::refusal::hinted;
 
 /// How the plan says what people did to a file.
 const CHANGES: [&str; 3] = [
@@ -17,6 +19,23 @@ const CHANGES: [&str; 3] = [
 pub(super) fn reason(finding: &Finding) -> Text {
     if let Some(text) = by_hand(finding) {
         return text;
+    }
+    match finding.code {
+        FAILED_BEFORE | NOT_ROLLED_OUT => return Text::told(&finding.message),
+        NEEDS_ACCEPTANCE if finding.severity == Severity::Warning => {
+            let way = Text::fill(
+                ". Correct that, or use {} after the merge.",
+                ["windlass accept"],
+            );
+            return Text::told(&finding.message).join(way);
+        }
+        REWOUND => {
+            return Text::fill(
+                "the branch was rewound, and waits for {}",
+                ["windlass accept-rewind"],
+            );
+        }
+        _ => {}
     }
     let place = finding.at.as_ref().map(|at| match at.line {
         0 => at.file.clone(),
@@ -54,7 +73,7 @@ pub(super) fn advice(error: &Finding, retry: &str) -> Text {
         return Text::fill(words, [retry]);
     }
     // A correction of the definitions does not end those.
-    if error.code.as_str().starts_with("WL4") {
+    if error.code.as_str().starts_with("WL4") || error.code == REWOUND {
         return settled_by(error).unwrap_or_else(|| "That must be resolved first.".into());
     }
     "Push a fix, and it is checked again.".into()
@@ -67,7 +86,14 @@ pub(super) fn settled_by(error: &Finding) -> Option<Text> {
         return Some(Text::fill(words, [format!("windlass adopt {node}")]));
     }
     let hint = error.hint.as_ref()?;
-    Some(Text::fill("To continue: {}", [hint]))
+    Some(match (error.code, hinted(hint).command) {
+        (FAILED_BEFORE, _) => Text::from("To continue: ").join(Text::told(hint)).ended(),
+        (REWOUND, Some(command)) => Text::fill(
+            "To continue: restore the commits that the force push removed, or run {} in a terminal.",
+            [command],
+        ),
+        _ => Text::fill("To continue: {}", [hint]),
+    })
 }
 
 pub(super) fn first_error<'f>(

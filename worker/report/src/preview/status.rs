@@ -3,11 +3,12 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_engine::roll::history::ChangeFate;
 use windlass_model::ids::ClusterName;
 
 use super::merged::describe_roll;
 use super::merging::unheld;
-use super::outcome::{PostMerge, WaitsFor, waits};
+use super::outcome::{MergeResult, PostMerge, Sequel, WaitsFor, waits};
 use super::refusal::{first_error, reason};
 use super::{CommentLimits, ForgeKind, Preview, Verdict, counted};
 use crate::report::escape::clean;
@@ -81,7 +82,8 @@ pub fn status(preview: &Preview) -> CommitStatus {
         None => CommitStatus::new(&preview.cluster, state, &words),
         Some(who) => {
             let words = format!("on hold by {}; {words}", clean(who));
-            CommitStatus::new(&preview.cluster, CommitState::Pending, &words)
+            // A hold stops the roll, not the merge, which a required status would forbid while pending.
+            CommitStatus::new(&preview.cluster, state, &words)
         }
     }
 }
@@ -177,8 +179,16 @@ fn held_by(who: &str) -> String {
 }
 
 pub fn status_after(after: &PostMerge<'_>) -> CommitStatus {
-    let outcome = after.outcome;
+    result_status(&MergeResult::alone(*after))
+}
+
+pub fn result_status(result: &MergeResult<'_>) -> CommitStatus {
+    let (after, outcome) = (&result.after, result.after.outcome);
+    let is_reverted =
+        matches!(result.sequel, Some(Sequel::Later { fate, .. }) if *fate == ChangeFate::Reverted);
     let state = match outcome {
+        _ if result.sequel == Some(&Sequel::Deploying) => CommitState::Pending,
+        _ if is_reverted => CommitState::Failure,
         _ if waits(outcome) || outcome.waits_for_action() => CommitState::Pending,
         // The newer commit's roll contains it, and reports the outcome.
         Outcome::Overtaken { .. } => CommitState::Pending,
@@ -189,7 +199,7 @@ pub fn status_after(after: &PostMerge<'_>) -> CommitStatus {
         Outcome::Stuck { .. } => CommitState::Error,
     };
     // The commands in its sentences are not for a status.
-    let message = describe_roll(after, &CommentLimits::for_forge(ForgeKind::GitHub));
+    let message = describe_roll(result, &CommentLimits::for_forge(ForgeKind::GitHub));
     let headline = short(&message.headline);
     let words = match WaitsFor::of(after) {
         Some(WaitsFor::Holder(who)) => held_by(who),

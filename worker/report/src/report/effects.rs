@@ -24,7 +24,7 @@ use windlass_engine::stored::EffectsView;
 
 use self::certificates::certificates;
 use self::fact::{FactWeight, PublicFact};
-use self::guards::guards;
+use self::guards::{firewall, guards};
 use self::ports::ports;
 use self::records::records;
 use self::sets::changed_sets;
@@ -75,6 +75,7 @@ fn facts(changes: &[PublicChange]) -> Vec<PublicFact> {
     facts.extend(sites.facts(&mut sets, changes));
     facts.extend(zones(&mut sets, true));
     facts.extend(shown(&view.shows));
+    facts.extend(firewall(changes));
     facts.extend(ports(changes, &sites));
     facts.extend(guards(changes));
     facts.extend(records(sets));

@@ -52,7 +52,22 @@ pub fn refusal(what: Text, findings: &Findings, retry: &str) -> Message {
     } else {
         Message::new(Level::Attention, what.ended())
     };
-    warnings(findings).fold(message, Message::option)
+    warnings(&related(findings)).fold(message, Message::option)
+}
+
+/// Where each error has its file, warnings about other files would only distract from them.
+fn related(findings: &Findings) -> Findings {
+    let errors = findings
+        .iter()
+        .filter(|found| found.severity == Severity::Error);
+    let files: Option<BTreeSet<&str>> = errors
+        .map(|error| Some(error.at.as_ref()?.file.as_str()))
+        .collect();
+    let is_related = |found: &&Finding| {
+        let both = files.as_ref().zip(found.at.as_ref());
+        both.is_none_or(|(files, at)| files.contains(at.file.as_str()))
+    };
+    findings.iter().filter(is_related).cloned().collect()
 }
 
 /// What is worth a look, and stops nothing.

@@ -88,6 +88,7 @@ fn request_handler<F>(
         (SandboxedRenderer::of_this_program(sandbox), checker),
         readers,
     )
+    .with_history(deploy.pipeline.source.clone())
     .with_pages(deploy.store.clone(), address(config));
     let others = others(config, cluster);
     let limits = CommentLimits {

@@ -6,7 +6,7 @@ use windlass_model::codes::plan::HELD;
 use windlass_model::finding::Finding;
 use windlass_model::ids::ClusterName;
 
-pub(super) async fn examine(
+pub(crate) async fn examine(
     store: &Store,
     cluster: &ClusterName,
     commit: &str,

@@ -1,12 +1,13 @@
 //! One event of a cluster, from a commit to a report: plan and roll.
 
 pub mod abandoned_roll;
+pub mod acceptance;
 pub mod active_roll;
 pub mod branch_monitor;
 pub mod distributed_roll;
 pub mod drift;
 pub mod fleet;
-mod hold;
+pub(crate) mod hold;
 pub mod moved_nodes;
 pub mod newer_commit;
 pub mod quarantine;
@@ -22,6 +23,7 @@ mod roll_connections;
 pub mod roll_log;
 mod rollback;
 pub mod roller;
+pub(crate) mod unresolved;
 pub mod zone_serials;
 
 #[cfg(test)]

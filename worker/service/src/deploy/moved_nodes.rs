@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::timeout;
 use windlass_adapters::git::mirror::BranchMove;
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::node::SshTarget;
 use windlass_adapters::ports::NodeReader;
 use windlass_engine::observed::{NodeObservation, Observed};
@@ -39,7 +40,7 @@ pub(super) async fn before<F: Fleet>(
     let nodes = |old: &Model| fleet.nodes(old).ok().map(Arc::new);
     let left = query_old_addresses(&before, now, observed, nodes).await;
     let mut inventory = inventory_with_removed(&before, left);
-    if let Some(newest) = newest_held(pipeline, observed).await
+    if let Some(newest) = newest_held(&pipeline.source, observed).await
         && newest != commit
         && let Some(model) = pipeline.defined(&newest).await
     {
@@ -49,17 +50,14 @@ pub(super) async fn before<F: Fleet>(
 }
 
 /// A commit that changes only a zone reaches only its primary, so most nodes name an older one.
-pub(super) async fn newest_held(pipeline: &Pipeline, observed: &Observed) -> Option<String> {
+pub(crate) async fn newest_held(source: &GitSource, observed: &Observed) -> Option<String> {
     let mut newest = plan::base_commit(observed)?.to_owned();
     let held: BTreeSet<String> = observed
         .states()
         .filter_map(|state| Some(state.current.as_ref()?.commit.clone()))
         .collect();
     for commit in held {
-        if matches!(
-            pipeline.source.step(&newest, &commit).await,
-            Ok(BranchMove::Forward)
-        ) {
+        if matches!(source.step(&newest, &commit).await, Ok(BranchMove::Forward)) {
             newest = commit;
         }
     }

@@ -17,6 +17,7 @@ use windlass_report::report::{failure, roll};
 
 use super::quarantine;
 use super::results::{EventResult, ReportDraft, RollResult};
+use super::unresolved::UnresolvedRolls;
 use crate::pipeline::error::EventError;
 
 /// Characters of one value in the log.
@@ -70,7 +71,7 @@ impl Reports<'_> {
     /// Stores and logs the report, unless it repeats the latest.
     pub(super) async fn remember(
         self,
-        ended: ReportDraft,
+        mut ended: ReportDraft,
         (trigger, is_asked): (&str, bool),
         started: Timestamp,
     ) -> Result<Report, EventError> {
@@ -81,6 +82,10 @@ impl Reports<'_> {
         }
         if let Outcome::RolledOut { .. } | Outcome::Unchanged { .. } = &ended.outcome {
             self.store.rolled(self.cluster, &ended.commit).await?;
+        }
+        if ended.outcome.quarantines() {
+            let earlier = UnresolvedRolls::read(self.store, self.cluster, None).await?;
+            earlier.trace_causes(&ended.commit, &mut ended.outcome);
         }
         quarantine::settle(self.store, self.cluster, &ended).await?;
         if let Some(bundle) = ended.bundle
@@ -167,7 +172,8 @@ fn log(report: &Report, number: Option<u64>) {
     let commit = short_commit(&report.commit);
     let (cluster, subject, trigger) = (&report.cluster, &report.subject, &report.trigger);
     let outcome = report.outcome.word();
-    let page = format!("/clusters/{cluster}/rolls/{}", report.id);
+    // Refusals have reports too, so this number is not the roll's.
+    let page = format!("/clusters/{cluster}/reports/{}", report.id);
     match &report.outcome {
         Outcome::Unchanged { skipped } | Outcome::RolledOut { skipped, .. } => {
             let behind = skipped.iter().map(|skipped| &skipped.node);
@@ -192,7 +198,8 @@ fn log(report: &Report, number: Option<u64>) {
             let (code, why) = first
                 .map(|found| (found.code.as_str(), short(&found.message)))
                 .unzip();
-            tracing::warn!(%cluster, commit, subject, trigger, outcome, page, code, why, "{outcome}");
+            let next = first.and_then(|found| hinted(found.hint.as_ref()?).command);
+            tracing::warn!(%cluster, commit, subject, trigger, outcome, page, code, why, next, "{outcome}");
         }
         Outcome::RolledBack { failure, .. } if report.outcome.waits_for_action() => {
             let (roll, why) = (number, short(&failure.message));

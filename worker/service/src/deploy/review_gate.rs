@@ -260,7 +260,7 @@ impl<N: NodeReader> PlanContext<'_, N> {
         let key = uuid::Uuid::new_v4().into_bytes();
         let diffs = diff::of_plan(plan, &held, &rendered.bundle, &Fingerprints(&key));
         let (mut base, mut before) = (None, None);
-        if let Some(commit) = &newest_held(self.pipeline, self.observed).await {
+        if let Some(commit) = &newest_held(&self.pipeline.source, self.observed).await {
             base = self.pipeline.defined(commit).await;
             before = self.pipeline.rendered_commit(commit).await;
         }

@@ -25,6 +25,8 @@ const REPORTS: u32 = 50;
 #[derive(Clone, Copy)]
 pub(super) struct Before<'a> {
     pub(super) base: &'a Baseline,
+    /// What was rolled out last.
+    pub(super) live: &'a Baseline,
     pub(super) model: &'a Model,
     pub(super) snapshot: &'a Snapshot,
     pub(super) observed: &'a Observed,
@@ -48,8 +50,14 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         if findings.is_empty() || is_amid || before.base.broken.is_some() {
             return Ok(findings);
         }
-        let kept = keep_unchanged(bundle, bundle, before.observed);
-        let inventory = Inventory::from_model(before.model);
+        let live = before.live;
+        let kept = keep_unchanged(
+            bundle,
+            live.bundle.as_ref().unwrap_or(bundle),
+            before.observed,
+        );
+        let inventory =
+            Inventory::before(live.model.as_deref().unwrap_or(before.model), before.model);
         let plan = of_request(
             before.model,
             &kept,
@@ -140,7 +148,7 @@ fn is_same(one: &Finding, other: &Finding) -> bool {
 
 /// Removes the branch's warnings, but not its errors: with an error nothing is rendered, and the
 /// preview must say why.
-pub(super) fn without_warnings_of(findings: Findings, base: &Findings) -> Findings {
+pub fn without_warnings_of(findings: Findings, base: &Findings) -> Findings {
     let warnings = base.iter().filter(|it| it.severity == Severity::Warning);
     let warnings: Findings = warnings.cloned().collect();
     part(findings, &warnings).0

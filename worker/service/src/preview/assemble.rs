@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use windlass_engine::observed::{NodeObservation, Observed};
-use windlass_engine::plan::{self, Inventory, Plan};
+use windlass_engine::plan::{Inventory, Plan, harm};
 use windlass_model::codes::git as codes;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::ids::NodeName;
+use windlass_model::model::Model;
 use windlass_model::release::Bundle;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::{Against, Preview, RenderedFinding, Roll, Verdict};
@@ -45,6 +46,15 @@ pub fn findings(preview: &mut Preview, findings: &Findings, snapshot: &Snapshot)
     }
 }
 
+/// Warns if the roll will wait for acceptance of a warning that the preview has.
+pub fn predict_acceptance(preview: &mut Preview, model: &Model) {
+    let added = preview.findings.iter().map(|shown| shown.finding.clone());
+    let predicted = harm::predicted(model, &added.collect());
+    preview
+        .findings
+        .splice(..0, RenderedFinding::all(&predicted, &Snapshot::default()));
+}
+
 /// The differences between what base and request render to.
 pub(super) fn against_base(base: Option<&Bundle>, head: &Bundle, key: &[u8]) -> Diffs {
     let none = BTreeMap::new();
@@ -56,26 +66,6 @@ pub(super) fn against_base(base: Option<&Bundle>, head: &Bundle, key: &[u8]) -> 
         (node.clone(), files)
     });
     diffs.filter(|(_, files)| !files.is_empty()).collect_map()
-}
-
-/// Keeps only the reasons that come from the request. A definition that changed on the branch
-/// earlier, without changing a node, is not one.
-pub(super) fn own_reasons(plan: &mut Plan, base: Option<&Bundle>, head: &Bundle) {
-    for (node, turn) in &mut plan.turns {
-        let release = |of: &Bundle| of.releases.get(node).map(|it| it.meta.sources.clone());
-        let (Some(old), Some(new)) = (base.and_then(release), release(head)) else {
-            continue;
-        };
-        for change in &mut turn.changes {
-            let mut own = change.because.clone();
-            own.retain(|(file, _)| file == plan::BY_HAND || old.get(file) != new.get(file));
-            // Without a reason of its own, the change comes from commits of the branch that are not
-            // rolled yet.
-            if !own.is_empty() {
-                change.because = own;
-            }
-        }
-    }
 }
 
 /// Whether every node of the plan reported its state.

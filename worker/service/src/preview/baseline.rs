@@ -1,6 +1,6 @@
 //! What requests are compared with: the watched branch, and the state of its nodes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tokio::task::JoinSet;
@@ -8,7 +8,7 @@ use windlass_engine::effects::{PublicChange, shown_between};
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_model::encrypted_secrets::path_of;
 use windlass_model::finding::{Findings, Severity};
-use windlass_model::ids::{Digest, NodeName};
+use windlass_model::ids::NodeName;
 use windlass_model::model::{Model, stack_changes};
 use windlass_model::release::{Bundle, Remarks};
 use windlass_model::snapshot::Snapshot;
@@ -17,7 +17,7 @@ use windlass_report::preview::counted;
 use super::stand_ins::StandIns;
 
 pub(super) struct Baseline {
-    pub(super) commit: String,
+    pub(super) snapshot: Snapshot,
     pub(super) stand_ins: StandIns,
     /// Absent if neither the branch nor the commit rolled out last defines a cluster.
     pub(super) model: Option<Arc<Model>>,
@@ -30,16 +30,17 @@ pub(super) struct Baseline {
     pub(super) broken: Option<String>,
     /// The branch's own findings.
     pub(super) findings: Findings,
-    /// Of the branch's encrypted secrets, by name.
-    pub(super) secrets: BTreeMap<String, Digest>,
 }
 
 impl Baseline {
     /// Nothing is decrypted: a pull request could test guesses of a secret that way.
     pub(super) fn data_warnings(&self, result: &Model, snapshot: &Snapshot) -> Findings {
         let is_replaced = |name: &str| {
-            let both = self.secrets.get(name).zip(snapshot.file(&path_of(name)));
-            both.is_some_and(|(old, new)| *old != Digest::of(new))
+            let both = self
+                .snapshot
+                .file(&path_of(name))
+                .zip(snapshot.file(&path_of(name)));
+            both.is_some_and(|(old, new)| old != new)
         };
         let before = self.model.as_ref();
         before.map_or_else(Findings::default, |before| {
@@ -56,7 +57,7 @@ impl Baseline {
     }
 
     pub(super) fn is_of(&self, commit: &str, stand_ins: &StandIns) -> bool {
-        self.commit == commit && self.stand_ins == *stand_ins
+        self.snapshot.commit == commit && self.stand_ins == *stand_ins
     }
 }
 

@@ -2,35 +2,19 @@
 //! queries begin while a request is still being fetched and rendered, which saves time; if the
 //! branch has moved by then, their answers are dropped.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tokio::task::JoinSet;
-use windlass_model::collect::CollectMap as _;
-use windlass_model::encrypted_secrets;
-use windlass_model::finding::Findings;
-use windlass_model::ids::{Digest, is_full_commit};
-use windlass_model::model::Model;
-use windlass_model::release::{Bundle, Remarks};
+use windlass_engine::observed::Observed;
+use windlass_model::ids::is_full_commit;
 
 use super::baseline::{Baseline, PendingObservations, first};
 use super::read_only_fleet::ReadOnlyFleet;
 use super::sandbox_protocol::RenderResponse;
 use super::setup::{Failed, PreviewRunner, error_text, load};
 use super::stand_ins::StandIns;
+use crate::deploy::moved_nodes::newest_held;
 use crate::roll::observe;
-
-/// A commit of the branch, rendered without any request.
-struct Read {
-    model: Option<Arc<Model>>,
-    bundle: Option<Bundle>,
-    remarks: Remarks,
-    broken: Option<String>,
-    findings: Findings,
-    secrets: BTreeMap<String, Digest>,
-    /// The sandbox failed, not the commit. So the result must not be cached.
-    passes: bool,
-}
 
 impl<R: ReadOnlyFleet> PreviewRunner<R> {
     /// Begins to query the nodes of the last preview's base: most requests have the same one.
@@ -79,11 +63,11 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         if let Some(base) = kept.filter(|base| base.is_of(commit, stand_ins)) {
             return Ok(base);
         }
-        let mut read = self.read(commit, stand_ins).await?;
+        let (mut read, is_lasting) = self.read(commit, stand_ins).await?;
         if let Some(why) = &read.broken {
             tracing::warn!(cluster = %self.cluster, commit, error = why, "cannot render the watched branch; previews compare with the commit rolled out last");
             if let Some(rolled) = self.rolled().await.filter(|rolled| rolled != commit)
-                && let Ok(last) = self.read(&rolled, stand_ins).await
+                && let Ok((last, _)) = self.read(&rolled, stand_ins).await
             {
                 // The branch's own model has the nodes' latest addresses, so it is used if it
                 // loads.
@@ -91,24 +75,41 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
                 (read.bundle, read.remarks) = (last.bundle, last.remarks);
             }
         }
-        let base = Arc::new(Baseline {
-            commit: commit.to_owned(),
-            stand_ins: stand_ins.clone(),
-            model: read.model,
-            bundle: read.bundle,
-            remarks: read.remarks,
-            broken: read.broken,
-            findings: read.findings,
-            secrets: read.secrets,
-        });
-        if !read.passes {
+        let base = Arc::new(read);
+        if is_lasting {
             *known() = Some(Arc::clone(&base));
         }
         Ok(base)
     }
 
-    async fn read(&self, commit: &str, stand_ins: &StandIns) -> Result<Read, Failed> {
-        let snapshot = self.source.snapshot(commit).await.map_err(error_text)?;
+    /// The commit that was rolled out last; the base if that is unknown or does not render.
+    pub(super) async fn live(&self, base: &Arc<Baseline>, observed: &Observed) -> Arc<Baseline> {
+        let commit = match self.rolled().await {
+            Some(commit) => Some(commit),
+            None => newest_held(&self.history, observed).await,
+        };
+        let Some(commit) = commit.filter(|commit| *commit != base.snapshot.commit) else {
+            return Arc::clone(base);
+        };
+        let kept = self.rolled_out.lock().clone();
+        if let Some(live) = kept.filter(|live| live.is_of(&commit, &base.stand_ins)) {
+            return live;
+        }
+        match self.read(&commit, &base.stand_ins).await {
+            Ok((live, _)) if live.bundle.is_some() => {
+                Arc::clone(self.rolled_out.lock().insert(Arc::new(live)))
+            }
+            _ => Arc::clone(base),
+        }
+    }
+
+    /// Renders a commit of the branch. Also returns whether the result may be cached, which a
+    /// failure of the sandbox may not.
+    async fn read(&self, commit: &str, stand_ins: &StandIns) -> Result<(Baseline, bool), Failed> {
+        let snapshot = match self.source.snapshot(commit).await {
+            Ok(snapshot) => snapshot,
+            Err(_) => self.history.snapshot(commit).await.map_err(error_text)?,
+        };
         let rendered = match self.renderer.start().await {
             Ok(begun) => self.renderer.render(begun, &snapshot, stand_ins).await,
             Err(error) => Err(error),
@@ -117,20 +118,19 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             Ok(answer) => (answer, None),
             Err(error) => (RenderResponse::default(), Some(error.to_string())),
         };
-        let passes = failed.is_some();
+        let is_lasting = failed.is_none();
         let broken = answer.bundle.is_none();
         let broken = broken.then(|| failed.unwrap_or_else(|| first(&answer.findings)));
-        Ok(Read {
+        let baseline = Baseline {
             model: load(&snapshot).await?,
             bundle: answer.bundle,
             remarks: answer.remarks,
             broken,
             findings: answer.findings,
-            secrets: encrypted_secrets::all(&snapshot)
-                .map(|secret| (secret.name.to_owned(), Digest::of(secret.armored)))
-                .collect_map(),
-            passes,
-        })
+            stand_ins: stand_ins.clone(),
+            snapshot,
+        };
+        Ok((baseline, is_lasting))
     }
 
     /// The commit rolled out last, according to this worker's database.

@@ -5,6 +5,7 @@
 pub mod added_findings;
 pub mod assemble;
 pub mod baseline;
+mod branch_state;
 pub mod load_baseline;
 pub mod outside;
 pub mod owner_line;

@@ -8,18 +8,16 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 use windlass_adapters::ports::NodeReader;
-use windlass_engine::effects::{self, PublicChange, SitePort, Surface};
-use windlass_engine::observed::{NodeObservation, Observed};
+use windlass_engine::effects::{self, PublicChange, SitePort};
+use windlass_engine::observed::Observed;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Protocol};
 
-use super::baseline::PendingObservations;
-
 /// As JSON. Further changes are left out, so that a request cannot fill the database.
 const MOST_BYTES: usize = 1 << 20;
 
-/// How long the nodes have to list their ports. The programs that check the request run meanwhile.
+/// How long the nodes have to list their ports. The plan is made meanwhile.
 const LONGEST_ANSWER: Duration = Duration::from_secs(1);
 
 /// What the outside sees otherwise once `result` is rolled out. The ports of a base that does not
@@ -29,10 +27,7 @@ pub(crate) fn changes(
     result: (&Model, &Bundle),
     shown: Vec<PublicChange>,
 ) -> Vec<PublicChange> {
-    let ports = &result.1.ports;
-    let old_ports = base.1.map_or(ports, |bundle| &bundle.ports);
-    let before = Surface::new(base.0, old_ports);
-    let mut changes = effects::between(Some(&before), &Surface::new(result.0, ports));
+    let mut changes = effects::between_commits((base.0, base.1.unwrap_or(result.1)), result);
     changes.extend(shown);
     let mut room = MOST_BYTES;
     changes.retain(|change| {
@@ -65,20 +60,15 @@ impl PendingPorts {
     /// Asks the nodes on which a new site's application must listen, if they have answered before.
     /// What a component of the same roll listens on is not asked for, because the roll starts it.
     pub(super) fn ask<N: NodeReader + 'static>(
-        base: &PendingObservations<N>,
+        readers: &Arc<N>,
+        old: &Model,
         (model, bundle): (&Model, &Bundle),
         observed: &Observed,
     ) -> Self {
         let mut pending = Self::none();
-        let (Some(old), Some(readers)) = (&base.baseline.model, &base.nodes) else {
-            return pending;
-        };
         pending.needed = effects::new_ports(old, model);
         for SitePort { port, nodes, .. } in &mut pending.needed {
-            nodes.retain(|node| {
-                let seen = observed.nodes.get(node);
-                matches!(seen, Some(NodeObservation::State(_))) && !starts(bundle, node, *port)
-            });
+            nodes.retain(|node| must_listen(bundle, observed, node, *port));
         }
         let asked: BTreeSet<&NodeName> = pending.needed.iter().flat_map(|it| &it.nodes).collect();
         for name in asked {
@@ -106,8 +96,41 @@ impl PendingPorts {
     }
 }
 
+/// Whether the node has responded, and nothing in its turn looks as if it started the application.
+pub fn must_listen(bundle: &Bundle, observed: &Observed, node: &NodeName, port: u16) -> bool {
+    let (Some(state), Some(release)) = (observed.state(node), bundle.releases.get(node)) else {
+        return false;
+    };
+    let number = port.to_string();
+    let may_start = release.meta.files.iter().any(|(path, file)| {
+        let held = state.current.as_ref().and_then(|held| held.files.get(path));
+        // A component that offers ports has said where it listens.
+        if held.is_some_and(|held| held.digest == file.digest)
+            || bundle
+                .ports
+                .iter()
+                .any(|offer| offer.component == file.component)
+        {
+            return false;
+        }
+        let content = release
+            .contents
+            .get(path)
+            .map_or(&[][..], |bytes| &bytes[..]);
+        let names_port = content
+            .split(|byte| !byte.is_ascii_alphanumeric())
+            .any(|word| word == number.as_bytes());
+        match file.inputs.iter().any(|input| input.starts_with("sites/")) {
+            // The files of proxies and firewalls name the port too, but exist already.
+            true => names_port && held.is_none(),
+            false => names_port || (held.is_none() && path.as_str().ends_with(".service")),
+        }
+    });
+    !may_start && !starts(bundle, node, port)
+}
+
 /// Whether a component of the bundle listens there.
-pub fn starts(bundle: &Bundle, node: &NodeName, port: u16) -> bool {
+fn starts(bundle: &Bundle, node: &NodeName, port: u16) -> bool {
     bundle.ports.iter().any(|offered| {
         offered.listens
             && offered.node == *node

@@ -29,10 +29,8 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         if !findings.iter().any(is_refusal) {
             return findings;
         }
-        let Ok(base) = self.source.snapshot(&before.base.commit).await else {
-            return findings;
-        };
-        let search = OwnerSearch::new(findings.clone(), &base, before.snapshot, head);
+        let base = &before.base.snapshot;
+        let search = OwnerSearch::new(findings.clone(), base, before.snapshot, head);
         let led = timeout(LONGEST, self.search_owner(search, before));
         led.await.unwrap_or(findings)
     }

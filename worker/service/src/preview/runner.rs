@@ -1,16 +1,15 @@
 //! Runs one preview of a request: the stages of ARCHITECTURE.md up to the plan. A newer preview of
 //! the same request cancels it, so that an old result never replaces a new one.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 use windlass_adapters::git::merge::Merged;
-use windlass_adapters::ports::NodeReader;
 use windlass_adapters::secrets;
 use windlass_engine::observed::Observed;
-use windlass_engine::plan::{Inventory, Plan, PlanCautionsExt as _};
+use windlass_engine::plan::{Inventory, Plan, PlanCautionsExt as _, stray_names};
+use windlass_engine::roll::history::narrow_reasons;
 use windlass_model::codes::checks;
 use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::model::Model;
@@ -23,7 +22,7 @@ use windlass_report::report::{alike, commands};
 
 use super::added_findings::{Before, without_warnings_of};
 use super::assemble::{self, Diffs};
-use super::baseline::PendingObservations;
+use super::baseline::{Baseline, PendingObservations};
 use super::outside::{self, PendingPorts};
 use super::read_only_fleet::ReadOnlyFleet;
 use super::sandbox_protocol::RenderResponse;
@@ -55,31 +54,31 @@ pub struct PreviewRequest {
 
 const NO_CLUSTER: &str = "it defines no cluster that can be read";
 
-/// Loads the merge result, waits for its nodes' states, and begins to ask for the ports of its new
-/// sites.
-async fn load_answered<N: NodeReader + 'static>(
-    answers: &mut PendingObservations<N>,
-    head: &Bundle,
-    snapshot: &Snapshot,
-    is_trusted: bool,
-) -> Result<(Arc<Model>, Observed, PendingPorts), Failed> {
-    // Safe outside the sandbox: there, the same bytes were loaded completely within its limits.
-    let (model, observed) = tokio::join!(load(snapshot), answers.for_bundle(head));
-    let (model, observed) = (model?.ok_or(NO_CLUSTER)?, observed?);
-    let ports = if is_trusted {
-        PendingPorts::ask(answers, (&model, head), &observed)
-    } else {
-        PendingPorts::none()
-    };
-    Ok((model, observed, ports))
-}
-
 /// What the sandbox made of the merged request.
 #[derive(Clone, Copy)]
 struct RenderedHead<'a> {
     bundle: &'a Bundle,
     remarks: &'a Remarks,
     snapshot: &'a Snapshot,
+}
+
+impl RenderedHead<'_> {
+    /// Adds the commands and public effects that differ from what was rolled out.
+    fn compare(
+        self,
+        preview: &mut Preview,
+        (live, old): (&Baseline, &Model),
+        (model, observed): (&Model, &Observed),
+    ) {
+        let commands = match &live.bundle {
+            Some(bundle) => commands::of_bundle(bundle),
+            None => commands::of_nodes(observed),
+        };
+        preview.commands = commands::changes(&commands, &commands::of_bundle(self.bundle));
+        let shown = live.shown_in(self.remarks);
+        preview.effects =
+            outside::changes((old, live.bundle.as_ref()), (model, self.bundle), shown);
+    }
 }
 
 impl<R: ReadOnlyFleet> PreviewRunner<R> {
@@ -205,60 +204,62 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         (is_trusted, cancel): (bool, &CancellationToken),
     ) -> Result<(), Failed> {
         let (head, snapshot) = (rendered.bundle, rendered.snapshot);
-        let (refused, answered) = tokio::join!(
+        // Loading is safe outside the sandbox: there, the same bytes were loaded within its limits.
+        let (refused, model, observed) = tokio::join!(
             self.check(head, cancel),
-            load_answered(&mut answers, head, snapshot, is_trusted)
+            load(snapshot),
+            answers.for_bundle(head)
         );
         let mut findings = located(refused, snapshot);
-        let (model, mut observed, ports) = answered?;
+        let (model, mut observed) = (model?.ok_or(NO_CLUSTER)?, observed?);
         let of_ours =
             renamed_cluster::examine(&self.source, &preview.request.base, &model, &mut observed);
         of_ours.await.map_err(error_text)?;
         let base = &answers.baseline;
         findings.extend(self.examine(&model)?);
-        let (Some(old), Some(nodes)) = (&base.model, &answers.nodes) else {
+        let (Some(of_base), Some(nodes)) = (&base.model, &answers.nodes) else {
             assemble::findings(preview, &findings.sorted(), snapshot);
             assemble::alone(preview, head);
             return Ok(());
         };
-        let kept = match &base.bundle {
+        // The roll starts from what was rolled out, which the branch may be ahead of.
+        let live = self.live(base, &observed).await;
+        let old = live.model.as_ref().unwrap_or(of_base);
+        let ports = match is_trusted {
+            true => PendingPorts::ask(nodes, old, (&model, head), &observed),
+            false => PendingPorts::none(),
+        };
+        let kept = match &live.bundle {
             Some(bundle) => keep_unchanged(head, bundle, &observed),
             None => head.clone(),
         };
-        let inventories = (
-            Inventory::before(old, &model),
-            Inventory::from_model(&model),
-        );
-        let mut plan = of_request(&model, &kept, snapshot, &observed, &inventories.0);
-        assemble::own_reasons(&mut plan, base.bundle.as_ref(), head);
+        let inventory = Inventory::before(old, &model);
+        let mut plan = of_request(&model, &kept, snapshot, &observed, &inventory);
+        narrow_reasons(&mut plan, &base.snapshot, snapshot);
         plan.add_cautions(rendered.remarks);
         findings.extend(plan.findings.clone());
-        findings.extend(base.data_warnings(&model, snapshot));
+        findings.extend(stray_names::find(old, &model));
+        findings.extend(live.data_warnings(&model, snapshot));
         let before = Before {
             base,
-            model: old,
+            live: &live,
+            model: of_base,
             snapshot,
             observed: &observed,
         };
-        let added = self
-            .added(preview, findings.sorted(), before, cancel)
-            .await?;
-        let added = self.lead_to_owner(added, before, head).await;
+        let added = self.added(preview, findings.sorted(), before, cancel);
+        let added = self.lead_to_owner(added.await?, before, head).await;
         assemble::findings(preview, &added, snapshot);
+        assemble::predict_acceptance(preview, &model);
         let differences = self.differences(nodes.as_ref(), &plan, (head, &kept), before);
         let (against, diffs) = differences.await;
-        let commands = match &base.bundle {
-            Some(base) => commands::of_bundle(base),
-            None => commands::of_nodes(&observed),
-        };
-        preview.commands = commands::changes(&commands, &commands::of_bundle(head));
-        let inventories = (Some(&inventories.0), &inventories.1);
+        rendered.compare(preview, (&live, old), (&model, &observed));
+        let inventories = (Some(&inventory), &Inventory::from_model(&model));
         assemble::planned(preview, &plan, inventories, against, &diffs);
         preview.alike = alike::groups(&preview.diffs, &alike::addresses(&model));
-        let shown = base.shown_in(rendered.remarks);
-        preview.effects = outside::changes((old, base.bundle.as_ref()), (&model, head), shown);
         preview.silent = ports.silent().await;
-        Ok(())
+        let added = self.add_branch_state(preview, (&live, base), snapshot);
+        added.await.map_err(error_text)
     }
 
     /// What changes on the nodes; against the base, unless every node could be asked. In `kept` the
@@ -270,7 +271,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         (head, kept): (&Bundle, &Bundle),
         before: Before<'_>,
     ) -> (Against, Diffs) {
-        let base = before.base.bundle.as_ref();
+        let base = before.live.bundle.as_ref();
         if !assemble::all_answered(before.observed) {
             return (Against::Base, assemble::against_base(base, head, &self.key));
         }

@@ -26,6 +26,8 @@ const SIDE_BY_SIDE: usize = 4;
 pub struct PreviewRunner<R> {
     pub cluster: ClusterName,
     pub(super) source: GitSource,
+    /// Read for commits that were rolled: after a force push only the mirror of deploys has them.
+    pub(super) history: GitSource,
     pub(super) directories: Directories,
     pub(super) renderer: SandboxedRenderer,
     pub(super) checker: Checker,
@@ -34,6 +36,8 @@ pub struct PreviewRunner<R> {
     /// The findings about the worker's own files that were logged last.
     pub(super) machine: Mutex<Findings>,
     pub(super) baseline: Mutex<Option<Arc<Baseline>>>,
+    /// The commit rolled out last, while that is not the branch's newest.
+    pub(super) rolled_out: Mutex<Option<Arc<Baseline>>>,
     /// The key for fingerprints of secret files.
     pub(super) key: [u8; 16],
     pub(super) slots: PreviewSlots,
@@ -62,6 +66,7 @@ impl<R> PreviewRunner<R> {
         let side_by_side = std::thread::available_parallelism().map_or(SIDE_BY_SIDE, usize::from);
         Self {
             cluster,
+            history: source.clone(),
             source,
             directories,
             renderer,
@@ -70,6 +75,7 @@ impl<R> PreviewRunner<R> {
             check_cache: CheckCache::default(),
             machine: Mutex::default(),
             baseline: Mutex::default(),
+            rolled_out: Mutex::default(),
             key: uuid::Uuid::new_v4().into_bytes(),
             slots: PreviewSlots::new(side_by_side.max(SIDE_BY_SIDE)),
             pages: None,
@@ -80,6 +86,12 @@ impl<R> PreviewRunner<R> {
     #[must_use]
     pub fn with_pages(mut self, store: Store, address: Option<String>) -> Self {
         self.pages = Some(Pages { store, address });
+        self
+    }
+
+    #[must_use]
+    pub(crate) fn with_history(mut self, history: GitSource) -> Self {
+        self.history = history;
         self
     }
 

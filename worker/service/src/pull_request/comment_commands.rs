@@ -5,7 +5,7 @@ use windlass_adapters::ports::forge::Comment;
 use windlass_model::ids::ClusterName;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum CommentCommand {
+pub enum RequestCommand {
     /// Preview the request, whoever its author is; with a commit, only that head.
     Preview(Option<String>),
     /// Do not roll the request, merged or not.
@@ -14,6 +14,8 @@ pub enum CommentCommand {
     Release,
     /// Roll again what was rolled back.
     Retry,
+    /// Accept the differences that the comment reports, and roll again.
+    Accept,
     /// Explain a finding's code.
     Explain(String),
     /// Not a command that Windlass has.
@@ -33,7 +35,7 @@ const BEFORE: [char; 14] = [
 /// This cluster, and the others that the same requests belong to.
 pub(super) type Among<'a> = (&'a ClusterName, &'a [ClusterName]);
 
-impl CommentCommand {
+impl RequestCommand {
     /// The author's commands, a hold or release first; `None` if there is none. Of holds and
     /// releases the last one counts. In an edited comment only a hold counts: people who may only
     /// write can edit the comment of one who may merge, and a hold rolls nothing.
@@ -99,6 +101,7 @@ impl CommentCommand {
             ("hold", _) => Self::Hold,
             ("release", []) => Self::Release,
             ("retry", []) => Self::Retry,
+            ("accept", []) => Self::Accept,
             ("explain", [code]) => Self::Explain((*code).to_owned()),
             _ => Self::Unknown,
         }

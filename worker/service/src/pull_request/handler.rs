@@ -26,6 +26,7 @@ use windlass_report::preview::{
 use super::comment_commands::Among;
 use super::error::of_forge;
 use super::preview_policy::PreviewPolicy;
+use crate::deploy::unresolved;
 use crate::pipeline::error::EventError;
 use crate::roll::live_status::LiveStatus;
 
@@ -138,7 +139,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         };
         // Read before the preview: if a roll ends meanwhile, the preview counts as outdated, and
         // another follows.
-        let settled = self.store.settled(&self.cluster).await?;
+        let settled = unresolved::settled(&self.store, &self.cluster).await?;
         let is_trusted = self.policy.trusts_author(&self.forge, &request).await
             || self.is_wanted(&request).await?;
         let preview = self.previews.preview(&request, is_trusted, &self.stop);
@@ -305,7 +306,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     ) -> Result<bool, EventError> {
         let base = self.source.fetch_once().await;
         let base = base.map_err(|error| EventError::Retry(error.to_string()))?;
-        let settled = self.store.settled(&self.cluster).await?;
+        let settled = unresolved::settled(&self.store, &self.cluster).await?;
         Ok(known.is_behind(&request.head, &base, settled))
     }
 

@@ -7,7 +7,7 @@ use windlass_adapters::ports::forge::{Comment, ForgeWriter};
 use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
 use windlass_report::preview::comment;
 
-use super::comment_commands::CommentCommand;
+use super::comment_commands::RequestCommand;
 use super::error::of_forge;
 use super::handler::{Previewer, PullRequestHandler, is_final};
 use super::sticky_comment::ours;
@@ -48,7 +48,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             is_new(comment)
                 && comment.author != me
                 && !known.answered.contains(&comment.id)
-                && CommentCommand::typed(comment, self.among()).is_some()
+                && RequestCommand::typed(comment, self.among()).is_some()
         });
         Ok(MissedCommands {
             comments: missed.map(|comment| comment.id).collect(),

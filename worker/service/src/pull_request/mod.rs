@@ -3,6 +3,7 @@
 //! and from Git: a forged or outdated webhook can cause work, but no wrong result.
 
 pub mod comment_commands;
+pub mod compat;
 pub mod error;
 pub mod handler;
 pub mod merged_requests;
@@ -14,4 +15,5 @@ pub mod previewer;
 pub mod publish;
 pub mod replies;
 pub mod run_commands;
+mod sequel;
 pub mod sticky_comment;

@@ -12,10 +12,12 @@ use uuid::Uuid;
 use windlass_adapters::forge::{ForgeClient, ForgeClientExt as _};
 use windlass_adapters::ports::forge::{ForgeError, ForgeReader as _, ListedRequest};
 use windlass_adapters::queue::{Event, EventKind, EventQueue as _, QueueBackend, RequestChanged};
+use windlass_adapters::store::reports::Report;
 use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
 use windlass_model::ids::ClusterName;
 use windlass_report::preview::{CommitStatus, CommitStatusExt as _};
 
+use crate::deploy::unresolved;
 use crate::periodic::PeriodicTask;
 use crate::pipeline::error::EventError;
 use crate::preview::read_only_fleet::SshReadOnlyFleet;
@@ -60,6 +62,8 @@ struct PollState {
     /// unreachable.
     is_caught_up: bool,
     report: Option<i64>,
+    /// That report, while it is published as still deploying.
+    deploying: Option<Report>,
     /// The newest report when the worker began. It was published before.
     first: Option<i64>,
     /// The newest report, while its status could not be set at the forge.
@@ -170,7 +174,7 @@ impl Poller {
         let open = open.map_err(of_forge)?;
         let base = requests.source.fetch_once().await;
         let base = base.map_err(|error| EventError::Retry(error.to_string()))?;
-        let settled = requests.store.settled(&requests.cluster).await?;
+        let settled = unresolved::settled(&requests.store, &requests.cluster).await?;
         let known = requests.store.requests(&requests.cluster).await?;
         self.find_commands(&open, &known, state).await?;
         for listed in &open {
@@ -320,12 +324,22 @@ impl Poller {
         let (store, cluster) = (&self.handler.store, self.cluster());
         let latest = store.report_stored_last(cluster).await;
         let latest = latest.ok().flatten();
-        if latest.is_none() || latest == state.report {
-            return;
+        if state
+            .deploying
+            .take_if(|report| !self.handler.is_deploying(report))
+            .is_some()
+        {
+            (state.report, state.first) = (None, None);
         }
-        let (Ok(known), Ok(settled)) =
-            (store.requests(cluster).await, store.settled(cluster).await)
-        else {
+        let Some(id) = latest.filter(|_| latest != state.report) else {
+            return;
+        };
+        let report = store.report(id).await.ok().flatten();
+        state.deploying = report.filter(|report| self.handler.is_deploying(report));
+        let (Ok(known), Ok(settled)) = (
+            store.requests(cluster).await,
+            unresolved::settled(store, cluster).await,
+        ) else {
             return;
         };
         if let Some(report) = latest.filter(|_| latest != state.first) {

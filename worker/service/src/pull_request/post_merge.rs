@@ -1,5 +1,6 @@
 //! Reports the roll of a merged request in its comment and status. The first report that contains
-//! the merge counts; where that roll waited or was retried, a later one. Where a person must act, a
+//! the merge counts; where that roll waited or was retried, or a later commit was rolled out, a later one.
+//! Where a person must act, a
 //! notice follows: a new comment, because forges send no mail for an edited one.
 
 use std::collections::BTreeSet;
@@ -14,11 +15,12 @@ use windlass_engine::plan::ReviewState;
 use windlass_model::finding::Severity;
 use windlass_model::ids::{Digest, is_full_commit};
 use windlass_report::preview::{
-    CommentMetadata, PostMerge, Preview, Request, Verdict, comment_merged, notice, noticed,
-    post_merge, repeats, status_after, status_merged, waits,
+    CommentMetadata, MergeResult, PostMerge, Preview, Request, Sequel, Verdict, comment_merged,
+    noticed, repeats, result_comment, result_notice, result_status, status_merged, waits,
 };
 
 use super::handler::{Previewer, PullRequestHandler, is_final};
+use crate::deploy::unresolved::is_good;
 use crate::pipeline::error::EventError;
 
 /// How many reports to read at once. If none of the newest contains the merge, older ones are not
@@ -28,8 +30,8 @@ const REPORTS: u32 = 50;
 /// The report of a merge's roll.
 struct Found {
     report: Report,
-    /// A later commit that contains the merge was rolled out since, so this outcome is final.
-    passed: bool,
+    /// The merge's own roll failed, and this is the first later one that did not.
+    is_late: bool,
 }
 
 impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
@@ -74,13 +76,15 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             branch: self.branch.clone(),
         };
         let unseen = Preview::new(self.cluster.clone(), no_request, Verdict::Checking);
-        let status = status_after(&PostMerge {
+        let after = PostMerge {
             reviewed: &unseen,
             planned: None,
             released: false,
             outcome: &report.outcome,
             roll: "",
-        });
+        };
+        let sequel = self.is_deploying(report).then_some(&Sequel::Deploying);
+        let status = result_status(&MergeResult { after, sequel });
         let mut of_branch = PullRequestRecord::new(0);
         of_branch.merged = Some(report.commit.clone());
         self.set_status(&report.commit, &mut of_branch, status, None)
@@ -131,7 +135,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         &self,
         request: &ForgeRequest,
         mut known: PullRequestRecord,
-        Found { report, passed }: &Found,
+        Found { report, is_late }: &Found,
     ) -> Result<(), EventError> {
         if known.told.is_none() || known.told != report.roll {
             let unseen = self.blank(request, Verdict::Checking);
@@ -142,45 +146,59 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             let nothing = preview.verdict == Verdict::NoChange && is_good(&report.outcome);
             let planned = self.planned(&preview, report, known.merged.as_deref());
             let planned = planned.await?;
-            let roll = occasion(report);
-            let result = PostMerge {
+            let sequel = self.sequel(&known, report, *is_late).await?;
+            let has_ended = sequel != Some(Sequel::Deploying);
+            let roll = if has_ended {
+                occasion(report)
+            } else {
+                String::new()
+            };
+            let after = PostMerge {
                 reviewed: &preview,
                 planned: planned.as_ref(),
                 released: known.waits.is_some(),
                 outcome: &report.outcome,
                 roll: &roll,
             };
-            let text = post_merge(result, &self.limits);
+            let result = MergeResult {
+                after,
+                sequel: sequel.as_ref(),
+            };
+            let text = result_comment(&result, &self.limits);
             let quiet = (quiet || nothing) && planned.is_none();
             let is_new = self.say_in_place(&mut known, &text, quiet).await?;
-            let status = status_after(&result);
+            let status = result_status(&result);
             let page = planned.as_ref().unwrap_or(&preview).page.as_deref();
             self.set_status(&request.head, &mut known, status.clone(), page)
                 .await?;
-            if report.commit != request.head {
+            let is_own = sequel.is_none() || known.merged.as_ref() == Some(&report.commit);
+            if report.commit != request.head && is_own {
                 // The rolled commit gets the status too, because the branch's page shows that one.
                 self.set_status(&report.commit, &mut known, status, page)
                     .await?;
             }
-            // A new comment is a notice by itself, and what was rolled out since needs nobody.
-            if !is_new && !passed {
+            // A new comment is a notice by itself.
+            if !is_new {
                 self.notify(request.number, &result).await?;
+            }
+            if !has_ended {
+                return Ok(self.store.remember_request(&self.cluster, &known).await?);
             }
             known.told.clone_from(&report.roll);
             known.waits = waiting(report, planned.as_ref(), request.number);
         }
-        if is_good(&report.outcome) || *passed {
+        if is_good(&report.outcome) {
             known.stage = RequestPhase::Over;
         }
         Ok(self.store.remember_request(&self.cluster, &known).await?)
     }
 
     /// Writes the notice, if a person must act and was not told of it yet.
-    async fn notify(&self, request: u64, after: &PostMerge<'_>) -> Result<(), EventError> {
-        let Some(text) = notice(after, &self.limits) else {
+    async fn notify(&self, request: u64, result: &MergeResult<'_>) -> Result<(), EventError> {
+        let Some(text) = result_notice(result, &self.limits) else {
             return Ok(());
         };
-        let is_it = |text: &str| noticed(text, &self.cluster) == Some(after.roll);
+        let is_it = |text: &str| noticed(text, &self.cluster) == Some(result.after.roll);
         self.write_once(request, &text, is_it).await
     }
 
@@ -264,7 +282,9 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             return seen.first.is_none();
         }
         let newer = seen.first.replace(report);
-        seen.passed |= newer.is_some_and(|newer| is_good(&newer.outcome));
+        if let Some(newer) = newer.filter(|newer| is_good(&newer.outcome)) {
+            seen.passed = Some(newer);
+        }
         true
     }
 
@@ -283,7 +303,8 @@ struct Seen {
     /// The newest report of the oldest commit so far that contains the merge.
     first: Option<Report>,
     repeated: Option<Report>,
-    passed: bool,
+    /// The oldest rollout after `first`.
+    passed: Option<Report>,
 }
 
 impl Seen {
@@ -292,17 +313,13 @@ impl Seen {
     }
 
     fn found(self) -> Option<Found> {
-        let passed = self.passed;
-        let report = self.first.or(self.repeated);
-        report.map(|report| Found { report, passed })
+        let own = self.first.or(self.repeated)?;
+        let later = self.passed.filter(|_| !is_good(&own.outcome));
+        Some(Found {
+            is_late: later.is_some(),
+            report: later.unwrap_or(own),
+        })
     }
-}
-
-fn is_good(outcome: &Outcome) -> bool {
-    matches!(
-        outcome,
-        Outcome::RolledOut { .. } | Outcome::Unchanged { .. }
-    )
 }
 
 /// What of this request waits for a release, if anything.

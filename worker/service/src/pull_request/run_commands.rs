@@ -7,13 +7,15 @@ use windlass_adapters::ports::forge::{
 };
 use windlass_adapters::queue::{Event, EventKind, OperatorRequest};
 use windlass_adapters::store::requests::{self as store, PullRequestRecord};
+use windlass_engine::acceptance::reported;
 use windlass_model::codes;
 use windlass_model::ids::{ClusterName, Digest, short_commit};
 use windlass_report::preview::{TypedCommand, status_typed};
 
-use super::comment_commands::CommentCommand;
+use super::comment_commands::RequestCommand;
 use super::error::of_forge;
 use super::handler::{Next, Previewer, PullRequestHandler};
+use crate::deploy::acceptance;
 use crate::pipeline::error::EventError;
 
 impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
@@ -82,7 +84,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         known: &mut PullRequestRecord,
         comment: Comment,
     ) -> Result<Next, EventError> {
-        let Some(mut commands) = CommentCommand::typed(&comment, self.among()) else {
+        let Some(mut commands) = RequestCommand::typed(&comment, self.among()) else {
             return Ok(Next::Look);
         };
         if comment.author == self.me().await? {
@@ -91,7 +93,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         let may = self.forge.may_merge(&comment.author, &request.branch).await;
         let may = may.map_err(of_forge)?;
         if matches!(may, MergeRight::Unseen(_)) {
-            commands.retain(|command| *command == CommentCommand::Hold);
+            commands.retain(|command| *command == RequestCommand::Hold);
         }
         if may == MergeRight::No || commands.is_empty() {
             tracing::info!(cluster = %self.cluster, request = request.number, by = comment.author.login, "declining a command: its author may not merge");
@@ -119,38 +121,42 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         &self,
         request: &ForgeRequest,
         known: &mut PullRequestRecord,
-        (comment, command): (&Comment, CommentCommand),
+        (comment, command): (&Comment, RequestCommand),
     ) -> Result<(Next, Option<String>), EventError> {
         let by = comment.author.login.as_str();
         Ok(match command {
-            CommentCommand::Preview(_) if request.stage == RequestState::Closed => {
+            RequestCommand::Preview(_) if request.stage == RequestState::Closed => {
                 let words = "The pull request is closed. It is checked when it is reopened.";
                 (Next::Nothing, Some(words.to_owned()))
             }
-            CommentCommand::Preview(named) => {
+            RequestCommand::Preview(named) => {
                 known.preview = None;
                 let words = self.preview_on_request(request, known, (comment, named.as_deref()));
                 (Next::Look, words.await?)
             }
-            CommentCommand::Retry => {
+            RequestCommand::Retry => {
                 let event = retry(&self.cluster, (request.number, comment.id));
                 self.publish(&event).await?;
                 self.start_rolling(request, known, (TypedCommand::Retry, by))
                     .await?;
                 (Next::Nothing, None)
             }
-            CommentCommand::Hold if is_rolled(request, known) => {
+            RequestCommand::Accept => {
+                let words = self.accept(request, known, comment).await?;
+                (Next::Nothing, words.map(str::to_owned))
+            }
+            RequestCommand::Hold if is_rolled(request, known) => {
                 let words = "It was rolled already; there is nothing to hold.";
                 (Next::Nothing, Some(words.to_owned()))
             }
-            CommentCommand::Hold => {
+            RequestCommand::Hold => {
                 self.rule(request, known, (comment, Some(by.to_owned())))
                     .await?;
                 let words = "The pull request is closed. It stays on hold when it is reopened.";
                 let is_closed = request.stage == RequestState::Closed;
                 (Next::Look, is_closed.then(|| words.to_owned()))
             }
-            CommentCommand::Release => {
+            RequestCommand::Release => {
                 // After a crash the release may be recorded already, and the request no longer
                 // held.
                 let is_repeated = comment.is_numbered() && known.ruled >= Some(comment.id);
@@ -158,12 +164,67 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
                 self.rule(request, known, (comment, None)).await?;
                 self.release(request, known, (comment, was_held)).await?
             }
-            CommentCommand::Explain(code) => (Next::Nothing, Some(explanation(&code))),
-            CommentCommand::Unknown => {
-                let words = "Windlass knows `windlass preview`, `windlass hold`, `windlass release`, `windlass retry` and `windlass explain CODE`.";
+            RequestCommand::Explain(code) => (Next::Nothing, Some(explanation(&code))),
+            RequestCommand::Unknown => {
+                let words = "Windlass knows `windlass preview`, `windlass hold`, `windlass release`, `windlass retry`, `windlass accept` and `windlass explain CODE`.";
                 (Next::Nothing, Some(words.to_owned()))
             }
         })
+    }
+
+    /// Accepts what our comment reported when the command was typed, or returns why not.
+    async fn accept(
+        &self,
+        request: &ForgeRequest,
+        known: &mut PullRequestRecord,
+        comment: &Comment,
+    ) -> Result<Option<&'static str>, EventError> {
+        let nothing = Some(
+            "Nothing here waits for acceptance. A difference can be accepted after the merge, once its roll has reported it.",
+        );
+        let ours = match known.comment.filter(|_| !is_rolled(request, known)) {
+            Some(id) => self
+                .forge
+                .comment(request.number, id)
+                .await
+                .map_err(of_forge)?,
+            None => None,
+        };
+        let shown = match &known.told {
+            Some(roll) => self.store.report_of(roll).await?,
+            None => None,
+        };
+        let shown = shown.filter(|shown| !reported(&shown.outcome).is_empty());
+        let (Some(ours), Some(shown)) = (ours, shown) else {
+            return Ok(nothing);
+        };
+        if ours.edited > comment.written {
+            return Ok(Some(
+                "The report changed after that was typed. Read it, and comment again.",
+            ));
+        }
+        // Only the branch's newest commit is rolled. A later merge may have failed for the same reason.
+        let newest = self.source.fetch_once().await;
+        let newest = newest.map_err(|error| EventError::Retry(error.to_string()))?;
+        let pending = acceptance::pending(&self.store, &self.cluster, &newest).await?;
+        let seen = reported(&shown.outcome);
+        let is_same =
+            pending.is_some_and(|pending| pending.accepted.iter().all(|id| seen.contains(id)));
+        if newest != shown.commit && !is_same {
+            return Ok(Some(
+                "Nothing was accepted: the branch has moved on, and its newest commit has not reported the same. `windlass status` shows what it waits for.",
+            ));
+        }
+        let id = id(&self.cluster, (request.number, comment.id), "accept");
+        let Some(event) =
+            acceptance::event(&self.store, &self.cluster, &newest, "/forge", id).await?
+        else {
+            return Ok(nothing);
+        };
+        self.publish(&event).await?;
+        self.start_rolling(request, known, (TypedCommand::Retry, &comment.author.login))
+            .await?;
+        Ok(None)
     }
 
     /// Allows the preview of a stranger's request if the commenter has seen its head. A stranger

@@ -10,7 +10,7 @@ use windlass_adapters::store::requests::PullRequestRecord;
 use windlass_model::ids::ClusterName;
 use windlass_report::preview::{CommentMetadata, Preview, Request, Verdict, is_preview_comment};
 
-use super::comment_commands::{Among, CommentCommand};
+use super::comment_commands::{Among, RequestCommand};
 use super::error::of_forge;
 use super::handler::{Previewer, PullRequestHandler};
 use crate::pipeline::error::EventError;
@@ -44,10 +44,10 @@ pub(super) async fn ruled<F: ForgeReader>(
             continue;
         }
         // A hold or a release comes first.
-        let typed = CommentCommand::typed(comment, among).unwrap_or_default();
+        let typed = RequestCommand::typed(comment, among).unwrap_or_default();
         let holds = match typed.first() {
-            Some(CommentCommand::Hold) => true,
-            Some(CommentCommand::Release) => false,
+            Some(RequestCommand::Hold) => true,
+            Some(RequestCommand::Release) => false,
             _ => continue,
         };
         let may = forge.may_merge(&comment.author, branch).await?;

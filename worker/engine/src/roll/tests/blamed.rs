@@ -3,11 +3,13 @@
 
 use windlass_model::finding::Location;
 use windlass_model::gate::{Probe, Source, SourceKind};
+use windlass_model::snapshot::{Snapshot, SnapshotEntry};
 
 use super::*;
 use crate::outcome::{Cause, RollFailure};
 use crate::plan::FileChange;
-use crate::roll::blame::{of_gate, of_turn};
+use crate::roll::blame::{of_action, of_gate, of_turn};
+use crate::roll::history::{ChangeFate, narrow_reasons};
 
 const SITE: &str = "sites/blog.yaml";
 
@@ -113,4 +115,96 @@ fn a_node_that_shut_itself_off_did_so_with_its_own_file_or_what_serves_nobody() 
     ];
     assert_eq!(named, wanted);
     assert_eq!(causes[4].why, "changed in this roll, and 2 more files");
+}
+
+#[test]
+fn the_stack_that_a_failed_action_names_comes_first() {
+    let mut plan = plan();
+    let turn = plan.turns.get_mut(&node("a")).unwrap();
+    let new = [
+        "forwards/git-ssh.yaml",
+        "sites/gitea.yaml",
+        "stacks/cms/compose.yaml",
+        "stacks/gitea/compose.yaml",
+    ];
+    turn.base = Some(turn.target);
+    turn.changes[0].because = new.map(|file| (file.to_owned(), "new".to_owned())).into();
+    turn.forward = vec![windlass_model::release::Command {
+        component: turn.changes[0].component.clone(),
+        label: "switch".to_owned(),
+        run: String::new(),
+        timeout: 1,
+    }];
+    for seen in [
+        "switch: gitea 1.25 crashed at start",
+        "switch: gitea_server: Permission denied",
+    ] {
+        let failure = RollFailure::new(&node("a"), "activate", "activate", seen);
+        assert_eq!(
+            of_action(&plan, &failure)[0].at.file,
+            "stacks/gitea/compose.yaml"
+        );
+    }
+}
+
+fn files(files: &[(&str, &str)]) -> Snapshot {
+    let entry = |(path, text): &(&str, &str)| {
+        (
+            (*path).to_owned(),
+            SnapshotEntry::File(text.as_bytes().into()),
+        )
+    };
+    Snapshot {
+        entries: files.iter().map(entry).collect(),
+        ..Snapshot::default()
+    }
+}
+
+#[test]
+fn only_files_that_the_commit_edits_are_blamed_and_for_what_it_did() {
+    let template = "components/x/a";
+    let mut plan = plan();
+    let because = [
+        (SITE, "changed"),
+        (template, "removed"),
+        ("components/x/b", "removed"),
+    ];
+    for change in plan.turns.values_mut().flat_map(|turn| &mut turn.changes) {
+        change.because = because
+            .map(|(file, how)| (file.to_owned(), how.to_owned()))
+            .into();
+    }
+    let with = |text| files(&[(SITE, "1"), (template, text), ("components/x/b", "1")]);
+    // Without an edit the node only catches up.
+    for (text, blamed) in [("2", template), ("1", SITE)] {
+        let mut plan = plan.clone();
+        narrow_reasons(&mut plan, &with("1"), &with(text));
+        let causes = Vec::from_iter(of_turn(&plan, &node("a")).iter().map(Cause::to_string));
+        assert_eq!(causes, [format!("{blamed}: changed in this roll")]);
+    }
+}
+
+#[test]
+fn a_change_is_followed_through_other_edits_of_its_file() {
+    use ChangeFate::{Edited, Kept, Reverted};
+    for (versions, fate) in [
+        (["a: 1", "a: 2", "a: 2\nb: 1"], Kept),
+        (["a: 1", "a: 2", "a: 1\nb: 1"], Reverted),
+        (["a: 1", "a: 2", "a: 3"], Edited),
+        (["a: 1", "a: 1\nb: 1", "a: 1\nc: 1"], Reverted),
+        (["a: 1", "a: 1\nb: 1", "a: 1\nb: 2"], Edited),
+        (["a: 1\nb: 1", "a: 1", "a: 2"], Kept),
+        (["a\nb", "b\na", "a\nb"], Reverted),
+        (["a\nb", "b\na", "b\na\nc"], Edited),
+    ] {
+        let [before, after, later] = versions.map(|text| files(&[(SITE, text)]));
+        assert_eq!(
+            ChangeFate::of(&before, &after, &later),
+            fate,
+            "{versions:?}"
+        );
+    }
+    let (none, both) = (files(&[]), files(&[("a", "1"), ("b", "1")]));
+    assert_eq!(ChangeFate::of(&none, &both, &none), Reverted);
+    assert_eq!(ChangeFate::of(&none, &both, &files(&[("a", "1")])), Edited);
 }

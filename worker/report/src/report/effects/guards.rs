@@ -1,8 +1,9 @@
-//! Sites and forwards that lose `allow` and `auth`, or get them.
+//! Sites and forwards that lose `allow` and `auth`, or get them, and nodes that lose or get the firewall.
 
-use windlass_engine::effects::{PublicChange, PublicThing};
+use windlass_engine::effects::{ALL_PORTS, PublicChange, PublicThing};
 
 use super::fact::{FactPhrase, FactWeight, PublicFact};
+use super::place::place;
 use crate::report::message::Text;
 
 const OPENED: FactPhrase = FactPhrase([
@@ -16,6 +17,34 @@ const GUARDED: FactPhrase = FactPhrase([
     "{0} [is|are] restricted",
 ]);
 
+const UNFILTERED: FactPhrase = FactPhrase([
+    "removes the firewall and opens all ports to everyone{0}",
+    "the firewall is removed and all ports open to everyone{0}",
+    "the firewall is removed and all ports are open to everyone{0}",
+]);
+const FILTERED: FactPhrase = FactPhrase([
+    "enables the firewall{0}",
+    "the firewall is enabled{0}",
+    "the firewall is active{0}",
+]);
+
+pub(super) fn firewall(changes: &[PublicChange]) -> impl Iterator<Item = PublicFact> {
+    let is_firewall = |change: &&PublicChange| matches!(&change.what, PublicThing::Guard { of } if of == ALL_PORTS);
+    changes.iter().filter(is_firewall).map(|change| {
+        let (weight, phrase) = match change.added {
+            true => (FactWeight::Moved, FILTERED),
+            false => (FactWeight::Opened, UNFILTERED),
+        };
+        PublicFact {
+            weight,
+            count: 1,
+            phrase,
+            parts: vec![place(change).into()],
+            several: false,
+        }
+    })
+}
+
 pub(super) fn guards(changes: &[PublicChange]) -> impl Iterator<Item = PublicFact> {
     let kinds = [
         (false, FactWeight::Opened, OPENED),
@@ -23,7 +52,9 @@ pub(super) fn guards(changes: &[PublicChange]) -> impl Iterator<Item = PublicFac
     ];
     kinds.into_iter().filter_map(|(added, weight, phrase)| {
         let names = changes.iter().filter_map(|change| match &change.what {
-            PublicThing::Guard { of } if change.added == added => Some(of.as_str()),
+            PublicThing::Guard { of } if change.added == added && of != ALL_PORTS => {
+                Some(of.as_str())
+            }
             _ => None,
         });
         let names: Vec<&str> = names.collect();

@@ -136,7 +136,7 @@ fn row(change: &PublicChange) -> Row {
             ("port", port, "from everywhere".to_owned())
         }
         PublicThing::Port { port } => ("port", port, format!("from everywhere{}", place(change))),
-        PublicThing::Guard { of } => ("guard", of, "restricts access".to_owned()),
+        PublicThing::Guard { of } => ("guard", of, format!("restricts access{}", place(change))),
         PublicThing::Certificate { name, hosts } => {
             let hosts = Text::list(hosts, MOST_HOSTS).plain();
             ("cert", name, format!("for {hosts}"))

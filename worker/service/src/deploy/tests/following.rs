@@ -4,10 +4,10 @@
 use windlass_adapters::ports::forge::{ForgeError, RequestState};
 use windlass_adapters::queue::EventKind;
 use windlass_adapters::store::requests as store;
-use windlass_engine::outcome::Outcome;
+use windlass_engine::outcome::{Cause, Outcome};
 use windlass_engine::plan::ChangeKind;
 use windlass_model::codes::plan::{LOCKED, UNFINISHED};
-use windlass_model::finding::Finding;
+use windlass_model::finding::{Finding, Location};
 use windlass_model::ids::Digest;
 use windlass_report::report::diff::{FileDiff, SharedDiff};
 
@@ -171,7 +171,7 @@ async fn a_long_preview_is_told_again_with_its_differences() {
 }
 
 #[tokio::test]
-async fn a_merge_keeps_its_own_outcome_however_much_comes_after_it() {
+async fn a_merge_keeps_its_own_outcome_until_a_later_commit_is_rolled_out() {
     let place = RequestFixture::new().await;
     let reviewed = Digest::of(b"reviewed");
     let merge = place.world.commit("Merge");
@@ -197,8 +197,100 @@ async fn a_merge_keeps_its_own_outcome_however_much_comes_after_it() {
     // not read again.
     place.reported(&later, reviewed, rolled()).await;
     place.wake(None).await;
-    assert_eq!(place.paper.status(), published);
+    assert!(
+        place
+            .paper
+            .status()
+            .starts_with("Success: rolled out later")
+    );
     assert_eq!(place.stage().await, store::RequestPhase::Over);
+}
+
+impl RequestFixture {
+    /// Commits a file, and reports this outcome of its roll.
+    async fn rolls(&self, (path, text): (&str, &str), outcome: Outcome) -> String {
+        self.world.write(path, text);
+        let commit = self.world.commit(text);
+        self.requests.source.fetch().await.unwrap();
+        self.reported(&commit, Digest::of(b"reviewed"), outcome)
+            .await;
+        commit
+    }
+
+    async fn has_status(&self, beginning: &str) {
+        self.wake(None).await;
+        let status = self.paper.status();
+        assert!(status.starts_with(beginning), "{status}");
+    }
+}
+
+const SITE: &str = "sites/a.yaml";
+
+#[tokio::test]
+async fn a_failed_merge_says_what_the_next_rollout_made_of_it() {
+    for (later, status) in [
+        ("a: 2\nb: 1", "Success: rolled out later"),
+        ("a: 3", "Success: superseded"),
+        ("a: 1\nb: 1", "Failure: reverted"),
+    ] {
+        let place = RequestFixture::new().await;
+        place.rolls((SITE, "a: 1"), rolled()).await;
+        let merge = place.rolls((SITE, "a: 2"), back()).await;
+        place.paper.merged(REQUEST, Some(&merge));
+        place.has_status("Failure: rolled back").await;
+        place.rolls((SITE, later), rolled()).await;
+        place.has_status(status).await;
+    }
+}
+
+#[tokio::test]
+async fn a_merge_is_blamed_only_for_a_failure_that_it_may_have_caused() {
+    let mut other = back();
+    if let Outcome::RolledBack { failure, .. } = &mut other {
+        "another gate".clone_into(&mut failure.what);
+    }
+    for (text, outcome, is_own) in [
+        ("a: 2\nb: 1", back(), false),
+        ("a: 2\nb: 1", other, true),
+        ("a: 3", back(), true),
+    ] {
+        let place = RequestFixture::new().await;
+        place.rolls((SITE, "a: 1"), rolled()).await;
+        let culprit = place.rolls((SITE, "a: 2"), back()).await;
+        let merge = place.rolls((SITE, text), outcome).await;
+        place.paper.merged(REQUEST, Some(&merge));
+        place.has_status("Failure: ").await;
+        let comment = place.comment();
+        assert_eq!(comment.contains("revert this one"), is_own, "{comment}");
+        assert_eq!(comment.contains(&culprit[..12]), !is_own, "{comment}");
+    }
+}
+
+#[tokio::test]
+async fn of_changes_that_are_rolled_together_the_likely_cause_is_blamed() {
+    for (file, is_own) in [(SITE, true), ("sites/b.yaml", false)] {
+        let place = RequestFixture::new().await;
+        place.rolls((SITE, "a: 1"), rolled()).await;
+        place.world.write(SITE, "a: 2");
+        place
+            .paper
+            .merged(REQUEST, Some(&place.world.commit("Merge")));
+        let mut outcome = back();
+        if let Outcome::RolledBack { failure, .. } = &mut outcome {
+            failure.causes.push(Cause {
+                at: Location::file(file),
+                why: "changed in this roll".to_owned(),
+            });
+        }
+        place.rolls(("sites/b.yaml", "b: 1"), outcome).await;
+        place.has_status("Failure: rolled back").await;
+        assert_eq!(
+            place.comment().contains("revert this one"),
+            is_own,
+            "{}",
+            place.comment()
+        );
+    }
 }
 
 #[tokio::test]
@@ -285,4 +377,23 @@ async fn a_commit_that_no_request_brought_says_how_it_was_rolled() {
         published.1.description.starts_with("rolled back"),
         "{published:?}"
     );
+}
+
+#[tokio::test]
+async fn a_merge_is_deploying_until_everything_serves() {
+    let place = RequestFixture::new().await;
+    let (surveys, cluster) = (place.requests.live.surveys(), &place.requests.cluster);
+    surveys.change_progress(cluster, |progress| {
+        progress.began = Some(jiff::Timestamp::MIN)
+    });
+    let merge = place.rolls((SITE, "a: 1"), rolled()).await;
+    place.paper.merged(REQUEST, Some(&merge));
+    place.has_status("Pending: deploying").await;
+    assert!(
+        place.comment().starts_with("**Deploying"),
+        "{}",
+        place.comment()
+    );
+    surveys.change_progress(cluster, |progress| progress.began = None);
+    place.has_status("Success: rolled out").await;
 }

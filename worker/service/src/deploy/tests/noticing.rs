@@ -171,6 +171,11 @@ async fn what_a_later_commit_has_rolled_out_needs_nobody() {
     place.reported(&merge, reviewed, back()).await;
     place.reported(&later, reviewed, rolled()).await;
     place.wake(None).await;
-    assert!(place.paper.status().starts_with("Failure: rolled back"));
+    assert!(
+        place
+            .paper
+            .status()
+            .starts_with("Success: rolled out later")
+    );
     assert!(place.notices().is_empty());
 }

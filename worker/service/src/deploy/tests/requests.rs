@@ -249,7 +249,7 @@ async fn a_request_is_held_over_a_restart_and_released_by_who_may_merge() {
     assert_eq!(place.types("alice", "windlass hold").await, None);
     let held = place.paper.status();
     assert!(
-        held.starts_with("Pending: ") && held.contains("on hold by alice"),
+        held.starts_with("Success: ") && held.contains("on hold by alice"),
         "{held}"
     );
     assert!(place.comment().contains("`alice`"), "{}", place.comment());
@@ -276,7 +276,7 @@ async fn whose_rights_are_not_shown_may_hold_and_nothing_else() {
     place.types("hidden", "windlass hold").await;
     let status = place.paper.status();
     assert!(
-        status.starts_with("Pending: ") && status.contains("on hold by hidden"),
+        status.starts_with("Success: ") && status.contains("on hold by hidden"),
         "{status}"
     );
     assert_eq!(place.types("hidden", "windlass release").await, None);
