@@ -96,22 +96,26 @@ routes() { # routes EDGE [KIND SITE URL]...: no other site's backend may get the
 ordinary_requests() { # ordinary_requests URL
     request HEAD "$1" head
     request OPTIONS "$1" 'request OPTIONS'
-    for method in POST PUT PATCH DELETE; do
-        request "$method" "$1" "request $method" 'json {}' "header Origin:${1%"/${1#*://*/}"}"
-    done
-    request upload "$1" http1.1 "data $(printf %090000d 0)" "data $(printf %090000d 0)"
     request websocket "$1" http1.1 'header Connection:Upgrade' 'header Upgrade:websocket' \
         'header Sec-WebSocket-Version:13' 'header Sec-WebSocket-Key:AAAAAAAAAAAAAAAAAAAAAA=='
-    request login "$1?state=$(printf %0900d 0)" "cookie windlass=$(printf %04000d 0)" \
+    request login "$1?state=$(printf %0900d 0)" http1.1 "cookie windlass=$(printf %04000d 0)" \
         'header "Authorization: Bearer windlass"' "$(seq -f 'header X-Windlass-%g:1' 20)"
     request burst "$1?[1-20]" http1.1
+    # Such rules could lead a request with a body around the probe rule.
+    ! grep -qE '^\s*(http-request\s+allow|use_backend\s.*(METH_|method))' /etc/haproxy/haproxy.cfg || return
+    # The body waits, because an answer that overtakes it may be lost in a reset.
+    set -- "$1" http1.1 'header Expect:100-continue' 'expect100-timeout 4' "header Origin:${1%"/${1#*://*/}"}"
+    for method in POST PUT PATCH DELETE; do
+        request "$method" "$@" "request $method" 'json {}'
+    done
+    request upload "$@" "data $(printf %090000d 0)" "data $(printf %090000d 0)"
 }
 
 clients() { # clients EDGE URL
     has_probe_rule || return
     new_visitors "$1"
     # No other method is sent until the probe rule has answered at this very URL.
-    site=$(request GET "$2windlass-probe" | send | awk 'NF == 5 { print $3 }')
+    site=$(request GET "$2windlass-probe" http1.1 | send | awk 'NF == 5 { print $3 }')
     [ -n "$site" ] || return
     ordinary_requests "$2windlass-probe" | send | awk -v url="$2" -v site="$site" '
         BEGIN {
