@@ -201,13 +201,13 @@ fn the_unit_leaves_room_for_the_sandbox(worker: &Node) -> anyhow::Result<()> {
 
 fn commands_work_without_a_checkout(lab: &Lab, worker: &Node) -> anyhow::Result<()> {
     wait_for(worker, "the report's address in the log", || {
-        log(worker).contains("/clusters/demo/rolls/1")
+        log(worker).contains("/clusters/demo/reports/1")
     });
     let run =
         |command: &str| worker.sh(&format!("cd /root; windlass {command} 2>&1; echo exit $?"));
     lab.node("vps1").sh("echo edited >/etc/note/text")?;
     for (command, words) in [
-        ("status", "windlass adopt vps1"),
+        ("status --full", "windlass adopt vps1"),
         ("drift", "/etc/note/text"),
         ("adopt vps1 --yes", "exit 0"),
         ("plan", "Nothing to do"),

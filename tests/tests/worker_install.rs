@@ -2,6 +2,7 @@
 
 mod ci;
 mod fixture;
+mod following;
 mod forge;
 mod on_a_node;
 mod three_workers;

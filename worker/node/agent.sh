@@ -106,6 +106,7 @@ whole='--numeric-owner --acls --xattrs --xattrs-include=*'
 fence='' holder='' cluster='' was='' token='' at='' phase=none base=- target=- combination='' failed='' spared=''
 log_mark=0 quoted='' will_retry='' invitation='' script='' code=0 failed_script='' failed_code='' waits=''
 unset WINDLASS_ROLLBACK
+progress_file=/run/windlass-progress
 
 # ---- Answers and small state -------------------------------------------------------------------------
 
@@ -121,6 +122,13 @@ end() { # end WORD SENTENCE: the answer's last line
 say() { # say SENTENCE: a line in the journal
 	printf '%s %s %s\n' "$(date -u +%Y-%m-%dT%H:%M:%SZ)" "${token:--}" "$*" >>"$root/journal"
 }
+
+progress() { # progress line|action|phase WORDS: for whoever follows the roll. Actions add plain lines, through $WINDLASS_PROGRESS
+	read -r progress_time _ </proc/uptime
+	printf '@\t%s\t%s\t%s\n' "${progress_time%.*}" "$1" "$2" 2>/dev/null >>"$progress_file" || true
+}
+
+trim_progress() { [ -z "$(find "$progress_file" -size +256k 2>/dev/null)" ] || true >"$progress_file"; }
 
 try() { # try WORDS COMMAND…: runs it, and ends with its last words when it fails
 	words=$1
@@ -184,6 +192,7 @@ pointed() { # pointed LINK: sets $got to the digest it leads to, "-" where there
 set_phase() {
 	put "$at/phase" "$1" || return 1
 	phase=$1
+	progress phase "$1"
 	say "$1"
 }
 
@@ -897,10 +906,11 @@ steps() { # steps KIND: runs the turn's commands of this kind in order; says in 
 		[ "$key" = step ] && [ "$kind" = "$1" ] || continue
 		case " $spared" in *" $number "*) continue ;; esac
 		say "$kind $number: $label"
+		progress action "$label"
 		mark_log
 		script=$at/script/$kind-$number
 		# `timeout` holds the lock as long as the step runs, even if this shell is killed; the step does not.
-		WINDLASS_CHANGED=$at/changed timeout -k 5 "$limit" sh -c 'exec 9>&-; exec sh -eu "$1"' step "$script" \
+		WINDLASS_CHANGED=$at/changed WINDLASS_PROGRESS=$progress_file timeout -k 5 "$limit" sh -c 'exec 9>&-; exec sh -eu "$1"' step "$script" \
 			</dev/null >>"$at/log" 2>&1
 		code=$?
 		if [ "$code $kind" = '75 forward' ] && [ "$(head -n 1 "$script")" = '# windlass: once first' ]; then
@@ -989,6 +999,8 @@ go_back() { # go_back REASON: as it was before this attempt. Every part of it ma
 		set_phase stuck
 		return 1
 	}
+	# Only on a worker's own node, and not after a reboot: unloads packet filter rules that still lock the owner out.
+	[ ! -f /run/windlass-access.sh ] || timeout 120 sh /run/windlass-access.sh reopen "${at##*/}" >/dev/null </dev/null
 	[ ! -f "$at/release.old" ] || save "$root/releases/$target/release.json" <"$at/release.old"
 	restore_fence
 	point current "$base" && get "$at/previous" && point previous "${got:--}" && rm -f "$root/confirmed"
@@ -1045,6 +1057,9 @@ failed_back() { # failed_back WHAT: the end of an activation that did not work
 	# A step may have any label.
 	! is_blameless "$what" || what="failed: $what"
 	why=$what
+	# For `windlass status` without a worker, which has only what the nodes store.
+	explained=$({ [ -z "$quoted" ] || quoted_log; } 2>/dev/null | tail -n 1 | grep -a '^error: .*; cause: ' | without_requests | scrub 900)
+	[ -z "$explained" ] || ! grep -qs '^# windlass: finding ' "$failed_script" || why="${what%: exit status *}: ${explained#error: }"
 	[ -z "$waits" ] ||
 		why="cancelled: waits: $1: $(quoted_log | without_requests | scrub_end 16384 | grep -a . | tail -n 1 | cut -c -300)"
 	# `logs` ends here, so that it does not quote the start of the old release.
@@ -1113,8 +1128,8 @@ choose_package() { # choose_package PACKAGE…: sets $got. That a later one is i
 	get "$choice"
 	[ -z "$got" ] || ! is_installed "$got" || return 0
 	if [ -z "$(find /var/lib/apt/lists -maxdepth 1 -name '*_Packages*')" ] || ! with_candidate "$@"; then
-		timeout -k 10 120 apt-get -q -o Acquire::Retries=0 update >"$scratch/apt" 2>&1 9>&-
-		with_candidate "$@" || end failed "apt has none of these packages: $*"
+		apt_update -o Acquire::Retries=0
+		with_candidate "$@" || apt_failed "apt has none of these packages: $*"
 	fi
 	printf '%s\n' "$got" >"$choice"
 }
@@ -1133,19 +1148,28 @@ install_packages() { # install_packages TURN
 		sed -n "s/^.i $tab//p" | sort -u | comm -23 "$scratch/packages" - >"$scratch/missing"
 	[ ! -e "$root/installing" ] || finish_installation
 	[ -s "$scratch/missing" ] || return 0
-	say "installing $(tr '\n' ' ' <"$scratch/missing")"
+	missing=$(xargs <"$scratch/missing")
+	say "installing $missing"
+	progress line "installs $missing"
+	# This waits for another apt before services are held, which would hold that one's too.
+	apt_install "$missing" --download-only || { apt_update; apt_install "$missing" --download-only; } ||
+		apt_failed "installing $missing"
 	# What somebody else has left half done is theirs to finish.
 	ours=yes
 	[ -e "$root/installing" ] || dpkg_is_settled || ours=''
 	put "$root/installing" "$token" || unwritable
 	hold_services || end failed "cannot write $policy"
-	apt_install <"$scratch/missing" || { timeout -k 10 300 apt-get -q update && apt_install <"$scratch/missing"; } >>"$scratch/apt" 2>&1
+	apt_install "$missing"
 	code=$?
 	restore_policy
 	[ -n "$ours" ] && ! dpkg_is_settled || rm -f "$root/installing"
-	[ "$code" = 0 ] && return 0
+	[ "$code" = 0 ] || apt_failed "installing $missing"
+}
+
+apt_failed() { # apt_failed WORDS: a failed update is often why a package is unknown
 	printf 'log\t%s\n' "$(tail -n 20 "$scratch/apt" | scrub_end 16384 | base64 -w 0)"
-	end failed "installing $(tr '\n' ' ' <"$scratch/missing"): $(grep '^E:' "$scratch/apt" | tail -n 2)"
+	errors=$(grep '^E:' "$scratch/apt" | tail -n 2)
+	end failed "$1${errors:+: $errors}${update_error:+; apt-get update: $update_error}"
 }
 
 dpkg_is_settled() { # dpkg's journal is empty, and no package is half way
@@ -1157,14 +1181,34 @@ finish_installation() { # one of ours that was interrupted. If this fails, apt s
 	hold_services || end failed "cannot write $policy"
 	timeout -k 10 900 dpkg --force-confdef --force-confold --configure -a </dev/null 9>&- >"$scratch/apt" 2>&1
 	# What was not unpacked yet, or only half.
-	dpkg_is_settled || apt_install --fix-broken --no-remove </dev/null
+	dpkg_is_settled || apt_install '' --fix-broken --no-remove
 	restore_policy
 	! dpkg_is_settled || rm -f "$root/installing"
 }
 
-apt_install() { # apt_install [OPTION…]: the packages on stdin
-	xargs timeout -k 10 900 apt-get -q -y --no-install-recommends -o DPkg::Lock::Timeout=60 \
-		-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@" install 9>&- >"$scratch/apt" 2>&1
+apt_install() { # apt_install PACKAGES [OPTION…]
+	packages=$1
+	shift
+	# shellcheck disable=SC2086 # a list of names
+	apt_get 900 -y --no-install-recommends -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \
+		"$@" install $packages
+}
+
+apt_update() { # apt_update [OPTION…]: one broken source fails it, while the others may have all that is needed
+	apt_get 300 "$@" update
+	update_error=$(grep -E -m 1 '^(E:|W: Failed)' "$scratch/apt")
+}
+
+# After a first boot, cloud-init and apt-daily hold apt's locks. apt itself can wait only for that of dpkg.
+apt_get() { # apt_get SECONDS ARGUMENT…
+	apt_limit=$1
+	shift
+	until timeout -k 10 "$apt_limit" apt-get -q "$@" </dev/null 9>&- >"$scratch/apt" 2>&1; do
+		apt_lock=$(grep '^E: Could not get lock' "$scratch/apt") || return 1
+		[ -n "${apt_deadline:-}" ] || { say "waiting for apt: $apt_lock"; progress line "waits for another apt to finish"; }
+		[ "$(date +%s)" -lt "${apt_deadline:=$(($(date +%s) + 900))}" ] || return 1
+		sleep 2 9>&-
+	done
 }
 
 # ---- Files with a URL: the release says where, and the manifest gets the digest of what came --------------
@@ -1353,6 +1397,7 @@ is_in() {
 }
 
 job_steps() {
+	trim_progress
 	printed=$at/log
 	# An invitation may be a secret, and stays off the disk.
 	[ "$(of_job kind)" != invite ] || printed=$scratch/printed
@@ -1360,9 +1405,10 @@ job_steps() {
 	true >"$scratch/changed"
 	while IFS=$tab read -r _ number limit label; do
 		say "$name: $label"
+		progress action "$name: $label"
 		mark_log
 		script=$in/script/$number
-		WINDLASS_CHANGED=$scratch/changed timeout -k 5 "$limit" \
+		WINDLASS_CHANGED=$scratch/changed WINDLASS_PROGRESS=$progress_file timeout -k 5 "$limit" \
 			sh -c 'exec 7>&- 8>&- 9>&-; while IFS= read -r own; do export "$own"; done <"$1/variables"; exec sh -eu "$1/script/$2"' \
 			step "$in" "$number" <"$in/input" >>"$printed" 2>>"$at/log"
 		code=$?
@@ -1614,6 +1660,7 @@ verb_stage() { # verb_stage TOKEN
 	verify
 	read_turn "$in/turn"
 	list_secrets || unwritable
+	trim_progress
 	install_packages "$in/turn"
 	fetch_files
 	dress

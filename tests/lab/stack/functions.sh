@@ -90,7 +90,7 @@ outcome_of() {
 # push SUBJECT: commits everything, pushes, and prints the outcome.
 push() {
     local commit
-    git add --all && git commit --quiet --allow-empty --message "$1" && git push --quiet >&2 &&
+    git add --all && git commit --quiet --allow-empty --message "$1" && git push --quiet -o no-wait >&2 &&
         commit=$(git rev-parse HEAD) && eventually 1500 outcome_of "$commit" && outcome_of "$commit"
 }
 

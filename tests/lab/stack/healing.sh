@@ -223,7 +223,7 @@ alerts_were_right() {
     [ "$opened" = "$(expected_alerts "$@")" ] || fail "these alerts opened: $opened"
 }
 
-push_without_waiting() { git add --all && git commit --quiet --message "$1" && git push --quiet; }
+push_without_waiting() { git add --all && git commit --quiet --message "$1" && git push --quiet -o no-wait; }
 push_host_key() { push_without_waiting 'Enter the new host key'; }
 
 has_begun_its_turn() {

@@ -25,6 +25,21 @@ pub(super) fn deploy(owner: &Owner, provider: &Provider<'_>) -> Result<()> {
         "windlass component add stacks databases db-proxy
          sed -i '/^roles:/ s/]/, swarm, galera]/' nodes/vps1.yaml",
     )?;
+    write_files(owner)?;
+    provider.enter(&owner.runs("windlass doctor --dns")?.ended(1).out)?;
+    owner.succeeds(
+        "windlass secret make; windlass check; git add -A
+         git -c user.name=You -c user.email=you@example.org commit -m 'Deploy the shop'",
+    )?;
+    // The image can only be built once this push has installed Docker.
+    owner.succeeds(&format!(
+        "(git push; {} || true; echo; echo ended) >~/pushed 2>&1 </dev/null &",
+        curl(node)
+    ))?;
+    finish(owner, node)
+}
+
+pub(super) fn write_files(owner: &Owner) -> Result<()> {
     for (path, text) in manual::example_files("applications") {
         // The image is not private.
         if !path.starts_with("registries/") {
@@ -34,14 +49,30 @@ pub(super) fn deploy(owner: &Owner, provider: &Provider<'_>) -> Result<()> {
             owner.write(&path, &text)?;
         }
     }
-    provider.enter(&owner.runs("windlass doctor --dns")?.ended(1).out)?;
-    owner.succeeds(
-        "windlass secret make; windlass check; git add -A
-         git -c user.name=You -c user.email=you@example.org commit -m 'Deploy the shop'; git push",
-    )?;
+    Ok(())
+}
+
+/// After the push: publishes the image, and uses the shop.
+pub(super) fn finish(owner: &Owner, node: &Node) -> Result<()> {
     until(owner, "Swarm is up", || node.sh("docker node ls").is_ok())?;
     publish_image(owner, node)?;
     await_shop(owner, node)?;
+    let pushed = owner.succeeds(
+        "timeout 300 sh -c 'until grep -qx ended ~/pushed; do sleep 1; done'; cat ~/pushed",
+    )?;
+    if pushed.out.contains("not everything serves") {
+        // Building it took so long that an alert opened.
+        pushed.names(&["cannot be pulled"]);
+    } else {
+        pushed.names(&[
+            "pulling shop",
+            "shop: running migrate",
+            "Rolled out",
+            "https://shop.example.org",
+            "1.4.2 on vps1",
+        ]);
+        node.sh("! journalctl -u windlass | grep 'alert: '")?;
+    }
 
     owner.succeeds(&format!("{}/first --data ''", curl(node)))?;
     let rows = node.sh("mariadb -NBe 'SELECT name FROM shop.visits'")?;

@@ -131,11 +131,9 @@ fn status_and_retry_reach_the_worker(owner: &Owner) -> Result<()> {
             .arg("push")
             .current_dir(cluster.checkout()),
     )?;
-    push.ended(0).names(&["remote: demo"]);
+    push.ended(0).names(&["remote: Rolled back"]);
     let status = owner.until(&["status"], "windlass retry demo")?;
-    status
-        .ended(1)
-        .names(&["worker's mirror", "nobody objects"]);
+    status.ended(1).names(&["status --full", "nobody objects"]);
     owner.deployed("first", &NODES)?;
     node.sh("rm /run/objection")?;
     cluster.says(&["retry", "demo"])?.ended(0);

@@ -1,8 +1,10 @@
 //! One worker grows to three with RabbitMQ, and then each node is lost in turn.
 
+use std::process::Command;
 use std::time::Instant;
 
 use anyhow::{Context as _, Result};
+use windlass_tests::cluster::Said;
 use windlass_tests::lab::wait_until;
 
 use super::fixture::{Owner, PATIENCE};
@@ -18,7 +20,10 @@ fn a_push_deploys_after_the_loss_of_any_node() -> Result<()> {
     add_broker(&owner)?;
     owner.install(&NODES)?.ended(0);
     owner.commit_note("three")?;
-    cluster.git(&["push"])?;
+    let mut git = Command::new("git");
+    let push = Said::of(git.arg("push").current_dir(cluster.checkout()))?;
+    println!("{push}");
+    push.ended(0).names(&["vps2  runs", "Rolled out"]);
     owner.deployed("three", &NODES)?;
 
     for lost in NODES {

@@ -11,6 +11,7 @@ pub mod compat;
 mod component;
 mod diff;
 mod doctor;
+mod doctor_delegation;
 mod doctor_dns;
 mod drift;
 mod drill;
@@ -53,6 +54,7 @@ mod stop;
 mod taken_commit;
 mod task;
 mod typed;
+mod wait;
 mod worker;
 mod worker_checkout;
 
@@ -115,6 +117,16 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
 }
 
 fn run(cli: CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::Result<ExitCode> {
+    if let ProgramCommand::Status(args) = &cli.command
+        && args.wait
+    {
+        return wait::run(&cli.global, output, args.rev.as_deref());
+    }
+    if let ProgramCommand::Status(args) = &cli.command
+        && let Some(exit) = status::from_worker(&cli.global, output, files, args)?
+    {
+        return Ok(exit.into());
+    }
     let mirror = WorkerCheckout::find(&cli.global, cli.command.mirror_purpose(), output)?;
     let session = &match &mirror {
         Some(mirror) => Session::of_worker(mirror, output),
@@ -178,6 +190,7 @@ fn run_here(
         ProgramCommand::Retry { cluster, config } => {
             worker::retry(output, &config.config, &cluster)
         }
+        ProgramCommand::Accept { commit, config } => worker::accept(output, &config.config, commit),
         ProgramCommand::AcceptRewind {
             cluster,
             commit,
@@ -210,14 +223,16 @@ async fn on_checkout(
             diff::run(session, files, base.as_deref(), head.as_deref()).await
         }
         ProgramCommand::Plan { what, diff } => plan::plan(session, what, *diff).await,
-        ProgramCommand::Roll { what, yes } => roll::roll(session, what, *yes).await,
+        ProgramCommand::Roll { what, accept, yes } => {
+            roll::roll(session, what, *accept, *yes).await
+        }
         ProgramCommand::Rollback { nodes, yes } => rollback::run(session, nodes, *yes).await,
         ProgramCommand::Bootstrap {
             component,
             node,
             confirm,
         } => recovery::bootstrap(session, component, node, confirm.as_deref()).await,
-        ProgramCommand::Status => status::run(session, files).await,
+        ProgramCommand::Status(args) => status::run(session, files, args).await,
         ProgramCommand::Drift => drift::run(session).await,
         ProgramCommand::Adopt {
             node,

@@ -48,10 +48,9 @@ impl WorkerCheckout {
         purpose: Option<MirrorUse>,
         output: &Output,
     ) -> anyhow::Result<Option<Self>> {
-        let path =
-            env::var_os("WINDLASS_CONFIG").map_or_else(|| SERVICE_CONFIG.into(), PathBuf::from);
-        let applies = || !has_checkout(global) && path.try_exists().unwrap_or(true);
-        let Some(purpose) = purpose.filter(|_| applies()) else {
+        let Some((purpose, path)) =
+            purpose.and_then(|purpose| Some((purpose, config_path(global)?)))
+        else {
             return Ok(None);
         };
         let found = Self::open(global, &path, purpose, output);
@@ -117,7 +116,13 @@ impl Drop for WorkerCheckout {
     }
 }
 
-fn has_checkout(global: &Global) -> bool {
+/// The configuration of this machine's worker, unless the command works on a checkout.
+pub(super) fn config_path(global: &Global) -> Option<PathBuf> {
+    let path = env::var_os("WINDLASS_CONFIG").map_or_else(|| SERVICE_CONFIG.into(), PathBuf::from);
+    (!has_checkout(global) && path.try_exists().unwrap_or(true)).then_some(path)
+}
+
+pub(super) fn has_checkout(global: &Global) -> bool {
     let here = env::current_dir().unwrap_or_default();
     global.repo != Path::new(".")
         || here
@@ -148,7 +153,7 @@ fn become_worker(config: &Path, state: &Path) -> anyhow::Result<()> {
     Err(error).context("cannot run setpriv (Debian package util-linux)")
 }
 
-fn cluster(config: &Config) -> anyhow::Result<&ClusterConfig> {
+pub(super) fn cluster(config: &Config) -> anyhow::Result<&ClusterConfig> {
     match (env::var("WINDLASS_CLUSTER"), config.clusters.as_slice()) {
         (Ok(name), _) => config.cluster(&name),
         (_, [only]) => Ok(&only.value),

@@ -5,6 +5,8 @@ mod buttons;
 #[cfg(test)]
 mod fixture;
 #[cfg(test)]
+mod following;
+#[cfg(test)]
 mod git_https;
 #[cfg(test)]
 mod git_ssh;

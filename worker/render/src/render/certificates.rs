@@ -99,7 +99,7 @@ pub(super) fn missing(inputs: &Inputs<'_>, bundle: &Bundle, offered: &Offered) -
                 Some(secret) => unknown(secret, materials),
                 None if certificate.acme.is_some() => (
                     format!("only the worker orders and stores the certificate `{name}`"),
-                    "push the commit: the worker rolls it, and orders the certificate if it has none yet".to_owned(),
+                    "push the commit: the worker rolls it, and orders the certificate if it has none yet; if the worker is down, see `windlass help recovery`".to_owned(),
                 ),
                 None => (
                     message,
@@ -121,6 +121,20 @@ pub(super) fn missing(inputs: &Inputs<'_>, bundle: &Bundle, offered: &Offered) -
     let folders = folders.filter(|folder| present.contains(folder.name().as_str()));
     missing.extend(missing_secrets(inputs, &Vec::from_iter(folders), offered));
     missing
+}
+
+/// Of what the bundle lacks, all but the certificates that the worker orders: no checkout ever has those.
+pub(super) fn needing_action(inputs: &Inputs<'_>, bundle: &Bundle) -> Vec<Finding> {
+    let certificates = inputs.model.certificates.values();
+    let ordered: BTreeSet<_> = certificates
+        .filter(|certificate| certificate.acme.is_some() && certificate.secret.is_none())
+        .map(|certificate| certificate.whole())
+        .collect();
+    let mut findings = bundle.incomplete.clone();
+    findings.retain(|finding| {
+        finding.component.is_some() || finding.at.as_ref().is_none_or(|at| !ordered.contains(at))
+    });
+    findings
 }
 
 fn missing_secrets(inputs: &Inputs<'_>, folders: &[&Folder], offered: &Offered) -> Vec<Finding> {

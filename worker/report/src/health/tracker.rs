@@ -7,6 +7,7 @@ use jiff::{SignedDuration, Timestamp, Zoned};
 use windlass_model::ids::NodeName;
 
 use super::diagnosis::{AlertDelay, Diagnosis, HealthReport};
+use super::sites::SiteStatus;
 use super::state::HealthState;
 use crate::report::alert::{Alert, AlertKey};
 use crate::report::message::Text;
@@ -146,11 +147,24 @@ impl AlertTracker {
         }
     }
 
+    /// A step that reports progress, such as a long download, may take its time.
+    pub fn progressed(&mut self, at: Timestamp) {
+        for tracked in self.alerts.values_mut() {
+            tracked.progressed_at = tracked.progressed_at.max(at);
+        }
+    }
+
     /// Whether members are bootstrapping or joining, and no other alert is about to open at once.
     pub fn only_awaits_members(&self) -> bool {
         let present = || self.alerts.values().filter(|it| it.is_present);
         present().any(|it| it.diagnosis.is_converging())
             && present().all(|it| it.is_open || it.diagnosis.delay != AlertDelay::None)
+    }
+
+    /// Whether the site fails only because a deployment has not reached it yet.
+    pub fn is_deploying(&self, site: &SiteStatus) -> bool {
+        let mut tracked = self.alerts.values();
+        tracked.any(|it| it.is_present && !it.is_open && it.diagnosis.deploys(site))
     }
 
     /// Whether another check could soon open or end an alert.
@@ -286,6 +300,7 @@ mod tests {
                     Message::new(Level::Attention, "It fails."),
                 )
             },
+            progress: None,
             delay,
             roots: [root.clone()].into(),
             faults: faults.clone(),

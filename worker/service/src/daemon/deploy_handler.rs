@@ -19,6 +19,7 @@ use crate::deploy::drift::DriftStatus;
 use crate::deploy::fleet::Fleet;
 use crate::deploy::reconciler::{EventResult, Reconciler};
 use crate::pipeline::error::EventError;
+use crate::roll::progress::DeployProgress;
 
 pub(super) struct DeployHandler<F> {
     pub(super) reconciler: Reconciler<F>,
@@ -36,6 +37,8 @@ pub(super) struct DeployHandler<F> {
     pub(super) rolled_out: watch::Sender<Option<RolledOut>>,
     /// Held for an event, or for a step of a member.
     pub(super) rolling: Mutex<()>,
+    /// Has a receiver for each `git push` or `status --wait` that follows a commit.
+    pub(super) followers: watch::Sender<()>,
     last_pass: parking_lot::Mutex<Option<LastPass>>,
 }
 
@@ -57,6 +60,7 @@ impl<F: Fleet> DeployHandler<F> {
             moved,
             rolled_out: watch::Sender::new(None),
             rolling: Mutex::new(()),
+            followers: watch::Sender::new(()),
             last_pass: parking_lot::Mutex::new(None),
         }
     }
@@ -69,6 +73,29 @@ impl<F: Fleet> DeployHandler<F> {
         };
         let head = self.reconciler.pipeline.source.fetch_once().await;
         head.is_ok_and(|head| head == pass.commit)
+    }
+
+    pub(super) fn change_progress(&self, change: impl FnOnce(&mut DeployProgress)) {
+        let surveys = self.reconciler.roller.live.surveys();
+        surveys.change_progress(&self.reconciler.cluster, change);
+    }
+
+    async fn run(&self, event: &Event) -> Result<EventResult, EventError> {
+        self.change_progress(|progress| {
+            progress.has_event = true;
+            if event.kind != EventKind::Turn {
+                progress.begin_event();
+            }
+        });
+        let result = self.reconciler.run(event).await;
+        self.change_progress(|progress| {
+            progress.has_event = false;
+            progress.activity = result
+                .as_ref()
+                .err()
+                .map(|error| format!("postponed: {error}"));
+        });
+        result
     }
 
     pub(super) async fn recover(&self) {
@@ -98,7 +125,7 @@ impl<F: Fleet> Handler for DeployHandler<F> {
         }
         let _no_step = self.rolling.lock().await;
         let started = Timestamp::now();
-        match self.reconciler.run(&event).await {
+        match self.run(&event).await {
             Ok(EventResult { report, then }) => {
                 if let Some(report) = report {
                     if event.kind == EventKind::Moved {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use jiff::Timestamp;
 use tokio::sync::Mutex;
@@ -31,7 +32,7 @@ use super::heap;
 use super::history_digest::HistoryDigest;
 use super::rolled_commit::{LoadedCommit, RolledCommit};
 use crate::deploy::fleet::{Fleet as _, SshFleet};
-use crate::health::{HealthCheck, hand_changes, node_system};
+use crate::health::{HealthCheck, hand_changes, node_system, probe_visitors};
 use crate::members::Wanted;
 use crate::periodic::PeriodicTask;
 use crate::roll::cluster_survey::{
@@ -62,8 +63,12 @@ pub(super) struct HealthMonitor {
     health: HealthHistory,
     defined: Option<Definitions>,
     due: Instant,
+    /// Of the next probe of the sites during a roll.
+    sites_due: Instant,
     /// The latest report at the last check.
     checked_after: Option<i64>,
+    /// The last request for a check, by a deployment or its follower.
+    checked_for: Timestamp,
 }
 
 /// What a commit says about the nodes, with connections that stay between checks.
@@ -90,14 +95,28 @@ impl PeriodicTask for HealthMonitor {
         let rolling = reconciler.roller.live.trace(&reconciler.cluster);
         commits.extend(rolling.map(|trace| trace.commit.clone()));
         self.credit(commits).await;
-        let is_news = self.checked_after != self.history.stored_last;
+        let progress = self.surveys.progress(&reconciler.cluster);
+        if progress.began.is_some() {
+            self.health.tracker.progressed(progress.advanced);
+        }
+        let is_news = self.checked_after != self.history.stored_last
+            || self.checked_for != progress.check_from;
         if self.is_busy() {
             self.health.tracker.interrupt(now);
+            if Instant::now() >= self.sites_due {
+                let began = Instant::now();
+                Box::pin(self.probe_sites()).await;
+                self.sites_due =
+                    Instant::now() + RECHECK_INTERVAL.max(began.elapsed() * REST_FACTOR);
+            }
         } else if is_news || Instant::now() >= self.due {
             self.define().await?;
             self.checked_after = self.history.stored_last;
+            self.checked_for = progress.check_from;
             let began = Instant::now();
-            let mut delay = Box::pin(self.check(now)).await.unwrap_or(RECHECK_INTERVAL);
+            let mut delay = Box::pin(self.check(now.max(self.checked_for)))
+                .await
+                .unwrap_or(RECHECK_INTERVAL);
             if self.health.tracker.only_awaits_members() {
                 delay = delay.max(began.elapsed() * REST_FACTOR);
             }
@@ -130,7 +149,9 @@ impl HealthMonitor {
             history: HistoryDigest::default(),
             defined: None,
             due: Instant::now(),
+            sites_due: Instant::now(),
             checked_after: None,
+            checked_for: Timestamp::UNIX_EPOCH,
         }
     }
 
@@ -222,6 +243,31 @@ impl HealthMonitor {
         })
     }
 
+    /// Visitors notice an outage during a roll too. This probes the sites of the last check, and
+    /// runs nothing on the nodes.
+    async fn probe_sites(&mut self) {
+        let reconciler = &self.deployer.reconciler;
+        let (_, details) = self.surveys.with_details(&reconciler.cluster);
+        let (Some(defined), Some(last)) = (&self.defined, details.health) else {
+            return;
+        };
+        let probes = Probes {
+            nodes: &*defined.nodes,
+            prober: &*reconciler.roller.fleet.prober,
+        };
+        let rendered = self.history.is_settled().then_some(&defined.site_gates);
+        let mut facts = last.facts.clone();
+        (facts.zones, facts.sites) =
+            probe_visitors(&probes, &facts.topology, &facts.observed, rendered, None)
+                .boxed()
+                .await;
+        let snapshot = self.health.record(facts, Timestamp::now()).await;
+        self.surveys
+            .change_with_details(&reconciler.cluster, |_, details| {
+                details.health = Some(Arc::new(snapshot))
+            });
+    }
+
     /// Which commit the nodes run, and their drift.
     async fn survey(
         &self,
@@ -302,9 +348,14 @@ impl HealthMonitor {
         });
         if let Some((topology, wanted)) = loading.await? {
             let nodes = reconciler.roller.fleet.nodes(&topology.model);
+            let nodes = Arc::new(nodes.context("cannot set up ssh")?);
+            self.surveys
+                .change_with_details(&reconciler.cluster, |_, details| {
+                    details.logs = Some(Arc::<Nodes>::downgrade(&nodes));
+                });
             self.defined = Some(Definitions {
                 commit: commit.to_owned(),
-                nodes: Arc::new(nodes.context("cannot set up ssh")?),
+                nodes,
                 topology: Arc::new(topology),
                 wanted,
                 rendering: None,

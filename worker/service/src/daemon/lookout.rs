@@ -10,7 +10,7 @@ use jiff::{Timestamp, Zoned};
 use tokio::sync::Mutex;
 use windlass_adapters::node::Nodes;
 use windlass_engine::members::{Machines, Standing};
-use windlass_model::ids::{ClusterName, ComponentName};
+use windlass_model::ids::ComponentName;
 use windlass_model::model::Model;
 use windlass_report::report;
 
@@ -34,6 +34,8 @@ pub(super) struct Lookout {
     /// The connections to the nodes of the known commit.
     nodes: Option<Nodes>,
     memory: Memory,
+    /// A step has succeeded since there was last nothing to do.
+    has_stepped: bool,
     /// The sentences that were logged last.
     told: BTreeMap<ComponentName, String>,
 }
@@ -51,6 +53,7 @@ impl Lookout {
             looks: None,
             nodes: None,
             memory: Memory::beside_health_monitor(querying),
+            has_stepped: false,
             told: BTreeMap::new(),
         }
     }
@@ -66,9 +69,8 @@ impl Lookout {
         if self.commit.as_ref() != Some(&commit.id) {
             self.memory.forget_failures();
             (self.commit, self.nodes) = (Some(commit.id), None);
-            if self.looks.is_none() {
-                self.publish(&Round::default());
-            }
+            // The health monitor must forget the failures too.
+            self.publish(&Round::default());
         }
     }
 
@@ -94,13 +96,13 @@ impl Lookout {
             machines: &Machines::from_model(model),
             wanted: Some(wanted),
             rolling: &self.deployer.rolling,
-            listener: &Log(&reconciler.cluster),
+            listener: &Log(&self.deployer),
         };
         Ok(Some(keeper.round(&mut self.memory).await))
     }
 
     /// For the health monitor, which cannot see on the nodes which steps failed.
-    fn publish(&self, round: &Round) {
+    fn publish(&mut self, round: &Round) {
         let reconciler = &self.deployer.reconciler;
         let surveys = reconciler.roller.live.surveys();
         let (cluster, now) = (&reconciler.cluster, Timestamp::now());
@@ -108,6 +110,17 @@ impl Lookout {
             true => surveys.put_some_standings(cluster, &round.standings, now),
             false => surveys.put_standings(cluster, &round.standings, now),
         }
+        self.has_stepped |= round.changed;
+        let is_over = !round.is_busy && std::mem::take(&mut self.has_stepped);
+        surveys.change_progress(cluster, |progress| {
+            if progress.has_step && !round.changed && !progress.has_event {
+                progress.activity = None;
+            }
+            progress.has_step &= round.changed;
+            if is_over {
+                progress.check_from = now;
+            }
+        });
     }
 
     fn is_rolling(&self) -> bool {
@@ -158,19 +171,33 @@ impl PeriodicTask for Lookout {
     }
 }
 
-struct Log<'a>(&'a ClusterName);
+struct Log<'a>(&'a DeployHandler<SshFleet>);
 
 impl Listener for Log<'_> {
     fn begins(&self, component: &ComponentName, step: &str) {
-        tracing::info!(cluster = %self.0, %component, "{component}: {step}");
+        tracing::info!(cluster = %self.0.reconciler.cluster, %component, "{component}: {step}");
+        self.0.change_progress(|progress| {
+            (progress.has_step, progress.activity) = (true, Some(format!("{component}: {step}")));
+        });
     }
 
     fn done(&self, component: &ComponentName, step: &str) {
-        tracing::info!(cluster = %self.0, %component, "{component}: {step}");
+        tracing::info!(cluster = %self.0.reconciler.cluster, %component, "{component}: {step}");
+        self.0.change_progress(|progress| {
+            progress.is_retrying = false;
+            progress.add_line(format!("{component}: {step}"), Timestamp::now());
+        });
     }
 
     fn failed(&self, component: &ComponentName, step: &str, why: &str) {
         let why = short(why);
-        tracing::warn!(cluster = %self.0, %component, step, why, "a step failed, and is retried later");
+        tracing::warn!(cluster = %self.0.reconciler.cluster, %component, step, why, "a step failed, and is retried later");
+        self.0.change_progress(|progress| {
+            progress.is_retrying = true;
+            progress.add_line(
+                format!("{component}: not done: {step}: {why}"),
+                Timestamp::now(),
+            );
+        });
     }
 }

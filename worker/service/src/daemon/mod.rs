@@ -4,6 +4,7 @@
 pub mod certificates;
 mod deploy_handler;
 mod dns_survey;
+pub mod follow;
 pub mod forge_setup;
 pub mod health;
 mod health_history;
@@ -23,6 +24,7 @@ mod rolled_commit;
 mod rolling_tasks;
 mod run;
 mod shutdown;
+pub mod status_socket;
 mod systemd;
 mod waiting_roll;
 mod watcher;

@@ -25,6 +25,7 @@ use windlass_adapters::store::Store;
 
 use super::deploy_handler::{DeployHandler, DriftHandler};
 use super::dns_survey::DnsSurvey;
+use super::follow::task::ProgressTask;
 use super::health_monitor::HealthMonitor;
 use super::lookout::Lookout;
 use super::operator_requests::DATABASE;
@@ -33,7 +34,7 @@ use super::rolled_commit::RolledCommitTask;
 use super::rolling_tasks::RollingTaskScheduler;
 use super::systemd::{notify, watchdog};
 use super::watcher::{Pace, Watcher};
-use super::{certificates, keys, pull_requests, queues, shutdown, webhooks};
+use super::{certificates, keys, pull_requests, queues, shutdown, status_socket, webhooks};
 use crate::acme;
 use crate::certificates::StatusCache;
 use crate::certificates::monitor::CertificateMonitor;
@@ -92,9 +93,10 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
             source, materials, ..
         } = &deployer.reconciler.pipeline;
         sources.add(&cluster.name, source.clone(), materials.clone());
-        deployers.push((cluster, Arc::new(deployer)));
+        deployers.push(Arc::new(deployer));
     }
-    for (_, deployer) in &deployers {
+    start_progress(&config, &api, &deployers, &mut driver)?;
+    for deployer in &deployers {
         // An unfinished roll comes before new events. If this fails, the first event retries it.
         deployer.recover().await;
     }
@@ -102,7 +104,7 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
         return shutdown::join(&mut driver.tasks, &stop).await;
     }
     let mut handlers = HandlerRegistry::default();
-    for (cluster, deployer) in deployers {
+    for (cluster, deployer) in config.clusters.iter().zip(deployers) {
         let drift = DriftHandler(Arc::clone(&deployer));
         handlers.on(&cluster.name, EventKind::Probe, drift);
         if let Some(poller) =
@@ -131,6 +133,25 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
     notify(&[NotifyState::Ready, NotifyState::Status("watching")]);
     tracing::info!(clusters = config.clusters.len(), "the worker is ready");
     shutdown::join(&mut driver.tasks, &stop).await
+}
+
+/// Before a roll is resumed, so that it can be followed.
+fn start_progress(
+    config: &Config,
+    api: &Arc<Api>,
+    deployers: &[Arc<DeployHandler<SshFleet>>],
+    driver: &mut PeriodicDriver,
+) -> anyhow::Result<()> {
+    for (cluster, deployer) in config.clusters.iter().zip(deployers) {
+        let manager = config
+            .acme
+            .as_ref()
+            .map(|_| certificates::manager_for(config, cluster, &api.store));
+        let task = ProgressTask::new(Arc::clone(api), Arc::clone(deployer), manager.transpose()?);
+        driver.spawn(Some(&cluster.name), task);
+    }
+    status_socket::start(&config.state, api, deployers.into(), driver);
+    Ok(())
 }
 
 fn start_housekeeping(api: &Arc<Api>, driver: &mut PeriodicDriver) {

@@ -44,7 +44,13 @@ pub(super) async fn compare<N>(
         };
         DriftStatus::AsKnown { behind }
     } else {
-        DriftStatus::Differs(format!("{} would be new", outcome.word()))
+        DriftStatus::Differs(format!(
+            "the last report is out of date: {}",
+            match outcome {
+                Outcome::Unchanged { .. } => "no node needs a change",
+                _ => "the commit is refused",
+            }
+        ))
     };
     store(compared, reports).await
 }

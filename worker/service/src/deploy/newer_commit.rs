@@ -92,6 +92,11 @@ impl NewerCommitWatch {
         self.seen.notified().await;
     }
 
+    /// Has the branch polled, as when a roll finds a newer commit.
+    pub(crate) fn poll_now(&self) {
+        self.seen.notify_one();
+    }
+
     pub(super) async fn woken(&self) {
         self.woken.notified().await;
     }

@@ -3,16 +3,19 @@
 
 use std::sync::{Arc, OnceLock};
 
+use jiff::Timestamp;
 use windlass_engine::plan::Plan;
 use windlass_engine::regression::ComparisonWarning;
 use windlass_engine::roll::{AttemptStatus, JournalEntry, RollEvent, RollState, TurnAction};
 use windlass_model::fence::{Claim, generation};
 use windlass_model::ids::{ClusterName, NodeName, short_commit};
+use windlass_report::report::message::Text;
 use windlass_report::report::{failure, progress};
 
 use super::newer_commit::NewerCommitWatch;
 use super::report::short;
 use crate::roll::live_status::LiveStatus;
+use crate::roll::progress::{DeployProgress, TurnActivity};
 use crate::roll::{AwaitedGate, Observer};
 
 pub(super) struct DeployObserver {
@@ -23,10 +26,13 @@ pub(super) struct DeployObserver {
 }
 
 impl Observer for DeployObserver {
-    fn happened(&self, plan: &Plan, _: &RollState, entry: &JournalEntry) {
+    fn happened(&self, plan: &Plan, state: &RollState, entry: &JournalEntry) {
         self.newer_commit.stalls(false);
         self.cluster.get_or_init(|| plan.cluster.clone());
         self.live.note(plan, entry);
+        self.live.surveys().change_progress(&plan.cluster, |shown| {
+            show(shown, plan, state, &entry.event)
+        });
         log(plan, &entry.event);
     }
 
@@ -36,6 +42,14 @@ impl Observer for DeployObserver {
         }
         if let Some(cluster) = self.cluster.get() {
             let words = gate.map(|own| progress::waits_for(node, own.node, own.label, own.seen));
+            let surveys = self.live.surveys();
+            let activity = Some(format!(
+                "{node}  {}",
+                words.as_deref().unwrap_or("must stay healthy")
+            ));
+            if surveys.progress(cluster).activity != activity {
+                surveys.change_progress(cluster, |shown| shown.activity = activity);
+            }
             self.live.awaits(cluster, node, words);
         }
     }
@@ -50,6 +64,45 @@ impl Observer for DeployObserver {
 
     fn stalls(&self, stalls: bool) {
         self.newer_commit.stalls(stalls);
+    }
+}
+
+/// The lines of `windlass roll`, for those who follow the roll.
+fn show(shown: &mut DeployProgress, plan: &Plan, state: &RollState, event: &RollEvent) {
+    use TurnAction::{Activate, Drain, Rollback, Stage, Undrain};
+    let now = Timestamp::now();
+    let line = |node: Option<&NodeName>, words: String| match node {
+        Some(node) => format!("{node}  {words}"),
+        None => words,
+    };
+    if matches!(event, RollEvent::Opened { .. } | RollEvent::Resumed) && !plan.turns.is_empty() {
+        let commit = Text::commit(&plan.commit, &plan.subject).plain();
+        shown.add_line(format!("rolling out {commit}"), now);
+        shown.turns.clear();
+    }
+    if let Some((node, text)) = progress::finished(plan, state, event) {
+        shown.add_line(line(node, text.plain()), now);
+    }
+    if let Some((node, words)) = progress::running(plan, event) {
+        shown.add_line(line(node, words), now);
+    } else if let Some((node, words)) = progress::awaited(state, event) {
+        shown.set_activity(line(node, words), now);
+    }
+    if let Some(node) = event.node() {
+        let is_working = matches!(
+            event,
+            RollEvent::Begun {
+                act: Stage | Drain | Activate | Undrain | Rollback,
+                ..
+            }
+        );
+        shown.turns.insert(
+            node.clone(),
+            TurnActivity {
+                since: now,
+                is_working,
+            },
+        );
     }
 }
 

@@ -8,6 +8,7 @@ use windlass_report::report::message::{Level, Message, Text};
 use windlass_report::report::node_list::{part, part_with_verb, with_verb};
 use windlass_report::report::status;
 
+use super::deployment;
 use super::gather::ClusterOverview;
 use super::known::KnownCluster;
 use crate::roll::survey_details::RollbackTurn;
@@ -83,10 +84,19 @@ pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
     let alert = worst.filter(is_first);
     let (mark, message) = match (alert, &known.rolling) {
         (Some(own), _) => (StateMark::of_alert(own), own.message.clone()),
-        (None, Some(trace)) => rolling(trace),
+        (None, Some(trace)) => {
+            let (mark, mut message) = rolling(trace);
+            message
+                .about
+                .extend(deployment::activity(known).filter(|_| trace.awaited.is_none()));
+            (mark, message)
+        }
         (None, None) => match &known.details.rollback {
             Some(turn) => (StateMark::Busy, taking_back(turn)),
-            None => with_health(known, at_rest(known)),
+            None => match deployment::in_progress(known) {
+                Some(message) => (StateMark::Busy, message),
+                None => with_health(known, at_rest(known)),
+            },
         },
     };
     ClusterHeadline {
@@ -152,7 +162,7 @@ fn with_health(known: &KnownCluster, (mark, rolled): (StateMark, Message)) -> (S
         .filter(|tracked| tracked.is_present)
         .map(|tracked| &tracked.diagnosis);
     if let Some(worst) = present.min_by_key(|found| (found.is_converging(), !found.alert.urgent)) {
-        let mut message = worst.alert.message.clone();
+        let mut message = worst.pending().message;
         message.steps.clear();
         let mark = if worst.is_converging() {
             StateMark::Busy

@@ -6,14 +6,15 @@ use std::collections::BTreeSet;
 use jiff::Zoned;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::observed::{Attempt, AttemptPhase, NodeState, Observed};
-use windlass_engine::outcome::Outcome;
+use windlass_engine::outcome::{Outcome, OutcomeExt as _};
 use windlass_model::fence::generation;
 use windlass_model::finding::Severity;
 use windlass_model::ids::NodeName;
-use windlass_report::report::message::{Message, Step, Text};
+use windlass_report::preview::repeats;
+use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_report::report::roll::{self, RollSubject};
 use windlass_report::report::rollback::TakenCommit;
-use windlass_report::report::status::{LastRoll, RolledBy};
+use windlass_report::report::status::{LastRoll, RolledBy, is_stuck, shows_rollback};
 use windlass_report::report::times::when;
 
 /// How the holder of a fence is named that a command took.
@@ -24,7 +25,12 @@ const MOST_ERRORS: usize = 5;
 /// The outcome in the words of `roll`, while the nodes are as it left them and not as they should
 /// be.
 pub fn last_roll(report: &Report, observed: &Observed) -> Option<LastRoll> {
+    let waits = report.outcome.waits_for_action();
     let nodes: BTreeSet<NodeName> = match &report.outcome {
+        // The worker's retries leave no further reports.
+        _ if waits && roller(observed) == RolledBy::Worker && !is_by_hand(report) => {
+            BTreeSet::new()
+        }
         Outcome::RolledBack { .. } if !is_outdated(report, observed) => BTreeSet::new(),
         Outcome::Stuck { nodes, .. } if !is_outdated(report, observed) => {
             let mut stuck = nodes.iter().map(|stuck| &stuck.node);
@@ -35,12 +41,36 @@ pub fn last_roll(report: &Report, observed: &Observed) -> Option<LastRoll> {
         }
         _ => return None,
     };
-    let message = match report.trigger.as_str() {
+    let mut message = match report.trigger.as_str() {
         "rollback" => TakenCommit::default().message(&report.outcome),
         "roll" | "adopt" | "resumed" => outcome(report, observed, RolledBy::Person),
         _ => outcome(report, observed, RolledBy::Worker),
     };
+    if waits {
+        message.level = Level::Trouble;
+    }
     Some(LastRoll { message, nodes })
+}
+
+/// A refused push is newer than any rollback that the nodes remember.
+pub fn refused_push(report: &Report, observed: &Observed) -> Option<LastRoll> {
+    let is_news = refusal(report).is_some()
+        && !(is_by_hand(report) || report.commit.is_empty() || repeats(&report.outcome))
+        && !observed.states().any(is_stuck);
+    is_news.then(|| {
+        let mut message = outcome(report, observed, RolledBy::Worker);
+        if shows_rollback(observed) {
+            message.level = Level::Trouble;
+        }
+        LastRoll {
+            message,
+            nodes: BTreeSet::new(),
+        }
+    })
+}
+
+fn is_by_hand(report: &Report) -> bool {
+    matches!(report.trigger.as_str(), "roll" | "adopt")
 }
 
 fn outcome(report: &Report, observed: &Observed, by: RolledBy) -> Message {
@@ -101,7 +131,7 @@ pub(super) fn is_over(state: &NodeState) -> bool {
     })
 }
 
-pub(super) fn went_back(state: &NodeState) -> bool {
+pub(crate) fn went_back(state: &NodeState) -> bool {
     turn(state).is_some_and(|turn| turn.phase == AttemptPhase::RolledBack)
 }
 
@@ -126,8 +156,7 @@ fn is_outdated(report: &Report, observed: &Observed) -> bool {
         return false;
     };
     // A worker may have rendered a node's files for an earlier commit, which the node then names.
-    let by_hand = matches!(report.trigger.as_str(), "roll" | "adopt");
-    let commit = Some(report.commit.as_str()).filter(|_| by_hand);
+    let commit = Some(report.commit.as_str()).filter(|_| is_by_hand(report));
     let changed = |(state, left): &(&NodeState, Left)| !is_left(state, *left, commit);
     let later = |state: &NodeState| turn(state).is_some_and(|turn| generation(turn.fence) > own);
     touched.iter().any(changed) || observed.states().any(later)

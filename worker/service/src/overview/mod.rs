@@ -3,6 +3,7 @@
 
 pub mod compat;
 pub mod dead_events;
+pub(crate) mod deployment;
 mod gather;
 pub(crate) mod headline;
 pub(crate) mod known;
@@ -11,6 +12,7 @@ mod of_nodes;
 pub(crate) mod of_reports;
 pub(crate) mod of_services;
 pub(crate) mod paths;
+pub mod short_status;
 
 pub(crate) use gather::ClusterOverview;
 

@@ -15,6 +15,7 @@ use windlass_report::report::drift::HandChange;
 use windlass_report::report::message::Step;
 use windlass_report::report::status::ClusterFacts;
 
+use super::progress::DeployProgress;
 use super::survey_details::{RepositoryState, SurveyDetails};
 
 /// So many surveys in a row must find a fault before it counts: one may be chance.
@@ -135,6 +136,20 @@ impl SurveyCache {
         let (survey, details) = all.entry(cluster.clone()).or_default();
         change(survey, details);
         survey.version += 1;
+    }
+
+    pub(crate) fn progress(&self, cluster: &ClusterName) -> Arc<DeployProgress> {
+        self.with_details(cluster).1.progress
+    }
+
+    pub(crate) fn change_progress(
+        &self,
+        cluster: &ClusterName,
+        change: impl FnOnce(&mut DeployProgress),
+    ) {
+        self.change_with_details(cluster, |_, details| {
+            change(Arc::make_mut(&mut details.progress))
+        });
     }
 
     /// After a poll of the branch. `away`: why the Git server did not answer.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use jiff::{SignedDuration, Timestamp, Zoned};
 use windlass_model::ids::NodeName;
@@ -10,10 +10,16 @@ use windlass_model::model::names::{HostName, Label};
 use windlass_report::health::{AlertTracker, Availability, HealthFacts, HealthGrid};
 use windlass_report::report::applications::ApplicationTable;
 
+use super::application_log::LogReader;
+use super::progress::DeployProgress;
+
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct SurveyDetails {
     pub(crate) health: Option<Arc<HealthSnapshot>>,
+    /// The connections of the health monitor, which closes them when it stops.
+    pub(crate) logs: Option<Weak<dyn LogReader>>,
+    pub(crate) progress: Arc<DeployProgress>,
     pub(crate) repository: RepositoryState,
     pub(crate) systems: Arc<BTreeMap<NodeName, NodeSystem>>,
     pub(crate) applications: Arc<ApplicationTable>,
@@ -34,7 +40,7 @@ pub(crate) struct HealthSnapshot {
 impl HealthSnapshot {
     /// Whether it is too old to be shown as the present, as in a long roll.
     pub(crate) fn is_stale(&self, now: &Zoned) -> bool {
-        now.duration_since(&self.facts.now) > SignedDuration::from_mins(4)
+        now.duration_since(&self.facts.now).abs() > SignedDuration::from_mins(4)
     }
 }
 

@@ -42,7 +42,7 @@ async fn what_a_sweep_would_only_repeat_is_no_reason_for_one() {
     world.commit("Break");
     assert_eq!(
         compare(&world).await,
-        DriftStatus::Differs("refused would be new".to_owned())
+        DriftStatus::Differs("the last report is out of date: the commit is refused".to_owned())
     );
     world.run(Sweep).await.unwrap();
     assert_eq!(compare(&world).await, AS_KNOWN);

@@ -1,0 +1,8 @@
+//! Follows a commit until it is live, for `git push` and `windlass status --wait`. A follower only
+//! reads, so that losing it cannot affect a roll.
+
+mod ending;
+mod fate;
+mod node_lines;
+pub mod session;
+pub(super) mod task;

@@ -1,0 +1,18 @@
+#!/bin/sh
+# Waits up to ten seconds for more than $1 lines of progress, then prints their number and the new ones as
+# "KIND TAB WORDS". The first reading leaves out the steps that began more than $2 seconds ago.
+file=/run/windlass-progress
+read -r now _ </proc/uptime
+for _ in $(seq 20); do
+    count=$(wc -l 2>/dev/null <"$file") || count=0
+    [ "$count" = "$1" ] || break
+    sleep 0.5
+done
+echo "$count"
+[ "$count" != "$1" ] && [ "$count" != 0 ] || exit 0
+awk -F '\t' -v seen="$1" -v count="$count" -v since="$((${now%.*} - $2))" '
+    BEGIN { is_recent = seen > 0; if (count < seen) seen = 0 }
+    NR > count { exit }
+    $1 == "@" && $2 >= since { is_recent = 1 }
+    NR > seen && is_recent && NF { print ($1 == "@" ? $3 FS $4 : "line" FS $0) }
+' "$file" | tail -n 50

@@ -1,0 +1,256 @@
+//! Serves one follower: the steps as they happen, then whether its commit is live.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use jiff::{SignedDuration, Timestamp};
+use serde::{Deserialize, Serialize};
+use tokio::io::AsyncWriteExt as _;
+use tokio::net::UnixStream;
+use windlass_adapters::git::GitError;
+use windlass_adapters::git::mirror::BranchMove;
+use windlass_adapters::store::reports::Report;
+use windlass_report::report::message::Message;
+use windlass_report::report::terminal::Layout;
+
+use super::ending;
+use super::fate::{self, CommitFate};
+use crate::daemon::deploy_handler::DeployHandler;
+use crate::deploy::fleet::SshFleet;
+use crate::overview::ClusterOverview;
+use crate::overview::deployment::DeploymentState;
+use crate::overview::known::KnownCluster;
+use crate::overview::short_status::StatusVerdict;
+use crate::roll::progress::STALLED_AFTER;
+use crate::worker_state::Api;
+
+const TICK: Duration = Duration::from_millis(300);
+/// For a commit to appear on the branch, as behind a push mirror.
+const ARRIVAL: SignedDuration = SignedDuration::from_secs(30);
+const FETCH_PAUSE: Duration = Duration::from_secs(3);
+/// Within this time the worker takes an event that was queued before the follower came.
+const PICK_UP: SignedDuration = SignedDuration::from_secs(3);
+const REPORTS: u32 = 100;
+
+/// Sent as a line of JSON.
+#[derive(Debug, Serialize, Deserialize)]
+pub enum FollowUpdate {
+    /// A line that stays.
+    Step(String),
+    /// What is going on now. It is repeated, so that each side notices the loss of the other.
+    Waiting(String),
+    End(String, StatusVerdict),
+}
+
+enum Next {
+    Wait(String),
+    End((Message, StatusVerdict)),
+}
+
+pub(in crate::daemon) struct Follower<'a> {
+    pub(in crate::daemon) api: &'a Api,
+    pub(in crate::daemon) deployer: &'a DeployHandler<SshFleet>,
+    pub(in crate::daemon) stream: UnixStream,
+    pub(in crate::daemon) came: Timestamp,
+}
+
+/// Where the followed commit stands. It is read again when the cluster's record changes.
+struct Position {
+    commit: String,
+    head: String,
+    is_on_branch: bool,
+    is_rolled: bool,
+    reports: Vec<Report>,
+}
+
+impl Follower<'_> {
+    /// `commit`: a full id, or `None` for the branch's newest.
+    pub(in crate::daemon) async fn serve(
+        mut self,
+        commit: Option<String>,
+        layout: Layout,
+    ) -> Result<()> {
+        let _counted = self.deployer.followers.subscribe();
+        let (message, verdict) = self.follow(commit).await?;
+        self.send(&FollowUpdate::End(layout.message(&message), verdict))
+            .await
+    }
+
+    async fn send(&mut self, update: &FollowUpdate) -> Result<()> {
+        let line = serde_json::to_string(update)? + "\n";
+        Ok(self.stream.write_all(line.as_bytes()).await?)
+    }
+
+    async fn follow(&mut self, commit: Option<String>) -> Result<(Message, StatusVerdict)> {
+        let (api, cluster) = (self.api, &self.deployer.reconciler.cluster);
+        let progress = api.live.surveys().progress(cluster);
+        let mut line = match progress.has_event || progress.began.is_some() {
+            true => progress.first_line,
+            false => progress.total,
+        };
+        let mut position = match self.arrival(commit).await? {
+            Ok(position) => position,
+            Err(message) => return Ok((message, StatusVerdict::Findings)),
+        };
+        let mut read_at = None;
+        loop {
+            let overview = ClusterOverview::read(api, cluster).await?;
+            let (known, progress) = (&overview.known, &overview.known.details.progress);
+            let record = &known.record;
+            let state = (
+                known.stored_last,
+                record.seen.clone(),
+                record.rolled.clone(),
+            );
+            if read_at.as_ref() != Some(&state) {
+                self.locate(&mut position, known).await?;
+                read_at = Some(state);
+            }
+            for words in progress.lines_from(line) {
+                self.send(&FollowUpdate::Step(words.clone())).await?;
+            }
+            line = progress.total;
+            let words = match self.next(&position, &overview).await? {
+                Next::End(end) => return Ok(end),
+                Next::Wait(words) => progress.activity.clone().unwrap_or(words),
+            };
+            // Rolls and steps end by their own timeouts.
+            let now = known.now.timestamp();
+            if !(progress.has_event || progress.has_step)
+                && now.duration_since(self.came.max(progress.advanced)) > STALLED_AFTER
+            {
+                return Ok(ending::stalled(&position.commit, &words, &overview));
+            }
+            self.send(&FollowUpdate::Waiting(words)).await?;
+            tokio::time::sleep(TICK).await;
+        }
+    }
+
+    /// Waits until the branch has the commit.
+    async fn arrival(&mut self, commit: Option<String>) -> Result<Result<Position, Message>> {
+        let source = &self.deployer.reconciler.pipeline.source;
+        loop {
+            let fetched = source.fetch_once().await;
+            if let Ok(head) = &fetched
+                && self.contains(head, commit.as_ref().unwrap_or(head)).await
+            {
+                return Ok(Ok(Position {
+                    commit: commit.unwrap_or_else(|| head.clone()),
+                    head: head.clone(),
+                    is_on_branch: true,
+                    is_rolled: false,
+                    reports: Vec::new(),
+                }));
+            }
+            let may_come = matches!(
+                fetched,
+                Ok(_) | Err(GitError::Away { .. } | GitError::NoBranch { .. })
+            );
+            if !may_come || Timestamp::now().duration_since(self.came).abs() >= ARRIVAL {
+                return Ok(Err(match fetched {
+                    Ok(head) => ending::off_branch(&commit.unwrap_or_default(), &head),
+                    Err(error) => ending::unfetched(&error),
+                }));
+            }
+            let words = "waiting for the commit to reach the watched branch";
+            self.send(&FollowUpdate::Waiting(words.to_owned())).await?;
+            tokio::time::sleep(FETCH_PAUSE).await;
+        }
+    }
+
+    async fn contains(&self, newer: &str, older: &str) -> bool {
+        let source = &self.deployer.reconciler.pipeline.source;
+        let step = source.step(older, newer).await;
+        step.is_ok_and(|step| step != BranchMove::Rewound)
+    }
+
+    async fn locate(&self, position: &mut Position, known: &KnownCluster) -> Result<()> {
+        let (reconciler, record) = (&self.deployer.reconciler, &known.record);
+        let mut latest = known.latest.iter().map(|report| &report.commit);
+        if (record.seen.as_ref() != Some(&position.head) || latest.any(|id| *id != position.head))
+            && let Ok(head) = reconciler.pipeline.source.fetch_once().await
+        {
+            position.head = head;
+        }
+        let (commit, head) = (&position.commit, &position.head);
+        position.is_on_branch = self.contains(head, commit).await;
+        position.is_rolled = match &record.rolled {
+            Some(rolled) => {
+                self.contains(rolled, commit).await && self.contains(head, rolled).await
+            }
+            None => false,
+        };
+        let reports = reconciler.store.reports(Some(&known.cluster), REPORTS);
+        position.reports = reports.await?;
+        if record.seen.as_ref() != Some(head) && !known.details.progress.has_event {
+            // Without a webhook, the next poll may be a minute away.
+            reconciler.roller.newer_commit.poll_now();
+        }
+        Ok(())
+    }
+
+    async fn next(&self, position: &Position, overview: &ClusterOverview) -> Result<Next> {
+        let (commit, head, known) = (&position.commit, &position.head, &overview.known);
+        if !position.is_on_branch {
+            let message = ending::off_branch(commit, head);
+            return Ok(Next::End((message, StatusVerdict::Findings)));
+        }
+        let is_busy = known.details.progress.has_event || known.is_busy();
+        let fate = fate::of_commit(commit, head, position.is_rolled, &position.reports);
+        Ok(match fate {
+            CommitFate::Failed(report) => {
+                let is_old = report.commit == *head && report.ended < self.came;
+                if is_old && (is_busy || self.may_be_retried(report).await?) {
+                    Next::Wait("waiting for the worker".to_owned())
+                } else {
+                    Next::End(ending::failed(commit, report, known))
+                }
+            }
+            CommitFate::OnNodes if !is_busy || commit != head => self.serving(position, overview),
+            CommitFate::OnNodes | CommitFate::Pending => {
+                Next::Wait(match known.survey.broker_away {
+                    Some(_) => "waiting for the broker, which is unreachable".to_owned(),
+                    None => "waiting for the worker".to_owned(),
+                })
+            }
+        })
+    }
+
+    /// As in `windlass retry && windlass status --wait`.
+    async fn may_be_retried(&self, report: &Report) -> Result<bool> {
+        let Some(bundle) = report.bundle else {
+            return Ok(false);
+        };
+        if Timestamp::now().duration_since(self.came).abs() < PICK_UP {
+            return Ok(true);
+        }
+        // Of another worker's retry, only the lifted quarantine shows here.
+        let quarantined = self.api.store.quarantined_bundles(&report.cluster).await?;
+        Ok(self.api.queue.is_shared()
+            && report.outcome.quarantines()
+            && !quarantined.contains(&bundle))
+    }
+
+    fn serving(&self, position: &Position, overview: &ClusterOverview) -> Next {
+        let (commit, known) = (&position.commit, &overview.known);
+        let is_old = known.fresh_nodes().is_some_and(|last| last.at < self.came);
+        if is_old && known.details.progress.check_from < self.came {
+            self.deployer
+                .change_progress(|progress| progress.check_from = self.came);
+            return Next::Wait("checking that everything serves".to_owned());
+        }
+        match DeploymentState::of(known) {
+            DeploymentState::Deploying(awaited) => Next::Wait(awaited.plain()),
+            DeploymentState::Failing(why) | DeploymentState::Uncertified(why) => {
+                Next::End(ending::not_serving(commit, why))
+            }
+            DeploymentState::Serving => {
+                let is_head = *commit == position.head;
+                let undone = ending::undone(commit, known).filter(|_| is_head);
+                Next::End(
+                    undone.unwrap_or_else(|| ending::live(commit, &position.reports, overview)),
+                )
+            }
+        }
+    }
+}

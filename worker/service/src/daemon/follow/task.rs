@@ -1,0 +1,215 @@
+//! Keeps a cluster's `DeployProgress` up to date: notices when a deployment begins and ends, follows
+//! first certificates, and reads the nodes that are at work. In an idle cluster it queries nothing.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::{SignedDuration, Timestamp};
+use windlass_engine::outcome::Outcome;
+use windlass_model::acme::{DueReason, served};
+
+use super::node_lines::{self, NodeLines};
+use crate::certificates::{CertificateManager, CertificateView};
+use crate::daemon::deploy_handler::DeployHandler;
+use crate::deploy::fleet::{Fleet as _, SshFleet};
+use crate::overview::deployment::{DeploymentState, is_deploying};
+use crate::overview::known::KnownCluster;
+use crate::periodic::PeriodicTask;
+use crate::roll::progress::{AwaitedCertificate, DeployProgress};
+use crate::worker_state::Api;
+
+const TICK: Duration = Duration::from_millis(400);
+/// Shorter work is not worth a login.
+const LONG_WORK: SignedDuration = SignedDuration::from_millis(1500);
+const ORDER_INTERVAL: SignedDuration = SignedDuration::from_secs(2);
+/// A roll that was already being planned may have taken the certificate along. None follows then.
+const ROLL_FOLLOWS: SignedDuration = SignedDuration::from_secs(60);
+
+pub(in crate::daemon) struct ProgressTask {
+    api: Arc<Api>,
+    deployer: Arc<DeployHandler<SshFleet>>,
+    /// `None` if this worker orders no certificates.
+    certificates: Option<CertificateManager>,
+    /// When a certificate was last found to be missing.
+    missed: Timestamp,
+    /// The version of the live status at which there was nothing to follow.
+    idle_at: Option<u64>,
+    /// Since when any node may be at work.
+    unattended: Option<Timestamp>,
+    lines: Option<NodeLines>,
+}
+
+impl PeriodicTask for ProgressTask {
+    const NAME: &'static str = "progress";
+
+    async fn run_once(&mut self, now: Timestamp) -> anyhow::Result<Duration> {
+        let cluster = &self.deployer.reconciler.cluster;
+        let version = self.api.live.version(cluster);
+        // Another worker may have the roll that someone follows here.
+        let is_remote = self.api.queue.is_shared() && self.deployer.followers.receiver_count() > 0;
+        if self.idle_at == Some(version) && !is_remote {
+            return Ok(TICK);
+        }
+        let known = KnownCluster::read(&self.api, cluster).await?;
+        self.follow_deployment(&known, now).await;
+        let has_step = known.details.progress.has_step && known.details.progress.began.is_some();
+        if is_remote || known.rolling.is_some() || has_step || is_deploying(&known) {
+            self.idle_at = None;
+            self.read_nodes(&known, is_remote, now).await?;
+        } else {
+            (self.idle_at, self.unattended, self.lines) = (Some(version), None, None);
+        }
+        Ok(TICK)
+    }
+}
+
+impl ProgressTask {
+    pub(in crate::daemon) fn new(
+        api: Arc<Api>,
+        deployer: Arc<DeployHandler<SshFleet>>,
+        certificates: Option<CertificateManager>,
+    ) -> Self {
+        Self {
+            api,
+            deployer,
+            certificates,
+            missed: Timestamp::UNIX_EPOCH,
+            idle_at: None,
+            unattended: None,
+            lines: None,
+        }
+    }
+
+    fn change(&self, change: impl FnOnce(&mut DeployProgress)) {
+        self.deployer.change_progress(change);
+    }
+
+    async fn follow_deployment(&mut self, known: &KnownCluster, now: Timestamp) {
+        let (before, seen) = (&known.details.progress, known.stored_last.or(Some(0)));
+        let is_news = before.seen != seen;
+        let is_due = now.duration_since(self.missed).abs() >= ORDER_INTERVAL;
+        if is_news || (before.certificate.is_some() && is_due) {
+            // The certificate monitor reports the same errors.
+            let certificate = self.awaited_certificate(known, now).await.unwrap_or(None);
+            if certificate != before.certificate {
+                self.change(|progress| {
+                    if let Some(AwaitedCertificate::Ordered(name)) = &certificate {
+                        progress.add_line(format!("ordering the certificate {name}"), now);
+                    }
+                    progress.certificate = certificate;
+                });
+            }
+        }
+        if is_news {
+            let rolled = known.latest.as_ref().filter(|report| {
+                before.seen.is_some() && matches!(report.outcome, Outcome::RolledOut { .. })
+            });
+            self.change(|progress| {
+                progress.began = progress.began.or(rolled.map(|report| report.started));
+                (progress.seen, progress.advanced) = (seen, now);
+            });
+        } else if before.began.is_some()
+            && let DeploymentState::Serving | DeploymentState::Uncertified(_) =
+                DeploymentState::of(known)
+        {
+            self.change(|progress| (progress.began, progress.activity) = (None, None));
+        }
+    }
+
+    async fn awaited_certificate(
+        &mut self,
+        known: &KnownCluster,
+        now: Timestamp,
+    ) -> anyhow::Result<Option<AwaitedCertificate>> {
+        let Some(manager) = &self.certificates else {
+            return Ok(None);
+        };
+        let before = known.details.progress.certificate.as_ref();
+        if before.is_some() {
+            // Another worker may have the order. Without the broker, the local records must do.
+            drop(tokio::time::timeout(TICK * 10, manager.refresh()).await);
+        }
+        let Some(picture) = manager.picture().await? else {
+            return Ok(None);
+        };
+        let views = manager.views(&picture, now).await?;
+        let (failed, ordered): (Vec<_>, Vec<_>) = views
+            .iter()
+            .filter_map(missing)
+            .partition(|awaited| matches!(awaited, AwaitedCertificate::Failed(_)));
+        if let Some(first) = ordered.into_iter().next() {
+            self.missed = now;
+            return Ok(Some(first));
+        }
+        let is_rolled = known.latest.iter().any(|last| last.started >= self.missed)
+            || now.duration_since(self.missed).abs() >= ROLL_FOLLOWS;
+        Ok(match before {
+            Some(AwaitedCertificate::Ordered(name) | AwaitedCertificate::Issued(name))
+                if failed.is_empty() && !is_rolled =>
+            {
+                Some(AwaitedCertificate::Issued(name.clone()))
+            }
+            _ => {
+                self.missed = now;
+                failed.into_iter().next()
+            }
+        })
+    }
+
+    async fn read_nodes(
+        &mut self,
+        known: &KnownCluster,
+        is_remote: bool,
+        now: Timestamp,
+    ) -> anyhow::Result<()> {
+        let (progress, reconciler) = (&known.details.progress, &self.deployer.reconciler);
+        // Only a commit that has passed its checks may say where the nodes are.
+        let rolling = known.rolling.as_ref().map(|roll| &roll.commit);
+        let Some(commit) = rolling.or(known.record.rolled.as_ref()) else {
+            return Ok(());
+        };
+        let mut working = Vec::new();
+        for (node, turn) in progress.turns.iter().filter(|_| rolling.is_some()) {
+            if turn.is_working && now.duration_since(turn.since) >= LONG_WORK {
+                working.push((node.clone(), turn.since));
+            }
+        }
+        let is_unattended = progress.has_step || (is_remote && !progress.has_event);
+        self.unattended = is_unattended.then(|| self.unattended.unwrap_or(now));
+        self.lines.take_if(|lines| lines.commit != *commit);
+        if self.lines.is_none() && (is_unattended || !working.is_empty()) {
+            let model = reconciler.pipeline.model_of(commit).await;
+            let model = model.map_err(|error| anyhow::anyhow!("{error}"))?;
+            let order = model.in_order().map(|(name, _)| name.clone()).collect();
+            let nodes = Arc::new(reconciler.roller.fleet.nodes(&model)?);
+            self.lines = Some(NodeLines::new(commit.clone(), order, nodes));
+        }
+        let Some(lines) = &mut self.lines else {
+            return Ok(());
+        };
+        if let Some(since) = self.unattended {
+            working.extend(lines.order.iter().map(|node| (node.clone(), since)));
+        }
+        for (node, text) in lines.take() {
+            self.deployer
+                .change_progress(|progress| node_lines::record(progress, &node, &text, now));
+            // An action's last line may follow.
+            working.push((node, now));
+        }
+        for (node, since) in working {
+            lines.read(node, since);
+        }
+        Ok(())
+    }
+}
+
+fn missing(view: &CertificateView) -> Option<AwaitedCertificate> {
+    let due = view.due.as_ref().filter(|_| !view.sites.is_empty())?;
+    let is_missing = view.in_use.is_none() || due.why == DueReason::Changed;
+    is_missing.then(|| match view.failure.as_ref().filter(|_| !due.now) {
+        Some(failure) => {
+            AwaitedCertificate::Failed(Box::new(served::unordered(&view.name, failure)))
+        }
+        None => AwaitedCertificate::Ordered(view.name.clone()),
+    })
+}

@@ -1,0 +1,103 @@
+//! The state between a roll's end and the moment when everything serves: *deploying*.
+
+use windlass_report::health::{NotServing, TrackedAlert};
+use windlass_report::report::message::{Level, Message, Text};
+use windlass_report::report::refusal::hinted;
+
+use super::known::KnownCluster;
+use crate::roll::progress::AwaitedCertificate;
+
+const MOST_NAMES: usize = 4;
+
+#[derive(Debug)]
+pub(crate) enum DeploymentState {
+    /// With what it waits for.
+    Deploying(Text),
+    Failing(Message),
+    /// All else serves.
+    Uncertified(Message),
+    Serving,
+}
+
+impl DeploymentState {
+    /// Of the commit that was rolled out last.
+    pub(crate) fn of(known: &KnownCluster) -> Self {
+        let progress = &known.details.progress;
+        let is_current = progress.seen == Some(known.stored_last.unwrap_or(0))
+            && known
+                .fresh_nodes()
+                .is_some_and(|survey| survey.at >= progress.check_from);
+        let Some(health) = known.details.health.as_ref().filter(|_| is_current) else {
+            return Self::Deploying("checking that everything serves".into());
+        };
+        let awaited = NotServing::all(&health.facts, &health.tracker, progress.began);
+        // An alert from before the push stays open while the fix is being deployed.
+        let is_final = |alert: &&TrackedAlert| {
+            progress.is_stalled(known.now.timestamp())
+                || !(progress.has_step || alert.diagnosis.is_converging())
+        };
+        if let Some(alert) = awaited.iter().filter_map(|item| item.alert).find(is_final) {
+            return Self::Failing(alert.alert(&known.now).message);
+        }
+        if !awaited.is_empty() {
+            let mut names = Vec::from_iter(awaited.iter().map(|item| item.name));
+            names.dedup();
+            return Self::Deploying(Text::from("waiting for ").join(Text::list(names, MOST_NAMES)));
+        }
+        match &progress.certificate {
+            None => Self::Serving,
+            Some(AwaitedCertificate::Ordered(name) | AwaitedCertificate::Issued(name)) => {
+                Self::Deploying(format!("waiting for the certificate {name}").into())
+            }
+            Some(AwaitedCertificate::Failed(finding)) => {
+                let mut message = Message::new(Level::Trouble, Text::sentence(&finding.message));
+                message.steps.extend(finding.hint.as_deref().map(hinted));
+                Self::Uncertified(message)
+            }
+        }
+    }
+}
+
+pub(crate) fn is_deploying(known: &KnownCluster) -> bool {
+    awaited(known).is_some()
+}
+
+fn awaited(known: &KnownCluster) -> Option<Text> {
+    let (progress, latest) = (&known.details.progress, known.latest.as_ref()?);
+    let is_open = progress.began.is_some() || progress.is_unsettled(latest);
+    if !is_open || progress.is_stalled(known.now.timestamp()) {
+        return None;
+    }
+    match DeploymentState::of(known) {
+        DeploymentState::Deploying(awaited) => Some(awaited),
+        _ => None,
+    }
+}
+
+/// The headline before a roll's first step, and after its last.
+pub(crate) fn in_progress(known: &KnownCluster) -> Option<Message> {
+    let (record, latest) = (&known.record, known.latest.as_ref());
+    let is_new = |commit: &&String| {
+        known.details.progress.has_event && latest.is_none_or(|report| report.commit != **commit)
+    };
+    if let Some(commit) = record.seen.as_ref().filter(is_new) {
+        let headline = match record.rolled {
+            None => "The first roll is starting.".into(),
+            Some(_) => Text::commit(commit, "").words(" is being checked before its roll."),
+        };
+        return Some(Message::new(Level::Fine, headline));
+    }
+    let headline = Text::from("Deploying ")
+        .join(Text::commit(record.rolled.as_ref()?, ""))
+        .words(": ")
+        .join(awaited(known)?);
+    let mut message = Message::new(Level::Fine, headline.words("."));
+    message.about.extend(activity(known));
+    Some(message)
+}
+
+/// The current step, as a sentence.
+pub(super) fn activity(known: &KnownCluster) -> Option<Text> {
+    let words = known.details.progress.activity.as_ref()?;
+    Some(Text::from("Now: ").join(Text::told(words)).ended())
+}
