@@ -2,6 +2,7 @@
 //! further one links the whole worker again. `tests/suites.yaml` says which run together.
 
 mod agent;
+mod application_health;
 mod applications;
 mod architecture;
 mod backups;

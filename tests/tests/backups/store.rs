@@ -242,7 +242,7 @@ fn an_emptied_folder_returns_from_off_site(it: &BackedUp) -> Result<()> {
 fn the_age_is_reported(it: &BackedUp) -> Result<()> {
     let name = "last restored backup";
     it.cluster
-        .says(&["status"])?
+        .says(&["status", "--full"])?
         .names(&[name])
         .hides("too old");
     it.lab.node("homelab").sh(&format!(

@@ -343,7 +343,7 @@ fn of_one_node() -> Result<()> {
     on_call.rolls_quietly("Add a toy", "No alerts: 1 node")?;
     on_call.page_shows("&lt;b&gt;openssl")?;
     cluster
-        .says(&["status"])?
+        .says(&["status", "--full"])?
         .names(&["5 h ago", "3 (!)"])
         .hides("elsewhere");
     let metrics = on_call.worker.get("/metrics")?;

@@ -178,13 +178,15 @@ impl<'a> OnCall<'a> {
             .recv_timeout(NOTIFIED_WITHIN)
             .context("no alert")?;
         let (headline, status) = (self.look(incident.name)?, self.cluster.says(&["status"])?);
+        let known = self.worker.status(&[])?;
+        ensure!(known.code == Some(1), "{known}");
         self.is_quiet()?;
         let whole = format!(
             "{}\n{}",
             alert.title.trim_start_matches("[demo] "),
             alert.text
         );
-        for shown in [&whole, &format!("{headline}."), &status.out] {
+        for shown in [&whole, &format!("{headline}."), &status.out, &known.out] {
             ensure!(
                 shown.starts_with(incident.alert[0]),
                 "another headline: {shown}"

@@ -69,7 +69,7 @@ fn upgrade(lab: &Lab, cluster: &Cluster, mirror: &Mirror) -> Result<()> {
     says(cluster, "run upgrades check", 0, &["widget 3 security"])?;
     says(
         cluster,
-        "status",
+        "status --full",
         0,
         &["security updates 1", "reboot required yes"],
     )?;
@@ -95,7 +95,7 @@ fn upgrade(lab: &Lab, cluster: &Cluster, mirror: &Mirror) -> Result<()> {
     )?;
     ensure!(version(node)? == "5" && rebooted_since(lab, &before)? == [true]);
     let settled = ["security updates 0", "reboot required no"];
-    says(cluster, "status", 0, &settled)?;
+    says(cluster, "status --full", 0, &settled)?;
 
     let database = || node.sh("systemctl show -p InvocationID mariadb");
     let before = database()?;

@@ -20,6 +20,7 @@ use super::options::{ConfigArg, Global, ResyncArgs};
 use super::rebuild::RebuildArgs;
 use super::remote_worker::args::WorkerCommand;
 use super::secret::SecretCommand;
+use super::status::StatusArgs;
 use super::task::RunArgs;
 use super::worker_checkout::MirrorUse;
 
@@ -87,6 +88,9 @@ pub(super) enum ProgramCommand {
     Roll {
         #[command(flatten)]
         what: RollArgs,
+        /// Accept the regressions and harmful warnings that the last roll of this commit reported.
+        #[arg(long)]
+        accept: bool,
         /// Do not ask before the first node is touched.
         #[arg(short, long)]
         yes: bool,
@@ -112,7 +116,7 @@ pub(super) enum ProgramCommand {
         confirm: Option<String>,
     },
     /// Shows which commit the nodes run, whether a site is down, and what needs attention.
-    Status,
+    Status(StatusArgs),
     /// Shows what was changed by hand on the nodes.
     Drift,
     /// Rolls HEAD out, overwriting manually edited and unmanaged files; copies are kept on the node.
@@ -214,6 +218,15 @@ pub(super) enum ProgramCommand {
         #[command(flatten)]
         config: ConfigArg,
     },
+    /// Accepts the regressions and harmful warnings reported for one commit, and has the worker roll it.
+    ///
+    /// Without a worker, use `windlass roll --accept`.
+    Accept {
+        /// The commit's id, as its report shows it (default: the latest commit).
+        commit: Option<String>,
+        #[command(flatten)]
+        config: ConfigArg,
+    },
     /// Lets the worker roll a commit that does not contain the one rolled out last (a rewound branch).
     AcceptRewind {
         /// Its name in the worker's configuration.
@@ -258,7 +271,7 @@ impl ProgramCommand {
     /// What the command does with a worker's mirror, if it can use one.
     pub(super) fn mirror_purpose(&self) -> Option<MirrorUse> {
         match self {
-            Self::Status
+            Self::Status(_)
             | Self::Drift
             | Self::Bootstrap { .. }
             | Self::Rollback { .. }

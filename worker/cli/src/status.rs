@@ -9,16 +9,17 @@ use windlass_adapters::node::{Nodes, SshTarget, SshTargetExt as _};
 use windlass_adapters::probe::NetProber;
 use windlass_engine::members::Standing;
 use windlass_engine::observed::{AttemptPhase, NodeObservation, Observed};
-use windlass_engine::outcome::Outcome;
+use windlass_engine::outcome::{Outcome, OutcomeExt as _};
 use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::finding::Findings;
 use windlass_model::model::{Drift, Model};
 use windlass_operations::console::Console as _;
 use windlass_operations::examples;
 use windlass_operations::held::{correction, held_commit, rolled_model};
+use windlass_operations::runtime::runtime;
 use windlass_render::component;
 use windlass_report::health::{
-    HealthFacts, HealthGrid, HealthReport, HealthTopology, published_hosts,
+    HealthFacts, HealthGrid, HealthReport, HealthTopology, StatusTables, published_hosts,
 };
 use windlass_report::report;
 use windlass_report::report::applications::ApplicationTable;
@@ -26,17 +27,81 @@ use windlass_report::report::message::{Level, Message, Step};
 use windlass_report::report::refusal::finding_step;
 use windlass_report::report::status::{self, ClusterFacts, first_to_end, is_stuck};
 use windlass_service::certificates::{self, CertificateView};
+use windlass_service::daemon::status_socket;
 use windlass_service::health::HealthCheck;
 use windlass_service::json_output::{ClusterStatus, StatusAlert};
 use windlass_service::members::Wanted;
 use windlass_service::overview::latest;
+use windlass_service::overview::short_status::StatusVerdict;
 use windlass_service::roll::Probes;
 
 use super::cert::report_findings;
+use super::options::Global;
+use super::output::Output;
 use super::session::Session;
-use super::{BuiltInFiles, Exit, history, outdated};
+use super::worker_checkout::{self, MirrorUse, WorkerCheckout};
+use super::{BuiltInFiles, Exit, history, outdated, worker};
 
-pub(super) async fn run(session: &Session<'_>, files: &BuiltInFiles) -> anyhow::Result<Exit> {
+#[derive(Debug, clap::Args)]
+pub(super) struct StatusArgs {
+    /// Probe the nodes now instead of showing the worker's last check, and list every check.
+    #[arg(long)]
+    full: bool,
+    /// Follow a commit's roll on the worker; exit code 0 once it is live, 1 if it fails.
+    #[arg(long, conflicts_with = "full")]
+    pub(super) wait: bool,
+    /// The commit to wait for (default: HEAD; outside a checkout, the watched branch).
+    #[arg(requires = "wait")]
+    pub(super) rev: Option<String>,
+}
+
+/// Prints what this machine's worker knows. `None`: the nodes must be probed.
+pub(super) fn from_worker(
+    global: &Global,
+    output: &Output,
+    files: &BuiltInFiles,
+    args: &StatusArgs,
+) -> anyhow::Result<Option<Exit>> {
+    let path = worker_checkout::config_path(global).filter(|_| !args.full && !output.is_json());
+    let Some(config) = path.and_then(|path| worker::read(&path).ok()) else {
+        return Ok(None);
+    };
+    // First, because root starts again as the worker's user. It fails before the first roll.
+    let quiet = Output::new(&Global {
+        quiet: true,
+        ..global.clone()
+    });
+    let mirror = WorkerCheckout::find(global, Some(MirrorUse::Operate), &quiet);
+    let (cluster, layout) = (&worker_checkout::cluster(&config)?.name, output.layout());
+    let status = match runtime()?.block_on(status_socket::query(&config.state, cluster, &layout)) {
+        Ok(Some(status)) => status,
+        Ok(None) => {
+            output.note("The worker has no current health check, so the nodes are probed.");
+            return Ok(None);
+        }
+        Err(error) => {
+            output.error(&format!(
+                "warning: the worker does not respond, so the nodes are probed: {error}"
+            ));
+            return Ok(None);
+        }
+    };
+    output.text(&status.text);
+    if let Ok(Some(mirror)) = &mirror {
+        mention_outdated(&Session::of_worker(mirror, output), files)?;
+    }
+    Ok(Some(match status.verdict {
+        StatusVerdict::Fine => Exit::Done,
+        StatusVerdict::Findings => Exit::Findings,
+        StatusVerdict::Stuck => Exit::Stuck,
+    }))
+}
+
+pub(super) async fn run(
+    session: &Session<'_>,
+    files: &BuiltInFiles,
+    args: &StatusArgs,
+) -> anyhow::Result<Exit> {
     let Some((model, best)) = session.known_nodes()? else {
         return Ok(Exit::Findings);
     };
@@ -84,7 +149,7 @@ pub(super) async fn run(session: &Session<'_>, files: &BuiltInFiles) -> anyhow::
     }
     let messages = status::with_alerts(&facts, &alerts);
     session.output.result(&status, || {
-        text(session, &messages, &facts, &status, &health)
+        text(session, args, &messages, &facts, &status, &health)
     })?;
     mention_outdated(session, files)?;
     let has_trouble = messages
@@ -172,18 +237,27 @@ async fn facts(session: &Session<'_>, model: &Model, status: &ClusterStatus) -> 
     let targets = SshTarget::all(model);
     let roller = latest::roller(&observed);
     let unfinished = status.unfinished.as_ref();
-    // What is under way comes after what ended last.
-    let last = report.filter(|_| unfinished.is_none());
+    // What is under way comes after what ended last, unless it is one of many retries.
+    let last = report.filter(|report| {
+        unfinished
+            .is_none_or(|roll| roll.commit == report.commit && report.outcome.waits_for_action())
+    });
     let is_held = |commit: &String| held.as_ref().is_some_and(|held| held.commit == *commit);
     let refused = report.filter(|report| !is_held(&report.commit));
-    let refusal = refused.and_then(latest::refusal).into_iter();
+    let refused_push = last
+        .and(refused)
+        .and_then(|report| latest::refused_push(report, &observed));
+    let refusal = refused
+        .filter(|_| refused_push.is_none())
+        .and_then(latest::refusal)
+        .into_iter();
     // Certificates that end soon, or that a node does not serve.
     let alerts = status.certificates.iter().flat_map(|view| &view.findings);
     ClusterFacts {
         order: model.in_order().map(|(name, _)| name.clone()).collect(),
         examples: examples::example_nodes(model, &targets),
         logins: SshTarget::logins(&targets),
-        last: last.and_then(|report| latest::last_roll(report, &observed)),
+        last: refused_push.or_else(|| latest::last_roll(last?, &observed)),
         unfinished: unfinished.map(|open| (open.commit.clone(), open.subject.clone())),
         retry: roller.retry(model.cluster.name.as_str()),
         roller,
@@ -197,44 +271,38 @@ async fn facts(session: &Session<'_>, model: &Model, status: &ClusterStatus) -> 
 
 fn text(
     session: &Session<'_>,
+    args: &StatusArgs,
     messages: &[Message],
     facts: &ClusterFacts,
     of: &ClusterStatus,
     health: &HealthFacts,
 ) -> String {
     let layout = session.output.layout();
-    let Some((first, others)) = messages.split_first() else {
-        return String::new();
-    };
-    let mut details: String = others.iter().map(|it| layout.message(it) + "\n").collect();
-    let (head, rows) = status::table(facts);
-    details += &layout.table(head, &rows);
-    if !health.vitals.is_empty() {
-        if first.level == Level::Fine {
-            details = details + "\n" + &layout.paragraph(&of.health.summary(health).0.into());
-        }
-        details = details + "\n" + &of.health.text(health, &layout);
-    }
-    if !of.applications.is_empty() {
-        details = details + "\n" + &of.applications.text(&facts.order, &layout);
+    let mut remarks = Vec::new();
+    if !health.vitals.is_empty() && messages.iter().all(|message| message.level == Level::Fine) {
+        remarks.push(of.health.summary(health).0.into());
     }
     let ends = of
         .certificates
         .iter()
         .filter_map(|view| Some((ends(view)?, view)));
     if let Some((until, view)) = ends.min_by_key(|(until, _)| *until) {
-        let sentence = first_to_end(view.name.as_str(), until, &Zoned::now());
-        details = details + "\n" + &layout.paragraph(&sentence);
+        remarks.push(first_to_end(view.name.as_str(), until, &Zoned::now()));
     }
-    for standing in health
-        .standings
-        .iter()
-        .filter(|it| it.is_well() && !it.machines.is_empty())
-    {
-        details =
-            details + "\n" + &layout.message(&report::members::message(standing, &health.now));
-    }
-    layout.with_details(first, &details)
+    let tables = StatusTables {
+        nodes: facts,
+        health,
+        grid: &of.health,
+        applications: &of.applications,
+        remarks,
+    };
+    let mut blocks = Vec::from_iter(messages.iter().map(|message| layout.message(message)));
+    blocks.push(if args.full {
+        tables.full(&layout)
+    } else {
+        tables.short(&layout)
+    });
+    blocks.join("\n")
 }
 
 /// When the first of what the nodes serve ends; where none of them answers, the file that is given.

@@ -20,11 +20,12 @@ const NO_RESULT: u8 = 2;
 
 /// `None`: the command runs on this machine.
 pub(crate) fn forward(session: &Session<'_>, command: &ProgramCommand) -> Result<Option<ExitCode>> {
-    use ProgramCommand::{AcceptRewind, Cert, Event, Forge, Health, Notify, Retry, Status};
+    use ProgramCommand::{Accept, AcceptRewind, Cert, Event, Forge, Health, Notify, Retry, Status};
     let needs_worker = matches!(
         command,
-        Status
+        Status(_)
             | Retry { .. }
+            | Accept { .. }
             | AcceptRewind { .. }
             | Health { .. }
             | Cert(_)
@@ -41,7 +42,7 @@ pub(crate) fn forward(session: &Session<'_>, command: &ProgramCommand) -> Result
     }
     let link = WorkerLink::open(session);
     let status = match command {
-        Status => return Ok(status(session, link, &words)),
+        Status(_) => return Ok(status(session, link, &words)),
         Cert(command) => cert(session, &link?, command, words)?,
         _ => link?.windlass(&words)?,
     };

@@ -137,13 +137,23 @@ fn watch(reading: &WatchReading, node: &NodeName, facts: &HealthFacts) -> Step {
         .map(|command| Step::new("Start with:").command(command))
         .or_else(|| log(&reading.component, node, facts))
         .unwrap_or_else(|| {
-            Step::new("Repeat the check and see its output:").command("windlass status")
+            Step::new("Repeat the check and see its output:").command("windlass status --full")
         });
     let failing = facts.watches.iter().filter(|it| {
         it.component == reading.component && it.name == reading.name && it.state.is_failing()
     });
-    let results = failing.map(|it| format!("{}: {}", it.label, it.seen));
-    step.evidence(once("The check reports:".to_owned()).chain(results))
+    let results = failing.map(|it| {
+        let reason = it
+            .application
+            .as_ref()
+            .and_then(|(_, state)| state.reason.as_ref());
+        format!("on {}: {}", it.node, reason.unwrap_or(&it.seen))
+    });
+    let heading = match reading.application {
+        Some(_) => "Its check reports:".to_owned(),
+        None => format!("The check \"{}\" fails:", reading.name),
+    };
+    step.evidence(once(heading).chain(results))
 }
 
 fn service(standing: &Standing, facts: &HealthFacts) -> Vec<Step> {

@@ -3,19 +3,25 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use jiff::SignedDuration;
 use jiff::tz::TimeZone;
 use windlass_engine::members::{FailedStep, MachineStanding, Standing, Wait};
 use windlass_engine::observed::{DueMark, NodeObservation, Observed};
 use windlass_engine::plan::fixtures::{self, component, node};
-use windlass_model::gate::ProbeResult;
+use windlass_model::gate::{Probe, ProbeResult};
 use windlass_model::reason::ProbeFailure;
+use windlass_model::stored::WatchView;
 
 use super::sites::{SiteStatus, VisitorResults};
 use super::state::HealthState;
 use super::watch::WatchReading;
-use super::{HealthFacts, HealthReport, HealthTopology};
+use super::{
+    AlertTracker, HealthFacts, HealthGrid, HealthReport, HealthTopology, NotServing, StatusTables,
+};
+use crate::report::alert::Alert;
+use crate::report::applications::ApplicationTable;
 use crate::report::site_health::SiteAnswer;
-use crate::report::status::RolledBy;
+use crate::report::status::{ClusterFacts, RolledBy};
 use crate::report::terminal::Layout;
 
 fn standing(name: &str) -> Standing {
@@ -71,6 +77,22 @@ fn alert(standings: Vec<Standing>) -> String {
     assert_eq!(alerts.len(), 1, "{alerts:?}");
     let text = Layout::default().message(&alerts[0].message);
     Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
+#[test]
+fn a_deployment_has_an_alert_only_once_it_stops_advancing() {
+    let facts = facts(vec![standing("stacks")]);
+    let (mut tracker, began) = (AlertTracker::default(), facts.now.timestamp());
+    for minute in 0..=75 {
+        let now = began + SignedDuration::from_mins(minute);
+        if minute <= 60 {
+            tracker.progressed(now);
+        }
+        tracker.advance(&HealthReport::of(&facts), now, SignedDuration::from_mins(1));
+        let awaited = NotServing::all(&facts, &tracker, Some(began));
+        assert_eq!(awaited[0].name, "stacks");
+        assert_eq!(awaited[0].alert.is_some(), minute == 75, "{minute}");
+    }
 }
 
 #[test]
@@ -190,4 +212,152 @@ fn a_home_lab_that_reaches_no_public_node_may_be_offline_itself() {
         let text = Layout::default().message(&HealthReport::of(&facts).into_alerts()[0].message);
         assert_eq!(text.contains("offline"), is_suspected, "{text}");
     }
+}
+
+fn member(name: &str, is_in: bool) -> MachineStanding {
+    MachineStanding {
+        node: node(name),
+        is_in,
+        says: String::new(),
+    }
+}
+
+fn only_alert(facts: &HealthFacts) -> Alert {
+    let mut alerts = HealthReport::of(facts).into_alerts();
+    assert_eq!(alerts.len(), 1, "{alerts:?}");
+    alerts.remove(0)
+}
+
+#[test]
+fn a_first_deployment_is_progress_until_it_stalls() {
+    let mut db = standing("db");
+    db.machines.push(member("vps1", false));
+    let facts = facts(vec![db]);
+    let alert = only_alert(&facts);
+    assert_eq!(
+        alert.message.headline.plain(),
+        "Deploying: db is being set up on vps1."
+    );
+    let (mut tracker, report) = (AlertTracker::default(), HealthReport::of(&facts));
+    for minute in 0..=15 {
+        let now = fixtures::now() + SignedDuration::from_mins(minute);
+        tracker.advance(&report, now, SignedDuration::from_mins(1));
+        assert_eq!(tracker.alerts[&alert.key].is_open, minute == 15);
+    }
+    let open = tracker.alerts[&alert.key].alert(&facts.now);
+    assert_eq!(open.message.headline.plain(), "db is not bootstrapped yet.");
+}
+
+#[test]
+fn only_a_new_member_that_nothing_holds_up_is_progress() {
+    let stopped = Some(Wait::ByHand(vec![node("vps1")]));
+    for (is_new, other_is_in, wait, start) in [
+        (true, true, None, "Deploying: db"),
+        (false, true, None, "db is degraded"),
+        (true, true, stopped, "db is degraded"),
+        (true, false, None, "db is DOWN"),
+    ] {
+        let mut facts = facts(Vec::from_iter(is_new.then(|| standing("db"))));
+        facts.standings = vec![Standing {
+            machines: vec![member("vps1", false), member("vps2", other_is_in)],
+            founded: Some(fixtures::now()),
+            wait,
+            ..standing("db")
+        }];
+        let headline = only_alert(&facts).message.headline.plain();
+        assert!(headline.starts_with(start), "{headline}");
+    }
+}
+
+fn application(name: &str, on: &str, exit: i32, line: &str) -> WatchReading {
+    let view = WatchView {
+        application: Some(name.to_owned()),
+        ..WatchView::default()
+    };
+    let mut gate = fixtures::gate(&format!("stacks: {name} is healthy on {on}"), "stacks");
+    gate.probe = Probe::Command {
+        run: view.script("true"),
+        timeout: 30,
+    };
+    WatchReading::of_command(&node(on), &gate, Some(exit), &format!("version {line}")).unwrap()
+}
+
+#[test]
+fn an_application_s_alert_names_the_cause_and_is_news_only_with_another() {
+    let of = |on: &str, line: &str| {
+        let mut facts = facts(Vec::new());
+        facts.watches = vec![
+            application("jobs", on, 1, line),
+            application("jobs", "vps3", 0, "1"),
+        ];
+        only_alert(&facts)
+    };
+    let first = of("vps1", "1: cause: mail crashed 3 times | hunter2");
+    assert_eq!(
+        first.message.headline.plain(),
+        "jobs is unhealthy on vps1: mail crashed 3 times."
+    );
+    assert_eq!(
+        first.message.steps[0].evidence,
+        [
+            "Its check reports:",
+            "on vps1: mail crashed 3 times: hunter2"
+        ]
+    );
+    assert_eq!(
+        first.parts,
+        of("vps2", "1: cause: mail crashed 12 times").parts
+    );
+    assert_ne!(
+        first.parts,
+        of("vps1", "1: cause: the job nightly failed").parts
+    );
+    for line in [
+        "1: hunter2",
+        "1: cause: | hunter2",
+        "1: web exited: cause: hunter2",
+    ] {
+        assert_eq!(
+            of("vps1", line).message.headline.plain(),
+            "jobs is unhealthy on vps1."
+        );
+    }
+}
+
+#[test]
+fn the_short_tables_of_a_large_cluster_keep_what_is_unhealthy() {
+    let mut health = facts(Vec::new());
+    health.watches = Vec::from_iter(
+        (10..50).map(|n| application(&format!("app{n}"), "vps1", i32::from(n == 49), "1")),
+    );
+    let mut nodes = ClusterFacts::default();
+    for name in (1..=30).map(|n| node(&format!("vps{n}"))) {
+        nodes
+            .observed
+            .nodes
+            .insert(name.clone(), health.observed.nodes[&node("vps1")].clone());
+        nodes.order.push(name);
+    }
+    nodes.observed.nodes.insert(
+        node("vps29"),
+        NodeObservation::Unreachable("timed out".to_owned()),
+    );
+    let tables = StatusTables {
+        nodes: &nodes,
+        health: &health,
+        grid: &HealthGrid::of(&health),
+        applications: &health.applications(&ApplicationTable::default()),
+        remarks: Vec::new(),
+    };
+    let short = tables.short(&Layout::default());
+    assert_eq!(short.lines().count(), 12, "{short}");
+    for part in [
+        "vps29",
+        "and 26 more",
+        "app49",
+        "and 34 more, 34 of them healthy",
+    ] {
+        assert!(short.contains(part), "{short}");
+    }
+    assert!(tables.full(&Layout::default()).lines().count() > 70);
 }

@@ -82,6 +82,11 @@ impl Availability {
         slots.collect()
     }
 
+    pub fn has_been_up(&self, site: &str) -> bool {
+        let slots = self.sites.get(site);
+        slots.is_some_and(|slots| slots.values().any(|slot| slot.up > 0))
+    }
+
     /// The percentage of the checked time in which it was up, rounded down.
     pub fn percent_up(&self, site: &str) -> Option<f64> {
         let slots = self.sites.get(site)?;

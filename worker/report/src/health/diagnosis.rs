@@ -12,8 +12,10 @@ use super::facts::HealthFacts;
 use super::item::HealthItem::{
     self, Disk, Link, Node, Service, Site, Turn, Unit, Vitals, Watch, Zone,
 };
-use super::sentences::SharedFault;
+use super::sentences::{self, SharedFault};
+use super::sites::SiteStatus;
 use super::state::HealthState;
+use super::watch::WatchReading;
 use crate::report::alert::{Alert, AlertKey, AlertKind};
 use crate::report::members;
 use crate::report::message::{Level, Message, Text};
@@ -37,6 +39,8 @@ pub(super) enum AlertDelay {
 pub struct Diagnosis {
     /// The reachable nodes of the cause are among its parts.
     pub alert: Alert,
+    /// What it reads like until it opens, if its cause is only a deployment in progress.
+    pub(super) progress: Option<Message>,
     pub(super) delay: AlertDelay,
     /// The ids of its causes, and of all its faults.
     pub(super) roots: BTreeSet<String>,
@@ -47,6 +51,18 @@ pub struct Diagnosis {
 }
 
 impl Diagnosis {
+    /// The alert before it opens.
+    pub fn pending(&self) -> Alert {
+        match &self.progress {
+            Some(message) => Alert::new(self.alert.key.clone(), message.clone()),
+            None => self.alert.clone(),
+        }
+    }
+
+    pub(super) fn deploys(&self, site: &SiteStatus) -> bool {
+        self.progress.is_some() && self.faults.contains(&Site(site).id())
+    }
+
     pub fn is_converging(&self) -> bool {
         self.delay == AlertDelay::Converging
     }
@@ -98,7 +114,7 @@ impl HealthReport {
             .into_iter()
             .filter_map(|(key, group)| group.diagnose(key, facts))
             .collect();
-        diagnoses.sort_by_key(|diagnosis| !diagnosis.alert.urgent);
+        diagnoses.sort_by_key(|found| (found.progress.is_some(), !found.alert.urgent));
         let task = facts.observed.rolling_task();
         let remark = task.map(|task| Text::fill("The rolling task {} is in progress.", [task]));
         for Diagnosis { alert, .. } in &mut diagnoses {
@@ -123,11 +139,16 @@ impl HealthReport {
 
     /// The worst first, however briefly they have lasted.
     pub fn into_alerts(self) -> Vec<Alert> {
-        self.diagnoses
-            .into_iter()
-            .map(|found| found.alert)
-            .collect()
+        self.diagnoses.iter().map(Diagnosis::pending).collect()
     }
+}
+
+/// "web crashed" of "web crashed 3 times".
+fn without_count(cause: &str) -> String {
+    let counted = cause
+        .strip_suffix(" times")
+        .and_then(|rest| rest.rsplit_once(' '));
+    counted.map_or(cause, |(event, _)| event).to_owned()
 }
 
 fn key(root: HealthItem<'_>, graph: &FaultGraph<'_>, facts: &HealthFacts) -> Option<AlertKey> {
@@ -205,22 +226,30 @@ impl<'a> Group<'a> {
             .cloned()
             .collect();
         let mut parts = self.parts(facts);
-        let reachable = nodes
-            .iter()
-            .filter(|node| facts.observed.state(node).is_some());
-        parts.extend(reachable.map(NodeName::to_string));
         parts.extend(has_last_resort.then(|| "last resort".to_owned()));
         Some(Diagnosis {
             alert: Alert {
                 parts,
                 ..Alert::new(key, message)
             },
+            progress: self.progress(facts),
             delay: self.delay(first.item, facts),
             roots: self.roots.iter().map(|root| root.id()).collect(),
             faults: self.faults().map(HealthItem::id).collect(),
             nodes,
             recoveries,
         })
+    }
+
+    fn progress(&self, facts: &HealthFacts) -> Option<Message> {
+        let [Service(standing)] = self.roots[..] else {
+            return None;
+        };
+        let is_expected = self.faults().all(|fault| match fault {
+            Service(standing) => facts.is_deploying(standing),
+            _ => true,
+        });
+        is_expected.then(|| sentences::deploying(standing, &self.effects, facts))
     }
 
     /// Returns whether a step discards data. Such steps come last.
@@ -261,7 +290,7 @@ impl<'a> Group<'a> {
         }
     }
 
-    /// The causes, and the effects that clients notice.
+    /// The causes with their reachable nodes, and the effects that clients notice.
     fn parts(&self, facts: &HealthFacts) -> BTreeSet<String> {
         let effects = self
             .effects
@@ -275,7 +304,23 @@ impl<'a> Group<'a> {
                 if is_down { "down" } else { "degraded" }
             )
         };
-        self.roots.iter().chain(effects).map(part).collect()
+        let mut parts: BTreeSet<String> = effects.map(part).collect();
+        for root in &self.roots {
+            match root {
+                // A crash loop is no news on the next node, or with a higher count.
+                Watch(WatchReading {
+                    cause: Some(cause), ..
+                }) => {
+                    parts.extend(cause.split("; ").map(without_count));
+                }
+                _ => {
+                    let nodes = root.nodes(facts).into_iter();
+                    let reachable = nodes.filter(|node| facts.observed.state(node).is_some());
+                    parts.extend(reachable.map(NodeName::to_string).chain([part(root)]));
+                }
+            }
+        }
+        parts
     }
 
     fn delay(&self, root: HealthItem<'_>, facts: &HealthFacts) -> AlertDelay {

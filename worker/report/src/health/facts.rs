@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::Zoned;
-use windlass_engine::members::{Standing, Watched};
+use windlass_engine::members::{Standing, Wait, Watched};
 use windlass_engine::observed::{NodeObservation, Observed, StateReply};
 use windlass_model::ids::{ComponentName, NodeName};
 
@@ -98,7 +98,30 @@ impl HealthFacts {
     pub(super) fn is_converging(&self, standing: &Standing) -> bool {
         let has_step = !standing.next.is_empty() || self.any_reply(standing, |reply| reply.busy);
         let is_growing = has_step && !standing.is_down() && standing.wait.is_none();
-        standing.failed.is_empty() && (standing.founded.is_none() || is_growing)
+        self.is_deploying(standing)
+            || (standing.failed.is_empty() && (standing.founded.is_none() || is_growing))
+    }
+
+    /// Whether it lacks only the steps that follow a roll, and nothing is in their way.
+    pub(super) fn is_deploying(&self, standing: &Standing) -> bool {
+        let is_held_up = match &standing.wait {
+            None | Some(Wait::Settling(_)) => false,
+            // A member does not report its state while a step runs there.
+            Some(Wait::Silent(_) | Wait::Unfounded(_)) => {
+                !self.any_reply(standing, |reply| reply.busy)
+            }
+            Some(_) => true,
+        };
+        let (missing, is_new) = (self.missing(standing), standing.founded.is_none());
+        let is_expected = |node: &&NodeName| {
+            let state = self.observed.state(node);
+            state.is_some_and(|state| is_new || is_deferred(state, &standing.component))
+        };
+        let gains_members = !standing.is_down() && !missing.is_empty();
+        standing.failed.is_empty()
+            && !is_held_up
+            && (is_new || gains_members)
+            && missing.iter().all(is_expected)
     }
 
     /// The standings with their failing entries of `watch`.
@@ -132,42 +155,46 @@ impl HealthFacts {
 
     /// The sites in the form that reports of rolls have.
     pub fn site_health(&self) -> SiteHealth {
-        let mut health = SiteHealth {
-            incomplete: self.observed.states().count() < self.observed.nodes.len(),
-            ..SiteHealth::default()
+        site_health(&self.sites, &self.observed)
+    }
+}
+
+pub fn site_health(sites: &[SiteStatus], observed: &Observed) -> SiteHealth {
+    let mut health = SiteHealth {
+        incomplete: observed.states().count() < observed.nodes.len(),
+        ..SiteHealth::default()
+    };
+    for site in sites {
+        let failure = |seen: &str| DownSite {
+            url: site.url.clone(),
+            seen: seen.to_owned(),
         };
-        for site in &self.sites {
-            let failure = |seen: &str| DownSite {
-                url: site.url.clone(),
-                seen: seen.to_owned(),
-            };
-            let mut failing = site.failing();
-            failing.extend(
-                site.unresolved
-                    .iter()
-                    .map(|node| (node, "its name does not resolve correctly")),
-            );
-            match site.state {
-                HealthState::Unknown => health.unasked += usize::from(!site.edges.is_empty()),
-                HealthState::Down => {
-                    let first = failing.first().filter(|_| site.dead_zone.is_none());
+        let mut failing = site.failing();
+        failing.extend(
+            site.unresolved
+                .iter()
+                .map(|node| (node, "its name does not resolve correctly")),
+        );
+        match site.state {
+            HealthState::Unknown => health.unasked += usize::from(!site.edges.is_empty()),
+            HealthState::Down => {
+                let first = failing.first().filter(|_| site.dead_zone.is_none());
+                health
+                    .down
+                    .push(failure(first.map_or("no name server answers", |it| it.1)));
+            }
+            HealthState::Up => health.answered += 1,
+            HealthState::Degraded => {
+                health.answered += 1;
+                for (node, seen) in failing {
                     health
-                        .down
-                        .push(failure(first.map_or("no name server answers", |it| it.1)));
-                }
-                HealthState::Up => health.answered += 1,
-                HealthState::Degraded => {
-                    health.answered += 1;
-                    for (node, seen) in failing {
-                        health
-                            .failing
-                            .entry(node.clone())
-                            .or_default()
-                            .push(failure(seen));
-                    }
+                        .failing
+                        .entry(node.clone())
+                        .or_default()
+                        .push(failure(seen));
                 }
             }
         }
-        health
     }
+    health
 }

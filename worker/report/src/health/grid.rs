@@ -75,8 +75,11 @@ impl HealthGrid {
         for standing in &facts.standings {
             for member in &standing.machines {
                 let state = if member.is_in { Up } else { Down };
-                let cell =
-                    GridCell::plain(facts.vitals.get(&member.node).map_or(Unknown, |_| state));
+                let cell = if state == Down && facts.is_deploying(standing) {
+                    GridCell::new(Unknown, "deploying", "")
+                } else {
+                    GridCell::plain(facts.vitals.get(&member.node).map_or(Unknown, |_| state))
+                };
                 put(
                     &mut grid.services,
                     standing.component.as_str(),
@@ -281,6 +284,20 @@ impl HealthGrid {
             ),
         };
         (format!("{state}: {}.", parts.join(", ")), unknown == 0)
+    }
+
+    /// The resources and values that fail, some of which raise no alert.
+    pub(super) fn warnings(&self) -> Self {
+        let failing = |rows: &BTreeMap<String, GridRow>| {
+            let mut rows = rows.clone();
+            rows.retain(|_, row| row.values().any(|cell| cell.state.is_failing()));
+            rows
+        };
+        Self {
+            resources: failing(&self.resources),
+            values: failing(&self.values),
+            ..Self::default()
+        }
     }
 
     pub fn text(&self, facts: &HealthFacts, layout: &Layout) -> String {

@@ -1,5 +1,5 @@
-//! What alerts say about faults, and about their end. They quote no command's output, because they
-//! are sent to other parties' servers.
+//! What alerts say about faults, and about their end. They are sent to other parties' servers, so
+//! they quote no command's output except an application's `cause`.
 
 use std::collections::BTreeSet;
 
@@ -14,9 +14,12 @@ use super::sites::SiteStatus;
 use super::state::HealthState;
 use super::watch::WatchReading;
 use super::zones::ZoneStatus;
+use crate::report::failure;
 use crate::report::members;
-use crate::report::message::Text;
+use crate::report::message::{Level, Message, Step, Text};
 use crate::report::node_list::{node_list, with_verb};
+
+const MOST_WAITING: usize = 5;
 
 /// One fault with all nodes that have it.
 pub(super) struct SharedFault<'a> {
@@ -26,14 +29,16 @@ pub(super) struct SharedFault<'a> {
 }
 
 impl<'a> SharedFault<'a> {
-    /// Outages come first.
+    /// Outages come first, then applications that name their cause.
     pub(super) fn all(faults: &[HealthItem<'a>], facts: &'a HealthFacts) -> Vec<Self> {
         let mut all: Vec<Self> = Vec::new();
         for &item in faults {
             let same = all.iter_mut().find(|known| match (known.item, item) {
                 (Unit(_, a), Unit(_, b)) => a.name == b.name,
                 (Link(a), Link(b)) => a.component == b.component,
-                (Watch(a), Watch(b)) => a.component == b.component && a.name == b.name,
+                (Watch(a), Watch(b)) => {
+                    a.component == b.component && a.name == b.name && a.cause == b.cause
+                }
                 _ => false,
             });
             let nodes = BTreeSet::from_iter(item.nodes(facts));
@@ -42,7 +47,10 @@ impl<'a> SharedFault<'a> {
                 None => all.push(Self { item, nodes, facts }),
             }
         }
-        all.sort_by_key(|fault| !fault.item.is_outage(facts));
+        all.sort_by_key(|fault| {
+            let names_cause = matches!(fault.item, Watch(reading) if reading.cause.is_some());
+            (!fault.item.is_outage(facts), !names_cause)
+        });
         all
     }
 
@@ -74,6 +82,10 @@ impl<'a> SharedFault<'a> {
             Link(link) => format!("{} has no connection between {nodes}.", link.component).into(),
             Watch(reading) => self.failing_watch(reading),
             Service(standing) if standing.machines.is_empty() => {
+                let mut failed = standing.failed.iter();
+                if let Some(headline) = failed.find_map(|step| failure::headline(&step.why)) {
+                    return headline.ended();
+                }
                 let blocker = self
                     .nodes
                     .iter()
@@ -102,7 +114,11 @@ impl<'a> SharedFault<'a> {
     fn failing_watch(&self, reading: &WatchReading) -> Text {
         let (component, nodes) = (&reading.component, self.nodes());
         if let Some((name, _)) = &reading.application {
-            return Text::fill(&format!("{{}} is unhealthy on {nodes}."), [name]);
+            let state = Text::fill(&format!("{{}} is unhealthy on {nodes}"), [name]);
+            return match &reading.cause {
+                Some(cause) => state.words(": ").join(Text::told(cause)).ended(),
+                None => state.words("."),
+            };
         }
         let value = reading.sample().filter(|_| self.nodes.len() == 1);
         let value = value.map(|_| format!(" ({})", reading.shown(self.facts.now.timestamp())));
@@ -208,6 +224,39 @@ impl<'a> SharedFault<'a> {
             Site(site) => Text::fill("{} is up again.", [&site.name]),
         }
     }
+}
+
+/// `effects`: what cannot work before the service does.
+pub(super) fn deploying(
+    standing: &Standing,
+    effects: &[HealthItem<'_>],
+    facts: &HealthFacts,
+) -> Message {
+    let (name, nodes) = (&standing.component, facts.missing(standing));
+    let headline = if nodes.is_empty() {
+        format!("Deploying: {name} is being set up.")
+    } else {
+        format!("Deploying: {name} is being set up on {}.", node_list(nodes))
+    };
+    let mut message = Message::new(Level::Attention, headline);
+    let waiting = Vec::from_iter(effects.iter().filter_map(|effect| match effect {
+        Service(other) => Some(other.component.as_str()),
+        Zone(zone) => Some(zone.name.as_str()),
+        Site(site) => Some(site.name.as_str()),
+        _ => None,
+    }));
+    if !waiting.is_empty() {
+        let names = Text::list(waiting, MOST_WAITING);
+        message = message.about(Text::from("Not ready until then: ").join(names).ended());
+    }
+    if standing.wait.is_none() {
+        message.about.extend(members::outlook(standing));
+    }
+    if !standing.machines.is_empty() {
+        message =
+            message.option(Step::new("The members report:").evidence(members::answers(standing)));
+    }
+    message
 }
 
 fn outdated(zone: &ZoneStatus) -> Text {

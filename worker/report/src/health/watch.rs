@@ -9,7 +9,7 @@ use windlass_model::stored::{ProbeView, ValueOutput, ValueUnit, WatchOptions, Wa
 
 use super::state::HealthState;
 use super::vitals::is_deferred;
-use crate::report::applications::ApplicationState;
+use crate::report::applications::{self, ApplicationState};
 
 const LONGEST_VALUE: usize = 40;
 const LONGEST_REMARK: usize = 300;
@@ -25,7 +25,9 @@ pub struct WatchReading {
     /// The other node that it is about.
     pub(super) peer: Option<NodeName>,
     pub(super) options: WatchOptions,
-    pub(super) application: Option<(String, ApplicationState)>,
+    pub application: Option<(String, ApplicationState)>,
+    /// Why the application is unhealthy, in words that notifications may quote.
+    pub(super) cause: Option<String>,
     pub(super) state: HealthState,
     /// A command's output, which no notification quotes.
     pub(super) seen: String,
@@ -60,6 +62,7 @@ impl WatchReading {
             peer: gate.needs.first().cloned(),
             options,
             application: application.map(|name| (name, ApplicationState::UNKNOWN)),
+            cause: None,
             state: HealthState::Unknown,
             seen: String::new(),
             value: String::new(),
@@ -101,6 +104,7 @@ impl WatchReading {
         let mut reading = Self::of_probe(node, gate, result);
         if let Some((_, state)) = &mut reading.application {
             *state = ApplicationState::of_probe(exit, output);
+            reading.cause = applications::cause(output);
         }
         if reading.options.value.is_some() {
             let ValueOutput { value, remark } = ValueOutput::parse(line)?;
@@ -137,18 +141,19 @@ impl WatchReading {
             ValueUnit::Percent => format!("{}%", self.value),
             ValueUnit::Boolean => if number == 0.0 { "no" } else { "yes" }.to_owned(),
             ValueUnit::Bytes => size(number),
-            ValueUnit::Seconds => duration(number),
+            ValueUnit::Seconds => rounded_duration(number),
             ValueUnit::Timestamp if number == 0.0 => "never".to_owned(),
             ValueUnit::Timestamp => match now.as_duration().as_secs_f64() - number {
                 // The node's clock may be a little ahead.
-                age if age > -60.0 => format!("{} ago", duration(age.max(0.0))),
-                age => format!("in {}", duration(-age)),
+                age if age > -60.0 => format!("{} ago", rounded_duration(age.max(0.0))),
+                age => format!("in {}", rounded_duration(-age)),
             },
         }
     }
 }
 
-fn duration(seconds: f64) -> String {
+/// "90 s", "5 min".
+pub fn rounded_duration(seconds: f64) -> String {
     let units = [(86400.0, "days"), (3600.0, "h"), (60.0, "min")];
     let fitting = units
         .into_iter()

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::stored::ApplicationOutput;
 
@@ -12,6 +13,7 @@ use super::terminal::Layout;
 
 const LONGEST_NAME: usize = 80;
 const LONGEST_REASON: usize = 300;
+const LONGEST_CAUSE: usize = 160;
 
 /// The worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -43,9 +45,14 @@ impl ApplicationState {
     /// `exit`: `None` if the command timed out.
     pub fn of_probe(exit: Option<i32>, output: &str) -> Self {
         let ApplicationOutput { version, reason } = ApplicationOutput::parse(output);
+        let reason = match split_cause(reason) {
+            Some((cause, "")) => cause.to_owned(),
+            Some((cause, detail)) => format!("{cause}: {detail}"),
+            None => reason.to_owned(),
+        };
         let (health, reason) = match exit {
             Some(0) => (ApplicationHealth::Healthy, ""),
-            Some(_) => (ApplicationHealth::Unhealthy, reason),
+            Some(_) => (ApplicationHealth::Unhealthy, reason.as_str()),
             None => (ApplicationHealth::Unhealthy, "its check timed out"),
         };
         Self {
@@ -67,6 +74,21 @@ impl ApplicationState {
             None => health.to_owned(),
         }
     }
+}
+
+/// The part of a check's output that it offers for notifications. The rest may quote a log.
+pub(crate) fn cause(output: &str) -> Option<String> {
+    let ApplicationOutput { version, reason } = ApplicationOutput::parse(output);
+    // Without a version the line comes from standard error.
+    let (cause, _) = split_cause(reason).filter(|_| !version.is_empty())?;
+    shown(cause, LONGEST_CAUSE)
+}
+
+/// `cause: SUMMARY | DETAIL`.
+fn split_cause(reason: &str) -> Option<(&str, &str)> {
+    let rest = reason.strip_prefix("cause: ")?;
+    let (cause, detail) = rest.split_once('|').unwrap_or((rest, ""));
+    Some((cause.trim(), detail.trim()))
 }
 
 /// A node's text, cut and without hidden characters; `None` if it is empty.
@@ -113,6 +135,13 @@ impl ApplicationTable {
 
     pub fn rows(&self) -> &BTreeMap<String, BTreeMap<NodeName, ApplicationState>> {
         &self.0
+    }
+
+    /// Without the healthiest rows beyond `count`.
+    pub fn worst(&self, count: usize) -> Self {
+        let mut rows = Vec::from_iter(self.0.clone());
+        rows.sort_by_key(|(_, row)| row.values().map(|state| state.health).min());
+        Self(rows.into_iter().take(count).collect_map())
     }
 
     /// The nodes that have a cell, in this order.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use windlass_model::ids::ClusterName;
 use windlass_report::health::{
-    AlertTracker, Availability, HealthFacts, HealthGrid, HealthReport, TrackedAlert,
+    AlertTracker, Availability, HealthFacts, HealthGrid, HealthReport, HealthState, TrackedAlert,
 };
 
 use crate::roll::survey_details::HealthSnapshot;
@@ -47,11 +47,19 @@ impl HealthHistory {
         self.tracker
             .advance(&HealthReport::of(&facts), now, self.patience);
         self.log(&before);
-        self.availability.record(
-            facts.sites.iter().map(|it| (it.name.as_str(), it.state)),
-            now,
-        );
-        if self.tracker.is_unsettled() || now.duration_since(self.saved).abs() >= SAVE_INTERVAL {
+        self.record(facts, now).await
+    }
+
+    /// Counts the sites' states at `now`, and leaves the alerts as they are.
+    pub(super) async fn record(&mut self, facts: HealthFacts, now: Timestamp) -> HealthSnapshot {
+        let counted = facts.sites.iter().filter(|site| {
+            !self.tracker.is_deploying(site) || self.availability.has_been_up(&site.name)
+        });
+        let states = Vec::from_iter(counted.map(|site| (site.name.as_str(), site.state)));
+        let is_eventful = self.tracker.is_unsettled()
+            || states.iter().any(|(_, state)| *state == HealthState::Down);
+        self.availability.record(states, now);
+        if is_eventful || now.duration_since(self.saved).abs() >= SAVE_INTERVAL {
             self.saved = now;
             if let Err(error) = self.save().await {
                 tracing::warn!(cluster = %self.cluster, %error, "cannot store the sites' availability");
@@ -75,7 +83,12 @@ impl HealthHistory {
         let cluster = &self.cluster;
         let level = |tracked: &TrackedAlert| (tracked.is_open, tracked.is_urgent);
         for (key, tracked) in &self.tracker.alerts {
-            let message = &tracked.diagnosis.alert.message;
+            let pending = tracked.diagnosis.pending();
+            let message = if tracked.is_open {
+                &tracked.diagnosis.alert.message
+            } else {
+                &pending.message
+            };
             let (headline, next) = (
                 message.headline.plain(),
                 message.steps.iter().find_map(|it| it.command.as_deref()),

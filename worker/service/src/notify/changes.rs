@@ -107,6 +107,11 @@ impl AnnouncedState {
         self.open.values().any(|open| open.announced)
     }
 
+    /// The next good roll announces the end of a failure.
+    pub(super) fn has_failed_roll(&self) -> bool {
+        self.failed.is_some() || self.open.values().any(|open| open.is_of_roll())
+    }
+
     pub(super) fn advance(&mut self, poll: &ClusterPoll<'_>) -> Vec<Announcement> {
         let reports = poll.reports.iter();
         let mut found: Vec<_> = reports

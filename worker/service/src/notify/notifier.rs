@@ -12,7 +12,9 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use windlass_adapters::ports::SharedStore;
 use windlass_adapters::store::notifications::{NotificationBatch, StoreExt as _};
+use windlass_engine::outcome::Outcome;
 use windlass_model::ids::ClusterName;
+use windlass_report::report::alert::AlertKind;
 
 use super::changes::{AnnouncedState, Announcement, ClusterPoll};
 use super::claims::claim_at_broker;
@@ -20,6 +22,7 @@ use super::pacing::{PacingRules, PacingState};
 use super::printed::unquote;
 use crate::config::NotifyConfig;
 use crate::overview::ClusterOverview;
+use crate::overview::deployment::is_deploying;
 use crate::overview::known::KnownCluster;
 use crate::periodic::PeriodicTask;
 use crate::worker_state::Api;
@@ -161,18 +164,29 @@ impl Notifier {
         let newest = store.report_stored_last(cluster).await?.unwrap_or(0);
         let overview = self.overview(cluster).await;
         let overview = overview.inspect_err(|error| self.log_once(error)).ok();
-        let alerts = overview.map(|own| own.alerts);
+        let is_held = overview
+            .as_ref()
+            .is_some_and(|overview| is_premature(&overview.known, announced));
+        let mut alerts = overview.map(|own| own.alerts);
         let verdict = match &alerts {
             Some(alerts) if alerts.firing().next().is_none() => PollVerdict::Well,
             Some(_) => PollVerdict::Alerts,
             None => PollVerdict::Failed,
         };
-        let reports = store.reports_after(cluster, announced.report).await?;
+        let mut reports = store.reports_after(cluster, announced.report).await?;
         if reports.iter().any(|report| report.id > newest) {
             // A roll ended meanwhile, and the alerts may be from before it.
             return Ok((Vec::new(), verdict.max(PollVerdict::Alerts)));
         }
-        announced.report = newest;
+        if is_held && let Some(alerts) = &mut alerts {
+            reports.retain(|report| !matches!(report.outcome, Outcome::RolledOut { .. }));
+            alerts
+                .unknown
+                .extend([AlertKind::Stuck, AlertKind::RolledBack, AlertKind::Refused]);
+            announced.report = announced.report.max(newest - 1);
+        } else {
+            announced.report = newest;
+        }
         let now = Timestamp::now();
         let mut found = announced.advance(&ClusterPoll {
             cluster: cluster.as_str(),
@@ -195,4 +209,15 @@ impl Notifier {
         }
         Ok((found, verdict))
     }
+}
+
+/// "Rolled out" waits until everything serves. As the end of a failure it waits only while the
+/// deployment advances, so that an unrelated outage does not keep that failure open.
+fn is_premature(known: &KnownCluster, announced: &AnnouncedState) -> bool {
+    let last = known
+        .latest
+        .as_ref()
+        .filter(|report| Some(report.id) == known.stored_last && report.id > announced.report);
+    last.is_some_and(|report| known.details.progress.is_unsettled(report))
+        && (is_deploying(known) || !announced.has_failed_roll())
 }

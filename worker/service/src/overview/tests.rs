@@ -8,6 +8,7 @@ use serde_json::json;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::observed::NodeObservation;
 use windlass_engine::outcome::{Outcome, StuckNode};
+use windlass_engine::plan::fixtures;
 use windlass_model::acme::served::ServedStatus;
 use windlass_model::codes::{Code, checks, plan};
 use windlass_model::finding::{Finding, Findings};
@@ -21,10 +22,12 @@ use windlass_report::report::alert::AlertKind::{
     self, BrokerAway, Certificate, NodeAway, Refused, RepositoryAway, Stuck,
 };
 use windlass_report::report::status::ClusterFacts;
+use windlass_report::report::terminal::Layout;
 
 use super::ClusterOverview;
 use super::compat::{ConcernKind, Overview};
 use super::known::KnownCluster;
+use super::short_status::{ShortStatus, StatusVerdict};
 use crate::certificates::fixture::{defined, in_use, served_by};
 use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
 use crate::roll::cluster_survey::{
@@ -348,4 +351,46 @@ fn a_stuck_node_silences_its_other_alerts() {
     let known = known(&faults.map(|fault| (fault(vps1()), 60, 3)));
     assert_eq!(ClusterOverview::new(known.clone()).alerts.open.len(), 3);
     assert_eq!(needs(known), [(Stuck, true)]);
+}
+
+fn short(known: KnownCluster) -> Option<ShortStatus> {
+    ShortStatus::of(&ClusterOverview::new(known), &Layout::default())
+}
+
+fn checked_ago(seconds: i64) -> KnownCluster {
+    let mut known = known(&[]);
+    let survey = Arc::make_mut(known.survey.nodes.as_mut().unwrap());
+    let release = fixtures::release("vps1", "a", &[], Vec::new(), Vec::new());
+    let state = NodeObservation::State(Box::new(fixtures::state(Some(&release))));
+    survey.facts.observed.nodes.insert(vps1(), state);
+    known.details.health = Some(checked(&survey.facts, 1));
+    known.now += SignedDuration::from_secs(seconds);
+    known
+}
+
+#[test]
+fn status_gives_the_age_of_a_check_and_never_relies_on_an_outdated_one() {
+    let status = short(checked_ago(40)).unwrap();
+    assert!(status.text.contains("Checked 40 s ago."), "{status:?}");
+    assert_eq!(status.verdict, StatusVerdict::Fine);
+    let (mut rolled_since, mut restarted) = (checked_ago(1), checked_ago(1));
+    rolled_since.stored_last = Some(2);
+    (restarted.details.health, restarted.survey.nodes) = (None, None);
+    for known in [checked_ago(300), checked_ago(-300), rolled_since, restarted] {
+        assert_eq!(short(known).map(|status| status.text), None);
+    }
+    let text = short(refused(checked_ago(300), plan::FROZEN, "push"))
+        .unwrap()
+        .text;
+    assert!(
+        text.contains("5 min ago, is out of date") && !text.contains("NODE"),
+        "{text}"
+    );
+}
+
+#[test]
+fn status_fails_for_a_fault_before_its_alert_opens() {
+    let verdict = |fault| short(known(&[(fault, 1, 1)])).unwrap().verdict;
+    assert_eq!(verdict(SurveyFault::Away(vps1())), StatusVerdict::Findings);
+    assert_eq!(verdict(SurveyFault::Stuck(vps1())), StatusVerdict::Stuck);
 }

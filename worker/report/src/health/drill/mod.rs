@@ -1,6 +1,7 @@
 //! Decides a failover drill: what depends on one node, whether that node may be isolated, and what
 //! the probes have shown.
 
+mod floating;
 mod outcome;
 mod plan;
 mod refusal;

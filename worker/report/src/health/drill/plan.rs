@@ -13,12 +13,15 @@ use windlass_model::model::{
 };
 use windlass_render::component::{Components, FolderExt as _};
 
+use super::floating;
 use super::subject::DrillSubject;
+use crate::report::message::Text;
 use crate::report::terminal::Layout;
 
 // Roles of the starter, whose dependencies no definition spells out.
 const INTERCONNECT: &str = "interconnect";
 const VPN_SERVER: &str = "vpn-server";
+const SWARM: &str = "swarm";
 const DATABASE: &str = "galera";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -31,6 +34,7 @@ pub(super) enum SoleDependency {
     Quorum,
     Tunnel,
     Jump,
+    Rescheduling,
 }
 
 /// Something that fails with one node.
@@ -39,6 +43,9 @@ pub struct SinglePoint {
     pub(super) node: NodeName,
     pub(super) subject: DrillSubject,
     pub(super) reason: SoleDependency,
+    /// With `rescheduling`: the services whose only instance may run on the node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) services: Vec<String>,
 }
 
 impl SinglePoint {
@@ -92,13 +99,7 @@ impl SinglePoint {
         }
         found
             .into_iter()
-            .filter_map(|(subject, reason)| {
-                Some(Self {
-                    node: node.clone(),
-                    subject,
-                    reason: reason?,
-                })
-            })
+            .filter_map(|(subject, reason)| loss.point(subject, reason))
             .collect()
     }
 
@@ -109,6 +110,10 @@ impl SinglePoint {
             return format!("Nothing in the definitions depends on {node} alone.\n");
         }
         let rows = points.iter().map(|point| {
+            let moving = format!(
+                "{} may run only there: down until moved",
+                Text::list(&point.services, 4).plain()
+            );
             let reason = match point.reason {
                 SoleDependency::Instance => "it runs only there",
                 SoleDependency::Edge => "no other node accepts its clients",
@@ -117,6 +122,7 @@ impl SinglePoint {
                 SoleDependency::Quorum => "no majority remains",
                 SoleDependency::Tunnel => "the VPSs have no other route to it",
                 SoleDependency::Jump => "it has no other jump node for SSH",
+                SoleDependency::Rescheduling => &moving,
             };
             [
                 point.node.to_string(),
@@ -151,6 +157,45 @@ impl<'a> NodeLoss<'a> {
             model,
             node,
             cut_off,
+        }
+    }
+
+    /// `lasting`: why the subject stays down, if it does.
+    fn point(&self, subject: DrillSubject, lasting: Option<SoleDependency>) -> Option<SinglePoint> {
+        let (reason, services) = match lasting {
+            Some(reason) => (reason, Vec::new()),
+            None => {
+                let services = self.floating(&subject).filter(|names| !names.is_empty())?;
+                if self.breaks_quorum(&with_role(self.model, SWARM)) {
+                    (SoleDependency::Quorum, Vec::new())
+                } else {
+                    (SoleDependency::Rescheduling, services)
+                }
+            }
+        };
+        Some(SinglePoint {
+            node: self.node.clone(),
+            subject,
+            reason,
+            services,
+        })
+    }
+
+    fn floating(&self, subject: &DrillSubject) -> Option<Vec<String>> {
+        let stack = |name: &str| Some(&**self.model.definitions.get("stacks")?.get(name)?);
+        match subject {
+            DrillSubject::Application(name) => Some(floating::on(stack(name)?, self.node)),
+            DrillSubject::Site(name) => {
+                let site = self.model.sites.get(name.as_str())?;
+                let stack = stack(site.further().stack.as_deref()?)?;
+                let (mut services, needed) = (
+                    floating::on(stack, self.node),
+                    floating::behind_sites(stack),
+                );
+                services.retain(|service| needed.contains(service.as_str()));
+                Some(services)
+            }
+            _ => None,
         }
     }
 

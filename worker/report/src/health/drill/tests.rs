@@ -197,3 +197,45 @@ fn a_single_point_without_a_probe_is_not_survived() {
     report.conclude(&DrillTimeline::new([]), time, time, None);
     assert_eq!(report.outcome, DrillOutcome::Inconclusive);
 }
+
+#[test]
+fn a_service_with_one_instance_is_down_until_it_has_moved() {
+    let compose = "services:
+  web: { image: 'web:1', ports: ['8090:80'], depends_on: [api], environment: { SEARCH: 'http://search:9200' } }
+  api: { image: 'api:1', depends_on: [cache], deploy: { replicas: 2 } }
+  agent: { image: 'agent:1', deploy: { mode: global } }
+  cache: { image: 'cache:1' }
+  search: { image: 'search:1' }
+  mailer: { image: 'mailer:1' }
+";
+    let mut snapshot = example::with("stacks/cms/compose.yaml", compose);
+    for (path, text) in [
+        (
+            "components/apps/component.yaml",
+            "name: apps\non: { role: edge }\n",
+        ),
+        (
+            "components/apps/kinds/stacks.json",
+            r#"{ "reader": "compose" }"#,
+        ),
+        (
+            "sites/cms.yaml",
+            "hosts: [cms.example.org]\non: { stack: cms }\n",
+        ),
+    ] {
+        example::put(&mut snapshot, path, text);
+    }
+    let (model, (components, _)) = (load(&snapshot), component::load(&example::snapshot()));
+    let found = SinglePoint::all(&model, &components, &node("vps2"));
+    let found = found
+        .iter()
+        .map(|point| format!("{}: {}", point.subject, point.services.join(" ")));
+    assert_eq!(
+        Vec::from_iter(found),
+        [
+            "site cms: cache search",
+            "application cms: cache mailer search"
+        ]
+    );
+    assert_eq!(points(&model, "homelab"), ["forward git-ssh: Instance"]);
+}

@@ -1,21 +1,26 @@
-//! The grid of nodes and services, and the sites with their availability, in the view "Now".
+//! The applications, the sites with their availability, and the grid of nodes and services, in
+//! the view "Now".
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
-use windlass_report::health::{AvailabilitySlot, GridCell, GridRow, HealthState, SiteStatus};
+use windlass_report::health::{
+    AvailabilitySlot, GridCell, HealthState, SiteStatus, rounded_duration,
+};
 use windlass_report::report::applications::{ApplicationHealth, ApplicationState};
 use windlass_report::report::escape::clean;
+use windlass_report::report::message::Text;
 
-use super::certificates;
 use super::view::{MOST_ROWS, PageView};
+use super::{certificates, logs};
 use crate::overview::headline::StateMark;
+use crate::roll::application_log;
 use crate::roll::survey_details::HealthSnapshot;
 
 /// The view "Sites" has the rest.
 pub(super) const MOST_SITES: usize = 12;
+const MOST_NODES: usize = 6;
 
 /// The groups of rows, each row with a cell for each of these nodes.
 pub(super) fn groups(view: &PageView, nodes: &[&NodeName]) -> Vec<Value> {
@@ -23,18 +28,10 @@ pub(super) fn groups(view: &PageView, nodes: &[&NodeName]) -> Vec<Value> {
     let Some(health) = &details.health else {
         return Vec::new();
     };
-    let applications = details.applications.rows().iter().map(|(name, row)| {
-        let cells = row
-            .iter()
-            .map(|(node, state)| (node.clone(), application(state)));
-        (name.clone(), cells.collect_map())
-    });
-    let applications: BTreeMap<String, GridRow> = applications.collect_map();
     let is_stale = health.is_stale(&view.known().now);
     let groups = [
         ("", &health.grid.resources),
         ("Services", &health.grid.services),
-        ("Applications", &applications),
         ("Values", &health.grid.values),
     ];
     let groups = groups
@@ -52,6 +49,37 @@ pub(super) fn groups(view: &PageView, nodes: &[&NodeName]) -> Vec<Value> {
             json!({ "title": title, "rows": Vec::from_iter(rows) })
         });
     groups.collect()
+}
+
+/// The worst first. Nodes on which an application is in the same state share a line.
+pub(super) fn applications(view: &PageView) -> Vec<Value> {
+    let known = view.known();
+    let Some(health) = &known.details.health else {
+        return Vec::new();
+    };
+    let is_stale = health.is_stale(&known.now);
+    let mut rows = Vec::from_iter(known.details.applications.rows());
+    rows.sort_by_key(|(_, row)| row.values().map(|state| state.health).min());
+    let rows = rows.into_iter().take(MOST_ROWS).map(|(name, row)| {
+        let mut alike = BTreeMap::new();
+        for (node, state) in row {
+            let key = (state.health, &state.version, &state.reason);
+            alike
+                .entry(key)
+                .or_insert_with(|| (state, Vec::new()))
+                .1
+                .push(node.as_str());
+        }
+        let lines = alike.into_values().map(|(state, nodes)| {
+            let state = cell(Some(&application(state)), is_stale);
+            json!({ "state": state, "nodes": Text::list(nodes, MOST_NODES).plain() })
+        });
+        let log = application_log::sources(&health.facts, name)
+            .next()
+            .map(|_| logs::path(view, name));
+        json!({ "name": name, "lines": Vec::from_iter(lines), "log": log })
+    });
+    rows.collect()
 }
 
 fn application(application: &ApplicationState) -> GridCell {
@@ -93,7 +121,11 @@ pub(super) fn sites(view: &PageView) -> Vec<Value> {
 
 fn site(view: &PageView, health: &HealthSnapshot, status: &SiteStatus) -> Value {
     let known = view.known();
-    let state = GridCell::new(status.state, status.state.word(), &status.reason().plain());
+    let state = if health.tracker.is_deploying(status) {
+        GridCell::new(HealthState::Unknown, "deploying", "")
+    } else {
+        GridCell::new(status.state, status.state.word(), &status.reason().plain())
+    };
     let strip = health
         .availability
         .strip(&status.name, known.now.timestamp());
@@ -123,8 +155,8 @@ fn site(view: &PageView, health: &HealthSnapshot, status: &SiteStatus) -> Value 
 
 fn words(slot: AvailabilitySlot) -> String {
     match slot.worst() {
-        HealthState::Down => format!("down for {} min", slot.down.div_ceil(60)),
-        HealthState::Degraded => format!("degraded for {} min", slot.degraded.div_ceil(60)),
+        HealthState::Down => format!("down for {}", rounded_duration(slot.down.into())),
+        HealthState::Degraded => format!("degraded for {}", rounded_duration(slot.degraded.into())),
         HealthState::Up => "up".to_owned(),
         HealthState::Unknown => "not checked".to_owned(),
     }

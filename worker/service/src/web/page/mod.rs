@@ -10,6 +10,7 @@ mod history;
 pub mod html;
 pub mod layout;
 mod live;
+mod logs;
 mod node;
 mod now;
 mod roll;

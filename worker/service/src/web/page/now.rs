@@ -164,10 +164,11 @@ fn render(view: &PageView, mut top: Top, others: &[&Alert]) -> anyhow::Result<St
             .for_each(|row| describe(row, &survey.model));
     }
     let groups = grid::groups(view, &Vec::from_iter(nodes.iter().map(|row| &row.name)));
-    let sites = grid::sites(view);
+    let (applications, sites) = (grid::applications(view), grid::sites(view));
     top.shape = format!(
-        "{} {} {} {}",
+        "{} {} {} {} {}",
         top.shape,
+        applications.is_empty(),
         nodes.len(),
         groups.len(),
         sites.len()
@@ -178,6 +179,7 @@ fn render(view: &PageView, mut top: Top, others: &[&Alert]) -> anyhow::Result<St
         "root": known.path(""),
         "nodes": nodes,
         "groups": groups,
+        "applications": applications,
         "sites": sites,
         "has_more_sites": sites.len() == grid::MOST_SITES,
         "asked": known.nodes().map(|own| view.moment(own.at)),

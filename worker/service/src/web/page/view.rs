@@ -28,7 +28,7 @@ pub(super) struct PageView {
     pub(super) api: Arc<Api>,
     pub(super) overview: ClusterOverview,
     pub(super) visitor: Visitor,
-    /// The node or the roll in the address.
+    /// The node, roll or application in the address.
     pub(super) name: String,
     pub(super) search: Search,
 }

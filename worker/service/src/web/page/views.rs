@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::get;
 
-use super::{certificates, difference, history, live, node, now, roll, sites, waiting};
+use super::{certificates, difference, history, live, logs, node, now, roll, sites, waiting};
 use crate::web::api::Api;
 
 /// Each request needs a `Visitor` among its extensions.
@@ -21,6 +21,11 @@ pub fn router(api: Arc<Api>) -> Router {
         .route("/clusters/{cluster}/sites", get(sites::show))
         .route("/clusters/{cluster}/certificates", get(certificates::show))
         .route("/clusters/{cluster}/nodes/{name}", get(node::show))
+        .route("/clusters/{cluster}/reports/{name}", get(roll::show))
         .route("/clusters/{cluster}/rolls/{name}", get(roll::show))
+        .route(
+            "/clusters/{cluster}/applications/{name}/logs",
+            get(logs::show),
+        )
         .with_state(api)
 }

@@ -1,0 +1,67 @@
+//! An application's log. It may name visitors, so reading the other views is not enough to see it.
+
+use std::sync::Weak;
+
+use axum::http::StatusCode;
+use axum::response::Response;
+use serde_json::json;
+use tokio::sync::Mutex;
+use windlass_report::report::escape::clean;
+
+use super::html::encoded;
+use super::layout::{self, Frame, Template};
+use super::view::{PageView, missing};
+use crate::roll::application_log;
+
+static LOGS: Template = Template::new(include_str!("logs.html"));
+/// Leaves the SSH sessions to the health check, however often the page is reloaded.
+static READING: Mutex<()> = Mutex::const_new(());
+
+pub(super) fn path(view: &PageView, application: &str) -> String {
+    view.known()
+        .path(&format!("applications/{}/logs", encoded(application)))
+}
+
+pub(super) async fn show(view: PageView) -> Response {
+    if view.visitor.name.is_none() {
+        return respond(&view, StatusCode::FORBIDDEN, "");
+    }
+    let details = &view.known().details;
+    let sources = match &details.health {
+        Some(health) => Vec::from_iter(application_log::sources(&health.facts, &view.name)),
+        None => Vec::new(),
+    };
+    let reader = details.logs.as_ref().and_then(Weak::upgrade);
+    let Some(reader) = reader.filter(|_| !sources.is_empty()) else {
+        return missing("No reachable node has a log of this application.");
+    };
+    let _alone = READING.lock().await;
+    match reader.read_log(&sources).await {
+        Ok(log) => respond(&view, StatusCode::OK, &log),
+        Err(error) => respond(&view, StatusCode::BAD_GATEWAY, &error.to_string()),
+    }
+}
+
+/// Without the menu, whose script would run the task again every few seconds.
+fn respond(view: &PageView, status: StatusCode, text: &str) -> Response {
+    let (known, name) = (view.known(), clean(&view.name));
+    let frame = Frame {
+        title: format!("Log of {name}"),
+        cluster: Some(known.cluster.to_string()),
+        ..Frame::default()
+    };
+    let lines = text
+        .trim_end()
+        .lines()
+        .map(|line| clean(&line.replace('\t', "    ")));
+    let main = LOGS.render(&json!({
+        "name": name,
+        "root": known.path(""),
+        "path": path(view, &view.name),
+        "visitor": view.visitor,
+        "has_failed": !status.is_success(),
+        "time": view.time(known.now.timestamp(), "%H:%M:%S"),
+        "lines": Vec::from_iter(lines),
+    }));
+    layout::respond(status, &frame, main)
+}
