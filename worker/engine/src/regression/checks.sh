@@ -123,6 +123,7 @@ clients() { # clients EDGE URL
             what["websocket"] = "a WebSocket"; what["login"] = "the URL and headers of a signed-in browser"
             headers["websocket"] = "..1"; headers["login"] = "11."
         }
+        $2 == 100 { next } # The proxy asked for the body, and its answer was lost.
         { sent[$1] = 1 }
         NF < 5 { why[$1] = $2 + 0 ? "it answers " $2 : "there is no answer"; next }
         $3 != site { why[$1] = "the site " $3 " answers" }
