@@ -11,6 +11,8 @@ use crate::ports::NodeError;
 
 /// Characters of a printed line; the rest is cut.
 const LONGEST_LINE: usize = 300;
+/// A finding may have a headline, a cause and a command.
+const LONGEST_FINDING: usize = 900;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct AgentResponse {
@@ -85,7 +87,7 @@ impl AgentResponse {
     fn finding(&self) -> Option<String> {
         let directives = ScriptView::of(&text_of(self.one("directives")?)?).directives;
         let message = directives.finding_in(&self.log().join("\n"))?;
-        Some(message.chars().take(LONGEST_LINE).collect())
+        Some(message.chars().take(LONGEST_FINDING).collect())
     }
 
     /// Why it failed, with the step's finding in the place of its exit status.

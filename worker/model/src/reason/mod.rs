@@ -6,6 +6,7 @@
 
 mod advice;
 mod command_end;
+mod explained;
 mod not_yet;
 mod probe;
 mod review;
@@ -18,6 +19,7 @@ mod tests;
 
 pub use advice::Advice;
 pub use command_end::CommandEnd;
+pub use explained::ExplainedFailure;
 pub use not_yet::NotYet;
 pub use probe::{NO_ANSWER, NO_ROUTE, ProbeFailure, REFUSED, UNREACHABLE};
 pub use review::ReviewBlock;

@@ -5,8 +5,9 @@ use windlass_engine::regression::Regression;
 use windlass_engine::roll::TurnAction;
 use windlass_model::gate::subject;
 use windlass_model::ids::{ComponentName, NodeName};
+use windlass_model::reason::ExplainedFailure;
 
-use super::message::Text;
+use super::message::{Step, Text};
 
 /// "Rolled back: http://blog.example.org/ answered 503 on vps1."
 pub fn rolled_back(failure: &RollFailure) -> Text {
@@ -21,6 +22,9 @@ pub(crate) fn waiting(failure: &RollFailure) -> Text {
 
 /// What failed, and on which node.
 pub fn failed(failure: &RollFailure) -> Text {
+    if let Some(explained) = explained_action(failure) {
+        return Text::told(explained.headline);
+    }
     let (node, message) = (&failure.node, failure.message.as_str());
     match failure.kind() {
         // The message begins with the node.
@@ -35,7 +39,32 @@ pub fn failed(failure: &RollFailure) -> Text {
 
 /// The same for a line that names the node already.
 pub fn reason(failure: &RollFailure) -> Text {
-    told(failure, "")
+    let Some(ExplainedFailure { headline, .. }) = explained_action(failure) else {
+        return told(failure, "");
+    };
+    let on_node = format!(" on {}", failure.node);
+    Text::told(headline.strip_suffix(&on_node).unwrap_or(headline))
+}
+
+pub(crate) fn explained_action(failure: &RollFailure) -> Option<ExplainedFailure<'_>> {
+    let is_action = failure.step == TurnAction::Activate.word()
+        || failure.kind() == FailureKind::RolledBackItself;
+    ExplainedFailure::parse(&failure.message).filter(|_| is_action)
+}
+
+/// "cms 2.0.0 crashed at start on vps1", if this message of a failed action explains itself.
+pub fn headline(message: &str) -> Option<Text> {
+    ExplainedFailure::parse(message).map(|explained| Text::told(explained.headline))
+}
+
+/// The cause and the command of such a message. The cause is evidence, which no notification quotes.
+pub fn explanation(message: &str) -> Vec<Step> {
+    let Some(ExplainedFailure { cause, command, .. }) = ExplainedFailure::parse(message) else {
+        return Vec::new();
+    };
+    let mut steps = vec![Step::new("Fix the cause.").evidence([cause.to_owned()])];
+    steps.extend(command.map(|command| Step::new("Read the log:").command(command)));
+    steps
 }
 
 /// `on`: the words that name the node.
@@ -109,6 +138,26 @@ mod tests {
     use windlass_engine::plan::fixtures::node;
 
     use super::*;
+
+    #[test]
+    fn an_action_that_explains_itself_leads_with_its_headline() {
+        let message = "replace containers: cms 2 crashed at start on vps1; cause: KeyError: 'a'; see `windlass run stacks logs cms`";
+        let failure = RollFailure::new(&node("vps1"), "activate", "activate", message);
+        assert_eq!(failed(&failure).plain(), "cms 2 crashed at start on vps1");
+        assert_eq!(reason(&failure).plain(), "cms 2 crashed at start");
+        let steps = explanation(message);
+        assert_eq!(steps[0].evidence, ["KeyError: 'a'"]);
+        assert_eq!(
+            steps[1].command.as_deref(),
+            Some("windlass run stacks logs cms")
+        );
+
+        assert_eq!(
+            explanation("a: b; cause: c; see `windlass x; reboot`").len(),
+            1
+        );
+        assert!(headline("a: exit status 1: printed; cause: c").is_none());
+    }
 
     #[test]
     fn a_failure_is_told_in_words() {

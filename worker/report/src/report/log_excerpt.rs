@@ -47,6 +47,17 @@ pub fn excerpt(lines: &[String], most: usize) -> Vec<String> {
         .collect()
 }
 
+/// At most `most` lines around the one that `cause` ends with, or else the last lines.
+pub(super) fn around<'a>(lines: &'a [String], cause: &str, most: usize) -> &'a [String] {
+    let is_quoted = |line: &String| {
+        let words = Vec::from_iter(line.trim_start_matches([' ', '|']).split_whitespace());
+        cause.ends_with(&format!(": {}", words.join(" ")))
+    };
+    let quoted = lines.iter().position(is_quoted).unwrap_or(lines.len());
+    let end = (quoted + most / 2).max(most).min(lines.len());
+    &lines[end.saturating_sub(most)..end]
+}
+
 fn rank(line: &str) -> Option<usize> {
     let line = line.to_lowercase();
     [SEVERE, SUSPICIOUS]
@@ -71,6 +82,14 @@ pub(super) fn about_site(lines: &[String], site: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_cause_is_shown_with_its_neighbours() {
+        let lines = Vec::from_iter((0..20).map(|number| format!("  | line  {number}")));
+        assert_eq!(around(&lines, "exited: line 5", 4), &lines[3..7]);
+        assert_eq!(around(&lines, "exited: line 0", 4), &lines[..4]);
+        assert_eq!(around(&lines, "exited", 4), &lines[16..]);
+    }
 
     #[test]
     fn an_early_error_outlasts_warnings_and_the_shutdown() {

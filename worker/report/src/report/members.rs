@@ -4,6 +4,7 @@ use jiff::Zoned;
 use windlass_engine::members::{JobKind, Standing, Wait};
 use windlass_model::ids::NodeName;
 
+use super::failure;
 use super::message::{Level, Message, Step, Text};
 use super::node_list::with_verb;
 use super::times::{moment, when};
@@ -39,7 +40,7 @@ pub fn message(standing: &Standing, now: &Zoned) -> Message {
 }
 
 pub(crate) fn failures(standing: &Standing, now: &Zoned) -> Vec<Step> {
-    let steps = standing.failed.iter().map(|failed| {
+    let steps = standing.failed.iter().flat_map(|failed| {
         let again = failed.again.map_or_else(
             || "the worker or `windlass roll` retries it".to_owned(),
             |at| format!("it is retried {}", when(at, now)),
@@ -48,7 +49,11 @@ pub(crate) fn failures(standing: &Standing, now: &Zoned) -> Vec<Step> {
             "This step failed: {}. Nothing was rolled back; {again}.",
             failed.step
         );
-        Step::new(Text::told(&words)).evidence([failed.why.clone()])
+        let mut steps = failure::explanation(&failed.why);
+        let why =
+            failure::headline(&failed.why).map_or_else(|| failed.why.clone(), |text| text.plain());
+        steps.insert(0, Step::new(Text::told(&words)).evidence([why]));
+        steps
     });
     steps.collect()
 }

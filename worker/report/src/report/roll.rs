@@ -1,13 +1,14 @@
 //! Says how a roll ended: what the nodes hold, whether a site is down, and what a person must do.
 
+use windlass_engine::acceptance::reported;
 use windlass_engine::outcome::{Outcome, RollFailure, RollFailureExt as _, StuckNode};
 use windlass_engine::plan::Skipped;
 use windlass_engine::regression::Regression;
 use windlass_model::codes::nodes::FENCED;
-use windlass_model::ids::NodeName;
+use windlass_model::ids::{NodeName, short_commit};
 
-use super::failure::{failed, rolled_back, waiting};
-use super::log_excerpt::{about_site, excerpt};
+use super::failure::{explained_action, explanation, failed, rolled_back, waiting};
+use super::log_excerpt::{about_site, around, excerpt};
 use super::message::{Level, Message, Step, Text};
 use super::node_list::{MOST_NAMES, part_with_verb, with_verb};
 use super::refusal::{hinted, refusal};
@@ -53,13 +54,15 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
         Outcome::RolledBack { failure, kept, .. } => {
             let message = Message::new(Level::Trouble, rolled_back(failure));
             let mut message = message.about(match kept.is_empty() {
+                true if of.commit.is_empty() => "Every node runs its previous release.".into(),
                 true => Text::from("Every node runs the release from before ")
                     .join(of.release())
                     .words("."),
                 false => held_before(kept, of.release()),
             });
+            message.steps.extend(cause_in_log(failure));
             message.steps.extend(explained(failure));
-            message.steps.extend(acceptance(failure));
+            message.steps.extend(acceptance(outcome, of));
             let again = Step::new("Commit a fix, or retry:");
             message.step(again.command(of.retry))
         }
@@ -73,7 +76,8 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
                 "" => "The new release".into(),
                 _ => of.release(),
             };
-            let message = refusal(what.words(" was not rolled out"), findings, of.retry);
+            let mut message = refusal(what.words(" was not rolled out"), findings, of.retry);
+            message.steps.extend(acceptance(outcome, of));
             // A newer roll may have taken over from one that had begun.
             match findings.iter().any(|found| found.code == FENCED) {
                 true => message,
@@ -199,6 +203,24 @@ fn held_before(kept: &[NodeName], release: Text) -> Text {
     text.words(", as the policy requires; every other node runs its previous release.")
 }
 
+/// Of an action that explains itself: its cause, the lines around that, and its command.
+fn cause_in_log(failure: &RollFailure) -> Vec<Step> {
+    let Some(explained) = explained_action(failure) else {
+        return Vec::new();
+    };
+    let finding = failure
+        .log
+        .iter()
+        .rposition(|line| line.contains(explained.headline));
+    let printed = &failure.log[..finding.unwrap_or(failure.log.len())];
+    let lines = around(printed, explained.cause, MOST_LINES);
+    let mut steps = explanation(&failure.message);
+    if let Some(first) = steps.first_mut() {
+        first.evidence.extend(readable(lines, lines.len()));
+    }
+    steps
+}
+
 /// What helps to find the cause: places in the repository, attempts to reach the node, its log.
 fn explained(failure: &RollFailure) -> Option<Step> {
     let mut causes = failure.causes.iter();
@@ -206,7 +228,8 @@ fn explained(failure: &RollFailure) -> Option<Step> {
     let mut evidence: Vec<String> = causes.map(ToString::to_string).collect();
     evidence.extend(failure.attempts.iter().map(ToString::to_string));
     let log = failure_log(failure);
-    if !log.is_empty() && failure.what != Regression::FAILURE {
+    if !log.is_empty() && failure.what != Regression::FAILURE && explained_action(failure).is_none()
+    {
         evidence.push(format!("{} logged:", failure.node));
         evidence.extend(log.into_iter().map(|line| format!("  {line}")));
     }
@@ -218,20 +241,34 @@ fn explained(failure: &RollFailure) -> Option<Step> {
     Some(Step::new(text.ended()).evidence(evidence))
 }
 
-/// The log of a failed comparison has the entries that accept its regressions.
-fn acceptance(failure: &RollFailure) -> Option<Step> {
-    let text = Text::fill(
-        "If this is intended, add to {} in cluster.yaml:",
-        ["policy.accept"],
-    );
-    (failure.what == Regression::FAILURE).then(|| Step::new(text).evidence(failure.log.clone()))
+/// The command that accepts what stopped the roll, if that can be accepted.
+pub fn acceptance(outcome: &Outcome, of: &RollSubject<'_>) -> Option<Step> {
+    if reported(outcome).is_empty() {
+        return None;
+    }
+    let command = match of.roll {
+        Some(_) => "windlass roll --accept",
+        None => "windlass accept",
+    };
+    let command = format!("{command} {}", short_commit(of.commit));
+    let entries = outcome.failure().map(|failure| failure.log.clone());
+    let step = Step::new("If this is intended, accept it for this commit:");
+    Some(
+        step.command(command.trim_end())
+            .evidence(entries.unwrap_or_default()),
+    )
 }
 
 /// What a failed action printed, then as much of its units' journal as a report shows beside it.
-pub fn action_log(mut printed: Vec<String>, journal: Vec<String>) -> Vec<String> {
+pub fn action_log(mut printed: Vec<String>, mut journal: Vec<String>) -> Vec<String> {
     if printed.is_empty() {
         return journal;
     }
+    // An action may write to both.
+    journal.retain(|entry| {
+        let text = entry.split_once("]: ").map(|(_, text)| text.trim());
+        !printed.iter().any(|line| Some(line.trim()) == text)
+    });
     let room = MOST_LINES.saturating_sub(printed.len());
     printed.extend(excerpt(&journal, room));
     printed

@@ -20,7 +20,7 @@ use windlass_model::ids::NodeName;
 
 use self::node_stand::{NodeStand, NodeStands};
 use self::steps::{behind, chosen, steps};
-use self::went_back::went_back;
+use self::went_back::{cause_steps, went_back};
 use super::alert::{Alert, AlertKind};
 use super::message::{Level, Message, Step, Text};
 use super::node_list::{node_list, part_with_verb, with_verb};
@@ -104,6 +104,7 @@ fn compose(facts: &ClusterFacts, is_alone: bool) -> Message {
             RolledBy::Worker => "Commit a fix, or retry on the worker's machine:",
         });
         steps.insert(0, again.command(&facts.retry));
+        message.steps = cause_steps(&facts.observed);
     }
     message.about.extend(facts.sites.sentence());
     message.about.extend(by_itself(facts, &stands));
@@ -123,7 +124,7 @@ fn compose(facts: &ClusterFacts, is_alone: bool) -> Message {
     } else {
         Level::Attention
     };
-    message.steps = steps;
+    message.steps.extend(steps);
     message
 }
 

@@ -4,7 +4,7 @@
 use windlass_engine::outcome::Outcome;
 use windlass_model::codes::{self, Code, checks, nodes, plan};
 use windlass_model::finding::{Finding, Severity};
-use windlass_model::reason::CommandEnd;
+use windlass_model::reason::{CommandEnd, ExplainedFailure};
 use windlass_report::report::message::Text;
 
 /// Their messages quote a check, or what a component asks a new machine.
@@ -42,8 +42,13 @@ fn unquoted(mut finding: Finding) -> Finding {
     }
 }
 
-/// The sentence up to where it says how a command ended.
+/// The sentence up to where it says how a command ended, or quotes a cause.
 pub(super) fn without_output(sentence: &Text) -> String {
     let text = sentence.plain();
-    CommandEnd::before_output(&text).map_or_else(|| text.clone(), |kept| format!("{kept}."))
+    let ends = [
+        CommandEnd::before_output(&text),
+        ExplainedFailure::before_cause(&text),
+    ];
+    let kept = ends.into_iter().flatten().min_by_key(|kept| kept.len());
+    kept.map_or_else(|| text.clone(), |kept| format!("{kept}."))
 }

@@ -2,8 +2,8 @@
 
 use super::checkout::Checkout;
 
-/// A certificate that the worker will order, and a checker that only the nodes have.
-const EXPECTED_WARNINGS: [&str; 2] = ["warning[WL211]", "warning[WL305]"];
+/// A checker that only the nodes have.
+const EXPECTED_WARNINGS: [&str; 1] = ["warning[WL305]"];
 
 #[test]
 fn the_whole_stack_passes_the_check_in_under_300_lines_with_no_component_edited() {

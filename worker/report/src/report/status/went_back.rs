@@ -8,22 +8,31 @@ use windlass_model::fence::generation;
 use windlass_model::gate::subject;
 use windlass_model::reason::{NotYet, RollbackReason};
 
-use crate::report::failure::rolled_back;
-use crate::report::message::Text;
+use crate::report::failure::{explanation, headline, rolled_back};
+use crate::report::message::{Step, Text};
 
 /// As a sentence; `None` where the last roll stands, or a person ended it.
 pub(super) fn went_back(observed: &Observed) -> Option<Text> {
+    reasons(observed).find_map(sentence)
+}
+
+/// The cause and the command, where the failed action has named them.
+pub(super) fn cause_steps(observed: &Observed) -> Vec<Step> {
+    match reasons(observed).next() {
+        Some(RollbackReason::Failed { message, .. } | RollbackReason::OnNode(message)) => {
+            explanation(message)
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn reasons(observed: &Observed) -> impl Iterator<Item = RollbackReason<'_>> {
     let attempts = || observed.states().filter_map(changed);
-    let last = attempts().map(|attempt| generation(attempt.fence)).max()?;
+    let last = attempts().map(|attempt| generation(attempt.fence)).max();
     attempts()
-        .filter(|attempt| generation(attempt.fence) == last)
+        .filter(move |attempt| Some(generation(attempt.fence)) == last)
         .filter(|attempt| attempt.phase == AttemptPhase::RolledBack)
-        .find_map(|attempt| {
-            sentence(RollbackReason::parse(
-                &attempt.reason,
-                observed.nodes.keys(),
-            ))
-        })
+        .map(|attempt| RollbackReason::parse(&attempt.reason, observed.nodes.keys()))
 }
 
 fn sentence(reason: RollbackReason<'_>) -> Option<Text> {
@@ -48,8 +57,11 @@ fn sentence(reason: RollbackReason<'_>) -> Option<Text> {
             Some(rolled_back(&RollFailure::new(node, step, what, message)))
         }
         RollbackReason::OnNode(reason) => {
-            let text = Text::from("The last roll was rolled back: ");
-            Some(text.join(Text::told(reason)).ended())
+            let text = match headline(reason) {
+                Some(headline) => Text::from("Rolled back: ").join(headline),
+                None => Text::from("The last roll was rolled back: ").join(Text::told(reason)),
+            };
+            Some(text.ended())
         }
     }
 }

@@ -1,0 +1,46 @@
+//! A failed action that explains itself: ``LABEL: HEADLINE; cause: CAUSE; see `COMMAND` ``.
+
+use super::command_end::CommandEnd;
+
+/// Components write it, and the agent looks for it too.
+const CAUSE: &str = "; cause: ";
+const COMMAND: &str = "; see `";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ExplainedFailure<'a> {
+    pub headline: &'a str,
+    /// May quote a log.
+    pub cause: &'a str,
+    pub command: Option<&'a str>,
+}
+
+impl<'a> ExplainedFailure<'a> {
+    pub fn parse(text: &'a str) -> Option<Self> {
+        let (start, rest) = text.split_once(CAUSE)?;
+        // After an exit status comes a program's output, which may have any form.
+        if CommandEnd::before_output(start).is_some() {
+            return None;
+        }
+        let (_label, headline) = start.rsplit_once(": ")?;
+        let advised = rest
+            .strip_suffix('`')
+            .and_then(|rest| rest.rsplit_once(COMMAND))
+            .filter(|(_, command)| is_plain(command));
+        Some(Self {
+            headline,
+            cause: advised.map_or(rest, |(cause, _)| cause),
+            command: advised.map(|(_, command)| command),
+        })
+    }
+
+    /// Any text up to where such a cause begins.
+    pub fn before_cause(text: &str) -> Option<&str> {
+        text.split_once(CAUSE).map(|(start, _)| start)
+    }
+}
+
+/// A node wrote it, and the owner pastes it into a shell.
+fn is_plain(command: &str) -> bool {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || " ._-".contains(c);
+    command.starts_with("windlass ") && command.chars().all(is_allowed)
+}
