@@ -9,7 +9,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use reqwest::{Client, StatusCode, redirect};
+use reqwest::{Client, Response, StatusCode, Url, header, redirect};
 use tokio::net::TcpStream;
 use uuid::Uuid;
 use windlass_model::acme::DesiredCertificate;
@@ -28,6 +28,8 @@ const NO_ROUTE: [i32; 4] = [
     libc::EAFNOSUPPORT,
     libc::ENETDOWN,
 ];
+/// As many as Let's Encrypt follows.
+const MAX_REDIRECTS: usize = 10;
 const MAX_BODY: usize = 4096;
 /// Limits the addresses of one name, which are all asked at once: foreign DNS may list any number.
 const MOST: usize = 32;
@@ -107,7 +109,7 @@ impl Http01Preflight {
             Err(why) => return vec![why],
         };
         let asked = ways.iter().map(async |(way, _)| {
-            let seen = fetch(host, way.address, self.port, token, answer).await;
+            let seen = Box::pin(self.fetch(host, way.address, token, answer)).await;
             seen.err()
         });
         let missed = join_all(asked).await;
@@ -141,6 +143,54 @@ impl Http01Preflight {
             });
         }
         broken
+    }
+
+    /// Follows redirects as an authority does, such as those of a CDN to HTTPS or to `www`.
+    async fn fetch(
+        &self,
+        host: &HostName,
+        address: IpAddr,
+        token: &str,
+        answer: &str,
+    ) -> Result<(), Missed> {
+        let url = format!(
+            "http://{host}:{}/.well-known/acme-challenge/{token}",
+            self.port
+        );
+        let url = Url::parse(&url).map_err(|error| wrong(error.to_string()))?;
+        let mut response = get(url, &[address]).await?;
+        for _ in 0..MAX_REDIRECTS {
+            let Some(next) = self.redirect_target(&response) else {
+                break;
+            };
+            let origin = next.origin().ascii_serialization();
+            let failed = |why: &str| wrong(format!("it redirects to {origin}: {why}"));
+            let addresses = match next.domain().filter(|name| *name != host.as_str()) {
+                None => vec![address],
+                Some(other) => match self.resolver.addresses(other).await {
+                    DnsLookup::These(addresses) => addresses,
+                    DnsLookup::Nothing => return Err(failed("no address in public DNS")),
+                    DnsLookup::Unknown(why) => return Err(failed(&why)),
+                },
+            };
+            response = get(next, &addresses)
+                .await
+                .map_err(|missed| failed(&missed.why))?;
+        }
+        expect_answer(response, answer).await
+    }
+
+    /// Authorities accept only names and the web's ports. The path must stay, so that a foreign
+    /// server cannot make the worker request anything but the token.
+    fn redirect_target(&self, response: &Response) -> Option<Url> {
+        let location = response.headers().get(header::LOCATION)?.to_str().ok()?;
+        let next = response.url().join(location).ok()?;
+        let is_followed = response.status().is_redirection()
+            && matches!(next.scheme(), "http" | "https")
+            && next.domain().is_some()
+            && [self.port, 443].contains(&next.port_or_known_default()?)
+            && next.path() == response.url().path();
+        is_followed.then_some(next)
     }
 
     async fn addresses(
@@ -218,32 +268,31 @@ fn who(way: &RoutedAddress) -> String {
     }
 }
 
-async fn fetch(
-    host: &HostName,
-    address: IpAddr,
-    port: u16,
-    token: &str,
-    answer: &str,
-) -> Result<(), Missed> {
-    let wrong = |why: String| Missed {
+fn wrong(why: String) -> Missed {
+    Missed {
         what: What::Wrong,
         why,
-    };
+    }
+}
+
+async fn get(url: Url, addresses: &[IpAddr]) -> Result<Response, Missed> {
+    // The port comes from the URL.
+    let sockets = Vec::from_iter(addresses.iter().map(|address| SocketAddr::new(*address, 0)));
     let client = Client::builder()
         .no_proxy()
         .redirect(redirect::Policy::none())
         .timeout(TRY)
         .pool_max_idle_per_host(0)
-        .resolve(host.as_str(), SocketAddr::new(address, port))
+        .resolve_to_addrs(url.host_str().unwrap_or_default(), &sockets)
+        // Authorities do the same: the certificate may be the expired one that is being replaced.
+        .tls_danger_accept_invalid_certs(true)
         .user_agent("windlass")
         .build()
         .map_err(|error| wrong(error.to_string()))?;
-    let url = format!("http://{host}:{port}/.well-known/acme-challenge/{token}");
-    let mut response = client
-        .get(url)
-        .send()
-        .await
-        .map_err(|error| missed(&error))?;
+    client.get(url).send().await.map_err(|error| missed(&error))
+}
+
+async fn expect_answer(mut response: Response, answer: &str) -> Result<(), Missed> {
     if response.status() != StatusCode::OK {
         return Err(wrong(response.status().to_string()));
     }
@@ -281,4 +330,77 @@ fn missed(error: &reqwest::Error) -> Missed {
         why = format!("no answer within {} s", TRY.as_secs());
     }
     Missed { what, why }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead as _, BufReader, Read, Write};
+    use std::net::TcpListener;
+    use std::sync::Arc;
+
+    use rustls::pki_types::PrivatePkcs8KeyDer;
+    use rustls::{ServerConfig, ServerConnection, StreamOwned};
+
+    use super::*;
+
+    const TLS_HANDSHAKE: u8 = 22;
+
+    fn respond(mut stream: impl Read + Write, head: &str) {
+        BufReader::new(&mut stream)
+            .lines()
+            .map_while(Result::ok)
+            .find(String::is_empty);
+        drop(write!(
+            stream,
+            "HTTP/1.1 {head}\r\nContent-Length: 6\r\n\r\nanswer"
+        ));
+    }
+
+    /// Redirects plain requests, and answers over TLS with a self-signed certificate for another name.
+    fn cdn(location: &str) -> SocketAddr {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let socket = listener.local_addr().unwrap();
+        let location = location.replace("PORT", &socket.port().to_string());
+        let made = rcgen::generate_simple_self_signed(["other.test".to_owned()]).unwrap();
+        let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
+        let config = ServerConfig::builder()
+            .with_no_client_auth()
+            .with_single_cert(vec![made.cert.der().clone()], key.into());
+        let config = Arc::new(config.unwrap());
+        std::thread::spawn(move || {
+            for stream in listener.incoming().map_while(Result::ok) {
+                let mut first = [0];
+                if stream.peek(&mut first).is_ok() && first == [TLS_HANDSHAKE] {
+                    let tls = ServerConnection::new(Arc::clone(&config)).unwrap();
+                    respond(StreamOwned::new(tls, stream), "200 OK");
+                } else {
+                    respond(stream, &format!("301 Moved\r\nLocation: {location}"));
+                }
+            }
+        });
+        socket
+    }
+
+    #[tokio::test]
+    async fn only_redirects_that_an_authority_accepts_are_followed() {
+        drop(rustls::crypto::ring::default_provider().install_default());
+        let host: HostName = "shop.test".parse().unwrap();
+        let refused = Some("301 Moved Permanently");
+        for (start, expected) in [
+            ("https://shop.test:PORT", None),
+            ("http://shop.test:PORT", refused),
+            ("https://127.0.0.1:PORT", refused),
+            ("https://shop.test:0", refused),
+            ("https://shop.test:PORT/login", refused),
+        ] {
+            let cdn = cdn(&format!("{start}/.well-known/acme-challenge/token"));
+            let preflight = Http01Preflight::new(Resolver::asking(vec![cdn])).at_port(cdn.port());
+            let fetched = Box::pin(preflight.fetch(&host, cdn.ip(), "token", "answer")).await;
+            assert_eq!(
+                fetched.err().map(|missed| missed.why).as_deref(),
+                expected,
+                "{start}"
+            );
+        }
+    }
 }
