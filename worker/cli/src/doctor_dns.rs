@@ -1,13 +1,14 @@
 //! `windlass doctor --dns`: compares public DNS with the records that the owner must set. A surplus
 //! record counts too: a forgotten AAAA record misleads visitors and certificate authorities.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{AddrParseError, SocketAddr};
 
 use clap::Args;
 use futures_util::{StreamExt as _, stream};
 use hickory_proto::rr::{self, RData};
 use windlass_model::model::RecordType;
+use windlass_model::model::names::is_under;
 use windlass_operations::console::Console as _;
 use windlass_operations::setup::dns_records::{self, OwnerRecords};
 use windlass_report::report::doctor::DoctorCheck;
@@ -15,9 +16,13 @@ use windlass_report::report::message::{Level, Message, Text};
 use windlass_service::acme::{DnsLookup, Resolver, ResolverExt as _};
 
 use super::Exit;
+use super::doctor_delegation::{ParentAnswer, ask_parent, host};
 use super::session::Session;
 
 const QUERIES_AT_ONCE: usize = 16;
+
+/// The values for each name and type, or why they are unknown.
+type Answers = BTreeMap<(String, RecordType), Result<BTreeSet<String>, String>>;
 
 #[derive(Debug, Args)]
 pub(super) struct DnsCheckArgs {
@@ -41,16 +46,11 @@ pub(super) async fn run(session: &Session<'_>, args: &DnsCheckArgs) -> anyhow::R
     };
     let resolver = Resolver::asking(args.resolver.clone());
     let needed = dns_records::needed(&model);
-    let queries = needed
-        .keys()
-        .map(|(name, kind)| query(&resolver, name, *kind));
-    let answers: Vec<_> = stream::iter(queries)
-        .buffered(QUERIES_AT_ONCE)
-        .collect()
-        .await;
+    let (answers, unchecked) = Box::pin(look_up(&resolver, &needed)).await;
+    let nothing = BTreeSet::new();
     let (mut checks, mut found, mut failure) = (Vec::new(), OwnerRecords::new(), None);
-    for ((key, wanted), answer) in needed.iter().zip(answers) {
-        let (name, kind) = key;
+    for (key, answer) in answers {
+        let ((name, kind), wanted) = (&key, needed.get(&key).unwrap_or(&nothing));
         let ok = answer.as_ref() == Ok(wanted);
         let said = match &answer {
             Ok(values) if ok => listed(values),
@@ -62,11 +62,11 @@ pub(super) async fn run(session: &Session<'_>, args: &DnsCheckArgs) -> anyhow::R
         };
         let what = format!("dns {name} {kind}");
         checks.push(DoctorCheck { what, ok, said });
-        found.insert(key.clone(), answer.unwrap_or_default());
+        found.insert(key, answer.unwrap_or_default());
     }
     let is_right = checks.iter().all(|check| check.ok);
     let names: BTreeSet<&String> = needed.keys().map(|(name, _)| name).collect();
-    let message = match failure {
+    let mut message = match failure {
         Some(why) => {
             Message::new(Level::Attention, "DNS could not be verified.").about(Text::told(&why))
         }
@@ -79,12 +79,65 @@ pub(super) async fn run(session: &Session<'_>, args: &DnsCheckArgs) -> anyhow::R
             .about("Make these changes at your DNS provider or registrar.")
             .about("Resolvers keep an old answer until its TTL expires."),
     };
+    if !unchecked.is_empty() {
+        let text = Text::from(
+            "The registrar's records were not checked: no separate parent zone was found for ",
+        );
+        message = message.about(text.join(Text::list(unchecked, 4)).ended());
+    }
     let layout = session.output.layout();
     let changes = dns_records::changes(&layout, &found, &needed);
     session
         .output
         .result(&checks, || layout.with_details(&message, &changes))?;
     Ok(if is_right { Exit::Done } else { Exit::Findings })
+}
+
+/// Also returns the zones whose delegation cannot be seen.
+async fn look_up<'a>(resolver: &Resolver, needed: &'a OwnerRecords) -> (Answers, Vec<&'a String>) {
+    let queries = needed
+        .keys()
+        .map(|key| async move { (key.clone(), query(resolver, &key.0, key.1).await) });
+    let mut answers: Answers = stream::iter(queries)
+        .buffered(QUERIES_AT_ONCE)
+        .collect()
+        .await;
+    let zones = needed.keys().filter(|(_, kind)| *kind == RecordType::Ns);
+    let queries = zones.map(|(zone, _)| async move { (zone, ask_parent(resolver, zone).await) });
+    let mut parents = stream::iter(queries).buffered(QUERIES_AT_ONCE);
+    let mut unchecked = Vec::new();
+    while let Some((zone, answer)) = parents.next().await {
+        match answer {
+            ParentAnswer::Records(records) => answers.extend(differences(needed, zone, &records)),
+            ParentAnswer::Hidden => unchecked.push(zone),
+            ParentAnswer::Unreachable => {
+                let why = "the name servers of its parent zone do not answer".to_owned();
+                answers.insert((zone.clone(), RecordType::Ns), Err(why));
+            }
+        }
+    }
+    (answers, unchecked)
+}
+
+/// What the registrar has instead of the needed records, including glue of a surplus address family.
+fn differences(needed: &OwnerRecords, zone: &str, registered: &OwnerRecords) -> Answers {
+    let mut answers = Answers::new();
+    for (name, kind) in needed
+        .keys()
+        .filter(|(name, _)| name == zone || is_under(name, zone))
+    {
+        let kinds: &[RecordType] = match kind {
+            RecordType::Ns => &[RecordType::Ns],
+            _ => &[RecordType::A, RecordType::Aaaa],
+        };
+        for key in kinds.iter().map(|kind| (name.clone(), *kind)) {
+            let values = registered.get(&key);
+            if values != needed.get(&key) {
+                answers.insert(key, Ok(values.cloned().unwrap_or_default()));
+            }
+        }
+    }
+    answers
 }
 
 async fn query(
@@ -95,7 +148,7 @@ async fn query(
     let kind = rr::RecordType::from(kind.number());
     let value = |data: &RData| match data {
         _ if data.record_type() != kind => None,
-        RData::NS(server) => Some(server.0.to_ascii().trim_end_matches('.').to_lowercase()),
+        RData::NS(server) => Some(host(&server.0)),
         address => Some(address.to_string()),
     };
     let name = name.replace('*', "windlass-check");
