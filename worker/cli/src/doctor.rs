@@ -3,16 +3,21 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::process::Stdio;
 
+use futures_util::future::join_all;
 use windlass_adapters::check::{Sandbox, SandboxExt as _, SandboxLimits, SandboxUnavailable};
+use windlass_adapters::node::{CONNECT_TIMEOUT, Nodes, NodesShellExt as _};
 use windlass_adapters::secrets::keys::{age_identity, has_terminal};
 use windlass_engine::observed::NodeObservation;
 use windlass_model::finding::{Finding, Findings};
+use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::reason::SecretRemedy;
 use windlass_model::release::{Bundle, CheckOn, ReleaseComponentExt as _};
 use windlass_model::secrets::refusal;
 use windlass_operations::console::Console as _;
+use windlass_operations::setup::memory;
 use windlass_render::check::needed_program;
 use windlass_report::report::doctor::{self, DoctorCheck, Examined, Lack, Purpose};
 use windlass_report::report::findings;
@@ -90,9 +95,13 @@ pub(super) async fn run(session: &Session<'_>, ask_nodes: bool) -> anyhow::Resul
 
 async fn nodes(session: &Session<'_>, model: &Model, all: &mut Examination) -> anyhow::Result<()> {
     let nodes = session.nodes(model)?;
+    let mut answering = Vec::new();
     for (node, state) in session.observe(&nodes, model).await.nodes {
         let result = match state {
-            NodeObservation::State(_) => Ok("answers".to_owned()),
+            NodeObservation::State(_) => {
+                answering.push(node.clone());
+                Ok("answers".to_owned())
+            }
             NodeObservation::Unreachable(why) | NodeObservation::Refused(why) => {
                 let step = Text::told(&format!("{node}: {why}"));
                 let lack = Lack::new(format!("{node} does not answer"), step);
@@ -102,7 +111,31 @@ async fn nodes(session: &Session<'_>, model: &Model, all: &mut Examination) -> a
         let what = format!("node {node}");
         all.add((&what, node.as_str()), Purpose::Node, result);
     }
+    let warnings = join_all(
+        answering
+            .iter()
+            .map(|name| memory_warning(&nodes, model, name)),
+    )
+    .await;
+    for warning in warnings.into_iter().flatten() {
+        session.output.error(&format!("warning: {warning}"));
+    }
     Ok(())
+}
+
+async fn memory_warning(nodes: &Nodes, model: &Model, name: &NodeName) -> Option<String> {
+    let node = model.nodes.get(name)?;
+    let mut ssh = nodes
+        .root_command(name, memory::SCRIPT, &[], false)
+        .await
+        .ok()?;
+    let output = ssh.stdin(Stdio::null()).kill_on_drop(true).output();
+    let ended = tokio::time::timeout(CONNECT_TIMEOUT, output)
+        .await
+        .ok()?
+        .ok()?;
+    let mib = memory::parse(&String::from_utf8_lossy(&ended.stdout))?;
+    memory::warning(name.as_str(), mib, |role| node.has_role(role))
 }
 
 fn definitions(prepared: &PreparedCommit) -> Tried {

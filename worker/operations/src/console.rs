@@ -1,7 +1,28 @@
 //! How an operation tells and asks the owner. The command line implements it.
 
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+
 use windlass_report::report::message::Text;
 use windlass_report::report::terminal::Layout;
+
+/// Runs `step`, and prints the note if that takes longer than `usual`.
+pub(crate) fn note_if_slow<T>(
+    console: &dyn Console,
+    usual: Duration,
+    note: &str,
+    step: impl FnOnce() -> T,
+) -> T {
+    std::thread::scope(|scope| {
+        let (_running, ended) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            if ended.recv_timeout(usual) == Err(RecvTimeoutError::Timeout) {
+                console.note(note);
+            }
+        });
+        step()
+    })
+}
 
 pub trait Console: Send + Sync {
     /// How results are laid out.

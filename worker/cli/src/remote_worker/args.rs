@@ -65,7 +65,7 @@ pub(crate) struct InstallArgs {
     /// Leave the ACME settings of cluster.yaml as they are.
     #[arg(long)]
     no_acme: bool,
-    /// The program to install, for another architecture or Debian release (default: this one).
+    /// The program to install, a release's tarball, or a folder of release files (default: this program).
     #[arg(long, value_name = "FILE", env = "WINDLASS_WORKER_PROGRAM")]
     program: Option<PathBuf>,
     /// Do not ask before a machine gets root on all nodes.

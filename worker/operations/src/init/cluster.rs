@@ -67,6 +67,14 @@ pub(super) fn run(
         [age_key.display().to_string()],
     );
     let mut message = Message::new(Level::Fine, headline).about(backup);
+    if let Some(warning) = first.memory_warning(|role| role == "windlass-worker") {
+        message = message.about(warning);
+    }
+    // Before the step that changes DNS. Without HTTPS a worker is optional.
+    match first.program_step() {
+        Some(step) if args.no_https => notes.push(step.text),
+        step => message.steps.extend(step),
+    }
     message.steps.extend(
         machines
             .iter()

@@ -1,8 +1,11 @@
 //! `windlass node add`.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Result, bail};
+use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
-use windlass_report::report::message::{Level, Message, Step};
+use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::options::{NodeAddition, WORKER_ROLE, roll_step};
 use crate::checkout::Checkout;
@@ -12,6 +15,20 @@ use crate::setup::{dns_records, owner_keys};
 
 /// The public SSH keys of the workers, as `worker install` records them.
 const WORKER_KEYS: &str = "keys/worker.pub";
+/// Roles that follow from the machine, or that one node has for the whole cluster.
+const NOT_SUGGESTED: [&str; 11] = [
+    "edge",
+    "web",
+    "wireguard",
+    "tinc",
+    "dns-primary",
+    "dns-secondary",
+    "registry",
+    "backup-store",
+    "monitor",
+    "interconnect",
+    WORKER_ROLE,
+];
 
 pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
     let mut change = RepoChange::open(session)?;
@@ -37,7 +54,7 @@ pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
         change.refuse_uncommitted()?;
     }
     let name = &node.name;
-    let mut message = Message::new(Level::Fine, format!("Added nodes/{name}.yaml."));
+    let mut message = added(&machine, &after, name, args);
     message
         .steps
         .extend(machine.key_step(owner_keys::remembered_ssh_key(session.repo()).as_deref()));
@@ -68,6 +85,42 @@ pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
         .console()
         .text(&layout.with_details(&message, &details));
     Ok(())
+}
+
+/// The result, with what to consider before the roll.
+fn added(machine: &NewMachine, model: &Model, name: &NodeName, args: &NodeAddition) -> Message {
+    let has_role = |role: &str| {
+        model
+            .nodes
+            .get(name)
+            .is_some_and(|node| node.has_role(role))
+    };
+    let suggested: BTreeSet<&str> = model
+        .nodes
+        .values()
+        .filter(|node| args.roles.is_empty() && !node.is_leaving())
+        .flat_map(|node| node.roles.iter().map(|role| role.as_str()))
+        .filter(|role| !has_role(role) && !NOT_SUGGESTED.contains(role))
+        .collect();
+    let mut message = Message::new(Level::Fine, format!("Added nodes/{name}.yaml."));
+    if let Some(warning) = machine.memory_warning(|role| has_role(role) || suggested.contains(role))
+    {
+        message = message.about(warning);
+    }
+    if has_role(WORKER_ROLE) {
+        message.steps.extend(machine.program_step());
+    }
+    if suggested.is_empty() {
+        return message;
+    }
+    let advice = Text::told(&format!(
+        ". If {name} should too, extend `roles` in its file, run `windlass secret make`, and commit."
+    ));
+    message.step(
+        Text::from("Other nodes also run ")
+            .join(Text::list(suggested, usize::MAX))
+            .join(advice),
+    )
 }
 
 /// Without the keys of former workers, which stay listed until `worker install` revokes them.

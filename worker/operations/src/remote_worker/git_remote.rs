@@ -1,11 +1,12 @@
 //! Points the checkout's `git push` at the repository that the worker watches.
 
-use std::env;
 use std::path::{Path, absolute};
+use std::{env, fs};
 
 use anyhow::{Context as _, Result};
 use git2::{ConfigLevel, Repository};
 use windlass_adapters::git::checkout;
+use windlass_adapters::node::SshTarget;
 
 use crate::checkout::Checkout;
 use crate::setup::git;
@@ -27,9 +28,12 @@ pub(super) fn current_branch(dir: &Path) -> Result<String> {
 /// next worker if one is down.
 pub(super) fn transport(session: &Checkout) -> Result<String> {
     let program = env::current_exe()?;
+    // On the worker's machine, the installation has just replaced this program or copied it.
     let is_on_path = env::split_paths(&env::var_os("PATH").unwrap_or_default())
         .find_map(|dir| dir.join("windlass").canonicalize().ok())
-        .is_some_and(|found| found == program);
+        .is_some_and(|found| {
+            found == program || !program.exists() || fs::read(found).ok() == fs::read(&program).ok()
+        });
     let mut words = vec![if is_on_path {
         "windlass".to_owned()
     } else {
@@ -47,12 +51,34 @@ pub(super) fn transport(session: &Checkout) -> Result<String> {
     Ok(format!("ext::{}{TRANSPORT_END}", words.join(" ")))
 }
 
+/// For a computer that has only Git and SSH. Its quotes also suit the shells of Windows.
+pub(super) fn clone_command(target: &SshTarget, path: &str) -> String {
+    const SUDO: &str = r#" -u "sudo git-upload-pack" -c "remote.origin.uploadpack=sudo git-upload-pack" -c "remote.origin.receivepack=sudo git-receive-pack""#;
+    let SshTarget {
+        host, port, user, ..
+    } = target;
+    let host = if host.contains(':') {
+        format!("[{host}]")
+    } else {
+        host.clone()
+    };
+    let options = if target.sudo { SUDO } else { "" };
+    format!(r#"git clone{options} "ssh://{user}@{host}:{port}{path}""#)
+}
+
 /// Pushes to the worker's own repository if `connect` has added it, and otherwise to `origin`.
 pub(crate) fn push(dir: &Path) -> Result<()> {
     let url = git::run(dir, &["config", "remote.windlass.url"]);
     let is_added = url.is_ok_and(|url| url.ends_with(TRANSPORT_END));
     let remote = if is_added { "windlass" } else { "origin" };
-    git::run(dir, &["push", remote, "HEAD"]).map(drop)
+    let url = git::run(dir, &["remote", "get-url", remote])?;
+    let mut words = vec!["push", remote, "HEAD"];
+    // The caller shows its own progress. A forge may not take push options.
+    words.extend(
+        url.ends_with(TRANSPORT_END)
+            .then_some("--push-option=no-wait"),
+    );
+    git::run(dir, &words).map(drop)
 }
 
 /// Returns the command that deploys. The owner's `origin` and upstream stay as they are.

@@ -2,6 +2,7 @@
 //! same command continues.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use windlass_adapters::git::checkout;
@@ -11,12 +12,13 @@ use windlass_model::model::Model;
 use windlass_report::report::escape::clean_lines;
 use windlass_report::report::message::{Level, Message, Step};
 
-use super::machine::{StepReply, WorkerMachine, run_step};
+use super::machine::{StepReply, WorkerMachine, program_for, run_step};
 use super::options::InstallOptions;
 use super::payload::WorkerPayload;
-use super::workers::{self, ROLE, WorkerHost};
+use super::workers::{self, BARE_REPOSITORY, ROLE, WorkerHost};
 use super::{definitions, git_remote, public_keys};
 use crate::checkout::Checkout;
+use crate::console::note_if_slow;
 use crate::setup::change::RepoChange;
 use crate::setup::login::{Destination, Login};
 use crate::{BuiltInFiles, Exit, examples};
@@ -72,7 +74,7 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InstallOptions) -> R
         nodes: reachable_nodes(session, &model, &hosts)?,
         machines: Vec::new(),
     };
-    if !installation.inspect(&hosts, payload.elf_machine)? {
+    if !installation.inspect(&hosts)? {
         installation.inherit(&former, &mut payload)?;
     }
     if !installation.is_confirmed(authority) {
@@ -180,20 +182,25 @@ impl Installation<'_> {
     }
 
     /// Returns whether one of the machines has a worker. Changes nothing there.
-    fn inspect(&mut self, hosts: &[WorkerHost], elf_machine: u16) -> Result<bool> {
+    fn inspect(&mut self, hosts: &[WorkerHost]) -> Result<bool> {
         let (args, mut empty) = (self.args, Vec::new());
         for host in hosts {
             let peers = hosts
                 .iter()
                 .map(WorkerHost::name)
                 .filter(|name| *name != host.name());
+            let login = match host.node.as_ref().and_then(|node| self.nodes.get(node)) {
+                Some(login) => login.clone(),
+                None => Login::of_node(self.session, &host.target)?,
+            };
             let machine = WorkerMachine {
                 host: host.clone(),
-                login: Login::of_node(self.session, &host.target)?,
+                program: program_for(&login, args.program.as_deref())
+                    .with_context(|| format!("cannot install the worker on {}", host.name()))?,
+                login,
                 variables: vec![
                     ("cluster", self.model.cluster.name.to_string()),
                     ("branch", self.branch.clone()),
-                    ("elf_machine", elf_machine.to_string()),
                     ("forge", args.repository.clone().unwrap_or_default()),
                     ("settings", self.settings()),
                     ("peers", joined(peers, " ")),
@@ -287,14 +294,14 @@ impl Installation<'_> {
         let (mut keys, mut recipient) = (BTreeMap::new(), String::new());
         for machine in &self.machines {
             let name = machine.host.name();
-            self.session
-                .console()
-                .note(&format!("{name}: copying the program"));
-            machine.run("upload", &payload.program)?;
-            self.session
-                .console()
-                .note(&format!("{name}: installing packages and keys"));
-            let made = machine.run("prepare", &payload.archive()?)?;
+            let (console, source) = (self.session.console(), machine.program.source.display());
+            console.note(&format!("{name}: copying the program from {source}"));
+            machine.run("upload", &machine.program.content)?;
+            console.note(&format!("{name}: installing packages and keys"));
+            let slow = format!("{name}: apt is slow, or busy with the machine's own updates");
+            let made = note_if_slow(console, Duration::from_secs(45), &slow, || {
+                machine.run("prepare", &payload.archive()?)
+            })?;
             let (ssh, age) = made
                 .get("ssh")
                 .zip(made.get("age"))
@@ -385,10 +392,21 @@ impl Installation<'_> {
                 "Its keys were not updated on {missed}: run this command again when you can log in there."
             ));
         }
-        let message = message
+        message = message
             .option(Step::new("Deploy:").command(push))
             .option(Step::new("See the result:").command("windlass status"))
             .option(Step::new("Open the web UI:").command("windlass worker ui"));
+        let local = self
+            .machines
+            .iter()
+            .find(|machine| machine.login.is_local());
+        if let Some(machine) = local.filter(|_| bare_branch.is_some()) {
+            let step = Step::new("After the push, clone it on your own computer:");
+            message = message.option(step.command(git_remote::clone_command(
+                &machine.host.target,
+                BARE_REPOSITORY,
+            )));
+        }
         output.text(&output.layout().message(&message));
         Ok(if missed.is_empty() {
             Exit::Done

@@ -21,6 +21,7 @@ use super::workers::{self, BARE_REPOSITORY, ROLE, WorkerHost};
 use crate::checkout::Checkout;
 use crate::console::Console;
 use crate::runtime::runtime;
+use crate::setup::login::with_touch_hint;
 
 /// `$1` is the cluster. `$2` is empty, or a name under which the command finds standard input.
 const AS_WORKER: &str = r#"set -e; cd /; export WINDLASS_CLUSTER="$1" HOME=/var/lib/windlass-worker
@@ -32,6 +33,7 @@ shift 2; unset TMPDIR
 setpriv --reuid=windlass --regid=windlass --init-groups /usr/local/bin/windlass "$@""#;
 const SERVICE_STATE: &str =
     "if [ -x /usr/local/bin/windlass ]; then systemctl is-active windlass || true; fi";
+const MOVE_WORKER: &str = "To deploy while its machine is down, move the worker to another node: see `windlass help recovery`.";
 /// As `ssh` reports it.
 const CONNECTION_LOST: u8 = 255;
 
@@ -55,7 +57,7 @@ impl WorkerLink {
         let (mut stopped, mut reasons) = (None, Vec::new());
         for host in &hosts {
             let (link, name) = (Self::new(session, &model, host)?, host.name());
-            match link.read(SERVICE_STATE, &[]) {
+            match with_touch_hint(session.console(), name, || link.read(SERVICE_STATE, &[])) {
                 Ok(state) if state.trim() == "active" => return Ok(link),
                 Ok(state) if state.is_empty() => {
                     reasons.push(format!(
@@ -70,7 +72,7 @@ impl WorkerLink {
                 Err(error) => reasons.push(format!("{error:#}")),
             }
         }
-        stopped.with_context(|| format!("no worker answers\n{}", reasons.join("\n")))
+        stopped.with_context(|| format!("no worker answers\n{}\n{MOVE_WORKER}", reasons.join("\n")))
     }
 
     fn new(session: &Checkout, model: &Model, host: &WorkerHost) -> Result<Self> {

@@ -1,11 +1,14 @@
 //! Runs the steps of `packaging/install.sh` on one machine.
 
 use std::fmt::Write as _;
+use std::path::Path;
 
 use anyhow::{Context as _, Result};
 
 use super::workers::WorkerHost;
 use crate::setup::login::Login;
+use crate::setup::platform::{self, LinuxPlatform};
+use crate::setup::worker_program::WorkerProgram;
 use crate::shell_word::quoted;
 
 const SCRIPT: &str = include_str!("../../packaging/install.sh");
@@ -13,6 +16,7 @@ const SCRIPT: &str = include_str!("../../packaging/install.sh");
 pub(super) struct WorkerMachine {
     pub(super) host: WorkerHost,
     pub(super) login: Login,
+    pub(super) program: WorkerProgram,
     /// For every step. None is secret, since a process list shows them.
     pub(super) variables: Vec<(&'static str, String)>,
 }
@@ -33,6 +37,11 @@ impl WorkerMachine {
         run_step(&self.login, step, &self.variables, input)
             .with_context(|| format!("cannot install the worker on {}", self.host.name()))
     }
+}
+
+pub(super) fn program_for(login: &Login, given: Option<&Path>) -> Result<WorkerProgram> {
+    let machine = LinuxPlatform::of_machine(&login.as_user(platform::SCRIPT, &[])?);
+    WorkerProgram::choose(given, &machine.context("its architecture is unknown")?)
 }
 
 pub(super) fn run_step(

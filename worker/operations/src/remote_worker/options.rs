@@ -14,7 +14,7 @@ pub struct InstallOptions {
     pub acme_directory: Option<String>,
     pub acme_resolver: Option<String>,
     pub no_acme: bool,
-    /// `None`: this program.
+    /// A program, a release's tarball, or a folder of release files. `None`: this program.
     pub program: Option<PathBuf>,
     pub yes: bool,
     pub trust: HostKeyTrust,

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
 use windlass_adapters::git::checkout;
 use windlass_adapters::node::SshTarget;
@@ -42,9 +42,6 @@ UserKnownHostsFile /usr/local/lib/windlass/stage/known_hosts
 ";
 
 pub(super) struct WorkerPayload {
-    pub(super) program: Vec<u8>,
-    /// The architecture, as the program's ELF header numbers it.
-    pub(super) elf_machine: u16,
     files: BTreeMap<String, Vec<u8>>,
 }
 
@@ -56,20 +53,7 @@ impl WorkerPayload {
         model: &Model,
         branch: &str,
     ) -> Result<Self> {
-        let path = args
-            .program
-            .clone()
-            .map_or_else(std::env::current_exe, Ok)?;
-        let program = read(&path)?;
-        let Some(&[0x7f, b'E', b'L', b'F', .., low, high]) = program.get(..20) else {
-            bail!(
-                "{} is no Linux program: give one with --program FILE",
-                path.display()
-            );
-        };
         let mut payload = Self {
-            program,
-            elf_machine: u16::from_le_bytes([low, high]),
             files: BTreeMap::new(),
         };
         for (name, text) in PACKAGED {

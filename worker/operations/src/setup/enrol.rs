@@ -17,6 +17,8 @@ use super::change::RepoChange;
 use super::host_key::HostKeyTrust;
 use super::inspection::Inspection;
 use super::login::{Destination, Login};
+use super::memory;
+use super::worker_program::WorkerProgram;
 use super::yaml_edit::{self, scalar};
 use crate::checkout::Checkout;
 use crate::shell_word::quoted;
@@ -122,6 +124,26 @@ impl NewMachine {
             internal: draft.mesh.map(|(_, address)| address).or(published),
             name: draft.name,
         })
+    }
+
+    /// What to do if `worker install` would find no program that runs there.
+    pub(crate) fn program_step(&self) -> Option<Step> {
+        let given = std::env::var_os("WINDLASS_WORKER_PROGRAM");
+        let platform = self.inspection.platform.as_ref()?;
+        let why = WorkerProgram::choose(given.as_deref().map(Path::new), platform).err()?;
+        let host = &self.login.target.host;
+        Some(Step::new(Text::told(&format!(
+            "`windlass worker install` would fail on {host}: {why:#}."
+        ))))
+    }
+
+    pub(crate) fn memory_warning(&self, has_role: impl Fn(&str) -> bool) -> Option<Text> {
+        let warning = memory::warning(
+            &self.login.target.host,
+            self.inspection.memory_mib?,
+            has_role,
+        )?;
+        Some(Text::told(&warning))
     }
 
     /// What to do if the machine needs another SSH key than later commands will offer.
@@ -260,9 +282,12 @@ impl NewMachine {
             writeln!(text, "listen: {{ {} }}   # behind NAT", held.join(", "))?;
         }
         let (target, arrival) = (&self.login.target, self.inspection.arrival);
+        // `localhost` would mean another machine to a colleague or a second worker.
+        let is_localhost = arrival.ip().is_loopback() && self.login.is_local();
         let used = draft.public.iter().find(|(_, address)| {
-            address.dialled.is_ipv4() == arrival.is_ipv4()
-                && self.resolved.contains(&address.dialled)
+            let was_dialled = address.dialled.is_ipv4() == arrival.is_ipv4()
+                && self.resolved.contains(&address.dialled);
+            was_dialled || (is_localhost && address.listen.is_none())
         });
         match used {
             Some((network, _)) => writeln!(text, "ssh:\n  network: {network}")?,
@@ -329,6 +354,12 @@ impl NewMachine {
             ""
         };
         notes.push(format!("The first roll to {name} enables a firewall, and disables SSH logins by password{root}."));
+        if self.login.is_local() {
+            notes.push(format!(
+                "Before that, make sure that your own computer logs in as {} with an SSH key.",
+                self.login.target.user
+            ));
+        }
         notes
     }
 }
@@ -344,7 +375,11 @@ impl NodeDraft {
             _ => None,
         });
         let further = web.into_iter().chain(of_roles);
-        further.fold(format!("{ssh}/tcp"), |all, ports| all + ", " + ports)
+        let ports = further.fold(format!("{ssh}/tcp"), |all, ports| all + ", " + ports);
+        match self.mesh {
+            Some(_) => ports,
+            None => ports + "; from other nodes also its sites' ports, and a worker's 8402/tcp",
+        }
     }
 
     /// cluster.yaml with this node.

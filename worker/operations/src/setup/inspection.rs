@@ -8,6 +8,8 @@ use ipnet::IpNet;
 use windlass_model::collect::CollectMap as _;
 
 use super::login::Login;
+use super::memory;
+use super::platform::{self, LinuxPlatform};
 
 /// Each line starts with a tag, because the user's shell may print something too.
 const SCRIPT: &str = r#"export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
@@ -22,6 +24,8 @@ $sudo ss -Hlntp | sed 's/^/socket /'"#;
 
 pub(crate) struct Inspection {
     pub(super) hostname: String,
+    pub(super) platform: Option<LinuxPlatform>,
+    pub(super) memory_mib: Option<u64>,
     /// The cluster that has rolled to it.
     pub(super) cluster: Option<String>,
     /// Where our SSH connection arrived.
@@ -37,7 +41,8 @@ pub(crate) struct Inspection {
 
 impl Inspection {
     pub(crate) fn of(login: &Login) -> Result<Self> {
-        Self::parse(&login.as_user(SCRIPT, b"")?)
+        let script = [SCRIPT, platform::SCRIPT, memory::SCRIPT].join("\n");
+        Self::parse(&login.as_user(&script, b"")?)
             .with_context(|| format!("{} cannot become a node", login.target.host))
     }
 
@@ -76,6 +81,8 @@ impl Inspection {
         let services = sockets.iter().filter_map(|words| service(words));
         Ok(Self {
             hostname: word("hostname", 0).unwrap_or_default().to_lowercase(),
+            platform: LinuxPlatform::of_machine(printed),
+            memory_mib: memory::parse(printed),
             cluster: word("cluster", 0).map(str::to_owned),
             arrival: SocketAddr::from(arrival),
             held: lasting().map(|(_, address)| address).collect(),

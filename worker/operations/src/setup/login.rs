@@ -4,20 +4,25 @@
 use std::fmt::{self, Write as _};
 use std::io::Write as _;
 use std::net::Ipv6Addr;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::str::FromStr;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 use std::{env, fs};
 
-use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use windlass_model::model::names::{Host, UserName};
 
 use windlass_adapters::node::SshTarget;
 use windlass_adapters::secrets::keys;
 
 use super::host_key::HostKeyTrust;
+use super::shared_connection::SharedConnection;
 use super::{host_key, owner_keys};
 use crate::checkout::Checkout;
+use crate::console::{Console, note_if_slow};
 use crate::shell_word::quoted;
 
 const NO_SSH: &str = "cannot run `ssh` (Debian package openssh-client)";
@@ -132,10 +137,24 @@ fn expanded(path: &str) -> PathBuf {
     }
 }
 
+/// In batch mode `ssh` waits silently for a hardware key, or for an agent that asks its owner.
+pub(crate) fn with_touch_hint<T>(
+    console: &dyn Console,
+    host: &str,
+    log_in: impl FnOnce() -> T,
+) -> T {
+    let hint = format!("Logging in to {host}. If your SSH key needs a touch, touch it now.");
+    note_if_slow(console, Duration::from_secs(3), &hint, log_in)
+}
+
+/// After the first successful login, it and its clones keep that connection.
+#[derive(Clone)]
 pub(crate) struct Login {
     pub(crate) target: SshTarget,
     /// `None`: the SSH agent and the default files.
     pub(crate) identity: Option<PathBuf>,
+    connection: Arc<OnceLock<SharedConnection>>,
+    console: Arc<dyn Console>,
 }
 
 impl Login {
@@ -144,6 +163,8 @@ impl Login {
         Ok(Self {
             target: target.clone(),
             identity: session.ssh_identity().map(Path::to_owned),
+            connection: Arc::default(),
+            console: session.shared_console(),
         })
     }
 
@@ -219,9 +240,37 @@ impl Login {
         key.ok_or_else(|| self.failure(&ended))
     }
 
+    /// Whether the target is the machine that runs this program.
+    pub(crate) fn is_local(&self) -> bool {
+        let read = |kind| fs::read_to_string(format!("/etc/ssh/ssh_host_{kind}_key.pub")).ok();
+        let mut local_keys = ["ed25519", "ecdsa", "rsa"].into_iter().filter_map(read);
+        local_keys.any(|local| {
+            self.target
+                .host_keys
+                .iter()
+                .any(|key| local.starts_with(key.as_str()))
+        })
+    }
+
+    fn connection(&self) -> Result<&SharedConnection> {
+        if let Some(open) = self.connection.get() {
+            return Ok(open);
+        }
+        // The path of a socket must be short, which TMPDIR may not be.
+        let mut private = tempfile::Builder::new();
+        private.permissions(fs::Permissions::from_mode(0o700));
+        let dir = private.tempdir_in("/tmp").or_else(|_| private.tempdir())?;
+        let ssh = self.ssh(dir.path())?;
+        let open = || SharedConnection::open(ssh, "machine", dir);
+        let opened = with_touch_hint(&*self.console, &self.target.host, open).context(NO_SSH)?;
+        let connection = opened.map_err(|ended| self.failure(&ended))?;
+        Ok(self.connection.get_or_init(|| connection))
+    }
+
     fn run(&self, command: &str, stdin: &[u8]) -> Result<String> {
         let dir = tempfile::tempdir()?;
         let mut ssh = self.ssh(dir.path())?;
+        ssh.arg("-S").arg(self.connection()?.socket());
         ssh.args(["machine", command]).stdin(Stdio::piped());
         ssh.stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = ssh.spawn().context(NO_SSH)?;
@@ -231,11 +280,10 @@ impl Login {
             scope.spawn(move || pipe.map(|mut pipe| pipe.write_all(stdin)));
             child.wait_with_output()
         })?;
-        match ended.status.code() {
-            Some(0) => Ok(String::from_utf8_lossy(&ended.stdout).into_owned()),
-            Some(SSH_FAILED) | None => Err(self.failure(&ended)),
-            Some(_) => bail!("on {}: {}", self.target.host, complaint(&ended)),
+        if !ended.status.success() {
+            return Err(self.failure(&ended));
         }
+        Ok(String::from_utf8_lossy(&ended.stdout).into_owned())
     }
 
     /// An `ssh` that knows the target as `machine`, with its configuration in `dir`.
@@ -280,6 +328,8 @@ impl Login {
         let said = complaint(ended);
         if ended.status.code().is_none() {
             anyhow!("the connection to {host} was interrupted")
+        } else if ended.status.code() != Some(SSH_FAILED) {
+            anyhow!("on {host}: {said}")
         } else if said.contains("Host key verification failed") {
             anyhow!("{host} shows another host key than the pinned one")
         } else if said.contains("Permission denied (") || said.contains("authentication failures") {
@@ -287,9 +337,15 @@ impl Login {
                 Some(key) => format!("the SSH key {}", key.display()),
                 None => "your SSH keys".to_owned(),
             };
+            let is_remote = self.is_local() || env::var_os("SSH_CONNECTION").is_some();
+            let forward = if is_remote && !keys::has_agent() {
+                ". To use your own computer's key, log in here with `ssh -A`"
+            } else {
+                ""
+            };
             anyhow!(
                 "{host} refuses {key} for user {user}. Install a key with `ssh-copy-id`, unlock \
-                 one with `ssh-add`, or name one with --identity"
+                 one with `ssh-add`, or name one with --identity{forward}"
             )
         } else {
             anyhow!("cannot reach {host} on port {port}: {said}")
