@@ -80,10 +80,16 @@ pub(super) fn done(
     for change in changes {
         let actions = change.fixes.iter().filter_map(|fix| fix.action.as_deref());
         message.steps.extend(actions.map(Step::new));
-        if change.before.is_empty() {
-            message.steps.extend(placement(catalog, &change.name));
-        }
     }
+    // A new dependency with the role of an updated component has its nodes already.
+    let updated = changes.iter().filter(|change| !change.before.is_empty());
+    let placed =
+        Vec::from_iter(updated.filter_map(|change| Some(catalog.definition(&change.name)?.on)));
+    let added = changes.iter().filter(|change| change.before.is_empty());
+    let selectors = added
+        .filter_map(|change| Some((change.name.as_str(), catalog.definition(&change.name)?.on)))
+        .filter(|(_, on)| *on == Selector::All || !placed.contains(on));
+    message.steps.extend(placement(&Vec::from_iter(selectors)));
     if !ignored.is_empty() {
         let paths: Vec<String> = ignored.iter().map(|path| quoted(path)).collect();
         let command = format!("git add --force {}", paths.join(" "));
@@ -182,20 +188,44 @@ fn conflicts<'a>(change: &'a FolderChange<'_>) -> impl Iterator<Item = Step> + '
     })
 }
 
-/// Which nodes get an added component.
-fn placement(catalog: &ComponentCatalog, name: &str) -> Option<Step> {
-    let roles = match catalog.definition(name)?.on {
-        Selector::Role(role) => vec![role],
-        Selector::Roles(roles) => roles,
-        Selector::All => {
-            return Some(Step::new(Text::fill(
-                "Review {}: every node gets it.",
-                [name],
-            )));
+/// Which nodes get the added components. A role that several of them share is named once.
+fn placement(added: &[(&str, Selector)]) -> Vec<Step> {
+    let (mut needed, mut everywhere, mut choices) = (BTreeSet::new(), Vec::new(), Vec::new());
+    for (name, selector) in added {
+        match selector {
+            Selector::Role(role) => needed.extend([role.as_str()]),
+            Selector::Roles(roles) => choices.push((
+                *name,
+                Vec::from_iter(roles.iter().map(|role| role.as_str())),
+            )),
+            Selector::All => everywhere.push(*name),
+            Selector::Nodes(_) => {}
         }
-        Selector::Nodes(_) => return None,
-    };
-    let roles: Vec<&str> = roles.iter().map(|role| role.as_str()).collect();
-    let words = "Give the role {} to the nodes that should run {}.";
-    Some(Step::new(Text::fill(words, [&roles.join(" or "), name])))
+    }
+    let mut steps = Vec::new();
+    if !needed.is_empty() {
+        let text = Text::from("Add ").join(Text::list(&needed, MOST_NAMES));
+        steps.push(text.words(" to the roles of the nodes that you choose, in nodes/."));
+    }
+    for (name, roles) in choices {
+        if !roles.iter().any(|role| needed.contains(role)) {
+            let words = "Give the role {} to the nodes that should run {}.";
+            steps.push(Text::fill(words, [&roles.join(" or "), name]));
+        } else {
+            let further = Vec::from_iter(roles.into_iter().filter(|role| !needed.contains(role)));
+            let text = Text::fill(
+                "Nodes with the role {} also get {}.",
+                [&further.join(" or "), name],
+            );
+            steps.extend((!further.is_empty()).then_some(text));
+        }
+    }
+    if !everywhere.is_empty() {
+        steps.push(
+            Text::from("Review what every node gets: ")
+                .join(Text::list(everywhere, MOST_NAMES))
+                .ended(),
+        );
+    }
+    steps.into_iter().map(Step::new).collect()
 }
