@@ -56,20 +56,10 @@ uses_bare() {
     grep -q "^[^#]*$bare" "$config"
 }
 
-architecture() {
-    case $1 in
-    3) echo i386 ;; 40) echo armhf ;; 62) echo amd64 ;; 183) echo arm64 ;; 243) echo riscv64 ;;
-    *) echo "ELF machine $1" ;;
-    esac
-}
-
 inspect() {
     if [ ! -d /run/systemd/system ] || ! command -v apt-get >/dev/null; then
         fail "the worker needs a machine with systemd and apt"
     fi
-    here=$(architecture $(($(od -An -j18 -N2 -tu2 /bin/sh))))
-    [ "$here" = "$(architecture "$elf_machine")" ] ||
-        fail "the machine is $here, but the program is for $(architecture "$elf_machine"): give a build for $here with --program FILE"
     if [ -n "$peers" ] && ! grep -qs '^queue: *.\?amqp' "$config"; then
         if [ ! -s /etc/windlass/broker-password ] || ! systemctl is-active --quiet rabbitmq-server; then
             fail "several workers need the component rabbitmq on their nodes: roll it out first, see \`windlass help queue\`"
@@ -97,11 +87,22 @@ upload() {
     chmod 0755 "$stage/windlass"
     new=$("$stage/windlass" --version 2>&1) ||
         fail "the program does not run with this machine's libraries ($(getconf GNU_LIBC_VERSION)): give a build for its release with --program FILE" "$new"
+    # The loader may warn first.
+    new=$(printf '%s\n' "$new" | tail -n 1)
     case $new in "windlass "*) ;; *) fail "the file given as --program is not windlass" ;; esac
     if old=$("$program" --version 2>/dev/null) && dpkg --compare-versions "${old#* }" gt "${new#* }"; then
         fail "it runs $old, and this is $new: upgrade your own program first"
     fi
     trap - EXIT
+}
+
+# After a first boot, cloud-init and apt-daily hold apt's locks. apt itself can wait only for that of dpkg.
+apt_get() {
+    until printed=$(apt-get -q "$@" 2>&1 </dev/null); do
+        case $printed in *'E: Could not get lock'*) ;; *) return 1 ;; esac
+        [ "$(date +%s)" -lt "$deadline" ] || fail "apt is still busy after 15 minutes:" "$printed"
+        sleep 2
+    done
 }
 
 install_packages() {
@@ -111,9 +112,12 @@ install_packages() {
     done
     [ $# != 0 ] || return 0
     export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+    deadline=$(($(date +%s) + 900))
     # One broken source fails the update, while the others may have all that is needed.
-    apt-get -q update >/dev/null 2>&1 </dev/null || true
-    quietly apt-get -q -y --no-install-recommends -o DPkg::Lock::Timeout=300 install "$@"
+    apt_get update || true
+    of_update=$(printf '%s\n' "$printed" | sed -n 's/^[EW]: /apt-get update: /p')
+    apt_get -y --no-install-recommends install "$@" ||
+        fail "apt-get failed:" "$(printf '%s\n' "$printed" | tail -n 12)" "$of_update"
 }
 
 # make_ssh_key FILE: prints its public half.
@@ -234,6 +238,8 @@ make_repository() {
     fi
     git -C "$bare" config windlass.url >/dev/null || git -C "$bare" config windlass.url http://127.0.0.1:8320/hooks/git
     git -C "$bare" config windlass.secretFile >/dev/null || git -C "$bare" config windlass.secretFile "$shared/hook.secret"
+    git -C "$bare" config windlass.follow >/dev/null || git -C "$bare" config windlass.follow "$program"
+    git -C "$bare" config receive.advertisePushOptions true
     git -C "$bare" config core.fsync all
     git -C "$bare" config windlass.peers "$peers"
     sed "s|$stage/known_hosts|$bare/known_hosts|" "$stage/ssh_config" >"$stage/peers_config"

@@ -78,6 +78,28 @@ async fn a_package_that_cannot_be_had_is_an_error_with_apts_words() {
     assert!(!bench.exists("/etc/demo"));
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "lab: needs root"]
+async fn a_busy_apt_is_waited_for_and_a_broken_source_matters_only_if_a_package_is_missing() {
+    let bench = Bench::boot();
+    bench.sh(REPOSITORY);
+    bench.sh("echo 'deb [trusted=yes] file:/absent ./' >>/etc/apt/sources.list");
+    bench.sh(include_str!("../../lab/busy-apt.sh"));
+    let one = release(&[(OLD, "old\n")]);
+    let mut first = turn(None, &one);
+    first.packages = vec!["demo-daemon".into()];
+    bench
+        .nodes
+        .stage(&fence(1), "1-a", &one, &first)
+        .await
+        .unwrap();
+    assert!(bench.exists("/lib/systemd/system/demo-daemon.service"));
+    first.packages = vec!["no-such-thing".into()];
+    let error = bench.nodes.stage(&fence(1), "1-b", &one, &first).await;
+    let error = error.unwrap_err().to_string();
+    assert!(error.contains("Failed to fetch file:/absent"), "{error}");
+}
+
 /// The first time, the package's script hangs after it has enabled the service.
 fn hanging_repository() -> String {
     let hang = "if mkdir /root/hangs; then sleep 1000; fi\\n";
