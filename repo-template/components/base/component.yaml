@@ -82,7 +82,7 @@ checks:
   # The dry run finds names that this kernel does not know; values are only known once they are set, see apply.
   # A check has a network namespace of its own, in which the kernel hides names such as net.core.default_qdisc.
   - label: sysctl --dry-run --load /etc/sysctl.d/60-windlass.conf
-    run: ${WINDLASS_NODE_NETNS:+nsenter --net=$WINDLASS_NODE_NETNS} sysctl --dry-run --load /etc/sysctl.d/60-windlass.conf
+    run: sed 's/^-.*//' /etc/sysctl.d/60-windlass.conf | ${WINDLASS_NODE_NETNS:+nsenter --net=$WINDLASS_NODE_NETNS} sysctl --dry-run --load=-
     on: node
     fail_on: 'cannot stat|invalid syntax|permission denied'
     finding: '(?<message>.*(?:cannot stat|invalid syntax|permission denied).*)'

@@ -24,4 +24,7 @@ touch "$earlier"
 } >"$earlier.new"
 sync "$earlier.new"
 mv "$earlier.new" "$earlier"
-if [ -e "$file" ]; then sysctl --load "$file"; fi
+[ -e "$file" ] || exit 0
+# sysctl fails for a missing name even after a `-`, and containers' interfaces come and go.
+grep '^-' "$file" | sysctl --quiet --ignore --load=- || true
+grep -v '^-' "$file" | sysctl --load=-
