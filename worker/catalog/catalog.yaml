@@ -234,7 +234,7 @@ fixes:
     after: "0.3.0"
     kind: security
     problem: containers reach the cluster's services, other stacks, private networks and the provider's metadata service
-    action: These are closed to containers now, as are sites that allow only private addresses. Allow what your stacks need; see "Containers" in `windlass help firewall`.
+    action: Containers no longer reach the nodes, other stacks, private networks, or sites that allow only private addresses. Allow what your stacks need; see "Containers" in `windlass help firewall`.
   - id: public-broadcasts
     components: [firewall]
     after: "0.3.0"

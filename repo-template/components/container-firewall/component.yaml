@@ -22,14 +22,14 @@ var_types:
 offers:
   shows:
     - what: container firewall
-      value: closes the nodes' ports, other stacks' published ports, private networks and the metadata service to containers
+      value: (closes the nodes' ports, other stacks' published ports, private networks and the metadata service to containers)
       removed: containers reach all that their node reaches
     - each: [rule in vars.allow, target in rule.to, 'port in rule.port | default(value=["every port"])']
       what: containers' access to {{ port }} of {{ target }}
-      value: "{{ node.name }}"
+      value: on {{ node.name }}
     - each: target in vars.deny
       what: containers' ban from {{ target }}
-      value: "{{ node.name }}"
+      value: on {{ node.name }}
     - each: ['stack in definitions.stacks | default(value={})', service in stack.value.services, network in service.value.networks]
       when: network.name == "host"
       what: unfiltered service {{ service.key }} of stack {{ stack.key }}
@@ -68,6 +68,7 @@ takeover:
       {% endfor -%}
 
 apply:
+  - { when: /etc/systemd/system/*/windlass-container-firewall.conf, run: systemctl daemon-reload }
   - { label: load the containers' rules, run: /usr/local/sbin/windlass-container-firewall }
 
 watch:

@@ -34,7 +34,7 @@ def is_dropped(rules: list[str], to: Destination, local: set[str]) -> bool:
 
 
 def outgoing(sockets: list[list[str]], source: str) -> Iterator[Destination]:
-    """From the words of `ss -Htuna`, which also lists connections that ended in the last minute."""
+    """From the words of `ss -Htuna`, which also lists connections that the container ended in the last minute."""
     listening = {(words[0], _endpoint(words[4])[1]) for words in sockets if words[5].endswith("*")}
     for protocol, state, _, _, near, far, *_ in sockets:
         (own_address, own_port), (address, port) = _endpoint(near), _endpoint(far)

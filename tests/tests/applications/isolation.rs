@@ -121,6 +121,9 @@ fn a_container_reaches_only_its_stack_its_database_and_the_sites() -> Result<()>
         .says(&["component", "add", "container-firewall"])?
         .ended(0);
     cluster.commit("Filter the containers")?;
+    vps1.sh(&format!(
+        "docker exec --detach {SHOPS_CONTAINER} sh -c 'sleep 900 | nc 10.8.0.12 9002'"
+    ))?;
     let plan = cluster.says(&["plan"])?;
     println!("{plan}");
     // New containers have made none of the connections above.
