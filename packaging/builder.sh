@@ -25,7 +25,8 @@ if [ ! -d "$root" ]; then
     mkdir -p "$root.partial"
     mapfile -t options < <(apt_options)
     unshare --mount mmdebstrap --variant=apt --mode=root --architectures="$native,$foreign" "${options[@]}" \
-        --dpkgopt=force-unsafe-io --include="$packages" bookworm "$root.partial" - < <(debian_sources bookworm) >&2
+        --keyring=/usr/share/keyrings/debian-archive-keyring.gpg --dpkgopt=force-unsafe-io \
+        --include="$packages" bookworm "$root.partial" - < <(debian_sources bookworm) >&2
     mkdir "$root.partial/build"
     mv "$root.partial" "$root"
 fi

@@ -983,6 +983,8 @@ undo() { # files, kernel settings, steps and units; says in $failed what failed 
 	else
 		fail 'putting the files back'
 	fi
+	# Only on a worker's own node, and not after a reboot: unloads packet filter rules that still lock the owner out.
+	[ ! -f /run/windlass-access.sh ] || timeout 120 sh /run/windlass-access.sh reopen "${at##*/}" >/dev/null </dev/null
 	[ -z "$failed" ]
 }
 
@@ -999,8 +1001,6 @@ go_back() { # go_back REASON: as it was before this attempt. Every part of it ma
 		set_phase stuck
 		return 1
 	}
-	# Only on a worker's own node, and not after a reboot: unloads packet filter rules that still lock the owner out.
-	[ ! -f /run/windlass-access.sh ] || timeout 120 sh /run/windlass-access.sh reopen "${at##*/}" >/dev/null </dev/null
 	[ ! -f "$at/release.old" ] || save "$root/releases/$target/release.json" <"$at/release.old"
 	restore_fence
 	point current "$base" && get "$at/previous" && point previous "${got:--}" && rm -f "$root/confirmed"
@@ -1969,6 +1969,8 @@ verb_confirm() {
 		clear_name
 		disarm
 		discard "$at/bound" "$at/serials"
+		# A rollback days later must not undo what others have set since.
+		changed_settings && cp "$scratch/settings" "$at/kernel" || discard "$at/kernel"
 		tidy
 		;;
 	*) refuse_phase ;;

@@ -46,6 +46,10 @@ fn deny_must_not_cover_everyone_or_an_allowed_source() {
             "deny: 10.0.0.0/8, allow: [{ port: 5432, from: 10.1.2.3 }]",
             warning,
         ),
+        (
+            "deny: 10.1.2.3, allow: [{ port: 22, from: [10.1.2.3, 10.1.2.4] }]",
+            warning,
+        ),
         ("deny: ['::/0']", warning),
         (
             "deny: 10.1.2.3, allow: [{ port: 22, from: 10.0.0.0/8 }]",

@@ -8,7 +8,7 @@ use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::model::regressions::{OnRegression, RegressionId, RegressionKind};
 use windlass_model::model::{DefinedExt as _, Loaded, Model, held_address};
 use windlass_render::component::Components;
-use windlass_render::render::variable_findings;
+use windlass_render::render::{lame_delegations, variable_findings};
 
 use super::stray_names;
 use super::value::Plan;
@@ -68,8 +68,10 @@ impl DefinitionChange<'_> {
         }
         // With today's components, because an update of them reveals old mistakes.
         let of_variables = variable_findings(old, self.components);
+        let of_delegations = lame_delegations::without_zone(old, std::iter::empty());
+        let of_rendering = of_variables.iter().chain(&of_delegations);
         let mut known = BTreeMap::<(Code, &str), isize>::new();
-        for found in self.before.findings.iter().chain(of_variables.iter()) {
+        for found in self.before.findings.iter().chain(of_rendering) {
             *known.entry((found.code, &found.message)).or_default() += 1;
         }
         warnings.retain(|&found| {

@@ -176,7 +176,7 @@ fn site_hosts(old: &Published<'_>, new: &Published<'_>) -> Vec<Finding> {
         };
         let message = format!("{name} {verb} to {address}, where no edge node would serve it");
         let finding = Finding::warning(STRAY_NAME, message).at(site.place(host));
-        Some(finding.hint("change its DNS records first, or give that node the edge's role"))
+        Some(finding.hint("keep that node an edge, or accept this once the records are changed"))
     });
     found.collect()
 }

@@ -103,6 +103,13 @@ fn watches(
     };
     // Applications may restart together with their database or with Docker.
     let restarts_members = changed.iter().any(|name| is_clustered(commit, name));
+    // One application's failed job must not roll back the release of another.
+    let edited = commit.edited_files();
+    let is_bystander = |application: &str| {
+        let folder = format!("stacks/{application}/");
+        let mut files = edited.iter();
+        files.all(|file| file.starts_with("stacks/") && !file.starts_with(&folder))
+    };
     let entries = release
         .components
         .iter()
@@ -118,6 +125,7 @@ fn watches(
         let is_exempt = view.options.quiet
             || view.options.value.is_some()
             || view.application.is_some() && restarts_members
+            || view.application.as_deref().is_some_and(is_bystander)
             || entry.needs.iter().any(|node| commit.plan.skips(node));
         // The label becomes an entry of `policy.accept`, which is plain YAML.
         let label = entry.subject(&release.node).replace([':', '#'], "");

@@ -12,7 +12,7 @@ use windlass_model::model::{Model, RecordType, rdata, spelling};
 pub(super) const LIVE_ZONES: &str = "live_zones";
 
 /// `live`: the zones that components keep on the name servers.
-pub(super) fn without_zone(model: &Model, live: impl Iterator<Item = String>) -> Vec<Finding> {
+pub fn without_zone(model: &Model, live: impl Iterator<Item = String>) -> Vec<Finding> {
     let live: BTreeSet<String> = live.filter_map(|name| spelling::absolute(&name)).collect();
     let mut findings = Vec::new();
     for (name, zone) in &model.zones {

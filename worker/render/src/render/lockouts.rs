@@ -55,16 +55,15 @@ fn of_node(inputs: &Inputs<'_>, folder: &Folder, node: &Defined<Node>) -> Option
         return Some(Finding::error(LOCKS_OUT, message));
     }
     let has_worker = inputs.model.nodes.len() == 1 || node.has_role("windlass-worker");
+    let is_denied = |source: &IpNet| denied.iter().any(|network| network.contains(source));
     let mut warning = None;
     for rule in items(var(inputs.model, folder, node, "allow")) {
-        let mut sources = networks(rule.get("from")).into_iter();
-        if let Some(source) =
-            sources.find(|source| denied.iter().any(|network| network.contains(source)))
-        {
+        let sources = networks(rule.get("from"));
+        if let Some(source) = sources.iter().find(|source| is_denied(source)) {
             let message = format!(
                 "`deny` covers {source} and wins over `allow`, so that source is locked out"
             );
-            if has_worker && opens_ssh(rule, node) {
+            if has_worker && opens_ssh(rule, node) && sources.iter().all(is_denied) {
                 return Some(Finding::error(LOCKS_OUT, message));
             }
             warning.get_or_insert(message);

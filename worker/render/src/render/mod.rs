@@ -35,7 +35,7 @@ mod gates;
 mod inline_templates;
 mod inputs;
 mod keys;
-mod lame_delegations;
+pub mod lame_delegations;
 mod lockouts;
 mod member_rules;
 #[cfg(test)]
