@@ -78,7 +78,7 @@ impl Owner {
 #[ignore = "lab: needs root"]
 fn an_application_is_followed_through_a_roll_and_a_crash_loop() -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&["vps1"]))?;
-    let cluster = bare(&lab, &["base", "firewall", "haproxy"])?;
+    let cluster = bare(&lab, &["base", "netfilter", "firewall", "haproxy"])?;
     std::fs::write(cluster.secrets().join("shop"), SECRET)?;
     cluster.write(SHOP_FILE, SHOP)?;
     cluster.write(

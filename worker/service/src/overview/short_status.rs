@@ -62,10 +62,8 @@ impl ShortStatus {
             .filter(|alert| Some(*alert) != first.alert);
         let mut blocks = vec![layout.message(&message)];
         blocks.extend(listed(&Vec::from_iter(others), layout));
-        let shown = tables
-            .map(|tables| tables.short(layout))
-            .unwrap_or_default();
-        blocks.push(shown + &layout.paragraph(&age(known).into()));
+        blocks.extend(tables.map(|tables| tables.short(layout)));
+        blocks.push(layout.paragraph(&age(known).into()));
         Some(Self {
             text: blocks.join("\n"),
             verdict,

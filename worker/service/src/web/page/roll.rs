@@ -17,6 +17,7 @@ use super::html::sentence;
 use super::layout::{self, Template};
 use super::top::{Top, link};
 use super::view::{PageView, digits, missing};
+use crate::overview::deployment;
 use crate::overview::headline::{StateMark, rolling};
 use crate::roll::StoreJournal;
 use crate::roll::trace::{NodeTrace, RollTrace, TraceStand};
@@ -127,6 +128,12 @@ fn ended(view: &PageView, report: &Report) -> (Top, Message) {
     let known = view.known();
     let mut message = known.told(report, &report.outcome);
     let is_latest = known.latest.as_ref().is_some_and(|own| own.id == report.id);
+    if is_latest
+        && known.details.progress.is_unsettled(report)
+        && let Some(deploying) = deployment::in_progress(known)
+    {
+        return (Top::new(StateMark::Busy, &deploying), deploying);
+    }
     if !is_latest {
         // What was to be typed then would now be about another roll.
         message
