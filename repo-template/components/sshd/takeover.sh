@@ -13,7 +13,7 @@ for pattern in $(sshd -T -C user=-,host=windlass,addr=192.0.2.1 2>/dev/null | se
         file=$(echo "$pattern" | sed "s|%u|$user|g; s|%U|$uid|g; s|%h|$home|g")
         case $file in /*) ;; *) file=$home/$file ;; esac
         if [ -f "$file" ] && ssh-keygen -lf "$file" >/dev/null 2>&1; then
-            echo "ends logins with $file: sshd would stop reading it (add $pattern to components.sshd.vars.key_files in cluster.yaml)"
+            echo "ends logins with $file: sshd would stop reading it (add $pattern to components.sshd.vars.key_files+ in cluster.yaml)"
         fi
     done </etc/passwd
 done | sort -u

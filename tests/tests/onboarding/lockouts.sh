@@ -64,8 +64,8 @@ set_up() {
 }
 
 # As in release 0.3.0, which dropped authorized_keys2 without asking.
-first_roll_drops_key_file() { vars 'sshd: { key_files: [] }' && echo true >components/sshd/takeover.sh && loses_key; }
-takeover_names_key_file() { vars 'sshd: { key_files: [] }' && is_stopped 'sshd would stop reading it'; }
+first_roll_drops_key_file() { vars 'sshd: { key_files=: [] }' && echo true >components/sshd/takeover.sh && loses_key; }
+takeover_names_key_file() { vars 'sshd: { key_files=: [] }' && is_stopped 'sshd would stop reading it'; }
 first_roll() { echo >>cluster.yaml && is_live; }
 deny_everyone() { vars "firewall: { deny: [0.0.0.0/0], allow: [{ port: 22, from: $DESK }] }" && is_stopped WL270; }
 deny_the_owner() {
@@ -105,7 +105,7 @@ new_address() { use old "$OFFICE" && vars "firewall: { deny: [$DESK] }" && is_li
 new_key() {
     local users
     users="base: { users: [{ name: root, ssh_keys: [$(key_of new)] }] }"
-    vars "$users" && is_live && use new && vars "$users, sshd: { key_files: [] }" && is_live
+    vars "$users" && is_live && use new && vars "$users, sshd: { key_files=: [] }" && is_live
 }
 # Back to the old key in one commit, which nothing can prove.
 # shellcheck disable=SC2016 # for the node's shell

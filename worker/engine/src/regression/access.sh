@@ -307,7 +307,7 @@ undo
 tmp=$(mktemp -d -p /run) || exit 1
 unshare -n sleep 150 >/dev/null 9>&- &
 namespace=$! relay=''
-trap 'undo; kill $namespace $relay; rm -rf "$tmp"' EXIT
+trap 'undo; ip link del "wl-in$$"; kill $namespace $relay; rm -rf "$tmp"' EXIT
 trap 'exit 1' HUP INT TERM PIPE
 while [ "$(readlink "/proc/$namespace/ns/net")" = "$(readlink /proc/self/ns/net)" ]; do sleep 0.01; done
 inside ip link set lo up || exit 1

@@ -58,8 +58,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
             }
             RollStep::Check { node } => {
                 let step = RollStep::Check { node: node.clone() };
-                let checking = Box::pin(Arc::clone(&self.executor).perform(step));
-                tokio::join!(checking, Box::pin(self.executor.record_access(&node))).0
+                let event = Box::pin(Arc::clone(&self.executor).perform(step)).await;
+                // Not beside the checks, which would see its interfaces come and go.
+                if matches!(event, RollEvent::Done { .. }) {
+                    Box::pin(self.executor.record_access(&node)).await;
+                }
+                event
             }
             step => {
                 if matches!(step.act(), Some(TurnAction::Drain | TurnAction::Activate)) {
