@@ -19,6 +19,7 @@ def task(state: str, error: str = "", code: int = 0) -> Json:
 class Verdicts(Tables):
     def test_updates(self) -> None:
         probed = {"up": 1, "has_probe": True}
+        crashed = probed | {"probe_fails": True, "is_late": True, "is_new": True, "crashes": 3}
         rows = [
             ("starting", {}, Verdict.UNDECIDED),
             ("never started", {"is_late": True}, Verdict.TASKS_FAILED),
@@ -33,6 +34,8 @@ class Verdicts(Tables):
             ("one crash", {"crashes": 1}, Verdict.UNDECIDED),
             ("two crashes", {"crashes": 2}, Verdict.TASKS_FAILED),
             ("a new service may crash", {"crashes": 9, "is_new": True}, Verdict.UNDECIDED),
+            ("the deadline falls between two crashes", crashed | {"stable_for": 1}, Verdict.TASKS_FAILED),
+            ("it stopped crashing, but fails its probe", crashed | {"stable_for": 60}, Verdict.PROBE_FAILED),
             ("until the deadline", {"crashes": 9, "is_new": True, "is_late": True}, Verdict.TASKS_FAILED),
         ]
         self.check(lambda facts: verdicts.of_update(replace(STARTING, **facts)), rows)

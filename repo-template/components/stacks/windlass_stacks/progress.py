@@ -14,6 +14,8 @@ _reported: list[tuple[float, str]] = []
 
 
 def step(text: str) -> None:
+    if os.environ.get("WINDLASS_ROLLBACK"):
+        text += " (rollback)"
     print(text, flush=True)
     journal(text)
     _report(text)

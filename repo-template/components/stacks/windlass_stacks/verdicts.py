@@ -15,6 +15,8 @@ KILLED = 137
 SETTLE = 3
 # After so many crashes an update has failed. A new service may crash until the deadline, while what it needs starts.
 CRASHES = 2
+# Seconds. A younger successor of a crashed container is probably about to crash too, and has not logged why yet.
+RECOVERED = 30
 # What PostgreSQL, MariaDB and MySQL log while a recovery advances, and what PostgreSQL logs whether or not it does.
 ADVANCING = re.compile(r", elapsed time: [\d.]+ s, current |InnoDB.*(To recover|Read redo log up to|Doing recovery|To roll back)")
 RECOVERING = re.compile(r"the database system is (starting up|not yet accepting connections)")
@@ -68,7 +70,8 @@ def of_update(progress: Progress) -> Verdict:
     if progress.up >= progress.wanted and has_settled and not progress.probe_fails:
         return Verdict.HEALTHY
     if progress.is_late:
-        return Verdict.PROBE_FAILED if progress.probe_fails else Verdict.TASKS_FAILED
+        is_crashing = progress.crashes > 0 and progress.stable_for < RECOVERED
+        return Verdict.PROBE_FAILED if progress.probe_fails and not is_crashing else Verdict.TASKS_FAILED
     if progress.crashes >= CRASHES and not progress.is_new:
         return Verdict.TASKS_FAILED
     return Verdict.UNDECIDED
