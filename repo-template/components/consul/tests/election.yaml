@@ -14,4 +14,4 @@ given:
       if [ "$1" = members ]; then printf 'node 10.0.0.%s:8301 alive\n' 1 2; exit; fi
       printf 'last_contact = 7.5s\nleader_addr = \nlatest_configuration = '
       printf '{Suffrage:Voter ID:x Address:10.0.0.%s:8300} ' 1 2 3
-expect: [{ state: in }]
+expect: [{ state: "in members=10.0.0.1,10.0.0.2,10.0.0.3" }]
