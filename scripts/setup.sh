@@ -21,7 +21,7 @@ cargo_tool() {
     "$cargo" install --locked --debug "cargo-$1${2:+@$2}"
 }
 
-everything="build check lab outside authority broker mariadb secrets clock mail page monitoring package scripts python newer-pebble rabbitmq4"
+everything="build check lab outside authority broker mariadb secrets delay clock mail page monitoring package scripts python newer-pebble rabbitmq4"
 wanted=${1:-all}
 case $wanted in
 all) groups=$everything ;;
@@ -71,6 +71,7 @@ group broker "to test against a message broker" rabbitmq-server
 group mariadb "to test backups against Galera" mariadb-server-core mariadb-client galera-4 tzdata
 group authority "to test against a certificate authority" pebble
 group outside "to look at the lab from outside" curl bind9-dnsutils socat openssl jq
+group delay "to delay the lab's network" python3
 group clock "to let clocks jump" faketime
 group mail "to test against a mail server" python3-aiosmtpd
 group page "to look at the page of a preview" chromium-headless-shell

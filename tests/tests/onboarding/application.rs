@@ -36,7 +36,24 @@ pub(super) fn deploy(owner: &Owner, provider: &Provider<'_>) -> Result<()> {
         "(git push; {} || true; echo; echo ended) >~/pushed 2>&1 </dev/null &",
         curl(node)
     ))?;
-    finish(owner, node)
+    finish(owner, node)?;
+    let pushed = owner.succeeds(
+        "timeout 300 sh -c 'until grep -qx ended ~/pushed; do sleep 1; done'; cat ~/pushed",
+    )?;
+    if pushed.out.contains("not everything serves") {
+        // Building it took so long that an alert opened.
+        pushed.names(&["cannot be pulled"]);
+    } else {
+        pushed.names(&[
+            "pulling shop",
+            "shop: running migrate",
+            "Rolled out",
+            "https://shop.example.org",
+            "1.4.2 on vps1",
+        ]);
+        node.sh("! journalctl -u windlass | grep 'alert: '")?;
+    }
+    Ok(())
 }
 
 pub(super) fn write_files(owner: &Owner) -> Result<()> {
@@ -57,22 +74,6 @@ pub(super) fn finish(owner: &Owner, node: &Node) -> Result<()> {
     until(owner, "Swarm is up", || node.sh("docker node ls").is_ok())?;
     publish_image(owner, node)?;
     await_shop(owner, node)?;
-    let pushed = owner.succeeds(
-        "timeout 300 sh -c 'until grep -qx ended ~/pushed; do sleep 1; done'; cat ~/pushed",
-    )?;
-    if pushed.out.contains("not everything serves") {
-        // Building it took so long that an alert opened.
-        pushed.names(&["cannot be pulled"]);
-    } else {
-        pushed.names(&[
-            "pulling shop",
-            "shop: running migrate",
-            "Rolled out",
-            "https://shop.example.org",
-            "1.4.2 on vps1",
-        ]);
-        node.sh("! journalctl -u windlass | grep 'alert: '")?;
-    }
 
     owner.succeeds(&format!("{}/first --data ''", curl(node)))?;
     let rows = node.sh("mariadb -NBe 'SELECT name FROM shop.visits'")?;
@@ -89,7 +90,7 @@ fn publish_image(owner: &Owner, node: &Node) -> Result<()> {
     node.sh(&format!(
         r#"set -e; cd /root
         apt-get download -qq busybox-static docker-registry python3-pymysql
-        for package in *.deb; do dpkg-deb --extract $package /; done
+        for package in *.deb; do dpkg-deb --fsys-tarfile $package | tar -x --keep-directory-symlink -C /; done
         sh shop.sh
         docker import -c 'ENV VERSION=1.4.2' -c 'CMD ["/usr/bin/python3", "/shop.py"]' shop.tar {image}
         echo '{{ version: 0.1, storage: {{ inmemory: {{}} }}, http: {{ addr: "{REGISTRY}" }} }}' >registry.yml

@@ -13,12 +13,10 @@ use windlass_tests::manual;
 use super::application;
 use super::owner::Owner;
 use super::provider::Provider;
+use super::vps::{BUSY_APT, PACKAGES, rent};
 
 /// The README's machine. The owner's SSH configuration maps it to one of the lab.
 const EXAMPLE: &str = "203.0.113.7";
-/// What the machines' mirror offers.
-const PACKAGES: &str = "age bubblewrap ca-certificates curl git haproxy iptables iputils-ping \
-    openssl procps socat wireguard-go wireguard-tools";
 
 fn quick_start() -> Result<Vec<String>> {
     let readme = manual::page("../README");
@@ -27,16 +25,6 @@ fn quick_start() -> Result<Vec<String>> {
     let block = blocks.find(|block| block.contains("windlass init"));
     let lines = block.context("the README has no quick start")?.lines();
     Ok(lines.map(str::to_owned).collect())
-}
-
-fn rent(owner: &Owner, node: &Node, packages: &str) -> Result<()> {
-    node.offer_packages(&Vec::from_iter(packages.split(' ')))?;
-    fs::copy(
-        owner.home.join(".resolv.conf"),
-        node.root().join("etc/resolv.conf"),
-    )?;
-    // nspawn covers this file, which keeps the worker's sandbox from mounting /proc.
-    node.sh("umount /proc/kmsg").map(drop)
 }
 
 fn await_https(owner: &Owner, host: &str, node: &Node) -> Result<()> {
@@ -68,11 +56,12 @@ fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
         ..LabSpec::only(&["vps1", "vps2"])
     })?;
     let first = owner.lab.node("vps1");
-    rent(
+    let _link = rent(
         &owner,
         first,
         &format!("{PACKAGES} {}", application::PACKAGES),
     )?;
+    first.sh(BUSY_APT)?;
     first.sh("echo Port 2222 >>/etc/ssh/sshd_config && systemctl restart ssh")?;
     let config = format!(
         "Host {EXAMPLE}\nHostName {}\nPort 2222\nIdentityFile ~/.ssh/servers\n",
@@ -109,6 +98,13 @@ fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
         );
         if line.starts_with("cd ") {
             owner.add_to_profile(&line)?;
+        } else if command.trim() == "git push" {
+            owner.succeeds("git push")?.names(&[
+                "ordering the certificate",
+                "Rolled out",
+                "https://example.org",
+            ]);
+            owner.succeeds(&format!("curl -fsS -o /dev/null --cacert ~/roots.pem --resolve example.org:443:{} https://example.org", first.ip()))?;
         } else {
             provider.enter(&owner.types(&line, "y")?.ended(0).out)?;
         }
@@ -123,9 +119,11 @@ fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
 
 fn a_push_sets_up_a_second_machine(owner: &Owner, provider: &Provider<'_>) -> Result<()> {
     let second = owner.lab.node("vps2");
-    rent(owner, second, PACKAGES)?;
+    let _link = rent(owner, second, PACKAGES)?;
+    second.sh(BUSY_APT)?;
     let add = format!("windlass node add admin@{}", second.ip());
     let added = owner.types(&add, "y")?.ended(0);
+    assert!(added.out.contains("also run galera and swarm"), "{added}");
     owner.succeeds("git push")?;
     await_https(owner, "example.org", second)?;
     application::await_shop(owner, second)?;
