@@ -3,6 +3,7 @@
 # lies beside the worker's files and the folder of serve.sh.
 set -euo pipefail
 : "${GITEA_URL:?}" "${PROGRAM:?}" "${NAME_SERVER:?}"
+failures=0
 repo=repos/ops/cluster
 zone=zones/example.org.yaml
 transfers='vars: { bind-secondary: { zone: "allow-transfer { any; };" } }'
@@ -14,7 +15,8 @@ api() {
             -X "$1" ${3:+--data "$3"} "$GITEA_URL/api/v1/$2"
 }
 
-# expect PATTERN COMMAND...: waits until the command's whole output matches.
+# expect PATTERN COMMAND...: waits until the command's whole output matches. The story goes on after
+# a failure, because later steps may explain it.
 expect() {
     local pattern=$1 deadline=$((SECONDS + ${patience:-90})) output
     shift
@@ -22,7 +24,8 @@ expect() {
     until output=$("$@" 2>&1) && [[ $output == $pattern ]]; do
         if ((SECONDS > deadline)); then
             printf 'FAILED: %s\nexpected: %s\nfound: %s\n' "$*" "$pattern" "$output"
-            return 1
+            ((++failures < 3)) || exit 1
+            return
         fi
         sleep 1
     done
@@ -32,7 +35,7 @@ expect() {
 lacks() { [[ $("${@:2}") != *"$1"* ]] || { echo "FAILED: ${*:2} contains $1" && false; }; }
 comments() { api GET "$repo/issues/$1/comments" | jq '[.[] | select(.user.login == "windlass").body]'; }
 # What people read without opening a fold, and without its markup.
-preview() { comments "$1" | jq -r '.[0]' | sed '/<details>\|^<!--/,$d' | tr -d '`*'; }
+preview() { comments "$1" | jq -r '.[0]' | sed '/<details>/,/<\/details>/d; /^<!--/d' | tr -d '`*'; }
 reply() { comments "$1" | jq -r '.[-1]'; }
 status() { api GET "$repo/commits/$(git rev-parse "$1")/status" | jq -r '.statuses[]? | "\(.status): \(.description)"'; }
 comment() { api POST "$repo/issues/$1/comments" "{\"body\": \"$2\"}" >/dev/null; }
@@ -129,6 +132,7 @@ a_force_push_stops_rollouts() {
     expect '?*' grep 'windlass accept-rewind demo' ../worker.log
 
     sed -i 's/^on: all/on: { role: edge }/' components/firewall/component.yaml
+    rm -r components/*/tests
     propose 6 'Remove a firewall'
     expect "Rollouts have stopped*windlass accept-rewind demo $(git rev-parse main)*" preview 6
     windlass accept-rewind demo "$(git rev-parse main)"
@@ -156,3 +160,4 @@ story() {
 }
 
 "$@"
+((failures == 0))

@@ -180,6 +180,8 @@ async fn a_node_that_loses_the_firewall_opens_its_ports() {
     let world = SandboxFixture::new();
     let path = "components/firewall/component.yaml";
     world.edit(path, "  open: []", "  open: [587]");
+    // They expect the firewall on every node.
+    world.git(&["rm", "--quiet", "components/*/tests/*"]);
     world.commit("Open a port");
     world.roll();
     let asked = world.request(1, |world| {

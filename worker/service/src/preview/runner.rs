@@ -262,7 +262,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         added.await.map_err(error_text)
     }
 
-    /// What changes on the nodes; against the base, unless every node could be asked. In `kept` the
+    /// What changes on the nodes; against the last rollout, unless every node could be asked. In `kept` the
     /// secret files that the request does not change are as the nodes hold them.
     async fn differences(
         &self,
@@ -271,11 +271,11 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         (head, kept): (&Bundle, &Bundle),
         before: Before<'_>,
     ) -> (Against, Diffs) {
-        let base = before.live.bundle.as_ref();
+        let live = before.live.bundle.as_ref();
         if !assemble::all_answered(before.observed) {
-            return (Against::Base, assemble::against_base(base, head, &self.key));
+            return (Against::Base, assemble::against_base(live, head, &self.key));
         }
-        let held = old_contents(nodes, plan, base).await;
+        let held = old_contents(nodes, plan, before.base.bundle.as_ref()).await;
         let diffs = diff::of_plan(plan, &held, kept, &Fingerprints(&self.key));
         (Against::Nodes, diffs)
     }
