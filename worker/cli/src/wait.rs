@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use std::{env, fs};
 
 use anyhow::{Context as _, Result, ensure};
+use jiff::tz::TimeZone;
 use windlass_adapters::git::checkout;
 use windlass_model::ids::{ClusterName, is_full_commit};
 use windlass_operations::console::Console as _;
 use windlass_operations::remote_worker::{WorkerLink, has_worker};
 use windlass_operations::runtime::runtime;
 use windlass_report::report::escape::clean;
-use windlass_report::report::message::Text;
 use windlass_service::config::SERVICE_CONFIG;
 use windlass_service::daemon::follow::session::FollowUpdate;
 use windlass_service::daemon::status_socket::FollowStream;
@@ -120,9 +120,21 @@ async fn follow(
 }
 
 async fn show(mut stream: FollowStream, output: &Output, heard: &mut Instant) -> Result<Exit> {
+    let mut last = String::new();
     loop {
         match stream.next().await? {
-            FollowUpdate::Step(line) => output.step(&clean(&line), &Text::default()),
+            FollowUpdate::Step(at, line) => {
+                let time = at
+                    .to_zoned(TimeZone::system())
+                    .strftime("%H:%M:%S")
+                    .to_string();
+                output.settle();
+                output.note(&format!("{time}  {}", clean(&line)));
+                last = line;
+            }
+            FollowUpdate::Waiting(words) if words == last => {
+                output.wait_for(&format!("{words} (continues)"))
+            }
             FollowUpdate::Waiting(words) => output.wait_for(&words),
             FollowUpdate::End(text, verdict) => {
                 output.text(&text);

@@ -16,7 +16,8 @@ use super::sites::{SiteStatus, VisitorResults};
 use super::state::HealthState;
 use super::watch::WatchReading;
 use super::{
-    AlertTracker, HealthFacts, HealthGrid, HealthReport, HealthTopology, NotServing, StatusTables,
+    AlertTracker, DeployScope, HealthFacts, HealthGrid, HealthReport, HealthTopology, NotServing,
+    StatusTables,
 };
 use crate::report::alert::Alert;
 use crate::report::applications::ApplicationTable;
@@ -80,6 +81,40 @@ fn alert(standings: Vec<Standing>) -> String {
 }
 
 #[test]
+fn an_older_outage_fails_only_a_commit_that_changes_its_site() {
+    let mut facts = facts(Vec::new());
+    let found = VisitorResults {
+        zones: Vec::new(),
+        hosts: BTreeMap::new(),
+        answers: Vec::new(),
+        dark_edges: BTreeMap::new(),
+        ipv6: BTreeMap::new(),
+    };
+    facts.sites = SiteStatus::all(&facts.topology, &found, &facts.topology.published);
+    facts.sites[0].state = HealthState::Down;
+    let site = format!("sites/{}.yaml", facts.sites[0].site.as_ref().unwrap());
+    let (now, minute) = (facts.now.timestamp(), SignedDuration::from_mins(1));
+    let mut tracker = AlertTracker::default();
+    tracker.advance(&HealthReport::of(&facts), now, minute);
+    for (changed, began, expected) in [
+        ("nodes/vps1.yaml", Some(now + minute), 0),
+        ("nodes/vps1.yaml", Some(now - minute), 1),
+        (&site, Some(now + minute), 1),
+        (&site, None, 1),
+    ] {
+        let after = windlass_model::model::example::snapshot();
+        let mut before = after.clone();
+        before.entries.remove(changed);
+        let scope = DeployScope::between(&before, &after);
+        assert_eq!(
+            NotServing::all(&facts, &tracker, began, &scope).len(),
+            expected,
+            "{changed}"
+        );
+    }
+}
+
+#[test]
 fn a_deployment_has_an_alert_only_once_it_stops_advancing() {
     let facts = facts(vec![standing("stacks")]);
     let (mut tracker, began) = (AlertTracker::default(), facts.now.timestamp());
@@ -89,7 +124,7 @@ fn a_deployment_has_an_alert_only_once_it_stops_advancing() {
             tracker.progressed(now);
         }
         tracker.advance(&HealthReport::of(&facts), now, SignedDuration::from_mins(1));
-        let awaited = NotServing::all(&facts, &tracker, Some(began));
+        let awaited = NotServing::all(&facts, &tracker, Some(began), &DeployScope::Everything);
         assert_eq!(awaited[0].name, "stacks");
         assert_eq!(awaited[0].alert.is_some(), minute == 75, "{minute}");
     }

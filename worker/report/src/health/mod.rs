@@ -26,7 +26,7 @@ pub use availability::{Availability, AvailabilitySlot};
 pub use diagnosis::{Diagnosis, HealthReport};
 pub use facts::{HealthFacts, site_health};
 pub use grid::{GridCell, GridRow, HealthGrid};
-pub use serving::{NotServing, site_addresses};
+pub use serving::{DeployScope, NotServing, site_addresses};
 pub use sites::{HostAnswer, HostAnswers, SiteStatus, VisitorResults, split_url};
 pub use state::HealthState;
 pub use tables::StatusTables;

@@ -1,13 +1,55 @@
 //! Whether a commit that is on the nodes also serves. A roll ends before members have joined and
 //! deferred actions have run, so its outcome alone would announce a site that is not there yet.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use windlass_engine::members::Standing;
+use windlass_model::model::DefinedExt as _;
+use windlass_model::snapshot::Snapshot;
 
 use super::facts::HealthFacts;
 use super::item::HealthItem;
+use super::sites::SiteStatus;
 use super::state::HealthState;
 use super::tracker::{AlertTracker, TrackedAlert};
+
+/// What a deployment answers for even if it failed before.
+#[derive(Debug, Clone, Default)]
+pub enum DeployScope {
+    #[default]
+    Everything,
+    /// Of the changed definitions: "shop" for `sites/shop.yaml` and for `stacks/shop/.env`.
+    Names(BTreeSet<String>),
+}
+
+impl DeployScope {
+    pub fn between(before: &Snapshot, after: &Snapshot) -> Self {
+        let paths = before.entries.keys().chain(after.entries.keys());
+        let changed = paths.filter(|path| before.entries.get(*path) != after.entries.get(*path));
+        let names = changed.filter_map(|path| path.split('/').nth(1));
+        Self::Names(
+            names
+                .map(|name| name.trim_end_matches(".yaml").to_owned())
+                .collect(),
+        )
+    }
+
+    pub fn contains(&self, name: &str) -> bool {
+        match self {
+            Self::Everything => true,
+            Self::Names(names) => names.contains(name),
+        }
+    }
+
+    fn has_site(&self, status: &SiteStatus, facts: &HealthFacts) -> bool {
+        status.site.as_ref().is_some_and(|label| {
+            let site = facts.topology.model.sites.get(label);
+            let stack = site.and_then(|site| site.further().stack.as_deref());
+            self.contains(label.as_str()) || stack.is_some_and(|stack| self.contains(stack))
+        })
+    }
+}
 
 /// A service, application or site that a deployment waits for.
 #[derive(Debug)]
@@ -23,6 +65,7 @@ impl<'a> NotServing<'a> {
         facts: &'a HealthFacts,
         tracker: &'a AlertTracker,
         began: Option<Timestamp>,
+        scope: &DeployScope,
     ) -> Vec<Self> {
         let mut items = HealthItem::all(facts);
         items.retain(|item| item.state(facts).is_failing());
@@ -37,9 +80,15 @@ impl<'a> NotServing<'a> {
                 HealthItem::Service(service) if is_awaited(service, facts, began.is_some()) => {
                     service.component.as_str()
                 }
-                HealthItem::Site(site) if item.is_outage(facts) => site.name.as_str(),
-                // Last night's failed job is no fault of this commit.
-                HealthItem::Watch(reading) if is_new => reading.application.as_ref()?.0.as_str(),
+                HealthItem::Site(site)
+                    if item.is_outage(facts) && (is_new || scope.has_site(site, facts)) =>
+                {
+                    site.name.as_str()
+                }
+                HealthItem::Watch(reading) => {
+                    let (name, _) = reading.application.as_ref()?;
+                    (is_new || scope.contains(name)).then_some(name.as_str())?
+                }
                 _ => return None,
             };
             let alert = alert.filter(|alert| alert.is_open);

@@ -30,7 +30,12 @@ impl DeploymentState {
         let Some(health) = known.details.health.as_ref().filter(|_| is_current) else {
             return Self::Deploying("checking that everything serves".into());
         };
-        let awaited = NotServing::all(&health.facts, &health.tracker, progress.began);
+        let awaited = NotServing::all(
+            &health.facts,
+            &health.tracker,
+            progress.began,
+            &progress.scope,
+        );
         // An alert from before the push stays open while the fix is being deployed.
         let is_final = |alert: &&TrackedAlert| {
             progress.is_stalled(known.now.timestamp())

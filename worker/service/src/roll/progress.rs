@@ -9,6 +9,7 @@ use windlass_engine::outcome::Outcome;
 use windlass_model::finding::Finding;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
+use windlass_report::health::DeployScope;
 
 /// As long as the alert tracker waits for a service that is being set up.
 pub(crate) const STALLED_AFTER: SignedDuration = SignedDuration::from_mins(15);
@@ -16,7 +17,7 @@ const KEPT_LINES: usize = 200;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct DeployProgress {
-    lines: VecDeque<String>,
+    lines: VecDeque<(Timestamp, String)>,
     /// How many lines there ever were.
     pub(crate) total: usize,
     /// The number of the latest event's first line.
@@ -33,10 +34,11 @@ pub(crate) struct DeployProgress {
     pub(crate) turns: BTreeMap<NodeName, TurnActivity>,
     /// A health check that began earlier is out of date.
     pub(crate) check_from: Timestamp,
-    /// The last report that `began` and `certificate` take into account; 0 without reports.
+    /// The last report that the following fields take into account; 0 without reports.
     pub(crate) seen: Option<i64>,
     /// The start of the first roll after which not everything has served yet.
     pub(crate) began: Option<Timestamp>,
+    pub(crate) scope: DeployScope,
     pub(crate) certificate: Option<AwaitedCertificate>,
 }
 
@@ -74,17 +76,18 @@ impl DeployProgress {
     /// A line that repeats the last is progress, but is not shown again.
     pub(crate) fn add_line(&mut self, line: String, now: Timestamp) {
         self.set_activity(line.clone(), now);
-        if self.total > self.first_line && self.lines.back() == Some(&line) {
+        if self.total > self.first_line && self.lines.back().is_some_and(|(_, last)| *last == line)
+        {
             return;
         }
         if self.lines.len() == KEPT_LINES {
             self.lines.pop_front();
         }
-        self.lines.push_back(line);
+        self.lines.push_back((now, line));
         self.total += 1;
     }
 
-    pub(crate) fn lines_from(&self, number: usize) -> impl Iterator<Item = &String> {
+    pub(crate) fn lines_from(&self, number: usize) -> impl Iterator<Item = &(Timestamp, String)> {
         let dropped = self.total - self.lines.len();
         self.lines.iter().skip(number.saturating_sub(dropped))
     }
@@ -112,7 +115,10 @@ mod tests {
             progress.add_line((number / 2).to_string(), Timestamp::UNIX_EPOCH);
         }
         assert_eq!(progress.lines_from(0).count(), KEPT_LINES);
-        assert_eq!(Vec::from_iter(progress.lines_from(298)), ["298", "299"]);
+        assert_eq!(
+            Vec::from_iter(progress.lines_from(298).map(|(_, line)| line)),
+            ["298", "299"]
+        );
     }
 
     #[test]

@@ -36,7 +36,7 @@ const REPORTS: u32 = 100;
 #[derive(Debug, Serialize, Deserialize)]
 pub enum FollowUpdate {
     /// A line that stays.
-    Step(String),
+    Step(Timestamp, String),
     /// What is going on now. It is repeated, so that each side notices the loss of the other.
     Waiting(String),
     End(String, StatusVerdict),
@@ -92,7 +92,7 @@ impl Follower<'_> {
             Ok(position) => position,
             Err(message) => return Ok((message, StatusVerdict::Findings)),
         };
-        let mut read_at = None;
+        let (mut read_at, mut has_woken) = (None, false);
         loop {
             let overview = ClusterOverview::read(api, cluster).await?;
             let (known, progress) = (&overview.known, &overview.known.details.progress);
@@ -106,16 +106,22 @@ impl Follower<'_> {
                 self.locate(&mut position, known).await?;
                 read_at = Some(state);
             }
-            for words in progress.lines_from(line) {
-                self.send(&FollowUpdate::Step(words.clone())).await?;
+            for (at, words) in progress.lines_from(line) {
+                self.send(&FollowUpdate::Step(*at, words.clone())).await?;
             }
             line = progress.total;
             let words = match self.next(&position, &overview).await? {
                 Next::End(end) => return Ok(end),
                 Next::Wait(words) => progress.activity.clone().unwrap_or(words),
             };
-            // Rolls and steps end by their own timeouts.
             let now = known.now.timestamp();
+            let is_unseen = record.seen.as_ref() != Some(&position.head);
+            if is_unseen && !has_woken && now.duration_since(self.came) >= PICK_UP {
+                // No webhook came, and the next poll may be a minute away.
+                self.deployer.reconciler.roller.newer_commit.poll_now();
+                has_woken = true;
+            }
+            // Rolls and steps end by their own timeouts.
             if !(progress.has_event || progress.has_step)
                 && now.duration_since(self.came.max(progress.advanced)) > STALLED_AFTER
             {
@@ -182,10 +188,6 @@ impl Follower<'_> {
         };
         let reports = reconciler.store.reports(Some(&known.cluster), REPORTS);
         position.reports = reports.await?;
-        if record.seen.as_ref() != Some(head) && !known.details.progress.has_event {
-            // Without a webhook, the next poll may be a minute away.
-            reconciler.roller.newer_commit.poll_now();
-        }
         Ok(())
     }
 

@@ -7,7 +7,9 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use windlass_engine::outcome::Outcome;
 use windlass_model::acme::{DueReason, served};
+use windlass_report::health::DeployScope;
 
+use super::fate::has_succeeded;
 use super::node_lines::{self, NodeLines};
 use crate::certificates::{CertificateManager, CertificateView};
 use crate::daemon::deploy_handler::DeployHandler;
@@ -21,6 +23,7 @@ use crate::worker_state::Api;
 const TICK: Duration = Duration::from_millis(400);
 /// Shorter work is not worth a login.
 const LONG_WORK: SignedDuration = SignedDuration::from_millis(1500);
+const REPORTS: u32 = 200;
 const ORDER_INTERVAL: SignedDuration = SignedDuration::from_secs(2);
 /// A roll that was already being planned may have taken the certificate along. None follows then.
 const ROLL_FOLLOWS: SignedDuration = SignedDuration::from_secs(60);
@@ -37,6 +40,10 @@ pub(in crate::daemon) struct ProgressTask {
     /// Since when any node may be at work.
     unattended: Option<Timestamp>,
     lines: Option<NodeLines>,
+    /// The commit that is deployed, and the commit that its scope is compared with.
+    commit: Option<String>,
+    base: Option<String>,
+    has_failed: bool,
 }
 
 impl PeriodicTask for ProgressTask {
@@ -77,6 +84,9 @@ impl ProgressTask {
             idle_at: None,
             unattended: None,
             lines: None,
+            commit: None,
+            base: None,
+            has_failed: false,
         }
     }
 
@@ -87,6 +97,9 @@ impl ProgressTask {
     async fn follow_deployment(&mut self, known: &KnownCluster, now: Timestamp) {
         let (before, seen) = (&known.details.progress, known.stored_last.or(Some(0)));
         let is_news = before.seen != seen;
+        if is_news && self.commit != known.record.rolled {
+            self.begin(known).await;
+        }
         let is_due = now.duration_since(self.missed).abs() >= ORDER_INTERVAL;
         if is_news || (before.certificate.is_some() && is_due) {
             // The certificate monitor reports the same errors.
@@ -108,12 +121,38 @@ impl ProgressTask {
                 progress.began = progress.began.or(rolled.map(|report| report.started));
                 (progress.seen, progress.advanced) = (seen, now);
             });
-        } else if before.began.is_some()
-            && let DeploymentState::Serving | DeploymentState::Uncertified(_) =
-                DeploymentState::of(known)
-        {
-            self.change(|progress| (progress.began, progress.activity) = (None, None));
+        } else if before.began.is_some() {
+            match DeploymentState::of(known) {
+                DeploymentState::Deploying(_) => {}
+                DeploymentState::Failing(_) => self.has_failed = true,
+                DeploymentState::Serving | DeploymentState::Uncertified(_) => {
+                    self.change(|progress| (progress.began, progress.activity) = (None, None));
+                }
+            }
         }
+    }
+
+    /// A commit continues a deployment that is still undecided, but does not inherit a failure.
+    async fn begin(&mut self, known: &KnownCluster) {
+        self.commit.clone_from(&known.record.rolled);
+        let has_failed = std::mem::take(&mut self.has_failed);
+        let began = known.details.progress.began.filter(|_| !has_failed);
+        if began.is_none() {
+            let reports = self.api.store.reports(Some(&known.cluster), REPORTS).await;
+            let rolled = reports.into_iter().flatten().filter(has_succeeded);
+            self.base = rolled
+                .map(|report| report.commit)
+                .find(|id| Some(id) != self.commit.as_ref());
+        }
+        let source = &self.deployer.reconciler.pipeline.source;
+        let mut scope = DeployScope::Everything;
+        if let (Some(base), Some(commit)) = (&self.base, &self.commit)
+            && let (Ok(before), Ok(after)) =
+                (source.snapshot(base).await, source.snapshot(commit).await)
+        {
+            scope = DeployScope::between(&before, &after);
+        }
+        self.change(|progress| (progress.began, progress.scope) = (began, scope));
     }
 
     async fn awaited_certificate(
@@ -133,8 +172,16 @@ impl ProgressTask {
             return Ok(None);
         };
         let views = manager.views(&picture, now).await?;
+        let progress = self.api.live.surveys().progress(&known.cluster);
+        let is_old_failure = |view: &CertificateView| {
+            let mut names = view.sites.iter().chain([&view.name]);
+            let failure = view.failure.as_ref().zip(known.latest.as_ref());
+            failure.is_some_and(|(failure, last)| failure.at < last.started)
+                && !names.any(|name| progress.scope.contains(name.as_str()))
+        };
         let (failed, ordered): (Vec<_>, Vec<_>) = views
             .iter()
+            .filter(|view| !is_old_failure(view))
             .filter_map(missing)
             .partition(|awaited| matches!(awaited, AwaitedCertificate::Failed(_)));
         if let Some(first) = ordered.into_iter().next() {
