@@ -56,11 +56,8 @@ fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
         ..LabSpec::only(&["vps1", "vps2"])
     })?;
     let first = owner.lab.node("vps1");
-    let _link = rent(
-        &owner,
-        first,
-        &format!("{PACKAGES} {}", application::PACKAGES),
-    )?;
+    let packages = format!("{PACKAGES} {}", application::PACKAGES);
+    let _link = rent(&owner, first, &packages)?;
     first.sh(BUSY_APT)?;
     first.sh("echo Port 2222 >>/etc/ssh/sshd_config && systemctl restart ssh")?;
     let config = format!(

@@ -159,9 +159,7 @@ pub(super) async fn carry_out(
             }
             return broken(session, &candidate.prepared, begun).await;
         };
-        if let Some(options) = options.take() {
-            given = options(&observed);
-        }
+        given = options.take().map_or(given, |options| options(&observed));
         let mut plan = candidate.plan(&observed, &given);
         if std::mem::take(&mut candidate.skips_checks) {
             if !plan.turns.is_empty() || plan.findings.has_errors() {

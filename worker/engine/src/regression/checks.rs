@@ -184,7 +184,9 @@ impl ProxyRequests {
     fn calls(&self, intent: &NodeIntent) -> Vec<String> {
         let mut held = intent.addresses.iter().map(|address| address.held);
         let edge = held.find(IpAddr::is_ipv4);
-        let edge = edge.unwrap_or(Ipv4Addr::LOCALHOST.into()).to_string();
+        let edge = edge
+            .unwrap_or_else(|| Ipv4Addr::LOCALHOST.into())
+            .to_string();
         let routes = [&edge].into_iter().chain(self.routes.iter().flatten());
         self.visited
             .iter()

@@ -63,7 +63,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
 
     /// The turn's token. A prober without a vantage compares nothing.
     fn guarded_turn(&self, node: &NodeName) -> Option<&String> {
-        self.prober.vantage().and(self.tokens.get(node))
+        self.prober.vantage().and_then(|_| self.tokens.get(node))
     }
 
     async fn access_output(&self, node: &NodeName, script: &str) -> Option<String> {

@@ -118,7 +118,7 @@ impl ProgressTask {
                 before.seen.is_some() && matches!(report.outcome, Outcome::RolledOut { .. })
             });
             self.change(|progress| {
-                progress.began = progress.began.or(rolled.map(|report| report.started));
+                progress.began = progress.began.or_else(|| Some(rolled?.started));
                 (progress.seen, progress.advanced) = (seen, now);
             });
         } else if before.began.is_some() {
