@@ -133,6 +133,7 @@ impl RenderGuard {
             .arg(format!("--data={0}:{0}", mib * 1024 * 1024))
             .arg("--core=0:0")
             .arg(&self.program)
+            .args(emulated_program())
             .arg(COMMAND)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -147,6 +148,13 @@ impl RenderGuard {
             output: BufReader::new(output),
         })
     }
+}
+
+/// Under qemu-user the process's file is the emulator, which needs the program as an argument.
+/// qemu hides that in /proc/self, but not in /proc/thread-self.
+fn emulated_program() -> Option<PathBuf> {
+    let program = std::fs::read_link("/proc/self/exe").ok()?;
+    (std::fs::read_link("/proc/thread-self/exe").ok()? != program).then_some(program)
 }
 
 /// Dropping it kills the process, which also saves it freeing its memory.
