@@ -76,7 +76,7 @@ group clock "to let clocks jump" faketime
 group mail "to test against a mail server" python3-aiosmtpd
 group page "to look at the page of a preview" chromium-headless-shell
 group monitoring "to check metrics, alert rules and dashboards" prometheus
-group scripts "to check the scripts" shellcheck python3-venv python3-yaml
+group scripts "to check the scripts" shellcheck python3-venv python3-yaml rsync
 group python "to install from PyPI" python3-venv
 group dist "to build and sign the release files" mmdebstrap debian-archive-keyring bubblewrap apt-utils gpg gpg-agent xz-utils
 group package "to build the package and a repository for its trial" dpkg-dev

@@ -18,6 +18,12 @@ const COMPONENTS: [&str; 6] = [
 
 #[test]
 #[ignore = "lab: needs root"]
+fn one_node_fails_no_request_during_releases() -> Result<()> {
+    run("handover", &["vps1"])
+}
+
+#[test]
+#[ignore = "lab: needs root"]
 fn storage_is_left_only_with_consent() -> Result<()> {
     run("storage", &["vps1"])
 }
@@ -37,12 +43,36 @@ fn databases_on_another_node_get_folders_and_passwords() -> Result<()> {
 #[test]
 #[ignore = "lab: needs root"]
 fn failures_name_their_cause_and_keep_their_logs() -> Result<()> {
-    let lab = stack_lab(&["vps1"])?;
-    // For the worker. nspawn covers /proc/kmsg, which keeps the checks' sandbox from starting.
+    run_with_worker("failures", &["vps1"])
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn data_moves_without_losing_a_write() -> Result<()> {
+    run_with_worker("moves", &["vps1", "vps2"])
+}
+
+fn run_with_worker(script: &str, names: &[&str]) -> Result<()> {
+    let lab = stack_lab(names)?;
+    // nspawn covers /proc/kmsg, which keeps the checks' sandbox from starting.
     lab.node("vps1")
         .offer_packages(&["age", "bubblewrap", "git"])?;
     lab.node("vps1").sh("umount /proc/kmsg")?;
-    run_in(&lab, "failures", &["vps1"])
+    run_in(&lab, script, names)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn one_node_builds_an_image_for_all() -> Result<()> {
+    let names = ["vps1", "vps2", "vps3"];
+    let lab = stack_lab(&names)?;
+    // Debian 12 has no package for Buildx, and needs none.
+    let packages = ["age", "bubblewrap", "^(git|docker-buildx)$"];
+    for name in ["vps1", "vps2"] {
+        lab.node(name).offer_packages(&packages)?;
+    }
+    lab.node("vps1").sh("umount /proc/kmsg")?;
+    run_in(&lab, "builds", &names)
 }
 
 fn run(script: &str, names: &[&str]) -> Result<()> {

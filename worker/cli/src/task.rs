@@ -1,8 +1,20 @@
-//! The arguments of `windlass run`.
+//! `windlass run`: its arguments, and the roll that a task can repeat.
 
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::{Result, ensure};
 use clap::Args;
-use windlass_model::ids::{ComponentName, NodeName};
-use windlass_operations::task::TaskOptions;
+use windlass_model::ids::{ClusterName, ComponentName, NodeName};
+use windlass_operations::remote_worker::{WorkerLink, has_worker};
+use windlass_operations::runtime::runtime;
+use windlass_operations::task::{self, TaskOptions};
+
+use super::args::RollArgs;
+use super::candidate::HEAD;
+use super::options::Global;
+use super::session::Session;
+use super::{roll, wait, worker, worker_checkout};
 
 #[derive(Debug, Args)]
 pub(crate) struct RunArgs {
@@ -35,4 +47,30 @@ impl From<RunArgs> for TaskOptions {
             words: args.words,
         }
     }
+}
+
+pub(super) fn run(session: &Session<'_>, global: &Global, args: RunArgs) -> Result<ExitCode> {
+    let options = TaskOptions::from(args);
+    let retry = |cluster: &ClusterName| retry(session, global, cluster.as_str(), options.yes);
+    task::run(session, &options, Some(&retry))
+}
+
+fn retry(session: &Session<'_>, global: &Global, cluster: &str, yes: bool) -> Result<ExitCode> {
+    let given = std::env::var_os("WINDLASS_CONFIG").map(PathBuf::from);
+    if let Some(config) = given.or_else(|| worker_checkout::config_path(global)) {
+        worker::retry(session.output, &config, cluster)?;
+    } else if has_worker(session) {
+        let status = WorkerLink::open(session)?.windlass(&["retry".into(), cluster.into()])?;
+        ensure!(status == 0, "the worker does not repeat the roll");
+    } else {
+        // In the task's session, a roll would take the first Ctrl-C for the second.
+        let session = Session::new(global, session.output);
+        let what = RollArgs {
+            rev: HEAD.to_owned(),
+            retry: true,
+        };
+        let rolling = Box::pin(roll::roll(&session, &what, false, yes));
+        return Ok(runtime()?.block_on(rolling)?.into());
+    }
+    wait::run(global, session.output, None)
 }

@@ -1,5 +1,7 @@
 """Remembers which changes were refused, and which of them the owner has accepted."""
 
+from collections.abc import Iterable
+
 from . import records
 from .docker import Json
 from .errors import StepError
@@ -18,6 +20,19 @@ def require(refusals: list[Refusal]) -> None:
         records.put(REFUSED, refusal.key, f"{refusal.problem}. {refusal.remedy}.", " ".join(refusal.stacks))
     if missing:
         raise StepError(sentence(missing[0]), [sentence(refusal) for refusal in missing[1:]])
+
+
+def missing_besides(keys: Iterable[str]) -> list[str]:
+    """The other refusals of the last roll that the owner has not accepted."""
+    names = {records.name_of(REFUSED, key) for key in keys}
+    others = [record["Spec"] for record in records.newest_first(REFUSED) if record["Spec"]["Name"] not in names]
+    labels = [other["Labels"] for other in others if not records.get(ACCEPTED, other["Name"])]
+    return [f"{entry[records.STACK].split()[0]}: {entry[records.VALUE]}" for entry in labels]
+
+
+def withdraw(keys: Iterable[str]) -> None:
+    for key in keys:
+        records.drop(ACCEPTED, records.name_of(REFUSED, key))
 
 
 def _refused(stack: str) -> list[Json]:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from . import consent, docker, image_facts, images, passwords, refusals, storage_plan
+from . import consent, docker, image_facts, images, move_guard, passwords, refusals, storage_plan
 from .definitions import Service
 from .docker import Json
 from .refusals import Refusal
@@ -23,7 +23,7 @@ def check(replaced: list[Update], moves: list[Refusal]) -> None:
 def check_storage(replaced: list[Update], others: Sequence[Refusal] = ()) -> None:
     # Sites must return after the loss of the swarm, when there is no container left to lose.
     judged = [update for update in replaced if update.previous or not images.was_deployed(update.service)]
-    consent.require([*losses(replaced), *others, *unmounted(judged)])
+    consent.require(move_guard.review(replaced, [*losses(replaced), *others, *unmounted(judged)]))
 
 
 def _layout(service: Service, spec: Json, similar: Json) -> Layout:

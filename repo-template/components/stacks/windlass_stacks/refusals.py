@@ -2,8 +2,9 @@
 
 from dataclasses import dataclass
 
-from . import storage_plan
+from . import move_plan, storage_plan
 from .docker import Json
+from .move_plan import Location, Move
 from .spec import NODE
 from .storage_plan import Detached, Layout, Medium, Place, name_of
 from .volume_plan import DATA_FOLDERS
@@ -19,14 +20,30 @@ class Refusal:
     key: str
     problem: str
     remedy: str
+    # The storage in which a copy of the data would end it.
+    destination: Location | None = None
+    # The task `move` can make that copy.
+    is_movable: bool = False
 
 
-def of_move(stack: str, volume: str, before: str, place: str) -> Refusal:
+def of_move(stack: str, volume: str, before: str, place: str, destination: Location | None) -> Refusal:
     return Refusal(
         (stack,),
         f"move {stack} {volume} {before} {place}",
         f"the data of {volume} is on {before}, and would be missing on {place}",
-        f"Run `windlass run stacks stop {stack}`, copy the data, then run `windlass run stacks moved {stack}`",
+        "See `windlass help storage`",
+        destination,
+    )
+
+
+def of_stale(spec: Json, move: Move) -> Refusal:
+    stack, service = name_of(spec)
+    return Refusal(
+        (stack,),
+        f"stale {move.key} {move.run}",
+        f"{service} would start with outdated data in {move.source}",
+        f"The current data is in {move.target}",
+        move.source,
     )
 
 
@@ -38,7 +55,17 @@ def of_detached(old: Layout, new: Layout, change: Detached) -> Refusal:
         f"detached {stack} {service} {change.path} {change.before.path} {after}",
         f"{service} would start without its data in {_place(change.before)}",
         f"To keep it, {_edit(old, new, change)}",
+        _destination(old, new, change),
     )
+
+
+def _destination(old: Layout, new: Layout, change: Detached) -> Location | None:
+    """Only if the service finds the data at the same place in a copy of the whole mount."""
+    target = old.target_of(change.path)
+    before, after = (move_plan.locations(side.spec).get(target) for side in (old, new))
+    if not (before and after and change.after) or before == after:
+        return None
+    return after if change.after.path == after.path + change.before.path.removeprefix(before.path) else None
 
 
 def _place(place: Place) -> str:
@@ -101,4 +128,6 @@ def of_password(spec: Json, variable: str, key: str) -> Refusal:
 def sentence(refusal: Refusal) -> str:
     """Short, because reports quote 300 characters."""
     stack = refusal.stacks[0]
+    if refusal.is_movable:
+        return f"{stack}: {refusal.problem}. {refusal.remedy}. To move it: `windlass run stacks move {stack}`"
     return f"{stack}: {refusal.problem}. {refusal.remedy}. To go ahead: `windlass run stacks accept {stack}`"

@@ -4,7 +4,8 @@ import re
 
 from .definitions import SYSTEM_PATH, Service, Stack
 from .docker import Json
-from .spec import KIND, NODE, SERVICE, data_marker, shared_path
+from .move_plan import Location, location
+from .spec import KIND, NODE, SERVICE, data_marker, shared_path, swarm_mount
 from .storage_plan import Layout, written
 
 DATA_FOLDERS = "/var/lib/windlass-stacks/data"
@@ -21,6 +22,15 @@ def locations(stack: Stack) -> dict[str, str]:
                 found[f"{service.name}:{mount['target']}"] = place
                 if mount["type"] != "bind":
                     found[mount["source"].replace("/", "_")] = place
+    return found
+
+
+def mounted(service: Service, shared_folder: str) -> dict[str, Location]:
+    """By the same keys."""
+    found = {}
+    for mount in service.compose["mounts"]:
+        if place := location(swarm_mount(mount, shared_folder), service.nodes[0] if len(service.nodes) == 1 else ""):
+            found[f"{service.name}:{mount['target']}"] = found[mount["source"].replace("/", "_")] = place
     return found
 
 

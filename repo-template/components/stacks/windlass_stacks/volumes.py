@@ -30,11 +30,14 @@ def moves(stack: Stack) -> list[Refusal]:
     deployed = [existing["Spec"] for existing in docker.find("services", label=f"{STACK}={stack.name}")]
     # Only a roll that reaches its end records the locations.
     unrecorded = {} if records.get("moved", stack.name) else volume_plan.deployed_locations(deployed)
-    found = []
+    shared_folder, found = node()["shared_folder"], []
+    destinations = {
+        key: place for service in stack.services for key, place in volume_plan.mounted(service, shared_folder).items()
+    }
     for volume, place in volume_plan.locations(stack).items():
         before = records.get("volume", f"{stack.name} {volume}") or unrecorded.get(volume)
         if before and before != place:
-            found.append(refusals.of_move(stack.name, volume, before, place))
+            found.append(refusals.of_move(stack.name, volume, before, place, destinations.get(volume)))
     return found
 
 

@@ -85,7 +85,7 @@ impl Nodes {
         let (connection, _) = self.pool.connection(node).await?;
         let mut ssh = connection.client(&argv, call.has_terminal);
         if call.is_input() {
-            ssh.stdin(Stdio::null()).stdout(Stdio::piped());
+            ssh.stdin(Stdio::piped()).stdout(Stdio::piped());
         } else if !call.has_terminal {
             ssh.stdin(Stdio::piped());
         }

@@ -264,7 +264,7 @@ impl Rebuild<'_> {
                 .map(|(name, machine)| format!("{name}={}", machine.since))
                 .collect(),
         };
-        let status = self.step(|| task::run(self.session, &args))?;
+        let status = self.step(|| task::run(self.session, &args, None))?;
         ensure!(
             status == ExitCode::SUCCESS,
             "the task {TASK} of {component} has failed"

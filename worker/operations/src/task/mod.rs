@@ -5,6 +5,7 @@ mod calls;
 mod catalog;
 mod input;
 mod options;
+mod peers;
 mod planned;
 mod rolling;
 mod runner;
@@ -25,10 +26,15 @@ use calls::{call, is_confirmed};
 use catalog::{NodeTask, TaskCatalog};
 use input::ReplayedInput;
 pub use options::TaskOptions;
+pub use planned::RetryRoll;
 pub(super) use runner::cancel_on_signals;
 
 #[tokio::main]
-pub async fn run(session: &Checkout, args: &TaskOptions) -> anyhow::Result<ExitCode> {
+pub async fn run(
+    session: &Checkout,
+    args: &TaskOptions,
+    retry: Option<RetryRoll<'_>>,
+) -> anyhow::Result<ExitCode> {
     let Some((model, _)) = session.nodes_despite_errors()? else {
         return Ok(Exit::Findings.into());
     };
@@ -70,7 +76,7 @@ pub async fn run(session: &Checkout, args: &TaskOptions) -> anyhow::Result<ExitC
     cancel_on_signals(session)?;
     if found.iter().any(|it| staged::has_stages(&catalog, it)) {
         return Box::pin(planned::run(
-            session, &nodes, &model, &catalog, &found, args,
+            session, &nodes, &model, &catalog, &found, args, retry,
         ))
         .await;
     }

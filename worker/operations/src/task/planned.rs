@@ -8,7 +8,7 @@ use serde::Deserialize;
 use tokio::sync::mpsc;
 use windlass_adapters::node::{Nodes, TaskCall};
 use windlass_engine::members::Machines;
-use windlass_model::ids::NodeName;
+use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::Model;
 use windlass_model::release::{ReleaseTask, TaskStage};
 use windlass_report::report::escape::clean_lines;
@@ -16,11 +16,14 @@ use windlass_report::report::escape::clean_lines;
 use super::catalog::{NodeTask, TaskCatalog};
 use super::input::{Chunk, ReplayedInput};
 use super::options::TaskOptions;
-use super::runner;
 use super::staged::{self, SourceFailed};
+use super::{peers, runner};
 use crate::checkout::Checkout;
 
 const LONGEST_PLAN: usize = 16 << 20;
+
+/// Repeats the cluster's last roll, and blocks until it has ended.
+pub type RetryRoll<'a> = &'a dyn Fn(&ClusterName) -> Result<ExitCode>;
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -36,6 +39,8 @@ struct TaskPlan {
 struct StepGroup {
     prepare: Vec<TaskStep>,
     run: Vec<TaskStep>,
+    /// They follow a failure in `run`.
+    recover: Vec<TaskStep>,
     /// Its failure does not fail the task.
     optional: bool,
 }
@@ -46,6 +51,10 @@ struct TaskStep {
     value: String,
     nodes: Vec<NodeName>,
     on_each: bool,
+    /// Both steps run `input.run`, and each reads the other's output.
+    peer: Option<Box<Self>>,
+    /// It repeats the roll, and runs nothing on a node.
+    retry: bool,
     /// Tells the operator where things stand if it fails.
     on_failure: String,
 }
@@ -58,6 +67,8 @@ struct PlannedRun<'a> {
     task: &'a ReleaseTask,
     args: &'a TaskOptions,
     id: String,
+    cluster: &'a ClusterName,
+    retry: Option<RetryRoll<'a>>,
 }
 
 pub(super) async fn run(
@@ -67,6 +78,7 @@ pub(super) async fn run(
     catalog: &TaskCatalog,
     found: &[&NodeTask],
     args: &TaskOptions,
+    retry: Option<RetryRoll<'_>>,
 ) -> Result<ExitCode> {
     let task = &found.first().context("no node has the task")?.task;
     // `--node` chooses where the task runs, not where its input comes from.
@@ -89,6 +101,8 @@ pub(super) async fn run(
         task,
         args,
         id: uuid::Uuid::new_v4().simple().to_string(),
+        cluster: &model.cluster.name,
+        retry,
     };
     let plan = match Box::pin(run.read_plan()).await {
         Ok(plan) => plan,
@@ -151,7 +165,11 @@ impl PlannedRun<'_> {
                 return 1;
             }
         }
-        self.steps(&group.run, None).await
+        let status = self.steps(&group.run, None).await;
+        if status != 0 {
+            self.steps(&group.recover, None).await;
+        }
+        status
     }
 
     async fn steps(&self, steps: &[TaskStep], stage: Option<TaskStage>) -> u8 {
@@ -172,6 +190,19 @@ impl PlannedRun<'_> {
 
     async fn step(&self, step: &TaskStep, stage: Option<TaskStage>) -> Result<u8> {
         let (session, nodes) = (self.session, self.nodes);
+        if session.cancel.is_cancelled() {
+            return Ok(runner::INTERRUPTED);
+        }
+        if step.retry {
+            let retry = self.retry.context("this command cannot repeat a roll")?;
+            let exit = tokio::task::block_in_place(|| retry(self.cluster))?;
+            return Ok(u8::from(exit != ExitCode::SUCCESS));
+        }
+        if let Some(peer) = &step.peer {
+            let calls = self.calls(step, Some(TaskStage::Input), &step.nodes)?;
+            let others = self.calls(peer, Some(TaskStage::Input), &peer.nodes)?;
+            return Box::pin(peers::run(session, nodes, &calls[0], &others[0])).await;
+        }
         let calls = self.calls(step, stage, &step.nodes)?;
         let (status, _) = if stage.is_some() {
             let planner = std::slice::from_ref(&self.planner.node);

@@ -122,6 +122,7 @@ pub(super) async fn send(
 ) -> anyhow::Result<()> {
     let node = source.node;
     let mut started = nodes.start_task(source).await?;
+    drop(started.ssh.stdin.take());
     let output = started.ssh.stdout.take();
     // The command may succeed although the connection has lost the end of its output.
     let is_whole = tokio::select! {

@@ -31,9 +31,27 @@ pub(super) fn detached(
         Some(after) => format!("To use {after} instead"),
         None => "If the change is intended".to_owned(),
     };
+    let steps = if is_movable(left, old, new) {
+        let stack = &new.stack.name;
+        format!("push, then run `windlass run stacks move {stack}`; see")
+    } else {
+        "follow".to_owned()
+    };
     Finding::warning(STORAGE_LEFT, message).hint(format!(
-        "to keep the data, {edit}. {instead}, follow `windlass help storage`"
+        "to keep the data, {edit}. {instead}, {steps} `windlass help storage`"
     ))
+}
+
+/// The task copies a whole mount to the storage that takes its place, except for network shares.
+fn is_movable(left: &Detachment<'_>, old: Deployed<'_>, new: Deployed<'_>) -> bool {
+    let target = |side: Deployed<'_>| Some(mount_at(side.service, left.path)?.target.clone());
+    let data = |side: Deployed<'_>| Some(side.server()?.data.clone());
+    let is_on_nodes =
+        |place: &DataPlace| place.node.is_some() || matches!(place.medium, Medium::Shared(_));
+    target(old) == target(new)
+        && data(old) == data(new)
+        && is_on_nodes(&left.before)
+        && left.after.as_ref().is_some_and(is_on_nodes)
 }
 
 pub(super) fn abandoned(old: Deployed<'_>, place: &DataPlace) -> Finding {

@@ -1,0 +1,215 @@
+"""The task `move`: copies the data that a refused roll would have left behind. Each step may be interrupted and repeated."""
+
+import json
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import replace
+
+from . import (
+    consent,
+    docker,
+    guard,
+    helpers,
+    jobs,
+    lock,
+    manual,
+    move_copy,
+    move_folders,
+    move_guard,
+    move_plan,
+    move_steps_plan,
+    services,
+    spec,
+    update_plan,
+    updates,
+    verdicts,
+    volume_plan,
+)
+from .definitions import Service, load, load_all, node
+from .docker import Json
+from .errors import StepError
+from .move_copy import tell
+from .move_plan import Move, State
+from .move_steps_plan import Pass, Verb
+from .spec import KIND, MOVING, STACK
+from .storage_plan import name_of
+
+ANNOUNCEMENTS = {Pass.COPY: "copying", Pass.COMPARE: "comparing", Pass.FILES: "copying the last changes of"}
+
+
+def _defined() -> dict[tuple[str, str], Service]:
+    """Dependencies first."""
+    return {(stack.name, service.name): service for stack in load_all() for service in stack.services}
+
+
+def plan(stack: str) -> None:
+    """It covers all stacks of the refused commit, which can only be rolled as a whole."""
+    known, defined = move_guard.known(), _defined()
+    mounted = {name: volume_plan.mounted(service, node()["shared_folder"]).values() for name, service in defined.items()}
+    returns = [move.back for move in known if any(move_plan.is_stale(move, *entry) for entry in mounted.items())]
+    returns = [move for move in returns if stack in move.stacks]
+    moves = returns or [move for move in known if move.state is not State.USED]
+    stacks = {name for move in moves for name in move.stacks}
+    if stack not in stacks:
+        raise StepError(
+            f"no data of {load(stack).name} is waiting to be moved. Push the change to its volumes or `x-node` first, "
+            f"and run this after the refusal. `windlass run stacks restart {stack}` starts it if it is stopped"
+        )
+    sharing = [name for name in node()["sharing"] if name in services.ready_nodes().values()]
+    _admit(moves, sharing, bool(returns))
+    for move in returns:
+        tell(f"The move was rolled back, so the data returns to {move.target}.")
+        move_guard.save(move)
+    returning = [service for service in defined.values() if returns and service.stack in stacks and service.kind != "job"]
+    print(json.dumps(move_steps_plan.steps(moves, node()["name"], sharing, returning)))
+
+
+def _admit(moves: list[Move], sharing: list[str], is_return: bool) -> None:
+    if not is_return and (others := consent.missing_besides([key for move in moves for key in move.refusals])):
+        raise StepError("the roll would be refused again. Correct or accept these changes first", others)
+    ready, defined = services.ready_nodes().values(), _defined()
+    for move in moves:
+        for name in (name for name in move_steps_plan.ends(move, sharing) if name not in ready):
+            raise StepError(f"{name or 'GlusterFS'} is down or not set up yet. Roll out new nodes and roles before the move")
+        if not move.is_settled and not move_plan.is_possible(move, moves, move_guard.lasting_specs()):
+            raise StepError(f"another service uses {move.target}")
+    running = [existing["Spec"] for existing in _running(moves) if name_of(existing["Spec"]) in defined]
+    consent.require([refusal for found in running for refusal in guard.unsaved(defined[name_of(found)], found)])
+    if running:
+        tell(f"The final copy will stop {', '.join(sorted({'_'.join(name_of(found)) for found in running}))}.")
+
+
+def _affected(moves: list[Move]) -> list[Json]:
+    deployed = docker.find("services", label=STACK)
+    return [existing for existing in deployed if any(move_plan.must_stop(existing["Spec"], move) for move in moves)]
+
+
+def _running(moves: list[Move]) -> list[Json]:
+    return [found for found in _affected(moves) if not spec.is_stopped(found["Spec"]) and found["Spec"]["Labels"][KIND] != "job"]
+
+
+def step(is_input: bool) -> None:
+    """Windlass also runs the input of a step that has no peer."""
+    order = json.loads(os.environ["WINDLASS_STEP"])
+    match Verb(order["verb"]):
+        case Verb.SEND | Verb.RECEIVE | Verb.COPY_HERE as verb if is_input == (verb is not Verb.COPY_HERE):
+            _copy(verb, Pass(order["step"]), move_plan.parse(order["move"]))
+        case Verb.FREEZE:
+            _freeze([move_plan.parse(move) for move in order["moves"]])
+        case Verb.PLACE:
+            _place(move_plan.parse(order["move"]), order["is_return"])
+        case Verb.CHECK_USE:
+            for move in (move for move in move_guard.known() if move.state is not State.USED):
+                raise StepError(f"the roll started nothing with {move.target}. Does the newest commit still have that change?")
+        case Verb.RESTART:
+            existing = services.deployed(_defined()[order["stack"], order["service"]].swarm_name(node()["name"]))
+            if not existing or spec.is_stopped(existing["Spec"]):
+                manual.restart(order["stack"], order["service"])
+        case Verb.RESUME:
+            _resume()
+
+
+def _copy(verb: Verb, step: Pass, move: Move) -> None:
+    with move_folders.claimed(move, is_first=step is Pass.MEASURE) as notes:
+        if verb is not Verb.RECEIVE and step in ANNOUNCEMENTS:
+            tell(f"{ANNOUNCEMENTS[step]} {move.source}")
+        if step is Pass.MEASURE:
+            _measure(verb, move)
+        elif verb is Verb.RECEIVE:
+            print(move_folders.basis(move), flush=True)
+            move_copy.receive(step, move_folders.staging(move))
+        elif verb is Verb.SEND:
+            move_copy.send(step, move_folders.source(move), notes, None, basis=move_copy.read_line())
+        else:
+            move_copy.send(step, move_folders.source(move), notes, move_folders.staging(move))
+
+
+def _measure(verb: Verb, move: Move) -> None:
+    if verb is Verb.RECEIVE:
+        sizes = tuple(map(int, move_copy.read_line().split()))
+    else:
+        sizes = move_copy.measure(move_folders.source(move))
+    if verb is Verb.SEND:
+        print(*sizes)
+    elif sizes:
+        move_folders.make_room(move, *sizes)
+    if verb is Verb.RECEIVE and sizes and move.target.node:
+        # The roll would pull them while the services are stopped.
+        for image in {spec.container_of(existing["Spec"])["Image"] for existing in _running([move])}:
+            with suppress(StepError):
+                helpers.provide(move.target.node, image, [])
+
+
+def _freeze(moves: list[Move]) -> None:
+    for existing in _affected(moves):
+        updates.require_unpaused(name_of(existing["Spec"])[0])
+        if jobs.is_running(existing):
+            tell(f"waiting for the job {existing['Spec']['Name']}")
+            if not verdicts.has_ended(jobs.await_end(existing["Spec"]["Name"])):
+                raise StepError(f"the job {existing['Spec']['Name']} is still running")
+    with lock.exclusive():
+        if {move.key for move in moves} - {move.key for move in move_guard.known() if not move.is_settled}:
+            raise StepError("another roll or move has made this one obsolete")
+        for move in moves:
+            # If the services return to the source, no earlier consent may let a roll use the outdated copy.
+            consent.withdraw(move.refusals)
+            move_guard.save(replace(move, state=State.FROZEN, run=os.environ["WINDLASS_RUN"]))
+        running = _running(moves)
+        # Requests under way may still need the database.
+        for kind in ("scheduled", "published", "internal"):
+            with ThreadPoolExecutor() as pool:
+                list(pool.map(_stop, [existing for existing in running if existing["Spec"]["Labels"][KIND] == kind]))
+    _require_stopped(moves)
+
+
+def _stop(existing: Json) -> None:
+    tell(f"stopping {existing['Spec']['Name']}")
+    move_guard.stop(existing["Spec"], existing, may_resume=True)
+    if "Global" in existing["Spec"]["Mode"]:
+        # It had to be removed, and Swarm does not report when such containers have ended.
+        time.sleep(update_plan.grace_period(existing["Spec"]) + 2)
+
+
+def _require_stopped(moves: list[Move]) -> None:
+    """A node that is only cut off from the swarm still runs its containers."""
+    for existing in _affected(moves):
+        if any(map(verdicts.has_started, docker.find("tasks", service=existing["ID"]))):
+            raise StepError(f"{existing['Spec']['Name']} is still running, or its node is down, so it may write to the data")
+
+
+def _place(move: Move, is_return: bool) -> None:
+    frozen = replace(move, state=State.FROZEN, run=os.environ["WINDLASS_RUN"])
+
+    def require_frozen() -> None:
+        if frozen not in move_guard.known():
+            raise StepError("a roll or a restart came between, so the copy may be outdated")
+
+    with lock.exclusive(), move_folders.claimed(move, is_first=False):
+        require_frozen()
+        _require_stopped([move])
+        move_folders.place(move)
+        require_frozen()
+        for earlier in (earlier for earlier in move_guard.known() if earlier.source == move.target):
+            move_guard.forget(earlier)
+        move_guard.save(replace(frozen, state=State.USED if is_return else State.COPIED))
+    tell(f"The copy is verified. The old data stays in {move.source}.")
+
+
+def _resume() -> None:
+    """Starts what the task has stopped, on the storage that it had."""
+    with lock.exclusive():
+        for move in move_guard.known():
+            if move.state is not State.USED:
+                move_guard.save(replace(move, state=State.WANTED))
+        order = {name: index for index, name in enumerate(_defined())}
+        for existing in sorted(docker.find("services", label=MOVING), key=lambda found: order.get(name_of(found["Spec"]), 0)):
+            stack, name = name_of(existing["Spec"])
+            if move_guard.resume(existing):
+                tell(f"{stack}: starting {name} again, with its former storage")
+            else:
+                tell(
+                    f"{stack}: {name} stays stopped, because the new storage may have newer data. "
+                    f"Push a correction, or copy the data back with `windlass run stacks move {stack}`."
+                )
