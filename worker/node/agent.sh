@@ -50,6 +50,7 @@
 #   releases/DIGEST/        manifest, files/, release.json; secrets: what `scrub` replaces; fence: of the turn that
 #                           confirmed it                        current, previous   links into releases/
 #   attempts/TOKEN/         turn (what to do), script/, log, phase, reason, armed (the timer's unit);
+#                           deadline: that unit, and the uptime until which it waits, in hundredths of a second
 #                           cause: why going back began; a reason that begins with "cancelled: " blames no release
 #                           failed-at: when the activation failed
 #                           changed: the paths that change, for the steps, as $WINDLASS_CHANGED
@@ -169,8 +170,13 @@ exists() { # exists PATH…: any of them
 
 discard() { ! exists "$@" || rm -rf "$@"; }
 
-each() { # each LIST COMMAND…: with the list's lines as further arguments
-	[ ! -s "$1" ] || xargs -r -a "$@" </dev/null
+each() { # each LIST COMMAND…: with the list's lines as further arguments. Only a long list is worth starting xargs
+	[ -s "$1" ] || return 0
+	each_list=$1 each_words=''
+	shift
+	while [ ${#each_words} -lt 2000 ] && read -r each_word; do each_words="$each_words $each_word"; done <"$each_list"
+	# shellcheck disable=SC2086 # paths have neither spaces nor patterns
+	if [ -n "$each_word" ]; then xargs -r -a "$each_list" "$@"; else "$@" $each_words; fi </dev/null
 }
 
 point() { # point LINK DIGEST: a link into releases/, or none for "-"
@@ -249,15 +255,16 @@ list_secrets() { # of what has arrived; the same release may have been here befo
 }
 
 known_secrets() { # of every release here: going back prints those of the old one
+	set --
 	for release in "$root"/releases/* "$root/incoming"; do
 		if [ -f "$release/secrets" ]; then
-			[ ! -s "$release/secrets" ] || cat "$release/secrets"
+			[ ! -s "$release/secrets" ] || set -- "$@" "$release/secrets"
 		elif [ -f "$release/manifest" ]; then
 			key_like_words "$release"
 		fi
-		# A stage that broke off may have left half a line.
-		echo
 	done 2>/dev/null
+	# Unlike cat, grep ends the half line that a stage may have left when it broke off.
+	[ $# = 0 ] || grep -ahs '' "$@"
 	[ -z "$invitation" ] || { awk "$key_finder" "$invitation" && cat "$invitation"; }
 }
 
@@ -295,8 +302,8 @@ scrubber='
 
 scrub() ( # scrub [BYTES]: so many bytes of stdin without secrets; one that begins within them is replaced as a whole
 	bytes=${1:-262144}
-	# No secret is longer than 64 KiB. The dot keeps newlines at the end.
-	text=$(head -c "$((bytes + 65536))" | tr -d '\000' && echo .)
+	# No secret is longer than 64 KiB. The dot keeps newlines at the end. The shell drops NUL bytes.
+	{ text=$(head -c "$((bytes + 65536))"; echo .); } 2>/dev/null
 	[ "$text" != . ] || exit 0
 	{
 		known_secrets
@@ -399,7 +406,7 @@ refuse_beside_another() { # one attempt at a time
 # ---- Looking at files: one stat and one sha256sum for all of them ---------------------------------------
 
 look() { # look LIST: what is there, unsorted, as files in $scratch
-	xargs -r stat -c "%n$tab%F$tab%04a$tab%U:%G$tab%s$tab%d-%i-%.9Z" <"$1" >"$scratch/stat" 2>/dev/null
+	each "$1" stat -c "%n$tab%F$tab%04a$tab%U:%G$tab%s$tab%d-%i-%.9Z" >"$scratch/stat" 2>/dev/null
 	true >"$scratch/large"
 	awk -F "$tab" -v large="$scratch/large" '
 		$2 ~ /^regular/ { if ($5 > 8388608) print $6, $1 >large; else print $1 }
@@ -715,7 +722,8 @@ links() { # every link that enables, masks or names a unit: "path target", sorte
 }
 
 changed_links() { # changed_links BEFORE: paths of the links that are not as they were then
-	links | comm -3 "$1" - | sed "s/^$tab//; s/$tab.*//" | sort -u
+	differing=$(links | comm -3 "$1" -)
+	[ -z "$differing" ] || printf '%s\n' "$differing" | sed "s/^$tab//; s/$tab.*//" | sort -u
 }
 
 put_link() { # put_link PATH TARGET: never over a file
@@ -929,16 +937,33 @@ steps() { # steps KIND: runs the turn's commands of this kind in order; says in 
 	[ -z "$failed" ]
 }
 
-arm() { # arm SECONDS: a timer of systemd's, so that it outlives us; the new one stands before the old one falls
+read_timer() { # sets timer, its unit; now and deadline, in hundredths of a second. That of an older agent has the deadline 0
 	get "$at/armed"
-	old=$got
+	timer=$got
 	read -r now _ </proc/uptime
-	unit=windlass-deadman-$token-${now%.*}${now#*.}
-	systemd-run -q --collect --unit="$unit" --on-active="$1" --timer-property=AccuracySec=100ms \
+	now=$((${now%.*} * 100 + 1${now#*.} - 100))
+	get "$at/deadline"
+	case $got in "$timer "[1-9]*) deadline=${got#* } ;; *) deadline=0 ;; esac
+}
+
+arm() { # arm HUNDREDTHS: a timer of systemd's, so that it outlives us; the new one stands before the old one falls
+	read_timer
+	unit=windlass-deadman-$token-$now
+	systemd-run -q --collect --unit="$unit" --on-active="${1}0ms" --timer-property=AccuracySec=100ms \
 		--setenv=WINDLASS_ROOT="$root" sh "$self" deadman "$token" "$unit" 9>&- || return 1
-	put "$at/armed" "$unit" || return 1
-	[ -z "$old" ] || systemctl stop "$old.timer" 2>/dev/null
+	put "$at/armed" "$unit" && echo "$unit $((now + $1))" >"$at/deadline" || return 1
+	[ -z "$timer" ] || systemctl stop "$timer.timer" 2>/dev/null
 	return 0
+}
+
+# A timer that fires before the deadline arms another one. The file needs no sync, because a reboot rolls back anyway.
+set_deadline() { # set_deadline SECONDS
+	read_timer
+	if [ "$deadline" -gt "$now" ] && [ "$deadline" -le $((now + $1 * 100)) ] && systemctl -q is-active "$timer.timer"; then
+		echo "$timer $((now + $1 * 100))" >"$at/deadline"
+	else
+		arm $(($1 * 100))
+	fi
 }
 
 disarm() {
@@ -1272,7 +1297,7 @@ tell_components() {
 lock_component() { # lock_component KIND: only what restarts no member may overlap with other components' calls
 	case $1 in
 	note) set -- --shared ;;
-	join | invite | forget) if grep -qx WINDLASS_PARALLEL=yes "$in/variables"; then set -- --shared; else set --; fi ;;
+	bootstrap | join | invite | forget) if grep -qx WINDLASS_PARALLEL=yes "$in/variables"; then set -- --shared; else set --; fi ;;
 	*) set -- ;;
 	esac
 	# Two calls must not both clean up after a killed installation.
@@ -1324,10 +1349,14 @@ verb_state() { # verb_state NAME UNIT…
 	else
 		printf 'silent\t%s\n' "$(last_words | scrub 300 | base64 -w 0)"
 	fi
-	systemctl is-active -- "$@" | grep -qvE '^(active|activating|reloading)$' || printf 'runs\tyes\n'
+	runs=yes inactive=''
+	for activity in $(systemctl is-active -- "$@"); do
+		case $activity in active | activating | reloading) ;; inactive) runs='' inactive=yes ;; *) runs='' ;; esac
+	done
+	[ -z "$runs" ] || printf 'runs\tyes\n'
 	! roll_is_near || printf 'roll\tyes\n'
-	touch "/run/windlass-$name.stopped"
-	! stopped "$@" | grep -qvxFf "/run/windlass-$name.stopped" || printf 'by-hand\tyes\n'
+	true >>"/run/windlass-$name.stopped"
+	[ -z "$inactive" ] || ! stopped "$@" | grep -qvxFf "/run/windlass-$name.stopped" || printf 'by-hand\tyes\n'
 	end ok
 }
 
@@ -1548,7 +1577,15 @@ tell_addresses() { # those of the interfaces, and those that lead out; `route ge
 		sed -n -e "s/.* inet6\{0,1\} \([0-9a-f.:]*\).*/address$tab\1/p" -e "s/.* src \([0-9a-f.:]*\).*/outbound$tab\1/p"
 }
 
-verb_status() { # verb_status [glance]
+tell_release() { # tell_release DIGEST: most of the answer, so it is left out if the worker has a text with this digest
+	if [ -n "$1" ] && [ "$(sha256sum <"$root/current/release.json")" = "$1  -" ]; then
+		printf 'current\t-\n'
+	else
+		printf 'current\t%s\n' "$(gzip -1 <"$root/current/release.json" | base64 -w 0)"
+	fi
+}
+
+verb_status() { # verb_status [glance|''] [DIGEST]
 	read -r boot </proc/sys/kernel/random/boot_id
 	printf 'boot\t%s\nclock\t%s\n' "$boot" "$(date +%s)"
 	tell_addresses
@@ -1571,7 +1608,7 @@ verb_status() { # verb_status [glance]
 	[ ! -f "$root/failed" ] || sed "s/^/failed$tab/" "$root/failed"
 	pointed current
 	if [ "$got" != - ]; then
-		printf 'current\t%s\n' "$(gzip -1 <"$root/current/release.json" | base64 -w 0)"
+		tell_release "${2-}"
 		case ${1:-$phase} in glance | activating | activated | rolling-back) ;; *) drift "$got" ;; esac
 	fi
 	tell_components
@@ -1687,11 +1724,13 @@ verify() { # nothing counts before every file is what the manifest says, and not
 }
 
 dress() { # owners and modes, one call for each combination
-	cut -f 2,3 "$in/manifest" | sort -u >"$scratch/looks"
-	while IFS=$tab read -r mode owner; do
-		grep -F "$tab$mode$tab$owner$tab" "$in/manifest" | sed "s,.*$tab/,$in/files/," >"$scratch/list"
-		try "owner $owner" xargs chown "$owner" <"$scratch/list"
-		try "mode $mode" xargs chmod "$mode" <"$scratch/list"
+	try "cannot read the manifest" awk -F "$tab" -v OFS="$tab" -v files="$in/files" -v to="$scratch/look-" '
+		!(($2, $3) in list) { list[$2, $3] = to NR; print $2, $3, to NR }
+		{ print files $6 >(list[$2, $3]) }
+	' "$in/manifest" >"$scratch/looks"
+	while IFS=$tab read -r mode owner list; do
+		try "owner $owner" each "$list" chown "$owner"
+		try "mode $mode" each "$list" chmod "$mode"
 	done <"$scratch/looks"
 }
 
@@ -1874,7 +1913,7 @@ verb_activate() { # verb_activate TOKEN SECONDS
 	lists || end failed "cannot read the manifest of release $target"
 	refuse_foreign
 	prepare
-	arm "$2" || end failed "cannot arm the rollback timer: systemd-run failed"
+	set_deadline "$2" || end failed "cannot arm the rollback timer: systemd-run failed"
 	set_phase activating || unwritable
 	mark_log
 	change_files 2>>"$at/log" || {
@@ -1884,7 +1923,7 @@ verb_activate() { # verb_activate TOKEN SECONDS
 	steps forward || failed_back "$failed"
 	changed_links "$at/links" | save "$at/relinked" || failed_back "cannot write to $root"
 	# The worker's time to come back begins now, however long the steps took.
-	arm "$2" || failed_back "cannot arm the rollback timer"
+	set_deadline "$2" || failed_back "cannot arm the rollback timer"
 	set_phase activated || failed_back "cannot write to $root"
 	printf 'phase\tactivated\n'
 	end ok
@@ -1892,16 +1931,19 @@ verb_activate() { # verb_activate TOKEN SECONDS
 
 prepare() { # all that may fail for want of space or rights, before anything has changed
 	drop_brought
-	prepare_files 2>"$scratch/err" && return 0
+	true >"$scratch/err"
+	{ note_kernel && note_units; } 2>>"$scratch/err" &
+	prepare_files 2>>"$scratch/err"
+	prepared=$?
+	wait $! && [ "$prepared" = 0 ] && to_disk 2>>"$scratch/err" && return 0
 	why=$(last_words)
 	drop_brought
 	end failed "nothing was changed: $why"
 }
 
 prepare_files() {
-	note_kernel
-	cp "$scratch/change" "$at/changed" && note_units && keep && bind_new && bring "$root/releases/$target/files" "$scratch/plain" || return 1
-	bring "$at/bound" "$scratch/zone-files" && reserve && to_disk
+	cp "$scratch/change" "$at/changed" && keep && bind_new && bring "$root/releases/$target/files" "$scratch/plain" || return 1
+	bring "$at/bound" "$scratch/zone-files" && reserve
 }
 
 reserve() { # the old files once more, in whole blocks, and something for notes
@@ -1929,7 +1971,7 @@ verb_extend() { # verb_extend TOKEN SECONDS
 	[ "$phase" = activated ] || [ "$phase" = confirmed ] || refuse_phase
 	if [ "$phase" = activated ]; then
 		refuse_same_connection
-		arm "$2" && true >"$at/met" || end failed "cannot arm the rollback timer"
+		set_deadline "$2" && true >"$at/met" || end failed "cannot arm the rollback timer"
 	fi
 	printf 'phase\t%s\n' "$phase"
 	end ok
@@ -1966,12 +2008,13 @@ verb_confirm() {
 		note_fence || unwritable
 		put "$root/confirmed" "$token" && point previous "$base" && point current "$target" && sync -f "$root" &&
 			set_phase confirmed || unwritable
+		# A rollback days later must not undo what others have set since.
+		{ changed_settings && cp "$scratch/settings" "$at/kernel" || discard "$at/kernel"; } &
 		clear_name
 		disarm
 		discard "$at/bound" "$at/serials"
-		# A rollback days later must not undo what others have set since.
-		changed_settings && cp "$scratch/settings" "$at/kernel" || discard "$at/kernel"
 		tidy
+		wait
 		;;
 	*) refuse_phase ;;
 	esac
@@ -2035,10 +2078,11 @@ back_or_stuck() {
 verb_deadman() { # verb_deadman TOKEN UNIT: a timer that was replaced by a later one counts no more
 	lock
 	load "$1"
-	get "$at/armed"
+	read_timer
 	case $phase in
 	activating | activated)
-		[ "$got" = "$2" ] || end ok "another timer is armed"
+		[ "$timer" = "$2" ] || end ok "another timer is armed"
+		[ "$deadline" -le "$now" ] || ! arm $((deadline - now)) || end ok "the deadline was extended"
 		# The release let the worker in: that it did not come again is not the release's fault.
 		if [ -e "$at/met" ]; then
 			back_or_stuck "cancelled: the worker reconnected, then stopped responding"
@@ -2230,8 +2274,9 @@ main() {
 	scratch=$(mktemp -d /run/windlass.XXXXXX) || end failed "cannot write to /run"
 	trap 'rm -rf "$scratch"' EXIT
 	case $verb in
-	status | inspect | listening | claim | forget | recover | job) "verb_$verb" ;;
-	glance) verb_status glance ;;
+	inspect | listening | claim | forget | recover | job) "verb_$verb" ;;
+	status) verb_status '' "${1-}" ;;
+	glance) verb_status glance "${1-}" ;;
 	boot-files) verb_boot_files ;;
 	boot-steps) verb_boot_steps ;;
 	state) verb_state "$@" ;;

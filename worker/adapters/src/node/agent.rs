@@ -7,6 +7,7 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::io::DuplexStream;
 use windlass_engine::members::Job;
 use windlass_engine::observed::{Found, NodeState, StateReply};
@@ -37,6 +38,7 @@ pub struct Nodes {
     /// The cluster's former name: nodes that still have it accept the new one.
     renamed_from: Option<ClusterName>,
     jumped: BTreeMap<IpAddr, JumpedAddress>,
+    releases: Mutex<BTreeMap<NodeName, state::KnownRelease>>,
 }
 
 /// One call of the agent.
@@ -55,6 +57,7 @@ impl Nodes {
             pool,
             renamed_from: None,
             jumped: BTreeMap::new(),
+            releases: Mutex::default(),
         })
     }
 
@@ -69,6 +72,7 @@ impl Nodes {
             pool: Pool::new(login, targets)?.with_further_jumps(model),
             renamed_from: before.map(|at| at.value.clone()),
             jumped: jumped_addresses(model),
+            releases: Mutex::default(),
         })
     }
 
@@ -224,6 +228,18 @@ impl<'a> Call<'a> {
 }
 
 impl Nodes {
+    async fn state(&self, node: &NodeName, verb: &str) -> Result<NodeState, NodeError> {
+        let mut known = self.releases.lock().get(node).cloned();
+        let digest = known.as_ref().map(|known| known.digest.to_string());
+        let arguments = Vec::from_iter(digest.as_deref());
+        let answer = self.read(node, verb, &arguments, &[]).await?;
+        let state = state::parse(&answer, &mut known).map_err(|why| misread(node, why))?;
+        if let Some(known) = known {
+            self.releases.lock().insert(node.clone(), known);
+        }
+        Ok(state)
+    }
+
     async fn stored(
         &self,
         node: &NodeName,
@@ -243,13 +259,11 @@ impl Nodes {
 
 impl NodeReader for Nodes {
     async fn status(&self, node: &NodeName) -> Result<NodeState, NodeError> {
-        let answer = self.read(node, "status", &[], &[]).await?;
-        state::parse(&answer).map_err(|why| misread(node, why))
+        self.state(node, "status").await
     }
 
     async fn glance(&self, node: &NodeName) -> Result<NodeState, NodeError> {
-        let answer = self.read(node, "glance", &[], &[]).await?;
-        state::parse(&answer).map_err(|why| misread(node, why))
+        self.state(node, "glance").await
     }
 
     async fn read_files(
@@ -383,7 +397,7 @@ impl NodeWriter for Nodes {
         let answer = self.change(node, fence, "claim", &[]).await?;
         let before = state::before(&answer)
             .ok_or_else(|| misread(node, "the line `before` is missing or malformed"))?;
-        let state = state::parse(&answer).map_err(|what| misread(node, what))?;
+        let state = state::parse(&answer, &mut None).map_err(|what| misread(node, what))?;
         Ok(Claimed { before, state })
     }
 

@@ -25,13 +25,16 @@ use crate::ports::NodeError;
 
 /// sshd's `MaxSessions` is 10, and sessions above it fail without a reason.
 const COMMANDS_AT_ONCE: usize = 6;
+/// They count as sessions too, until sshd has seen them end.
+const SPARE_SHELLS: usize = 4;
 /// With `ServerAliveCountMax 3`, a dead link is noticed after 15 seconds.
 const ALIVE_EVERY: Duration = Duration::from_secs(5);
 /// A connection that was idle for longer is checked before use.
 const FRESH_FOR: Duration = Duration::from_secs(5);
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
-/// A shell that waits for a command keeps the master from being idle.
-const SPARE_FOR: Duration = Duration::from_secs(45);
+/// A shell that waits for a command keeps the master from being idle. It lasts from one health check
+/// to the next.
+const SPARE_FOR: Duration = Duration::from_secs(75);
 /// An idle master ends by itself, so that a killed worker leaves none behind.
 const IDLE: NonZeroUsize = NonZeroUsize::MIN.saturating_add(89);
 
@@ -44,8 +47,8 @@ const RELAY_SECONDS: &str = "30";
 const RELAY_BUFFER: usize = 16 * 1024;
 
 pub(super) struct Connection {
-    /// Waits for the next command, with the time at which its last one ended.
-    spare: Arc<Mutex<Option<(CommandLoop, Instant)>>>,
+    /// Shells that wait for a command, each with the time at which its last one ended.
+    spare: Arc<Mutex<Vec<(CommandLoop, Instant)>>>,
     session: Arc<Master>,
     permits: Arc<Semaphore>,
     used: Mutex<Instant>,
@@ -105,7 +108,7 @@ impl Connection {
             || self
                 .spare
                 .lock()
-                .as_mut()
+                .last_mut()
                 .is_some_and(|(shell, _)| shell.is_running())
         {
             return true;
@@ -136,7 +139,7 @@ impl Connection {
     /// `openssh` cannot ask for a terminal.
     pub(super) fn client(&self, argv: &[&str], terminal: bool) -> Command {
         // sshd may allow very few sessions.
-        *self.spare.lock() = None;
+        self.spare.lock().clear();
         let mut ssh = Command::new("ssh");
         ssh.arg("-S").arg(self.session.control_socket());
         // If the master is gone, `ssh` must fail and not dial without the pinned keys.
@@ -221,7 +224,7 @@ impl Connection {
 
     async fn run_unbounded(&self, argv: &[&str], stdin: &[u8]) -> io::Result<Printed> {
         let _permit = self.permits.acquire().await;
-        let spare = self.spare.lock().take_if(|(shell, _)| shell.is_running());
+        let spare = self.spare.lock().pop_if(|(shell, _)| shell.is_running());
         let shell = match spare {
             Some((shell, _)) => shell,
             None => CommandLoop::start(self.client(&LOOP_COMMAND, false))?,
@@ -233,12 +236,15 @@ impl Connection {
 
     fn keep(&self, shell: CommandLoop) {
         let now = Instant::now();
-        *self.spare.lock() = Some((shell, now));
+        let mut shells = self.spare.lock();
+        shells.truncate(SPARE_SHELLS - 1);
+        shells.push((shell, now));
+        drop(shells);
         let spare = Arc::downgrade(&self.spare);
         tokio::spawn(async move {
             tokio::time::sleep(SPARE_FOR).await;
             if let Some(spare) = spare.upgrade() {
-                spare.lock().take_if(|(_, since)| *since == now);
+                spare.lock().retain(|(_, since)| *since != now);
             }
         });
     }

@@ -18,9 +18,20 @@ use super::response::{AgentResponse, bytes_of, exit_of, text_of};
 /// Unpacked. A node must not be able to fill the worker's memory.
 const MAX_RELEASE_MIB: u64 = 64;
 
-/// The error names the line that this worker cannot parse.
-pub(super) fn parse(answer: &AgentResponse) -> Result<NodeState, String> {
-    let current = answer.one("current").map(release).transpose()?;
+/// A node's release.json as it was last sent. The agent does not send the same text again.
+#[derive(Clone)]
+pub(super) struct KnownRelease {
+    pub(super) digest: Digest,
+    packed: Vec<u8>,
+}
+
+/// Updates `known`. The error names the line that this worker cannot parse.
+pub(super) fn parse(
+    answer: &AgentResponse,
+    known: &mut Option<KnownRelease>,
+) -> Result<NodeState, String> {
+    let current = answer.one("current").map(|value| release(value, known));
+    let current = current.transpose()?;
     let fence = answer.all("fence").next().unwrap_or_default();
     let mut state = NodeState {
         boot_id: required(answer, "boot")?.to_owned(),
@@ -162,9 +173,14 @@ where
     value.parse().map_err(|error: W::Err| error.to_string())
 }
 
-fn release(value: &str) -> Result<ReleaseMeta, String> {
-    let packed = bytes_of(value).ok_or("release.json is not base64")?;
+fn release(value: &str, known: &mut Option<KnownRelease>) -> Result<ReleaseMeta, String> {
+    let packed = match known.take() {
+        Some(known) if value == "-" => known.packed,
+        _ => bytes_of(value).ok_or("release.json is not base64")?,
+    };
     let bytes = unpack(&packed, MAX_RELEASE_MIB)?;
+    let digest = Digest::of(&bytes);
+    *known = Some(KnownRelease { digest, packed });
     serde_json::from_slice(&bytes).map_err(|error| format!("release.json: {error}"))
 }
 

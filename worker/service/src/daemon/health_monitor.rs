@@ -42,6 +42,8 @@ use crate::roll::{Probes, observe};
 
 /// Between two checks, unless `sweep` is shorter.
 const INTERVAL: Duration = Duration::from_secs(60);
+/// A routine check is to end so long before the membership check that it replaces is due.
+const LEAD: Duration = Duration::from_secs(2);
 /// While an alert is urgent, or may be about to open.
 const INCIDENT_INTERVAL: Duration = Duration::from_secs(15);
 /// Until a result that may be chance is checked again.
@@ -117,6 +119,9 @@ impl PeriodicTask for HealthMonitor {
             let mut delay = Box::pin(self.check(now.max(self.checked_for)))
                 .await
                 .unwrap_or(RECHECK_INTERVAL);
+            if delay == INTERVAL {
+                delay -= (began.elapsed() + LEAD).min(INCIDENT_INTERVAL);
+            }
             if self.health.tracker.only_awaits_members() {
                 delay = delay.max(began.elapsed() * REST_FACTOR);
             }

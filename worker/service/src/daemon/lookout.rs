@@ -9,6 +9,7 @@ use anyhow::Context as _;
 use jiff::{Timestamp, Zoned};
 use tokio::sync::Mutex;
 use windlass_adapters::node::Nodes;
+use windlass_engine::members::policy::LONGEST_INTERVAL;
 use windlass_engine::members::{Machines, Standing};
 use windlass_model::ids::ComponentName;
 use windlass_model::model::Model;
@@ -21,6 +22,7 @@ use crate::deploy::report::short;
 use crate::members::{Keeper, Listener, Memory, Round, Wanted};
 use crate::periodic::PeriodicTask;
 use crate::roll::Probes;
+use crate::roll::cluster_survey::SurveyCacheExt as _;
 
 /// Without clustered services, only another commit gives the task work.
 const IDLE_PAUSE: Duration = Duration::from_secs(60);
@@ -36,6 +38,8 @@ pub(super) struct Lookout {
     memory: Memory,
     /// A step has succeeded since there was last nothing to do.
     has_stepped: bool,
+    /// When the last look ended, if it found everything healthy.
+    calm_at: Option<Timestamp>,
     /// The sentences that were logged last.
     told: BTreeMap<ComponentName, String>,
 }
@@ -54,6 +58,7 @@ impl Lookout {
             nodes: None,
             memory: Memory::beside_health_monitor(querying),
             has_stepped: false,
+            calm_at: None,
             told: BTreeMap::new(),
         }
     }
@@ -123,6 +128,18 @@ impl Lookout {
         });
     }
 
+    /// A health check queries the members too, so one that found them healthy replaces a look.
+    /// Never two in a row: only a look writes the records.
+    fn pause_after_health_check(&mut self, now: Timestamp) -> Option<Duration> {
+        let (calm_at, reconciler) = (self.calm_at.take()?, &self.deployer.reconciler);
+        let surveys = reconciler.roller.live.surveys();
+        let health = surveys.with_details(&reconciler.cluster).1.health?;
+        let (checked, standings) = (health.facts.now.timestamp(), &health.facts.standings);
+        let counts = (calm_at..now).contains(&checked) && are_healthy(standings);
+        let left = Duration::try_from(LONGEST_INTERVAL - now.duration_since(checked)).ok()?;
+        (counts && !self.is_rolling()).then_some(left)
+    }
+
     fn is_rolling(&self) -> bool {
         let reconciler = &self.deployer.reconciler;
         reconciler.roller.live.trace(&reconciler.cluster).is_some()
@@ -140,12 +157,19 @@ impl Lookout {
     }
 }
 
+fn are_healthy(standings: &[Standing]) -> bool {
+    !standings.is_empty() && standings.iter().all(Standing::is_well)
+}
+
 /// At a stop, a step that is under way goes on on its node.
 impl PeriodicTask for Lookout {
     const NAME: &'static str = "membership";
     const RETRY: Duration = Duration::from_secs(60);
 
-    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+    async fn run_once(&mut self, now: Timestamp) -> anyhow::Result<Duration> {
+        if let Some(pause) = self.pause_after_health_check(now) {
+            return Ok(pause);
+        }
         self.follow_rolled_commit();
         let was_rolling = self.is_rolling();
         let Some(round) = self.look().await? else {
@@ -163,11 +187,15 @@ impl PeriodicTask for Lookout {
         for standing in round.standings.iter().filter(|it| !it.machines.is_empty()) {
             self.tell(standing);
         }
+        let is_calm =
+            round.pause == LONGEST_INTERVAL.unsigned_abs() && are_healthy(&round.standings);
+        self.calm_at = is_calm.then(Timestamp::now);
         Ok(round.pause)
     }
 
     async fn woken(&mut self) {
         _ = self.rolled.changed().await;
+        self.calm_at = None;
     }
 }
 

@@ -1,6 +1,7 @@
 //! Probes a cluster between rolls, for `windlass status` and the worker alike. It changes nothing,
 //! and `windlass_report::health` draws the conclusions.
 
+mod batch;
 mod check;
 pub mod hand_changes;
 pub(crate) mod node_system;

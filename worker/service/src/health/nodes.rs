@@ -14,6 +14,7 @@ use windlass_model::reason::CommandEnd;
 use windlass_model::stored::ProbeView;
 use windlass_report::health::{NodeVitals, WatchReading};
 
+use super::batch::Batch;
 use crate::roll::Probes;
 
 /// On one node; leaves sessions free for other calls.
@@ -68,18 +69,12 @@ impl NodeQuery<'_> {
         } else {
             Some(self.vitals().await)
         };
-        let mut readings = Vec::new();
-        for some in gates.chunks(AT_ONCE) {
-            if matches!(vitals, Some(Ok(_))) {
-                let probing = Vec::from_iter(some.iter().map(|gate| self.watch(gate)));
-                readings.extend(join_all(probing).await.into_iter().flatten());
-            } else {
-                readings.extend(
-                    some.iter()
-                        .map(|gate| WatchReading::unknown(self.node, gate)),
-                );
-            }
-        }
+        let readings = if matches!(vitals, Some(Ok(_))) {
+            self.watch_all(&gates).await
+        } else {
+            let unknown = |gate| WatchReading::unknown(self.node, gate);
+            gates.into_iter().map(unknown).collect()
+        };
         (vitals.map(|vitals| (self.node.clone(), vitals)), readings)
     }
 
@@ -97,6 +92,52 @@ impl NodeQuery<'_> {
                 .to_string()),
             Err(error) => Err(error.to_string()),
         }
+    }
+
+    /// Neighbours get different lanes, because the probes of one component tend to hang together.
+    async fn watch_all(&self, gates: &[&Gate]) -> Vec<WatchReading> {
+        let mut lanes = Vec::new();
+        for first in 0..AT_ONCE {
+            let lane = gates.iter().copied().skip(first).step_by(AT_ONCE);
+            lanes.push(self.watch_lane(lane.collect()));
+        }
+        let mut lanes = join_all(lanes).await;
+        (0..gates.len())
+            .filter_map(|index| lanes[index % AT_ONCE][index / AT_ONCE].take())
+            .collect()
+    }
+
+    /// Runs the commands among these entries in one call.
+    async fn watch_lane(&self, gates: Vec<&Gate>) -> Vec<Option<WatchReading>> {
+        let commands = Vec::from_iter(gates.iter().filter_map(|gate| self.command(gate)));
+        let mut outcomes = Vec::new().into_iter();
+        if commands.len() > 1 {
+            let (batch, nodes) = (Batch::new(commands.into_iter()), self.probes.nodes);
+            let Ok((_, output)) = nodes.run(self.node, &batch.script, batch.seconds).await else {
+                let unknown = |gate| Some(WatchReading::unknown(self.node, gate));
+                return gates.into_iter().map(unknown).collect();
+            };
+            outcomes = batch.outcomes(&output).into_iter();
+        }
+        let mut readings = Vec::new();
+        for gate in gates {
+            let outcome = self.command(gate).and_then(|_| outcomes.next());
+            readings.push(match outcome {
+                Some((exit, output)) => WatchReading::of_command(self.node, gate, exit, &output),
+                None => self.watch(gate).await,
+            });
+        }
+        readings
+    }
+
+    /// The script and its timeout, if the entry is a command that may run now.
+    fn command<'g>(&self, gate: &'g Gate) -> Option<(&'g str, u32)> {
+        let ProbeView::Command { run, timeout } = ProbeView::of(&gate.probe) else {
+            return None;
+        };
+        let may_run = WatchReading::is_meaningful(self.node, gate, self.observed)
+            && self.machines.may_probe(self.node, gate);
+        may_run.then_some((run, timeout))
     }
 
     async fn watch(&self, gate: &Gate) -> Option<WatchReading> {

@@ -13,6 +13,8 @@ use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::release::{Bundle, Questions};
 
+const STATES_AT_ONCE: usize = 3;
+
 pub async fn all<N: NodeReader + 'static>(
     nodes: &Arc<N>,
     names: impl IntoIterator<Item = NodeName>,
@@ -101,8 +103,17 @@ pub async fn members<N: NodeWriter>(nodes: &N, observed: &mut Observed) {
         let held: Vec<_> = held
             .filter(|own| is_asked && own.members.is_some())
             .collect();
-        for component in held {
-            let reply = nodes.member_state(node, component).await;
+        // Each further query at once costs an SSH session, which pays only while steps wait.
+        let is_awaited = state.components.values().any(|own| !own.due.is_empty());
+        let mut replies = Vec::new();
+        for some in held.chunks(if is_awaited { STATES_AT_ONCE } else { 1 }) {
+            let mut queries = Vec::new();
+            for component in some {
+                queries.push(nodes.member_state(node, component));
+            }
+            replies.extend(join_all(queries).await);
+        }
+        for (component, reply) in held.into_iter().zip(replies) {
             let own = state.components.entry(component.name.clone());
             own.or_default().reply = Some(reply.unwrap_or_else(|error| StateReply {
                 said: Err(error.to_string()),
