@@ -82,6 +82,7 @@ members:
     consul force-leave -prune=$prune "$WINDLASS_MEMBER" || true
   settle: 60s
   parallel: true
+  parallel_bootstrap: true
 
 drain:
   # Consul before 1.15 cannot: the others then elect a leader once it is stopped, which takes some seconds.

@@ -160,6 +160,7 @@ members:
       timeout: 7d
   settle: 60s
   parallel: true
+  parallel_bootstrap: true
 
 apply:
   - when:

@@ -64,6 +64,7 @@ members:
   forget: sh member.sh forget "$WINDLASS_ADDRESS"
   settle: 60s
   parallel: true
+  parallel_bootstrap: true
 
 # This and the restart fail when healing stalls, long before their timeouts.
 drain:
@@ -89,8 +90,8 @@ gates:
 
 watch:
   - { label: /srv/shared is mounted, command: windlass-gluster mounted }
-  - { label: all bricks are online, command: windlass-gluster online }
-  - { label: no files wait for healing, command: windlass-gluster healed }
+  - { label: all bricks are online, command: windlass-gluster watch online }
+  - { label: no files wait for healing, command: windlass-gluster watch healed }
 
 # The files stay in /srv/brick/shared.
 remove:

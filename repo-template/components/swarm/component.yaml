@@ -104,6 +104,7 @@ members:
   # A new swarm is empty, and --force-new-cluster can drop the last change.
   reapply: true
   parallel: true
+  parallel_bootstrap: true
 
 apply:
   - when: [/etc/docker/daemon.json, /etc/windlass/swarm/cluster]

@@ -128,7 +128,7 @@ fn a_new_node_joins_two_services_at_once() -> Result<()> {
         let parallel = if name == "serial" {
             ""
         } else {
-            "parallel: true"
+            "parallel: true\n  parallel_bootstrap: true"
         };
         let definition = format!(
             "name: {name}
@@ -142,7 +142,8 @@ files:
       ExecStart=/bin/sleep infinity
 members:
   state: if [ -e /root/{name} ]; then echo in; else echo none; fi
-  bootstrap: [{{ run: touch /root/{name} }}]
+  bootstrap:
+    - run: touch /root/{name}; {join}
   join: touch /root/{name}; {join}
   {parallel}
 apply: [{{ restart: {name} }}]

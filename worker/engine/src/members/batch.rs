@@ -1,11 +1,12 @@
-//! Which steps of different components run at the same time. A replaced node has to join every
-//! service, and most of that time is spent waiting.
+//! Which steps of different components run at the same time. A new cluster or node needs steps
+//! for every service, and most of that time is spent waiting.
 
 use std::collections::BTreeSet;
 
 use windlass_model::ids::ComponentName;
-use windlass_model::stored::ScriptView;
+use windlass_model::stored::{Directives, ScriptView};
 
+use super::answer::AnswerWord;
 use super::job::JobKind;
 use super::look::{ComponentLook, Heard};
 
@@ -15,26 +16,24 @@ pub struct StepBatch {
     /// Those with a step, whether it was admitted or not.
     pending: Vec<ComponentName>,
     first: Option<JobKind>,
-    /// The first step's component does not set `members.parallel`.
+    /// The first step may not overlap with any other.
     exclusive: bool,
 }
 
 impl StepBatch {
-    /// The first step always runs. Only joining and forgetting overlap: they restart no member
-    /// that serves, and no gate judges them. A join may take long, so it is not added to a
+    /// The first step always runs. A join or a bootstrap may take long, so it is not added to a
     /// `forget`, whose own join would have to wait for it.
     pub fn admit(&mut self, look: &ComponentLook<'_>, kind: &JobKind) -> bool {
+        let is_forget = |kind: &JobKind| matches!(kind, JobKind::Forget(_));
+        let admitted = self.first.as_ref().is_none_or(|first| {
+            !self.exclusive
+                && look.may_overlap(kind)
+                && (is_forget(kind) || !is_forget(first))
+                && !self.pending.iter().any(|other| look.comes_after(other))
+        });
         if self.first.is_none() {
-            self.exclusive = !look.is_parallel();
+            self.exclusive = !look.may_overlap(kind);
         }
-        let allowed = self.first.is_none() || (!self.exclusive && look.is_parallel());
-        let overlaps = matches!(
-            (&self.first, kind),
-            (None, _)
-                | (Some(JobKind::Join), JobKind::Join | JobKind::Forget(_))
-                | (Some(JobKind::Forget(_)), JobKind::Forget(_))
-        );
-        let admitted = allowed && overlaps && !self.pending.iter().any(|it| look.comes_after(it));
         self.first.get_or_insert_with(|| kind.clone());
         self.pending.push(look.component.clone());
         admitted
@@ -42,10 +41,18 @@ impl StepBatch {
 }
 
 impl ComponentLook<'_> {
-    /// Whether every release that has the component sets `members.parallel`.
-    pub(super) fn is_parallel(&self) -> bool {
+    /// Only steps that restart no serving member and that no gate judges, and only if every
+    /// release that has the component opts in. Recovery from an outage runs alone.
+    pub(super) fn may_overlap(&self, kind: &JobKind) -> bool {
+        let is_empty = self.table.saying(AnswerWord::None).count() == self.table.answers.len();
+        let allows = |directives: Directives| match kind {
+            JobKind::Join | JobKind::Invite(_) | JobKind::Forget(_) => directives.parallel,
+            JobKind::Bootstrap => directives.parallel_bootstrap && is_empty,
+            _ => false,
+        };
         let mut members = self.heard.values().filter_map(Heard::members).peekable();
-        members.peek().is_some() && members.all(|it| ScriptView::of(&it.state).directives.parallel)
+        members.peek().is_some()
+            && members.all(|members| allows(ScriptView::of(&members.state).directives))
     }
 
     /// Directly or through others, as far as the releases record it.
@@ -71,11 +78,15 @@ mod tests {
     use super::JobKind::{Apply, Bootstrap, Forget, Join, Remove};
     use super::*;
     use crate::members::Machines;
-    use crate::observed::{NodeObservation, Observed};
+    use crate::observed::{NodeObservation, Observed, StateReply};
     use crate::plan::fixtures::{self, member, node, now};
 
-    /// `index` comes after `proxy`, and that after `db`. All but `serial` set `members.parallel`.
     fn admitted(steps: &[(&str, JobKind)]) -> String {
+        admitted_if("out id=x position=1", true, steps)
+    }
+
+    /// `index` comes after `proxy`, and that after `db`. All but `serial` set `members.parallel`.
+    fn admitted_if(said: &str, parallel_bootstrap: bool, steps: &[(&str, JobKind)]) -> String {
         let (mut proxy, mut index) = (member("proxy"), member("index"));
         proxy.needs = vec!["db".parse().unwrap()];
         index.needs = vec![proxy.name.clone()];
@@ -83,11 +94,23 @@ mod tests {
         for members in components.iter_mut().filter_map(|it| it.members.as_mut()) {
             let mut script = ScriptView::of(&members.state);
             script.directives.parallel = true;
+            script.directives.parallel_bootstrap = parallel_bootstrap;
             members.state = script.stored();
         }
         components.push(member("serial"));
         let release = fixtures::release("a", "c", &[], components, vec![]);
-        let state = NodeObservation::State(Box::new(fixtures::state(Some(&release))));
+        let mut state = fixtures::state(Some(&release));
+        for (name, _) in steps {
+            let component = state.components.entry(name.parse().unwrap()).or_default();
+            component.reply = Some(StateReply {
+                said: Ok(said.to_owned()),
+                runs: false,
+                by_hand: false,
+                busy: false,
+                awaits_turn: false,
+            });
+        }
+        let state = NodeObservation::State(Box::new(state));
         let observed = Observed {
             nodes: [(node("a"), state)].into(),
             found: BTreeMap::new(),
@@ -119,6 +142,15 @@ mod tests {
             assert_eq!(admitted(&steps(["serial", "cache", "db"])), "serial");
             assert_eq!(admitted(&steps(["cache", "serial", "db"])), "cache db");
         }
+    }
+
+    #[test]
+    fn only_empty_services_that_opt_in_are_bootstrapped_together() {
+        let steps = ["cache", "db", "index", "serial"].map(|name| (name, Bootstrap));
+        assert_eq!(admitted_if("none", true, &steps), "cache db");
+        assert_eq!(admitted_if("none", false, &steps), "cache");
+        assert_eq!(admitted_if("out id=x position=1", true, &steps), "cache");
+        assert_eq!(admitted_if("no answer", true, &steps), "cache");
     }
 
     #[test]

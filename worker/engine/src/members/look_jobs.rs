@@ -142,7 +142,7 @@ impl ComponentLook<'_> {
     fn bare(&self, node: &NodeName, kind: JobKind) -> Option<Job> {
         let heard = self.heard.get(node)?;
         let mut variables = vec![("WINDLASS_STEP", kind.word().to_owned())];
-        if self.is_parallel() {
+        if self.may_overlap(&kind) {
             // For the agent, whose lock otherwise keeps out another worker's steps.
             variables.push(("WINDLASS_PARALLEL", "yes".to_owned()));
         }

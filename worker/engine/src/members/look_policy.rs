@@ -39,7 +39,7 @@ impl PolicyStep for DueStep {
 impl ComponentLook<'_> {
     /// `looks`: those of all components, since one may wait for another.
     pub fn view(&self, looks: &[ComponentLook<'_>]) -> ComponentView {
-        // Another worker's step. The node's lock does not keep two joins apart.
+        // Another worker's step. The node's lock does not keep those apart that may overlap.
         let waits = looks
             .iter()
             .any(|look| look.is_busy() && self.comes_after(look.component));
@@ -48,7 +48,11 @@ impl ComponentLook<'_> {
                 let mut looks = looks.iter();
                 looks.any(|look| look.component == name && look.is_in(node))
             });
-            steps.retain(|(_, kind)| !(waits && *kind == JobKind::Join));
+            steps.retain(|(_, kind)| match kind {
+                JobKind::Join => !waits,
+                JobKind::Bootstrap => !(waits && self.may_overlap(kind)),
+                _ => true,
+            });
             steps
         };
         MembershipView {

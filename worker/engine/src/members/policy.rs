@@ -13,6 +13,8 @@ const LONGEST_BACKOFF: SignedDuration = SignedDuration::from_mins(15);
 const FIRST_BACKOFF: SignedDuration = SignedDuration::from_secs(30);
 /// A step that succeeds so often and is still due counts as failed.
 const MOST_REPEATS: u32 = 3;
+/// So many retries of a step get a check of their own. Later ones wait for the usual check.
+const PROMPT_RETRIES: u32 = 8;
 pub const LONGEST_INTERVAL: SignedDuration = SignedDuration::from_secs(30);
 /// Between two checks while something is under way.
 pub const SHORTEST_INTERVAL: SignedDuration = SignedDuration::from_secs(2);
@@ -145,6 +147,9 @@ pub fn next<A: Clone + PartialEq, S: PolicyStep>(
     let usual = observed
         .settle
         .map_or(LONGEST_INTERVAL, |settle| settle / 2);
+    let usual = memory
+        .until_retry(now)
+        .map_or(usual, |time| time.min(usual));
     MembershipAction::Wait(MembershipPause {
         settled,
         vetoed,
@@ -199,6 +204,15 @@ impl<A: Clone + PartialEq, S: PolicyStep> MembershipMemory<A, S> {
             blocked.push(step.subject());
         }
         None
+    }
+
+    fn until_retry(&self, now: Timestamp) -> Option<SignedDuration> {
+        self.failures
+            .values()
+            .filter(|failure| failure.times <= PROMPT_RETRIES)
+            .filter_map(|failure| Some(failure.retry_at?.duration_since(now)))
+            .filter(SignedDuration::is_positive)
+            .min()
     }
 
     fn prune(&mut self, due: &[S], settled: bool) {

@@ -129,6 +129,18 @@ fn retries_back_off_to_a_quarter_of_an_hour_except_for_not_yet() {
 }
 
 #[test]
+fn only_the_first_retries_bring_the_next_check_forward() {
+    let apply = step("a", JobKind::Apply);
+    let (mut view, mut memory) = (view(std::slice::from_ref(&apply)), Memory::new(true));
+    view.settle = None;
+    let intervals = Vec::from_iter((0..10).map(|_| {
+        memory.failed(apply.clone(), StepError::NotYet(String::new()), at(0));
+        waits(&view, &mut memory, 5).interval.as_secs()
+    }));
+    assert_eq!(intervals, [10, 10, 10, 10, 10, 10, 10, 10, 30, 30]);
+}
+
+#[test]
 fn a_command_does_not_retry_until_a_roll_has_ended() {
     let join = step("a", JobKind::Join);
     let (view, mut memory) = (view(std::slice::from_ref(&join)), Memory::new(false));

@@ -9,6 +9,7 @@ const FIRST: &str = "once first";
 const FINDING: &str = "finding ";
 const REAPPLY: &str = "reapply";
 const PARALLEL: &str = "parallel";
+const PARALLEL_BOOTSTRAP: &str = "parallel bootstrap";
 const ALWAYS: &str = "always";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -20,6 +21,8 @@ pub struct Directives {
     pub reapply: bool,
     /// Of `members.state`: `members.parallel`.
     pub parallel: bool,
+    /// Of `members.state`: `members.parallel_bootstrap`.
+    pub parallel_bootstrap: bool,
     /// Of `drain` and `undrain`: it runs in every turn of the node.
     pub always: bool,
 }
@@ -40,6 +43,7 @@ impl<'a> ScriptView<'a> {
             directives.first |= line == FIRST;
             directives.reapply |= line == REAPPLY;
             directives.parallel |= line == PARALLEL;
+            directives.parallel_bootstrap |= line == PARALLEL_BOOTSTRAP;
             directives.always |= line == ALWAYS;
             if let Some(quoted) = line.strip_prefix(FINDING) {
                 directives.finding = serde_json::from_str(quoted).ok();
@@ -56,6 +60,9 @@ impl<'a> ScriptView<'a> {
             quoted.map(|pattern| format!("{FINDING}{pattern}")),
             directives.reapply.then(|| REAPPLY.to_owned()),
             directives.parallel.then(|| PARALLEL.to_owned()),
+            directives
+                .parallel_bootstrap
+                .then(|| PARALLEL_BOOTSTRAP.to_owned()),
             directives.always.then(|| ALWAYS.to_owned()),
         ];
         let header = lines.iter().flatten().map(|line| [PREFIX, line, "\n"]);

@@ -75,6 +75,9 @@ extra_keys! {
         /// Lets joins and `forget` overlap with those of other components that set it, unless `after` orders them.
         #[schemars(default, transform = description_first)]
         pub(crate) parallel: bool,
+        /// Lets `bootstrap` overlap in the same way, if no node has data yet.
+        #[schemars(default, transform = description_first)]
+        pub(crate) parallel_bootstrap: bool,
     }
 }
 

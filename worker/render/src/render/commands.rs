@@ -119,17 +119,11 @@ impl<'a> Commands<'a> {
         let run = |key| Some(scripts::brought(self.folder, texts.get(key)?.clone()));
         let command = |key| Some(self.command(String::from(key), run(key)?, entry.deadline.get()));
         let after = self.folder.definition.after.iter();
+        let keys = self.folder.keys.of_members();
         let directives = Directives {
-            reapply: self
-                .folder
-                .keys
-                .of_members()
-                .is_some_and(|keys| keys.reapply),
-            parallel: self
-                .folder
-                .keys
-                .of_members()
-                .is_some_and(|keys| keys.parallel),
+            reapply: keys.is_some_and(|keys| keys.reapply),
+            parallel: keys.is_some_and(|keys| keys.parallel),
+            parallel_bootstrap: keys.is_some_and(|keys| keys.parallel_bootstrap),
             ..Directives::default()
         };
         let body = &run("state").unwrap_or_default();

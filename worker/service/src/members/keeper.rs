@@ -203,16 +203,22 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         };
         let (mut batch, mut steps) = (StepBatch::default(), Vec::new());
         for ((look, mut view), action) in looks.iter_mut().zip(views).zip(actions) {
+            let memory = memory.of(look.component);
             if !steps.is_empty() {
-                if let MembershipAction::Run(step) = action
-                    && batch.admit(look, &step.1)
-                {
-                    steps.push((look, step));
+                let is_admitted = match &action {
+                    MembershipAction::Run((_, kind)) => batch.admit(look, kind),
+                    MembershipAction::ProbeLinks => batch.admit(look, &JobKind::Bootstrap),
+                    MembershipAction::Wait(_) => false,
+                };
+                if is_admitted {
+                    let next = self.probe_links(look, &mut view, action, memory, now);
+                    if let Next::Run(step) = Box::pin(next).await {
+                        steps.push((look, step));
+                    }
                 }
                 continue;
             }
             jobs::write_notes(self.probes.nodes, look).await;
-            let memory = memory.of(look.component);
             let next = self.probe_links(look, &mut view, action, memory, now);
             let (waiting, cut_off) = match Box::pin(next).await {
                 Next::Wait { pause, cut_off } => (pause, cut_off),

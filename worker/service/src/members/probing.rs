@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep_until};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::members::policy::StepError;
 use windlass_engine::members::{DeferredStep, Watched};
@@ -77,6 +77,7 @@ pub(super) async fn judge_deferred<N: NodeWriter, P: Prober>(
         ran == Ran::Earlier || began.elapsed().as_secs() >= seconds.unwrap_or(GATE_SECONDS).into()
     };
     loop {
+        let next_probe = Instant::now() + PROBE_INTERVAL;
         let failed = failing(probes, gates.clone()).await;
         if failed.is_empty() && passed_before {
             probes.nodes.carry_out(&step.conclusion(true), &[]).await?;
@@ -90,6 +91,6 @@ pub(super) async fn judge_deferred<N: NodeWriter, P: Prober>(
             return Err(NotDone::Failed(StepError::BrokeGates(gates.join("; "))));
         }
         passed_before = failed.is_empty();
-        sleep(PROBE_INTERVAL).await;
+        sleep_until(next_probe).await;
     }
 }
