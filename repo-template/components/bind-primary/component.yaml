@@ -215,7 +215,7 @@ apply:
   - when: /etc/bind/**
     label: load the zones
     run: |
-      systemctl enable --quiet named
+      [ "$(systemctl is-enabled named)" = enabled ] || SYSTEMCTL_SKIP_SYSV=1 systemctl enable --quiet named
       if systemctl is-active --quiet named; then
           if ! rndc reconfig; then
               journalctl --no-pager --quiet -u named -p warning -n 10 -o cat || true

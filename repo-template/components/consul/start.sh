@@ -6,9 +6,9 @@ set -eu
 data=/var/lib/private/consul
 first=/run/windlass-consul.first
 
-systemctl daemon-reload
-systemctl stop consul
+# This also reloads the units.
 systemctl enable --quiet consul
+systemctl stop consul
 if [ "${WINDLASS_STEP:-}" = join ] && [ -d "$data/raft" ]; then
     # What is here does not count, and its gossip key may be an old one.
     rm -rf "$data.left"

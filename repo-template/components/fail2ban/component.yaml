@@ -93,8 +93,8 @@ apply:
   # After a reload a broken jail is silently gone. Bans come back from the database.
   - label: restart fail2ban
     run: |
-      systemctl daemon-reload
-      systemctl enable --quiet fail2ban
+      # This reloads the units once. Enabling the SysV script too would reload them twice more.
+      SYSTEMCTL_SKIP_SYSV=1 systemctl enable --quiet fail2ban
       systemctl restart fail2ban
     verify: until windlass-bans check sshd; do sleep 1; done
     timeout: 2m

@@ -37,7 +37,8 @@ systemctl stop windlass-galera-guard
 # Here Windlass decides whether it bootstraps, not only-member.sh.
 rm -f /run/windlass-galera.clean-stop
 systemctl reset-failed mariadb 2>/dev/null || true
-systemctl enable --quiet mariadb
+# This reloads the units once. Enabling the SysV script too would reload them twice more.
+SYSTEMCTL_SKIP_SYSV=1 systemctl enable --quiet mariadb
 # Whom it was with last. With that, it could find old company beside those who have begun again.
 rm -f "$data/gvwstate.dat"
 sed -n 's/ *=.*//p' /etc/mysql/mariadb.conf.d/93-windlass-live.cnf >/var/lib/windlass-galera.live

@@ -31,8 +31,8 @@ restart_glusterd() {
 }
 
 start_client() {
-    systemctl enable --quiet --now windlass-shared
-    systemctl enable --quiet windlass-gluster-repair
+    systemctl enable --quiet windlass-shared windlass-gluster-repair
+    systemctl start windlass-shared
     systemctl restart windlass-gluster-repair
 }
 
@@ -67,7 +67,7 @@ try_granular_healing() {
 # Stops everything, and makes this machine a stranger to the pool.
 leave_pool() {
     for unit in windlass-gluster-repair windlass-shared glusterd; do
-        systemctl disable --quiet "$unit" 2>/dev/null || true
+        [ "$(systemctl is-enabled "$unit" 2>&1)" = disabled ] || systemctl disable --quiet "$unit" 2>/dev/null || true
         if [ "$(systemctl is-active "$unit")" != inactive ]; then systemctl stop "$unit"; fi
     done
     if [ -n "$(find "$config/vols" "$config/peers" -mindepth 1 2>/dev/null)" ]; then

@@ -6,7 +6,7 @@ set -eu
 sshd -t
 
 if ! systemctl is-active --quiet ssh.socket && [ "$(systemctl is-enabled ssh.socket 2>/dev/null)" != enabled ]; then
-    if [ "${1-}" = start ]; then systemctl enable --quiet ssh; fi
+    if [ "${1-}" = start ]; then SYSTEMCTL_SKIP_SYSV=1 systemctl enable --quiet ssh; fi
     if systemctl is-active --quiet ssh; then
         systemctl reload ssh
     elif [ "${1-}" = start ]; then

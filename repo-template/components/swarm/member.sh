@@ -23,7 +23,8 @@ retry() {
 }
 
 start_docker() {
-    systemctl enable --quiet docker.service
+    # This reloads the units once. Enabling the SysV script too would reload them twice more.
+    SYSTEMCTL_SKIP_SYSV=1 systemctl enable --quiet docker.service
     systemctl reset-failed docker.service docker.socket 2>/dev/null || true
     systemctl restart docker.service
 }
