@@ -16,9 +16,9 @@ order: [homelab, vps1, vps2, vps3]
 edge: { role: edge, network: public, network6: public6 }
 
 policy:
-  # One node first, then one after the other.
-  serial: [1]
+  serial: [1]             # One node first, then one after the other.
   min_healthy_time: 10s   # How long everything must hold before the next node's turn.
+  soak_turns: canary      # Only the first and last turn wait that long, unless a quorum is at stake.
   healthy_deadline: 2m
   progress_deadline: 10m
   # How long a node waits for the worker's new connection before it goes back by itself.

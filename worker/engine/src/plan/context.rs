@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use serde_json::Value;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
+use windlass_model::model::cluster::SoakTurns;
 use windlass_model::model::regressions::RegressionPolicy;
 use windlass_model::model::{
     DefinedExt as _, DefinedNodeExt as _, Model, Node, Site, held_address, peer_address,
@@ -32,6 +33,11 @@ pub struct PlanningContext {
     /// Node → its jump nodes after the first.
     further_jumps: BTreeMap<NodeName, Vec<NodeName>>,
     pub(super) regressions: RegressionPolicy,
+    pub(super) soak_turns: SoakTurns,
+    /// Each component's `after`.
+    pub(super) comes_after: BTreeMap<ComponentName, Vec<ComponentName>>,
+    /// The components that offer a mesh or a tunnel.
+    pub(super) tunnels: Vec<ComponentName>,
     /// That of the commit which the nodes hold.
     base: Option<Box<Self>>,
 }
@@ -53,8 +59,18 @@ impl PlanningContext {
         );
         let mut context = Self {
             regressions: model.cluster.further().regressions(),
+            soak_turns: model.cluster.further().soak_turns(),
             ..Self::default()
         };
+        for folder in components.into_iter().flat_map(Components::iter) {
+            let earlier = folder.definition.after.iter();
+            let earlier = earlier.map(|name| name.value.clone()).collect();
+            context.comes_after.insert(folder.name().clone(), earlier);
+            let mut lists = folder.definition.offers.lists.keys();
+            if lists.any(|list| matches!(list.as_str(), "meshes" | "tunnels")) {
+                context.tunnels.push(folder.name().clone());
+            }
+        }
         for (name, node) in &model.nodes {
             let routes: Vec<(&NodeName, IpAddr)> = edges
                 .iter()

@@ -38,6 +38,7 @@ mod rollback;
 pub mod rolling_task;
 mod shared_ports;
 mod site_gates;
+mod soaks;
 pub mod stray_names;
 mod takeover;
 mod value;
@@ -65,6 +66,7 @@ pub use quarantine::{RETRIED, settled_by};
 pub use renaming::{claimed, refuse};
 pub use review::{Merge, ReviewState};
 pub use rollback::{TakingBack, taken_back};
+pub(crate) use soaks::PostponedSoaks;
 pub use value::{
     ChangeKind, FileChange, KnownGates, KnownGatesExt, Plan, PlanValueExt, Skipped, Timing, Turn,
 };

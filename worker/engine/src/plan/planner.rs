@@ -20,7 +20,7 @@ use super::members::System;
 use super::shared_ports::shared_ports;
 use super::{
     FileChange, KnownGates, Plan, Skipped, Timing, Turn, cluster_wide, departing_nodes, guards,
-    limits, member_gates, members, quarantine, remote_gates, retry, site_gates, takeover,
+    limits, member_gates, members, quarantine, remote_gates, retry, site_gates, soaks, takeover,
 };
 use crate::observed::{DriftKind, NodeObservation, NodeState};
 
@@ -42,6 +42,7 @@ pub fn make_with(input: &Input<'_>, context: &PlanningContext) -> Plan {
         site_gates::fit(input, context, &mut plan);
         member_gates::fit(input, &systems, &mut plan);
         remote_gates::fit(input, context, &mut plan);
+        soaks::fit(context, &systems, &mut plan);
         plan.sources.append(&mut sources(input, &plan));
         let held = input.observed.states().flat_map(|state| &state.current);
         let targets = input.bundle.releases.values().map(|release| &release.meta);
@@ -62,7 +63,7 @@ fn with_turns(input: &Input<'_>, context: &PlanningContext, systems: &[System<'_
     let mut turns = BTreeMap::new();
     let mut unchanged = BTreeMap::new();
     let mut skipped = Vec::new();
-    let combination = quarantine::combination(input, &context.regressions);
+    let combination = quarantine::combination(input, context);
     for (node, release) in &input.bundle.releases {
         match part(input, node, release, &mut findings) {
             Part::Turn(mut turn) => {

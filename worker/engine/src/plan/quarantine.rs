@@ -14,9 +14,11 @@ use windlass_model::codes::plan as codes;
 use windlass_model::fence::generation;
 use windlass_model::finding::Finding;
 use windlass_model::ids::Digest;
+use windlass_model::model::cluster::SoakTurns;
 use windlass_model::model::regressions::RegressionPolicy;
 use windlass_model::reason::RollbackReason;
 
+use super::context::PlanningContext;
 use super::input::Input;
 use crate::observed::{Attempt, AttemptPhase, NodeObservation, NodeState, Observed};
 
@@ -32,11 +34,14 @@ pub fn settled_by(holder: &str) -> String {
 }
 
 /// The same for equal plans, whichever worker makes them: it depends on no node, time or commit.
-pub(super) fn combination(input: &Input<'_>, regressions: &RegressionPolicy) -> Digest {
+pub(super) fn combination(input: &Input<'_>, context: &PlanningContext) -> Digest {
     let mut parts = vec![json(&input.outline.policy), json(&input.outline.order)];
     // Without these keys, the digest stays the one that earlier releases stored.
-    if *regressions != RegressionPolicy::default() {
-        parts.push(json(regressions));
+    if context.regressions != RegressionPolicy::default() {
+        parts.push(json(&context.regressions));
+    }
+    if context.soak_turns != SoakTurns::default() {
+        parts.push(json(&context.soak_turns));
     }
     for (node, release) in &input.bundle.releases {
         let meta = &release.meta;

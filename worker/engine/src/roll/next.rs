@@ -13,7 +13,7 @@ use windlass_model::stored::ProbeView;
 use super::event::{RollEvent, TurnAction};
 use super::state::{NodeRoll, RollState, TurnPhase};
 use super::step::{Hold, HoldPurpose, RollStep, WatchedGate, extend_seconds, turn_deadline};
-use crate::plan::{OnFailure, Plan, Turn};
+use crate::plan::{OnFailure, Plan, PostponedSoaks, Turn};
 
 /// For how long a gate of a confirmed node may fail during the other nodes' turns. A service that
 /// restarts now and then must not undo the roll; one that stays down must.
@@ -302,9 +302,12 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
     let (timing, left) = (&plan.timing, seconds_left(plan, state, now));
     let ready = ready(plan, state);
     let counts = |gate: &Gate| gate.needs.iter().all(|node| ready.contains(node));
+    let postponed = PostponedSoaks::of(plan);
+    let soaks = act == TurnAction::Soak && !postponed.nodes.contains(&turn.node);
+    let at_least = if soaks { timing.min_healthy_time } else { 0 };
     let must = |gate: &Gate| {
         let (hold, deadline) = match act {
-            TurnAction::Soak => (timing.min_healthy_time, timing.healthy_deadline),
+            TurnAction::Soak => (at_least, timing.healthy_deadline),
             _ => (gate.hold, gate.deadline.unwrap_or(timing.healthy_deadline)),
         };
         HoldPurpose::Must {
@@ -319,27 +322,21 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
     let company = turn.company.iter().filter(|_| act == TurnAction::Before);
     let own = own.map(|gate| (&turn.node, gate, must(gate)));
     let own = own.chain(company.map(|(node, gate)| (node, gate, must(gate))));
-    // A node of the same wave is not confirmed yet, and its gates may have waited for this one.
-    let changed = plan
-        .turns
-        .iter()
-        .filter(|(name, _)| ready.contains(name) && **name != turn.node);
-    let changed = changed.flat_map(|(name, other)| {
-        let is_confirmed = state.place(name) == TurnPhase::Confirmed;
-        let gates = other.gates.iter();
-        // The turns that could cut a node off have a gate of their own for it.
-        gates
-            .filter(move |gate| is_confirmed || gate.needs.contains(&turn.node))
-            .filter(|gate| !matches!(ProbeView::of(&gate.probe), ProbeView::Login { .. }))
-            .map(move |gate| (name, gate))
-    });
-    let unchanged = plan.unchanged.iter();
-    let unchanged = unchanged.flat_map(|(name, gates)| gates.iter().map(move |gate| (name, gate)));
-    let others = changed.chain(unchanged).map(|(name, gate)| {
-        let purpose = purpose_elsewhere(state, gate, act, must(gate));
+    let is_last_soak = at_least > 0 && postponed.until.contains(&turn.node);
+    let others = gates_elsewhere(plan, state, turn).map(|(name, gate)| {
+        let purpose = if is_last_soak && postponed.nodes.contains(name) {
+            must(gate)
+        } else {
+            purpose_elsewhere(state, gate, act, must(gate))
+        };
         (name, gate, purpose)
     });
-    let gates = own.chain(others);
+    // A closed port's probe waits for silence, which is not worth repeating at once.
+    let have_just_held = act == TurnAction::Soak && at_least == 0 && turn.undrain.is_empty();
+    let is_repeated = |gate: &Gate| {
+        have_just_held && gate.needs.is_empty() && matches!(gate.probe, Probe::Closed { .. })
+    };
+    let gates = own.chain(others).filter(|(_, gate, _)| !is_repeated(gate));
     let gates = gates.filter(|(node, gate, _)| counts(gate) && !state.is_excused(node, gate));
     Hold {
         node: turn.node.clone(),
@@ -351,12 +348,33 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
                 purpose,
             })
             .collect(),
-        at_least: if act == TurnAction::Soak {
-            timing.min_healthy_time
-        } else {
-            0
-        },
+        at_least,
     }
+}
+
+fn gates_elsewhere<'a>(
+    plan: &'a Plan,
+    state: &'a RollState,
+    turn: &'a Turn,
+) -> impl Iterator<Item = (&'a NodeName, &'a Gate)> {
+    let ready = ready(plan, state);
+    // A node of the same wave is not confirmed yet, and its gates may have waited for this one.
+    let changed = plan
+        .turns
+        .iter()
+        .filter(move |(name, _)| ready.contains(name) && **name != turn.node);
+    let changed = changed.flat_map(move |(name, other)| {
+        let is_confirmed = state.place(name) == TurnPhase::Confirmed;
+        let gates = other.gates.iter();
+        // The turns that could cut a node off have a gate of their own for it.
+        gates
+            .filter(move |gate| is_confirmed || gate.needs.contains(&turn.node))
+            .filter(|gate| !matches!(ProbeView::of(&gate.probe), ProbeView::Login { .. }))
+            .map(move |gate| (name, gate))
+    });
+    let unchanged = plan.unchanged.iter();
+    let unchanged = unchanged.flat_map(|(name, gates)| gates.iter().map(move |gate| (name, gate)));
+    changed.chain(unchanged)
 }
 
 /// What is asked of another node's gate in this turn. `must`: what would be asked of the turn's own.

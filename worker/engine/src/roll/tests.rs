@@ -9,6 +9,7 @@ mod message;
 mod node;
 mod random;
 mod resumed;
+mod soaked;
 mod start;
 mod surveyed;
 mod system;

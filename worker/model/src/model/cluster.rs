@@ -174,6 +174,7 @@ pub(super) struct WrittenPolicy {
     serial: Vec<At<Wave>>,
     /// How long a node's gates must keep passing before the next turn.
     min_healthy_time: At<Seconds>,
+    pub(super) soak_turns: SoakTurns,
     /// How long a node may take to become healthy.
     healthy_deadline: At<Seconds>,
     /// How long the roll may continue without any node becoming healthy. It starts anew after a
@@ -243,6 +244,7 @@ impl Default for WrittenPolicy {
         Self {
             serial: vec![At::nowhere(Wave::Count(1))],
             min_healthy_time: seconds(10),
+            soak_turns: SoakTurns::default(),
             healthy_deadline: seconds(120),
             progress_deadline: seconds(600),
             reconnect_deadline: seconds(30),
@@ -259,6 +261,18 @@ impl Default for WrittenPolicy {
             accept: Vec::new(),
         }
     }
+}
+
+/// Which turns wait for `min_healthy_time`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum SoakTurns {
+    /// Every turn.
+    #[default]
+    All,
+    /// The first turn of each change, the last turn, and turns that put a quorum at stake. The
+    /// starter repository sets this.
+    Canary,
 }
 
 /// What happens when a node fails.

@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::cluster::{WrittenOverride, WrittenPolicy};
+use super::cluster::{SoakTurns, WrittenOverride, WrittenPolicy};
 use super::definitions::{PlacementForm, Ssh, UpstreamForm, WrittenForward};
 use super::dns_provider::WrittenChallengeZone;
 use super::names::Label;
@@ -145,6 +145,11 @@ impl FurtherKeys {
     pub fn regressions(&self) -> RegressionPolicy {
         let policy = self.cluster.as_ref().map(|keys| keys.policy.regressions());
         policy.unwrap_or_default()
+    }
+
+    pub fn soak_turns(&self) -> SoakTurns {
+        let written = self.cluster.as_ref().map(|keys| keys.policy.soak_turns);
+        written.unwrap_or_default()
     }
 
     pub(super) fn acme_dns(&self) -> Option<&WrittenChallengeZone> {

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::extension_entry::{ExtensionEntry, SourceValue};
 
-/// Every extension of this version, as `KnownExtension::of::<Type>()`.
+/// Every required extension of this version, as `KnownExtension::of::<Type>()`.
 const KNOWN: &[KnownExtension] = &[];
 
 /// Data that a release or a plan carries. It is stored in clear, so it must hold no secret.

@@ -10,6 +10,8 @@ use windlass_model::backoff;
 /// Between two probes of a gate: short at first, because most hold at once.
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
 const LAST_PAUSE: Duration = Duration::from_secs(1);
+/// So that the probe which completes a hold does not end just before it.
+const MARGIN: Duration = Duration::from_millis(20);
 /// A command that hangs must not keep the others from running.
 const MAX_QUEUE_TIME: Duration = Duration::from_secs(10);
 
@@ -19,27 +21,47 @@ pub(super) type NodeQueue = Arc<Mutex<()>>;
 pub(super) struct GatePace {
     queue: Option<NodeQueue>,
     hold: Duration,
+    /// Such a gate holds from the start of its probe.
+    expects_silence: bool,
     pause: Duration,
     passing_since: Option<Instant>,
 }
 
 impl GatePace {
-    pub(super) fn new(queue: Option<NodeQueue>, hold: Duration) -> Self {
+    pub(super) fn new(queue: Option<NodeQueue>, hold: Duration, expects_silence: bool) -> Self {
         Self {
             queue,
             hold,
+            expects_silence,
             pause: FIRST_PAUSE,
             passing_since: None,
         }
     }
 
     /// Waits until the next probe is due. Keep the result until that probe has ended.
-    pub(super) async fn wait(&mut self, passed: bool) -> Option<OwnedMutexGuard<()>> {
-        self.passing_since = passed.then(|| self.passing_since.unwrap_or_else(Instant::now));
-        let has_held = self
+    pub(super) async fn wait(
+        &mut self,
+        passed: bool,
+        took: Duration,
+    ) -> Option<OwnedMutexGuard<()>> {
+        let silence = if self.expects_silence {
+            took
+        } else {
+            Duration::ZERO
+        };
+        let since = self
             .passing_since
-            .is_some_and(|since| since.elapsed() >= self.hold);
-        sleep(self.pause).await;
+            .unwrap_or_else(|| Instant::now() - silence);
+        self.passing_since = passed.then_some(since);
+        let left = self.hold.saturating_sub(since.elapsed());
+        let has_held = passed && left.is_zero();
+        let mut pause = self.pause;
+        // The hold ends with a probe's result, so one is timed for that moment.
+        let until_last = left.saturating_sub(silence) + MARGIN;
+        if passed && !has_held && until_last < pause + silence {
+            pause = until_last;
+        }
+        sleep(pause).await;
         self.pause = backoff::doubled(self.pause, 1, LAST_PAUSE);
         let queue = self.queue.clone().filter(|_| has_held)?;
         timeout(MAX_QUEUE_TIME, queue.lock_owned()).await.ok()
@@ -54,15 +76,29 @@ mod tests {
     async fn only_a_gate_that_has_held_waits_for_other_commands() {
         let queue = NodeQueue::default();
         let hanging = queue.lock().await;
-        let mut pace = GatePace::new(Some(Arc::clone(&queue)), Duration::from_millis(500));
+        let mut pace = GatePace::new(Some(Arc::clone(&queue)), Duration::from_millis(500), false);
         let mut waited = Vec::new();
         for passed in [true, true, true, false, true] {
             let began = Instant::now();
-            pace.wait(passed).await;
+            pace.wait(passed, Duration::ZERO).await;
             waited.push(began.elapsed().as_millis());
         }
-        assert_eq!(waited, [200, 400, 10_800, 1000, 1000]);
+        assert_eq!(waited, [200, 320, 10_800, 1000, 520]);
         drop(hanging);
-        assert!(pace.wait(true).await.is_some());
+        assert!(pace.wait(true, Duration::ZERO).await.is_some());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_probe_ends_when_the_hold_does() {
+        let hold = Duration::from_secs(10);
+        for took in [Duration::ZERO, Duration::from_secs(1)] {
+            let (mut pace, began) = (GatePace::new(None, hold, !took.is_zero()), Instant::now());
+            sleep(took).await;
+            while began.elapsed() < hold {
+                pace.wait(true, took).await;
+                sleep(took).await;
+            }
+            assert_eq!(began.elapsed(), hold + MARGIN);
+        }
     }
 }

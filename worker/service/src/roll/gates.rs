@@ -10,7 +10,7 @@ use tokio::time::{Duration, timeout};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::roll::gate_evaluator::{GateEvaluator, GateVerdict};
 use windlass_engine::roll::{Hold, HoldPurpose, RollEvent};
-use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::{CommandEnd, ProbeFailure};
 use windlass_model::stored::ProbeView;
@@ -55,6 +55,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                     };
                     let began = me.clock.now();
                     let results = me.probes().probe_group(&group).await;
+                    let took = me.clock.now().duration_since(began).unsigned_abs();
                     drop((turn, place));
                     let passed = results.iter().all(|(_, result)| result.ok);
                     for (index, result) in results {
@@ -62,7 +63,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                             return;
                         }
                     }
-                    place = pace.wait(passed).await;
+                    place = pace.wait(passed, took).await;
                 }
             });
         }
@@ -214,16 +215,22 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
 }
 
 fn pace_of(group: &GateGroup, hold: &Hold, queue: &NodeQueue) -> GatePace {
-    let command = group
-        .single()
-        .filter(|(_, gate)| matches!(ProbeView::of(&gate.probe), ProbeView::Command { .. }))
-        .and_then(|(index, _)| hold.gates.get(index));
-    let seconds = match command.map(|watched| &watched.purpose) {
+    let single = group.single().and_then(|(index, _)| hold.gates.get(index));
+    let command = single.filter(|watched| {
+        matches!(
+            ProbeView::of(&watched.gate.probe),
+            ProbeView::Command { .. }
+        )
+    });
+    let seconds = match single.map(|watched| &watched.purpose) {
         Some(HoldPurpose::Must { hold, .. }) => *hold,
-        _ => 0,
+        Some(HoldPurpose::Keep { .. }) => 0,
+        None => hold.at_least,
     };
     let queue = command.map(|_| Arc::clone(queue));
-    GatePace::new(queue, Duration::from_secs(seconds.into()))
+    let expects_silence =
+        single.is_some_and(|watched| matches!(watched.gate.probe, Probe::Closed { .. }));
+    GatePace::new(queue, Duration::from_secs(seconds.into()), expects_silence)
 }
 
 fn last_line(output: &str) -> &str {

@@ -1,0 +1,42 @@
+//! A soak that is postponed is made up for in the last turn.
+
+use windlass_model::stored::Extensible as _;
+
+use super::{Roll, plan};
+use crate::plan::fixtures::node;
+use crate::plan::{Plan, PostponedSoaks};
+use crate::roll::{HoldPurpose, RollStep, TurnAction};
+
+/// For each soak: how long it takes, and for how long a's gate must hold without a break.
+fn soaks(plan: &Plan) -> Vec<(u32, Option<u32>)> {
+    let stored = serde_json::to_string(plan).unwrap();
+    let mut roll = Roll::new(serde_json::from_str(&stored).unwrap());
+    let mut soaks = Vec::new();
+    loop {
+        let step = roll.next().remove(0);
+        let Some((name, act)) = step.node().zip(step.act()) else {
+            return soaks;
+        };
+        roll.act(name.as_str(), act);
+        if let (RollStep::Hold(hold), TurnAction::Soak) = (&step, act) {
+            let watched = hold.gates.iter().find(|watched| watched.node == node("a"));
+            let unbroken = match watched.unwrap().purpose {
+                HoldPurpose::Must { hold, .. } => Some(hold),
+                HoldPurpose::Keep { .. } => None,
+            };
+            soaks.push((hold.at_least, unbroken));
+        }
+    }
+}
+
+#[test]
+fn a_node_soaks_in_its_own_turn_or_in_the_last() {
+    let mut plan = plan();
+    assert_eq!(soaks(&plan), [(10, Some(10)), (10, None)]);
+    let postponed = PostponedSoaks {
+        nodes: [node("a")].into(),
+        until: vec![node("b")],
+    };
+    plan.set_extension(&postponed).unwrap();
+    assert_eq!(soaks(&plan), [(0, Some(0)), (10, Some(10))]);
+}
