@@ -1,18 +1,21 @@
 //! How the cluster behaved before a roll. The plan carries it.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 
-use super::comparison::Comparison;
+use super::comparison::{Comparison, SILENCE_LIMIT};
 use super::machine::MachineFacts;
 use super::query::{Behaviour, ProbeAnswer, ProbeQuery};
 
 /// A roll that is resumed later must not be blamed for what else has happened since.
 const MAX_AGE: SignedDuration = SignedDuration::from_mins(30);
+/// From here on, a link or a node is too slow to shorten any wait.
+const SLOW_RESPONSE: Duration = Duration::from_millis(600);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RollBaseline {
@@ -23,6 +26,9 @@ pub struct RollBaseline {
     taken: Timestamp,
     machines: BTreeMap<NodeName, MachineFacts>,
     answers: Vec<(ProbeQuery, ProbeAnswer)>,
+    /// How long the slowest node took to report its facts, which is more than a round trip.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    response_time: Option<Duration>,
 }
 
 impl RollBaseline {
@@ -38,6 +44,7 @@ impl RollBaseline {
             taken,
             machines: before.machines,
             answers: before.answers.into_iter().collect(),
+            response_time: None,
         }
     }
 
@@ -47,5 +54,67 @@ impl RollBaseline {
             machines: self.machines.clone(),
             answers: self.answers.iter().cloned().collect_map(),
         })
+    }
+}
+
+#[easy_ext::ext(RollBaselineExt)]
+impl RollBaseline {
+    pub fn set_response_time(&mut self, time: Duration) {
+        self.response_time = Some(time);
+    }
+
+    /// How much silence shows before the roll that a port is closed. `None`: a probe's full limit.
+    pub fn silence_limit(&self) -> Option<Duration> {
+        let time = self.response_time.filter(|time| *time < SLOW_RESPONSE)?;
+        Some(time + SILENCE_LIMIT)
+    }
+
+    pub fn may_have_worker(&self, node: &NodeName) -> bool {
+        self.machines
+            .get(node)
+            .is_none_or(MachineFacts::may_have_worker)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn baseline(facts: &str) -> RollBaseline {
+        let mut before = Behaviour::default();
+        let facts = MachineFacts::parse(&facts.replace(',', "\n"));
+        before
+            .machines
+            .extend("vps1".parse::<NodeName>().ok().zip(facts));
+        RollBaseline::new(
+            Comparison::default(),
+            before,
+            String::new(),
+            Timestamp::UNIX_EPOCH,
+        )
+    }
+
+    #[test]
+    fn a_node_may_have_a_worker_unless_its_facts_rule_that_out() {
+        for (facts, wanted) in [
+            ("worker 192.0.2.9,address 192.0.2.1,no-worker,end", false),
+            ("worker 192.0.2.1,address 192.0.2.1,no-worker,end", true),
+            ("worker 192.0.2.9,address 192.0.2.1,end", true),
+            ("address 192.0.2.1,no-worker,end", true),
+            ("worker 192.0.2.9,no-worker", true),
+        ] {
+            let node = "vps1".parse().unwrap();
+            assert_eq!(baseline(facts).may_have_worker(&node), wanted, "{facts}");
+        }
+    }
+
+    #[test]
+    fn only_a_fast_link_shortens_the_wait_for_silence() {
+        let mut baseline = baseline("end");
+        assert_eq!(baseline.silence_limit(), None);
+        for (response, limit) in [(100, Some(500)), (500, Some(900)), (700, None)] {
+            baseline.set_response_time(Duration::from_millis(response));
+            assert_eq!(baseline.silence_limit(), limit.map(Duration::from_millis));
+        }
     }
 }

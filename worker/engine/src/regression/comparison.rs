@@ -31,7 +31,7 @@ use crate::plan::Plan;
 /// would seem to open later.
 const BASELINE_LIMIT: Duration = Duration::from_millis(1300);
 /// Every turn waits so long for the ports that a firewall drops.
-const SILENCE_LIMIT: Duration = Duration::from_millis(400);
+pub(super) const SILENCE_LIMIT: Duration = Duration::from_millis(400);
 /// For services to start and tunnels to reconnect.
 const RECOVERY_SECONDS: u32 = 30;
 /// A mere warning is not worth a long wait.
@@ -334,6 +334,13 @@ impl Comparison {
     pub fn accepts(&self, found: &Regression) -> bool {
         let mut entries = self.policy.accept.iter();
         entries.any(|entry| found.is_accepted_by(entry))
+    }
+
+    /// The connections that the definitions do not allow, and that a firewall probably drops.
+    pub fn unwanted_connections(&self, before: &Behaviour) -> BTreeSet<ProbeQuery> {
+        let mut ports = ports::expectations(&self.intents, &self.tunnel_turns, before, before);
+        ports.retain(|port| port.rule.expects_silence());
+        ports.into_iter().map(|port| port.query).collect()
     }
 
     /// What the nodes check themselves in this turn, or without one for the baseline.

@@ -12,6 +12,9 @@ use super::check_results::CheckResults;
 pub struct MachineFacts {
     /// Where the worker's connection comes from.
     pub(super) worker: Option<IpAddr>,
+    /// Neither a worker's key nor its process is on the node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    lacks_worker: bool,
     pub(super) addresses: BTreeSet<IpAddr>,
     /// TCP ports; `None` stands for every address.
     listeners: BTreeSet<(Option<IpAddr>, u16)>,
@@ -59,6 +62,7 @@ impl MachineFacts {
             match Vec::from_iter(line.split_whitespace())[..] {
                 ["end"] => return Some(facts),
                 ["worker", address] => facts.worker = address.parse().ok(),
+                ["no-worker"] => facts.lacks_worker = true,
                 ["address", address] => facts.addresses.extend(address.parse::<IpAddr>()),
                 ["named", port] => facts.named_ports.extend(port.parse::<u16>()),
                 ["listen", address, port] => {
@@ -86,6 +90,11 @@ impl MachineFacts {
             }
         }
         None
+    }
+
+    /// As `has_worker` in access.sh.
+    pub(super) fn may_have_worker(&self) -> bool {
+        !self.lacks_worker || self.worker.is_none_or(|ip| self.addresses.contains(&ip))
     }
 
     fn account(&mut self, user: &str) -> &mut LocalAccount {

@@ -13,6 +13,7 @@ while [ -z "$worker" ] && [ "${pid:-0}" -gt 1 ]; do
 done
 worker=${worker#*=}
 echo "worker ${worker%% *}"
+{ [ -s /etc/windlass/ssh-key ] || pgrep -x windlass >/dev/null || echo no-worker; } &
 
 matches() { # matches WORDS PATTERNS
     for pattern in $2; do
@@ -87,8 +88,7 @@ awk -F : '$3 == 0 || $3 >= 1000 && $3 < 60000 || $7 ~ /sh$/ { if (++count <= 32)
         if [ "$uid" != 0 ]; then may_sudo & fi
     done
     wait
-}
-awk '!/^#/ { print "managed", $1 }' /etc/windlass/users
+} &
 
 systemctl list-units --type=service --state=running,failed,auto-restart --plain --no-legend | while read -r unit _ _ state _; do
     if [ "$state" = running ]; then
@@ -96,7 +96,7 @@ systemctl list-units --type=service --state=running,failed,auto-restart --plain 
     elif [ "$(systemctl is-enabled -- "$unit")" = enabled ]; then
         echo "failed $unit"
     fi
-done
+done &
 
 # Files through which another user could become root. In older installations the group staff may write /usr/local.
 exposed() (
@@ -109,7 +109,12 @@ exposed() (
     find /etc/shadow /etc/gshadow /etc/ssh/ssh_host_*_key /etc/ssl/private /etc/windlass/ssh-key /etc/windlass/worker \
         /root/.ssh/id_* -maxdepth 0 ! -type l ! -name '*.pub' -perm -004
 )
-echo "exposed $(exposed | sort -u | head -n 100 | tr -c '!-~\n' '?' | paste -sd ' ')"
+paths=$(exposed)
+[ -z "$paths" ] || paths=$(printf '%s\n' "$paths" | sort -u | head -n 100 | tr -c '!-~\n' '?' | paste -sd ' ')
+# Only short lines can be printed side by side.
+wait
+echo "exposed $paths"
+awk '!/^#/ { print "managed", $1 }' /etc/windlass/users
 
 for service; do
     getent services "$service/tcp" | awk '{ print "named", $2 + 0 }'
@@ -117,4 +122,6 @@ done
 ip -o address show | awk '{ sub("/.*", "", $4); print "address", $4 }'
 sockets=$(ss -Hltn) || exit 1
 echo "$sockets" | awk '{ port = $4; sub(/.*:/, "", port); sub(/(%.*)?:[0-9]+$/, "", $4); gsub(/[][]/, "", $4); print "listen", $4, port }'
+# The component stacks redirects these to a container.
+sed 's/^/listen * /' /run/windlass-stacks.ports 2>/dev/null
 echo end

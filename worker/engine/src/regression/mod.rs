@@ -23,7 +23,7 @@ mod query;
 mod sites;
 
 pub use access::OwnerAccess;
-pub use baseline::RollBaseline;
+pub use baseline::{RollBaseline, RollBaselineExt};
 pub use comparison::{BehaviourChecksExt, Comparison, ComparisonExt, TurnScope};
 pub(crate) use difference::parse_entry;
 pub use difference::{ComparisonWarning, Regression};

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::join_all;
 use jiff::Timestamp;
 use tokio::sync::Semaphore;
-use tokio::time::{Duration, timeout};
+use tokio::time::{Duration, Instant, timeout};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::{Plan, PortProbe};
 use windlass_engine::regression::answer::NodeQueries;
 use windlass_engine::regression::{
     Behaviour, BehaviourChecksExt as _, Comparison, ComparisonExt as _, MachineFacts, ProbeAnswer,
-    ProbeQuery, RollBaseline, TimedQuery,
+    ProbeQuery, RollBaseline, RollBaselineExt as _, TimedQuery,
 };
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
@@ -20,6 +20,8 @@ use super::jumped_gates::Probes;
 
 const QUERIES_AT_ONCE: usize = 128;
 const SCRIPT_SECONDS: u32 = 12;
+/// The kernel repeats a lost first packet only after a second.
+const REDIAL_AFTER: Duration = Duration::from_millis(250);
 
 type Answers = Vec<(ProbeQuery, ProbeAnswer)>;
 
@@ -29,13 +31,16 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     pub(super) async fn probed_baseline(&self, plan: &Plan) -> Option<RollBaseline> {
         let (stored, now) = (RollBaseline::of(plan)?, Timestamp::now());
         let (facts, vantage) = (stored.behaviour(now)?, self.prober.vantage()?);
-        let before = self.with_answers(plan, &stored.comparison, facts).await;
+        let silence = stored.silence_limit();
+        let before = self
+            .with_answers(plan, &stored.comparison, facts, silence)
+            .await;
         Some(RollBaseline::new(stored.comparison, before, vantage, now))
     }
 
     pub(super) async fn baseline(&self, plan: &Plan, comparison: &Comparison) -> Behaviour {
         let facts = self.facts(comparison).await;
-        self.with_answers(plan, comparison, facts).await
+        self.with_answers(plan, comparison, facts, None).await
     }
 
     async fn facts(&self, comparison: &Comparison) -> Behaviour {
@@ -48,11 +53,21 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         plan: &Plan,
         comparison: &Comparison,
         mut before: Behaviour,
+        silence: Option<Duration>,
     ) -> Behaviour {
-        let queries = comparison.baseline_queries(plan, &before);
+        let mut queries = comparison.baseline_queries(plan, &before);
+        let unwanted = comparison.unwanted_connections(&before);
+        let mut redials = Vec::new();
+        for (query, limit) in &mut queries {
+            if let Some(silence) = silence.filter(|_| unwanted.contains(query)) {
+                *limit = silence;
+                redials.push((query.clone(), silence.saturating_sub(REDIAL_AFTER)));
+            }
+        }
         let mut scripts = comparison.check_scripts(None);
         scripts.retain(|(node, _)| before.machines.contains_key(node));
-        let (answers, outputs) = tokio::join!(self.answers(&queries), self.outputs(&scripts));
+        let answers = with_redials(self.answers(&queries), self.answers(&redials));
+        let (answers, outputs) = tokio::join!(Box::pin(answers), self.outputs(&scripts));
         before.answers.extend(answers);
         for (node, output) in outputs {
             before.add_checks(&node, &output);
@@ -149,6 +164,21 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     }
 }
 
+/// `redials` begins only if `first` takes a while. Its answers come last, and so replace silence.
+async fn with_redials(
+    first: impl Future<Output = Answers>,
+    redials: impl Future<Output = Answers>,
+) -> Answers {
+    let mut first = Box::pin(first);
+    if let Ok(answers) = timeout(REDIAL_AFTER, &mut first).await {
+        return answers;
+    }
+    let (mut answers, mut again) = tokio::join!(first, redials);
+    again.retain(|(_, answer)| matches!(answer, ProbeAnswer::Open | ProbeAnswer::Refused));
+    answers.extend(again);
+    answers
+}
+
 #[easy_ext::ext(ProbesExt)]
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     /// Adds the first part of what each turn is compared with: the machines' facts, which staging
@@ -161,8 +191,45 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         let is_rolled = !plan.turns.is_empty() && !plan.findings.has_errors();
         if is_rolled && self.prober.vantage().is_some() {
             let comparison = comparison(plan);
+            let began = Instant::now();
             let facts = Box::pin(self.facts(&comparison)).await;
-            RollBaseline::new(comparison, facts, String::new(), Timestamp::now()).store_in(plan);
+            let has_facts = !facts.machines.is_empty();
+            let mut baseline =
+                RollBaseline::new(comparison, facts, String::new(), Timestamp::now());
+            if has_facts {
+                baseline.set_response_time(began.elapsed());
+            }
+            baseline.store_in(plan);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_engine::regression::ProbeRequest;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_port_is_silent_only_if_both_attempts_are() {
+        use ProbeAnswer::{Dropped, Open};
+        let attempt = async |answer: ProbeAnswer| {
+            tokio::time::sleep(REDIAL_AFTER * 2).await;
+            let query = ProbeQuery {
+                from: None,
+                node: "vps1".parse().unwrap(),
+                to: "192.0.2.1:3306".parse().unwrap(),
+                request: ProbeRequest::Connect,
+            };
+            vec![(query, answer)]
+        };
+        for (first, second, wanted) in [
+            (Dropped, Open, Open),
+            (Open, Dropped, Open),
+            (Dropped, Dropped, Dropped),
+        ] {
+            let mut answers = with_redials(attempt(first), attempt(second)).await;
+            assert_eq!(answers.pop().unwrap().1, wanted);
         }
     }
 }

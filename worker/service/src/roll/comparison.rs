@@ -10,7 +10,7 @@ use tokio::time::{Duration, Instant, sleep};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::regression::{
     Behaviour, BehaviourChecksExt as _, Comparison, ComparisonExt as _, ComparisonWarning,
-    Regression, RollBaseline, TurnScope,
+    Regression, RollBaseline, RollBaselineExt as _, TurnScope,
 };
 use windlass_engine::roll::{Hold, RollEvent, RollStep, TurnAction};
 use windlass_model::ids::NodeName;
@@ -60,7 +60,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
                 let step = RollStep::Check { node: node.clone() };
                 let event = Box::pin(Arc::clone(&self.executor).perform(step)).await;
                 // Not beside the checks, which would see its interfaces come and go.
-                if matches!(event, RollEvent::Done { .. }) {
+                if matches!(event, RollEvent::Done { .. }) && self.may_have_worker(&node) {
                     Box::pin(self.executor.record_access(&node)).await;
                 }
                 event
@@ -72,6 +72,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
                 Box::pin(Arc::clone(&self.executor).perform(step)).await
             }
         }
+    }
+
+    /// Only there is the owner's login repeated.
+    fn may_have_worker(&self, node: &NodeName) -> bool {
+        let stored = self.stored.as_ref();
+        stored.is_none_or(|stored| stored.may_have_worker(node))
     }
 
     async fn complete_baseline(&self) {
@@ -100,6 +106,9 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
         // A gate's failure says more, so the comparison's waits for the gates.
         let comparing = async { Ok(Box::pin(self.compare(&scope, delay)).await) };
         let access = async {
+            if !self.may_have_worker(&scope.node) {
+                return Ok(());
+            }
             sleep(delay.saturating_sub(LOGIN_TIME)).await;
             let comparison = self.stored.as_ref().map(|stored| &stored.comparison);
             let lockout = Box::pin(self.executor.lockout(&scope.node, comparison)).await;

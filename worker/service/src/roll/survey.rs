@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
-use tokio::time::{Duration, Instant, sleep, timeout_at};
+use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 use windlass_adapters::ports::{NodeWriter, Prober};
+use windlass_engine::regression::{RollBaseline, RollBaselineExt as _};
 use windlass_engine::roll::{RollEvent, Survey};
-use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
 use windlass_model::stored::ProbeView;
@@ -31,12 +32,14 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
     pub(super) async fn survey(self: &Arc<Self>, survey: Survey) -> RollEvent {
         let end = Instant::now() + TIME_LIMIT;
         let probes = Arc::new(Semaphore::new(PROBES_AT_ONCE));
+        let baseline = RollBaseline::of(&self.plan).filter(|_| survey.is_first);
+        let silence = baseline.and_then(|baseline| baseline.silence_limit());
         let mut tasks = JoinSet::new();
         for group in GateGroup::all(survey.gates.iter().map(|(node, gate)| (node, gate))) {
             let (me, probes) = (Arc::clone(self), Arc::clone(&probes));
             tasks.spawn(timeout_at(end, async move {
                 let _turn = probes.acquire().await;
-                me.probe_twice(&group).await
+                me.probe_twice(&group, silence).await
             }));
         }
         let mut seen = vec![None; survey.gates.len()];
@@ -57,10 +60,18 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         event
     }
 
-    async fn probe_twice(&self, group: &GateGroup) -> Vec<(usize, ProbeResult)> {
-        let (mut passed, failed): (Vec<_>, Vec<_>) = self
-            .probe_all(group)
-            .await
+    async fn probe_twice(
+        &self,
+        group: &GateGroup,
+        silence: Option<Duration>,
+    ) -> Vec<(usize, ProbeResult)> {
+        let expects_silence = group
+            .single()
+            .is_some_and(|(_, gate)| matches!(gate.probe, Probe::Closed { .. }));
+        let limit = silence.filter(|_| expects_silence).unwrap_or(TIME_LIMIT);
+        let first = timeout(limit, self.probe_all(group)).await;
+        let (mut passed, failed): (Vec<_>, Vec<_>) = first
+            .unwrap_or_default()
             .into_iter()
             .partition(|(_, result)| result.ok);
         if !failed.is_empty() {
