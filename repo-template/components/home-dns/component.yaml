@@ -34,8 +34,11 @@ var_types:
   via:
     description: "In a site: where its names resolve to at home, if not by where it runs."
     choice: [shim, edge, public]
+  hosts: { description: "In a forward: names that resolve at home to its listening shims, or else to its other nodes.", list: hostname }
 
 definition_vars:
+  forwards:
+    hosts: {}
   sites:
     via: {}
 

@@ -35,7 +35,12 @@ given:
     sites/wiki.yaml: { hosts: [wiki.example.org, "*.wiki.example.org"], redirect_from: old.example.org, on: { nodes: [homelab] }, port: 8083 }
     sites/nas.yaml: { hosts: [nas.lab.example.org, "*.example.net"], on: { address: 192.168.50.7 }, port: 80, dns: { manage: false } }
     sites/git.yaml: { hosts: [git.example.org], on: { nodes: [homelab] }, port: 8084, vars: { home-dns: { via: public } } }
+    forwards/code.yaml: { listen: [2222, 9418], on: { nodes: [vps2] }, to: { address: 192.168.50.7 }, vars: { home-dns: { hosts: [code.example.org, old.example.org] } } }
+    forwards/mail.yaml: { listen: 993, on: { roles: [edge, shim] }, to: { address: 192.168.50.7 }, vars: { home-dns: { hosts: [imap.example.org] } } }
 expect:
+  - file: /etc/unbound/windlass/names
+    contains: ["code.example.org example.org 10.84.2.1\nimap.example.org example.org 192.168.50.20\n"]
+    not_contains: [old.example.org example.org 10.84]
   - file: /etc/unbound/windlass/example.org.db
     contains:
       - |
