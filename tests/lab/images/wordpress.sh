@@ -1,6 +1,6 @@
 #!/bin/bash
 # Builds the root file system of a WordPress image, for `docker import`, and prints the path of the tar.
-# It has Debian 12's wordpress, Apache and PHP; its command is /start (wordpress-start.sh).
+# It has Debian 12's wordpress, Apache and PHP, with the official image's paths and variables; its command is /start (wordpress-start.sh).
 #   wordpress.sh [--path]   --path only prints where it is, or would be
 # The name has the digest of this recipe, and only a complete tar gets it.
 set -euo pipefail
@@ -33,7 +33,7 @@ echo "building $image (once; about a minute)" >&2
 mapfile -t options < <(apt_options)
 # The packages are only unpacked: Perl, apt and the database client are not needed to run them.
 mmdebstrap --variant=extract --mode=root "${options[@]}" \
-    --include=busybox,apache2-bin,libapache2-mod-php8.2,php8.2-mysql,php8.2-xml,wordpress,wordpress-theme-twentytwentythree \
+    --include=busybox,tar,apache2-bin,libapache2-mod-php8.2,php8.2-mysql,php8.2-xml,wordpress,wordpress-theme-twentytwentythree \
     bookworm "$work/unpacked" - < <(debian_sources bookworm) >&2
 sh "$here/wordpress-prepare.sh" "$work/unpacked" "$work/root"
 install -m 755 "$here/wordpress-start.sh" "$work/root/start"

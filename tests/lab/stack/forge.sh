@@ -37,7 +37,7 @@ leave_forge() {
 
 # propose CLONE: changes an image, a site and a firewall rule.
 propose() {
-    sed -i 's|/shop:1|/shop:2|' "$1/stacks/shop/compose.yaml"
+    sed -i 's|wordpress:6|wordpress:7|' "$1/stacks/blog/compose.yaml"
     sed -i 's|wiki.example.org|&, docs.example.org|' "$1/sites/wiki.yaml"
     echo 'vars: { firewall: { open: [587] } }' >>"$1/nodes/vps1.yaml"
 }
@@ -45,7 +45,7 @@ propose() {
 # preview_is_correct COMMENT: it lists these effects and no others, has no secret, and has changed no node.
 preview_is_correct() {
     diff - <(sed -n '/<details>/q; /^...diff$/,$p' "$1" | grep '^[-+~!] ' | tr -s ' ') <<END
-~ stack shop 1 → 2
+~ stack blog 6 → 7
 - cert wiki for wiki.example.org
 + site https://docs.example.org/
 + CNAME docs.example.org wiki.site.cluster.example.org

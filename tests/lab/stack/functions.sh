@@ -9,7 +9,8 @@ CA=$OWNER/ca.pem
 VPSS=(vps1 vps2 vps3)
 NODES=(gateway homelab "${VPSS[@]}" control)
 declare -A LAN=([gateway]=192.168.50.10 [homelab]=192.168.50.20 [control]=192.168.50.30)
-# On the internet: a client, and a machine with a resolver, a certificate authority and downloads.
+REGISTRY=${LAN[homelab]}:5000
+# On the internet: a client, and a machine with a resolver, a certificate authority, downloads and images.
 STRANGER=203.0.113.7
 WORLD=203.0.113.8
 
@@ -94,6 +95,9 @@ push() {
         commit=$(git rev-parse HEAD) && eventually 1500 outcome_of "$commit" && outcome_of "$commit"
 }
 
+# set_release NUMBER: of the shop, which makes the next push build an image.
+set_release() { sed -i "s/RELEASE: \"[0-9]*\"/RELEASE: \"$1\"/" stacks/shop/compose.yaml; }
+
 # For trying a change in a kept lab.
 sync_components() {
     local origin
@@ -104,6 +108,8 @@ sync_components() {
 . "$STACK/machines.sh"
 # shellcheck source=tests/lab/stack/works.sh
 . "$STACK/works.sh"
+# shellcheck source=tests/lab/stack/blog.sh
+. "$STACK/blog.sh"
 # shellcheck source=tests/lab/stack/deploy.sh
 . "$STACK/deploy.sh"
 # shellcheck source=tests/lab/stack/healing.sh

@@ -38,9 +38,9 @@ start_writers() {
     stop_writers
     for node in "${NODES[@]}"; do services_of "$node" >"$TRIAL/services-$node"; done
     for node in "${VPSS[@]}"; do
-        nsenter --net="/run/netns/windlass-lab-$LAB" curl --silent --max-time 15 --rate 20/m --cacert "$CA" --data '' \
+        nsenter --net="/run/netns/windlass-lab-$LAB" curl --silent --max-time 15 --rate 20/m --cacert "$CA" --data item=tea \
             --resolve "shop.example.org:443:$(public "$node")" --write-out '%{stderr}%{http_code} %{url}\n' \
-            "https://shop.example.org/$node-$EPOCHSECONDS-[1-100000]" </dev/null >/dev/null 2>>"$TRIAL/writes-$node" &
+            "https://shop.example.org/orders/$node-$EPOCHSECONDS-[1-100000]" </dev/null >/dev/null 2>>"$TRIAL/writes-$node" &
         echo $! >>"$TRIAL/writers"
     done
 }
@@ -56,8 +56,8 @@ stop_writers() {
 
 # accepts_writes VPS: with its own instance.
 accepts_writes() {
-    local name=$1-$EPOCHREALTIME
-    contains " on $1" fetch "$1" shop "/$name" --data '' && echo "200 /$name" >>"$TRIAL/writes-checks"
+    local name=$1-${EPOCHREALTIME/[.,]/-}
+    contains " on $1" fetch "$1" shop "/orders/$name" --data item=tea && echo "200 /$name" >>"$TRIAL/writes-checks"
 }
 
 # A broker may start within the 30 seconds after which it is reported, or not. A held one is always late.
@@ -113,7 +113,7 @@ keeps_serving() {
     eventually 180 serve_visitors "${others[@]}"
     echo "${others[*]} serve after $SECONDS s"
     case $1 in
-    offline) eventually 30 works_in_the_lan wiki "${LAN[control]}" ;;
+    offline) eventually 30 works_in_the_lan wiki "${LAN[control]}" && git_stays_in_the_lan ;;
     partition)
         if accepts_writes "$2" 2>/dev/null; then fail "$2 accepts writes without a quorum"; fi
         eventually 90 hands_out "$2" "${others[@]}"
@@ -193,8 +193,8 @@ nothing_is_lost() {
     sed -n 's|^200 .*/||p' "$TRIAL"/writes-* | sort >"$TRIAL/acknowledged"
     for vps in "${VPSS[@]}"; do
         grep -q '^200 ' "$TRIAL/writes-$vps" || fail "no write through $vps has succeeded"
-        eventually 30 has_all "$vps" "mariadb -NBe 'SET wsrep_sync_wait = 1; SELECT name FROM shop.visits'"
-        eventually 180 has_all "$vps" "grep -rh '' /srv/brick/shared/shop/uploads"
+        eventually 30 has_all "$vps" "mariadb -NBe 'SET wsrep_sync_wait = 1; SELECT reference FROM shop.orders'"
+        eventually 180 has_all "$vps" "grep -rh '' /srv/brick/shared/shop/receipts"
     done
     echo "Each VPS has all $(wc -l <"$TRIAL/acknowledged") acknowledged rows and files ($SECONDS s later)."
 }
@@ -233,13 +233,12 @@ has_begun_its_turn() {
 
 # push_change KIND VPS: returns in that node's turn, or in homelab's for a record. Saves a command that sees the change on a VPS.
 push_change() {
-    local turn=$2 number tag=2
+    local turn=$2 number
     number=$(git rev-list --count HEAD)
     case $1 in
     image)
-        if grep -q /shop:2 stacks/shop/compose.yaml; then tag=1; fi
-        sed -i "/image:/ s|/shop:.|/shop:$tag|" stacks/shop/compose.yaml
-        echo "curl -fsS -m 10 http://127.0.0.1:9001/ | grep '^$tag on'"
+        set_release "$number"
+        echo "curl -fsS -m 10 http://127.0.0.1:9001/ | grep 'Release $number on'"
         ;;
     firewall)
         sed -i -E "s|(firewall: \{ vars: \{)( open: [^]]*\],)?|\1 open: [$((5000 + number))],|" cluster.yaml

@@ -4,6 +4,9 @@
 set -euo pipefail
 LAB=$1
 STACK=$(dirname "$(readlink -f "$0")")
+# With this machine's own settings for downloads, which functions.sh replaces.
+python=$("$STACK/../images/python.sh")
+wordpress=$("$STACK/../images/wordpress.sh")
 # shellcheck source=tests/lab/stack/functions.sh
 . "$STACK/functions.sh"
 host=10.81.$LAB.2
@@ -92,12 +95,18 @@ END
     eventually 90 outside curl -fsS --cacert acme-root.pem --output "$CA" "https://$WORLD:15000/roots/0"
 }
 
-# Debian 11's build, in place of the vendor's download.
+# The program of the package that the example names.
 serve_consul() {
     mkdir downloads
-    tar -c -C "$(root_of gateway)/usr/bin" consul | gzip -1 >downloads/consul.tar.gz
+    tar -c -C "$(root_of gateway)" usr/bin/consul | gzip -1 >downloads/consul.tar.gz
     cp "$(root_of gateway)/bin/busybox" .
     in_background downloads ./busybox httpd -f -p "$WORLD:80" -h downloads
+}
+
+serve_images() {
+    in_background hub "$STACK/../images/hub.py" "$WORLD" 5000 python:3.13-slim "$python" '{}' \
+        wordpress:6 "$wordpress" '{"Cmd": ["/start"], "Volumes": {"/var/www/html": {}}, "StopSignal": "SIGWINCH"}'
+    eventually 120 outside curl -fsS "http://$WORLD:5000/v2/"
 }
 
 prepare_homelab() {
@@ -136,24 +145,21 @@ edit() {
 write_repository() {
     git config --global user.name You
     git config --global user.email you@example.org
-    windlass init cluster --example stack
+    nsenter --net="$DIR/desk" windlass init cluster --example stack --domain example.org --accept-host-key \
+        --node=root@{"10.81.$LAB".1{1,2,3},"${LAN[gateway]}","${LAN[homelab]}","${LAN[control]}"} \
+        --acme-directory "https://$WORLD:14000/dir" --ca-file acme-root.pem
     ln -s "$OWNER/cluster" "$DIR/cluster"
     cd cluster
-    # What every owner replaces.
-    sed -i "s/192\.0\.2\./10.81.$LAB./" cluster.yaml nodes/*
-    for node in "${NODES[@]}"; do enter_host_key "$node"; done
     edit nodes/homelab.yaml 'ssh_keys: .*' "ssh_keys: [restrict $(cat "$DIR/key.pub")]"
+    # What the lab needs: its downloads, its unsigned root zone, no upgrade on Sundays, and time for shared processors.
     edit cluster.yaml 'url: .*' "url: http://$WORLD/consul.tar.gz"
     edit cluster.yaml 'sha256: .*' "sha256: \"$(sha256sum <../downloads/consul.tar.gz | cut -c 1-64)\""
-    edit stacks/shop/compose.yaml 'python manage.py' '/usr/bin/python3 /shop.py'
-    # What the lab needs: its authority, its unsigned root zone, Debian's WordPress, and time for shared processors.
-    cp ../acme-root.pem keys
-    edit cluster.yaml 'name: letsencrypt.*' "name: pebble, directory: \"https://$WORLD:14000/dir\", root: keys/acme-root.pem }"
+    edit cluster.yaml '^components:' "&\n  swarm: { vars: { settings: { registry-mirrors: ['http://$WORLD:5000'] } } }"
     edit cluster.yaml '^components:' "&\n  home-dns: { vars: { forwarders: [$WORLD], validate: false } }"
-    edit stacks/blog/compose.yaml /var/www/html /var/lib/wordpress
+    edit cluster.yaml '^components:' '&\n  upgrades: { vars: { at: "" } }'
     edit cluster.yaml 'min_healthy_time: 10s' 'min_healthy_time: 2s\n  reconnect_deadline: 90s'
     git add --all
-    git commit --quiet --message 'Enter our machines'
+    git commit --quiet --message 'Adapt to the lab'
 }
 
 install_worker() {
@@ -175,6 +181,7 @@ for node in "${NODES[@]}"; do prepare_machine "$node"; done
 start_resolver
 start_authority
 serve_consul
+serve_images
 prepare_homelab
 prepare_control
 write_repository

@@ -14,17 +14,17 @@ deleted_data_is_restored() {
     local before
     windlass run backup-store pull
     before=$(quiet_second)
-    on vps2 'mariadb -e "DELETE FROM shop.visits" && find /srv/shared/shop/uploads -type f -delete'
-    if has_all vps2 "mariadb -NBe 'SELECT name FROM shop.visits'" 2>/dev/null; then fail 'no row was deleted'; fi
-    if has_all vps2 "grep -rh '' /srv/shared/shop/uploads" 2>/dev/null; then fail 'no file was deleted'; fi
+    on vps2 'mariadb -e "DELETE FROM shop.orders" && find /srv/shared/shop/receipts -type f -delete'
+    if has_all vps2 "mariadb -NBe 'SELECT reference FROM shop.orders'" 2>/dev/null; then fail 'no row was deleted'; fi
+    if has_all vps2 "grep -rh '' /srv/shared/shop/receipts" 2>/dev/null; then fail 'no file was deleted'; fi
 
     windlass run backups logs
     windlass run backup-store pull
     contains 'It shrank' windlass run backup-store list
     windlass run backups restore shop "$before" --yes
-    windlass run backups restore volume/shop_uploads "$before" --yes
+    windlass run backups restore volume/shop_receipts "$before" --yes
     eventually 300 works
     nothing_is_lost
-    windlass run backup-store accept volume/shop_uploads --yes
+    windlass run backup-store accept volume/shop_receipts --yes
     eventually 300 healthy
 }

@@ -6,9 +6,14 @@ resolve() { dig +short +time=3 +tries=1 "@$1" "$2" | grep '^[0-9]' | sort | xarg
 
 git_url() { echo "ssh://git@$(public "$1"):2222/srv/git/project.git"; }
 
-git_outside() {
-    outside timeout 60 git -c "core.sshCommand=ssh -F none -i $DIR/key -o UserKnownHostsFile=$DIR/known_hosts \
-        -o HostKeyAlias=homelab -o BatchMode=yes -o ConnectTimeout=10" "$@"
+GIT=(timeout 60 git -c "core.sshCommand=ssh -F none -i $DIR/key -o UserKnownHostsFile=$DIR/known_hosts \
+    -o HostKeyAlias=homelab -o BatchMode=yes -o ConnectTimeout=10")
+
+git_outside() { outside "${GIT[@]}" "$@"; }
+
+git_stays_in_the_lan() {
+    contains "${LAN[control]}" resolve "${LAN[control]}" git.example.org &&
+        contains '' "${GIT[@]}" ls-remote "ssh://git@${LAN[control]}:2222/srv/git/project.git"
 }
 
 works_through() {
@@ -34,6 +39,7 @@ works() {
     contains "$(echo "10.81.$LAB".1{1,2,3})" resolve "$WORLD" blog.example.org &&
         works_in_the_lan wiki "${LAN[control]}" &&
         works_in_the_lan shop 10.84.{1,2,3}.1 &&
+        git_stays_in_the_lan &&
         contains hostmaster on vps1 "dig +short +time=3 +tries=1 @${LAN[homelab]} example.org SOA" &&
         contains UNAUTHORIZED on vps1 "curl -sS -m 10 --cacert /etc/windlass/registry-trust/ca.crt https://$REGISTRY/v2/"
 }

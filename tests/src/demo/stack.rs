@@ -19,7 +19,7 @@ pub fn play_stack(keep: bool) -> Result<()> {
         return tour(&WholeStack::up()?, &mut screen);
     }
     screen.chapter("Three empty VPSs, and three empty machines at home behind NAT");
-    screen.command("windlass init cluster --example stack");
+    screen.command("windlass init cluster --example stack --domain example.org --node …");
     screen.command("windlass worker install control");
     let mut stack = WholeStack::boot()?;
     if keep {
@@ -38,7 +38,7 @@ pub fn play_stack(keep: bool) -> Result<()> {
 
 fn deploy(stack: &WholeStack, screen: &mut Screen) -> Result<()> {
     screen.chapter("One push builds everything");
-    screen.say("The worker adds rolls for the certificates. Applications wait for their images.");
+    screen.say("A VPS builds the shop's image. The worker adds rolls for the certificates.");
     screen.command("git push");
     let milestones = follow(stack, screen, "deploy")?;
     screen.say(&milestones);
@@ -60,16 +60,16 @@ fn tour(stack: &WholeStack, screen: &mut Screen) -> Result<()> {
 
 fn new_image(stack: &WholeStack, screen: &mut Screen) -> Result<()> {
     screen.chapter("A new version of the shop");
-    let edit = "sed -i 's|/shop:1|/shop:2|' stacks/shop/compose.yaml";
+    let edit = "sed -i '/RELEASE/ s/1/2/' stacks/shop/compose.yaml";
     screen.command(edit);
     stack.sh(edit)?;
     screen.command("git commit -am 'Deploy shop 2' && git push");
     let outcome = follow(stack, screen, "push 'Deploy shop 2'")?;
     screen.claim(outcome == "rolled-out", "rolled out, one VPS at a time")?;
     for vps in VPSS {
-        let body = stack.sh(&format!("fetch {vps} shop /"))?;
+        let body = stack.sh(&format!("fetch {vps} shop / | grep -o 'Release [^<]*'"))?;
         screen.claim(
-            body.starts_with("2 on"),
+            body.starts_with("Release 2 on"),
             &format!("https://shop.example.org/ through {vps}: {body}"),
         )?;
     }

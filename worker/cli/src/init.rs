@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use clap::builder::ArgPredicate;
-use clap::{Args, ValueEnum};
+use clap::{ArgGroup, Args, ValueEnum};
 use windlass_model::ids::ClusterName;
 use windlass_model::model::names::HostName;
 use windlass_operations::init::InitOptions;
@@ -13,12 +13,13 @@ use windlass_operations::setup::login::Destination;
 use super::options::TrustArgs;
 
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("machines").args(["nodes", "example"]).multiple(true))]
 pub(crate) struct InitArgs {
-    /// Write this example instead of the starter; see `windlass help whole-stack`.
-    #[arg(long, value_name = "NAME", value_parser = ["stack"], conflicts_with_all = ["domain", "nodes"])]
+    /// Write this example instead of the starter. Give --node for three VPSs, then for three machines at home; see `windlass help whole-stack`.
+    #[arg(long, value_name = "NAME", value_parser = ["stack"], conflicts_with_all = ["dns", "no_https", "no_mesh"])]
     example: Option<String>,
     /// Your domain. The first site answers at this name and at www below it.
-    #[arg(long, value_name = "NAME", requires = "nodes")]
+    #[arg(long, value_name = "NAME", requires = "machines")]
     domain: Option<HostName>,
     /// How you log in to a machine, as root or a user with sudo; also a host of ~/.ssh/config. May be given again.
     #[arg(long = "node", value_name = "USER@HOST[:PORT]", requires = "domain")]
@@ -30,7 +31,7 @@ pub(crate) struct InitArgs {
     #[arg(long, value_enum, requires = "domain")]
     dns: Option<DnsChoice>,
     /// The first machine's public IPv4 or IPv6 address, instead of all detected ones; may be given twice.
-    #[arg(long = "public-address", value_name = "ADDRESS", requires = "domain")]
+    #[arg(long = "public-address", value_name = "ADDRESS", requires = "nodes")]
     addresses: Vec<IpAddr>,
     /// A contact for the certificate authority and the zone.
     #[arg(long, value_name = "ADDRESS", requires = "domain")]

@@ -1,4 +1,4 @@
-# Three VPSs and a home lab behind NAT. `windlass help whole-stack` lists what to replace.
+# Three VPSs and a home lab behind NAT. `windlass help whole-stack` describes the setup.
 name: example
 domain: example.org
 
@@ -16,13 +16,13 @@ edge: { role: edge, network: public, aliases: site.cluster.example.org }
 
 policy:
   min_healthy_time: 10s
+  soak_turns: canary
   on_regression: refuse
   quorum: { edge: 2 }
 
 # By listing a certificate authority you agree to its terms.
 acme:
-  authorities:
-    - { name: letsencrypt, directory: "https://acme-v02.api.letsencrypt.org/directory" }
+  authorities: [{ name: letsencrypt, directory: "https://acme-v02.api.letsencrypt.org/directory" }]
 
 components:
   tinc: { vars: { port: 40655 } }
@@ -33,9 +33,10 @@ components:
     vars: { acme_server: ["192.168.50.30:8402"] }   # the worker
   consul:
     vars:
-      # Choose a release: `windlass help consul`.
-      url: https://downloads.example.org/consul.zip
-      sha256: ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff
+      # The tested release, for amd64. It is no longer maintained; `windlass help consul` shows how to choose another.
+      url: https://archive.debian.org/debian/pool/main/c/consul/consul_1.8.7+dfsg1-2+b3_amd64.deb
+      sha256: e4e888bba104daba1d9161f49bfc52649a7e4efd45b1a7ead5bc54f2cb9c89d9
+      inside: usr/bin/consul
   consul-dns: { vars: { private: home } }
   # Otherwise a failing resolver delays database connections.
   galera: { vars: { settings: { skip-name-resolve: true } } }
@@ -43,4 +44,5 @@ components:
   hello: { on: { nodes: [homelab] }, vars: { port: 8090 } }
   icinga2:
     vars:
+      # This only logs. `windlass help icinga2` has a command that reaches your phone.
       notify: logger -t icinga-alert "$NODE $CHECK is $STATE"

@@ -21,8 +21,8 @@ use crate::setup::enrol::{EnrolledNode, NewMachine, NodeChoices};
 use crate::setup::owner_keys;
 use crate::shell_word::quoted;
 
-const CLUSTER: &str = "cluster.yaml";
-const ACME_PORT: u16 = 8402;
+pub(super) const CLUSTER: &str = "cluster.yaml";
+pub(super) const ACME_PORT: u16 = 8402;
 
 pub(super) fn run(
     session: &Checkout,
@@ -53,14 +53,6 @@ pub(super) fn run(
     let records = dns_records::needed(&*change.model()?);
     change.apply(Some(&format!("Start the cluster {name}")))?;
 
-    // Commands offer either one key to all nodes, or those of the SSH agent.
-    let is_shared = further
-        .iter()
-        .all(|other| other.login.identity == first.login.identity);
-    let ssh_key = first.login.identity.as_deref().filter(|_| is_shared);
-    if let Some(key) = ssh_key {
-        owner_keys::remember_ssh_key(dir, key)?;
-    }
     let headline = format!("Created the cluster {name}. No machine has changed yet.");
     let backup = Text::fill(
         "Back up {}, which decrypts its secrets.",
@@ -75,11 +67,7 @@ pub(super) fn run(
         Some(step) if args.no_https => notes.push(step.text),
         step => message.steps.extend(step),
     }
-    message.steps.extend(
-        machines
-            .iter()
-            .filter_map(|machine| machine.key_step(ssh_key)),
-    );
+    message.steps.extend(share_key(dir, &machines)?);
     message.steps.extend(next_steps(dir, args));
     let layout = Layout {
         given: "",
@@ -93,7 +81,43 @@ pub(super) fn run(
     Ok(())
 }
 
-fn cluster_name(domain: &HostName, args: &InitOptions) -> Result<ClusterName> {
+/// Commands offer either one key to all nodes, or those of the SSH agent. Remembers that one key,
+/// or returns the steps that fill the agent.
+pub(super) fn share_key(dir: &Path, machines: &[NewMachine]) -> Result<Vec<Step>> {
+    let mut keys = machines
+        .iter()
+        .map(|machine| machine.login.identity.as_deref());
+    let first = keys.next().flatten();
+    let shared = first.filter(|_| keys.all(|key| key == first));
+    if let Some(key) = shared {
+        owner_keys::remember_ssh_key(dir, key)?;
+    }
+    Ok(machines
+        .iter()
+        .filter_map(|machine| machine.key_step(shared))
+        .collect())
+}
+
+/// Returns whether the owner has named one.
+pub(super) fn copy_acme_root(
+    session: &Checkout,
+    change: &mut RepoChange,
+    args: &InitOptions,
+) -> Result<bool> {
+    let Some(file) = session.ca_file().filter(|_| args.acme_directory.is_some()) else {
+        return Ok(false);
+    };
+    let shown = file.display();
+    let pem = fs::read_to_string(file).with_context(|| format!("cannot read {shown}"))?;
+    ensure!(
+        !pem.contains("PRIVATE KEY"),
+        "{shown} has a private key, which must not be committed"
+    );
+    change.put(definitions::ACME_ROOT, pem);
+    Ok(true)
+}
+
+pub(super) fn cluster_name(domain: &HostName, args: &InitOptions) -> Result<ClusterName> {
     let label = domain.as_str().split('.').next().unwrap_or_default();
     match &args.name {
         Some(name) => Ok(name.clone()),
@@ -126,20 +150,11 @@ fn enrol_first(
     if args.no_https {
         return Ok(node);
     }
-    let root = session.ca_file().filter(|_| args.acme_directory.is_some());
-    if let Some(file) = root {
-        let shown = file.display();
-        let pem = fs::read_to_string(file).with_context(|| format!("cannot read {shown}"))?;
-        ensure!(
-            !pem.contains("PRIVATE KEY"),
-            "{shown} has a private key, which must not be committed"
-        );
-        change.put(definitions::ACME_ROOT, pem);
-    }
+    let has_root = copy_acme_root(session, change, args)?;
     let worker = node
         .internal
         .context("give the machine's --public-address")?;
-    let acme = definitions::acme(args, root.is_some(), SocketAddr::new(worker, ACME_PORT))?;
+    let acme = definitions::acme(args, has_root, SocketAddr::new(worker, ACME_PORT))?;
     change.edit(CLUSTER, |text| Ok(format!("{text}{acme}")))?;
     let authority = args.acme_directory.as_deref().unwrap_or("Let's Encrypt");
     node.notes.push(Text::fill(

@@ -43,6 +43,7 @@ edge: {{ role: edge, network: public }}
 
 policy:
   min_healthy_time: 10s   # How long a node's gates must pass before the next node's turn.
+  soak_turns: canary      # Only the first and last turn wait that long, unless a quorum is at stake.
   on_regression: refuse   # Roll back a turn that breaks or exposes something.
 
 # The age keys that can decrypt secrets/.

@@ -3,6 +3,7 @@
 mod cluster;
 mod definitions;
 mod example;
+mod machines;
 mod options;
 mod starter;
 
@@ -37,12 +38,12 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InitOptions) -> anyh
     {
         bail!("{} is not empty; give a new or empty folder", dir.display());
     }
-    if let Some(domain) = &args.domain {
-        cluster::run(session, files, dir, domain, args)?;
+    if let Some(name) = &args.example {
+        example::run(session, files, name, args)?;
         return Ok(Exit::Done);
     }
-    if let Some(name) = &args.example {
-        example::run(session, files, dir, name)?;
+    if let Some(domain) = &args.domain {
+        cluster::run(session, files, dir, domain, args)?;
         return Ok(Exit::Done);
     }
     write(files, dir)?;

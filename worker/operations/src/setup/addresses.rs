@@ -3,17 +3,19 @@
 
 use std::net::IpAddr;
 
+use ipnet::IpNet;
+
 use super::inspection::Inspection;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct PublicAddress {
-    pub(super) dialled: IpAddr,
+pub(crate) struct PublicAddress {
+    pub(crate) dialled: IpAddr,
     /// The machine's own address, behind NAT.
-    pub(super) listen: Option<IpAddr>,
+    pub(crate) listen: Option<IpAddr>,
 }
 
 /// At most one address of each family, IPv4 first. `resolved`: what the SSH host resolves to.
-pub(super) fn choose(
+pub(crate) fn choose(
     machine: &Inspection,
     resolved: &[IpAddr],
     given: &[IpAddr],
@@ -42,8 +44,21 @@ pub(super) fn choose(
     [true, false].into_iter().filter_map(of_family).collect()
 }
 
+/// Its private IPv4 address on the way out, and that network. We may have come through a VPN.
+pub(crate) fn in_lan(machine: &Inspection) -> Option<(IpAddr, IpNet)> {
+    let outward = machine.outward.iter().copied();
+    let address = outward
+        .filter(|address| address.is_ipv4() && !is_global(address))
+        .min_by_key(|address| *address != machine.arrival.ip())?;
+    let routes = machine.routes.iter().copied();
+    let network = routes
+        .filter(|route| route.contains(&address))
+        .max_by_key(IpNet::prefix_len)?;
+    Some((address, network))
+}
+
 /// Whether it is outside the ranges of LANs, VPNs and carrier-grade NAT.
-pub(super) fn is_global(address: &IpAddr) -> bool {
+pub(crate) fn is_global(address: &IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => {
             let is_shared = matches!(address.octets(), [100, 64..=127, ..]);
@@ -85,6 +100,23 @@ mod tests {
         assert_eq!(chosen("192.0.2.5", "10.0.0.5", &held), both);
         assert_eq!(chosen("2001:db8::5 192.0.2.5", "2001:db8::5", &held), both);
         assert_eq!(chosen("2001:db8::5", "2001:db8::5", &held), "2001:db8::5");
+    }
+
+    #[test]
+    fn the_lan_is_found_also_through_a_vpn() {
+        let lan = |address: &str, network: &str| {
+            let printed = format!(
+                "connection 100.64.0.9 4000 100.64.0.5 22\naddress 1: vpn0 inet 100.64.0.5/32
+address 2: eth0 inet {address}/22\nroute4 default dev eth0\nroute4 10.0.0.0/8 dev vpn0\nroute4 {network} dev eth0"
+            );
+            let (address, lan) = in_lan(&Inspection::parse(&printed).unwrap())?;
+            Some(format!("{address} {lan}"))
+        };
+        assert_eq!(
+            lan("10.1.5.9", "10.1.4.0/22").unwrap(),
+            "10.1.5.9 10.1.4.0/22"
+        );
+        assert_eq!(lan("192.0.2.5", "192.0.0.0/22"), None);
     }
 
     #[test]

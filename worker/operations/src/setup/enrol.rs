@@ -34,7 +34,7 @@ type Others = BTreeMap<NodeName, Defined<Node>>;
 pub(crate) struct NewMachine {
     pub(crate) login: Login,
     pub(crate) inspection: Inspection,
-    resolved: Vec<IpAddr>,
+    pub(crate) resolved: Vec<IpAddr>,
 }
 
 /// What the owner has chosen. What is empty follows from the machine and the other nodes.
@@ -204,8 +204,13 @@ impl NewMachine {
                 bail!("{host} is already the node {name}, or a clone with the same host key");
             }
         }
+        self.refuse_other_cluster(cluster.name.as_str())
+    }
+
+    pub(crate) fn refuse_other_cluster(&self, cluster: &str) -> Result<()> {
+        let host = &self.login.target.host;
         match &self.inspection.cluster {
-            Some(other) if other != cluster.name.as_str() => bail!(
+            Some(other) if other != cluster => bail!(
                 "{host} belongs to the cluster {other}: `windlass explain WL409` shows how to move it"
             ),
             _ => Ok(()),
@@ -281,10 +286,22 @@ impl NewMachine {
         if !held.is_empty() {
             writeln!(text, "listen: {{ {} }}   # behind NAT", held.join(", "))?;
         }
+        text += &self.ssh_section(&draft.public)?;
+        let kept = self.web_ports();
+        if !draft.is_edge && !kept.is_empty() {
+            text += "vars:\n  # For the web server that the machine already had.\n";
+            writeln!(text, "  firewall: {{ open+: {kept:?} }}")?;
+        }
+        Ok(text)
+    }
+
+    /// The key `ssh` of a node with these addresses, each with its network.
+    pub(crate) fn ssh_section(&self, addresses: &[(String, PublicAddress)]) -> Result<String> {
+        let mut text = String::new();
         let (target, arrival) = (&self.login.target, self.inspection.arrival);
         // `localhost` would mean another machine to a colleague or a second worker.
         let is_localhost = arrival.ip().is_loopback() && self.login.is_local();
-        let used = draft.public.iter().find(|(_, address)| {
+        let used = addresses.iter().find(|(_, address)| {
             let was_dialled = address.dialled.is_ipv4() == arrival.is_ipv4()
                 && self.resolved.contains(&address.dialled);
             was_dialled || (is_localhost && address.listen.is_none())
@@ -302,11 +319,6 @@ impl NewMachine {
             text += "  sudo: true\n";
         }
         writeln!(text, "  host_keys: [{}]", target.host_keys.join(", "))?;
-        let kept = self.web_ports();
-        if !draft.is_edge && !kept.is_empty() {
-            text += "vars:\n  # For the web server that the machine already had.\n";
-            writeln!(text, "  firewall: {{ open+: {kept:?} }}")?;
-        }
         Ok(text)
     }
 

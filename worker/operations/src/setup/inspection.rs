@@ -31,7 +31,7 @@ pub(crate) struct Inspection {
     /// Where our SSH connection arrived.
     pub(super) arrival: SocketAddr,
     /// Its lasting addresses.
-    pub(super) held: Vec<IpAddr>,
+    pub(crate) held: Vec<IpAddr>,
     /// Those of them on an interface with a default route of their family.
     pub(super) outward: Vec<IpAddr>,
     pub(crate) routes: Vec<IpNet>,

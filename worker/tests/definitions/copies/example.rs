@@ -30,18 +30,46 @@ fn the_whole_stack_passes_the_check_in_under_300_lines_with_no_component_edited(
     }
 
     let written = checkout.sh(
-        "cat components/git/* $(git ls-files . :!components :!hooks :!keys :!secrets :!.gitattributes)",
+        "cat components/git/* $(git ls-files . :!components :!hooks :!keys :!secrets :!.gitattributes :!stacks/shop/app)",
     );
     let lines = written.lines().count();
     assert!((100..300).contains(&lines), "{lines} lines");
 }
 
 #[test]
-fn an_unknown_example_or_one_for_real_machines_is_refused() {
+fn the_domain_replaces_the_made_up_one_in_all_definitions() {
     let checkout = Checkout::empty();
-    let unknown = checkout.run("init . --example shop", 2);
-    assert!(unknown.contains("stack"), "{unknown}");
-    let both = checkout.run("init . --example stack --domain example.org", 2);
-    assert!(both.contains("cannot be used with"), "{both}");
+    checkout.run(
+        "init --example stack --domain tea.test --email me@mail.test",
+        0,
+    );
+    checkout.sh("! git grep example.org -- . :!components :!hooks");
+    assert!(checkout.read("cluster.yaml").contains("\nname: tea\n"));
+    assert!(
+        checkout
+            .read("zones/tea.test.yaml")
+            .contains("me@mail.test")
+    );
+
+    checkout.run("render --node control --out ../../out", 0);
+    let at_home = checkout.read("../../out/control/etc/unbound/windlass/names");
+    assert!(
+        at_home.contains("git.tea.test tea.test 192.168.50.30\n"),
+        "{at_home}"
+    );
+}
+
+#[test]
+fn what_does_not_fit_the_example_is_refused_before_any_login() {
+    let checkout = Checkout::empty();
+    for (options, expected) in [
+        ("shop", "stack"),
+        ("stack --domain tea.test --no-mesh", "cannot be used with"),
+        ("stack --node vps.invalid", "--domain"),
+        ("stack --domain tea.test --node vps.invalid", "3 or 6"),
+    ] {
+        let printed = checkout.run(&format!("init . --example {options}"), 2);
+        assert!(printed.contains(expected), "{printed}");
+    }
     assert_eq!(checkout.sh("ls -A").trim(), "");
 }

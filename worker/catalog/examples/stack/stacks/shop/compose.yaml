@@ -1,9 +1,10 @@
-# Your Python site.
+# The Django site in app/. A push that changes it builds a new image.
 x-database: shop
 x-app: &app
-  image: 192.168.50.20:5000/shop:1
+  build: { context: ./app, args: { RELEASE: "1" } }
   environment:
     DATABASE_URL: mysql://shop:${shop_db}@db/shop
+    RECEIPTS: /receipts
 services:
   migrate:
     <<: *app
@@ -12,6 +13,6 @@ services:
     <<: *app
     ports: ["9001:8000"]
     depends_on: { migrate: { condition: service_completed_successfully } }
-    volumes: ["uploads:/uploads"]
+    volumes: ["receipts:/receipts"]
 volumes:
-  uploads: { x-shared: true }
+  receipts: { x-shared: true }

@@ -1,0 +1,1 @@
+"""A rollback keeps the data, so each migration must also work with the previous release."""
