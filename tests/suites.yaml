@@ -853,6 +853,11 @@ suites:
       - "windlass::integration definitions::import::"
     inputs: [worker/import/src/, worker/cli/src/import.rs, worker/tests/definitions/import/]
 
+  - name: app-add
+    tests:
+      - "windlass::integration definitions::app::"
+    inputs: [worker/operations/src/app/, worker/operations/src/setup/, worker/cli/src/app.rs, worker/model/src/model/compose/, worker/tests/definitions/app]
+
   - name: definitions
     image: core
     tests:
@@ -1079,6 +1084,28 @@ suites:
       - tests/lab/images/
       - tests/tests/applications/data
 
+  - name: applications-moves
+    image: stack
+    tests:
+      - "windlass-tests::e2e applications::data::data_moves_without_losing_a_write"
+    inputs:
+      - repo-template/components/stacks/
+      - tests/lab/images/
+      - tests/tests/applications/data
+      - worker/cli/src/task.rs
+      - worker/operations/src/task/
+
+  - name: applications-builds
+    image: stack
+    needs: [python]
+    tests:
+      - "windlass-tests::e2e applications::data::one_node_builds_an_image_for_all"
+    inputs:
+      - repo-template/components/stacks/
+      - tests/lab/images/
+      - tests/tests/applications/data
+      - worker/model/src/model/compose/build
+
   - name: applications-failures
     image: stack
     needs: [python]
@@ -1089,6 +1116,17 @@ suites:
       - tests/lab/images/
       - tests/tests/applications/data
       - worker/report/src/report/failure.rs
+
+  - name: applications-handover
+    image: stack
+    needs: [python]
+    tests:
+      - "windlass-tests::e2e applications::data::one_node_fails_no_request_during_releases"
+    inputs:
+      - repo-template/components/haproxy/haproxy.cfg.tera
+      - repo-template/components/stacks/
+      - tests/lab/images/
+      - tests/tests/applications/data
 
   - name: applications-proxies
     image: stack
@@ -1323,7 +1361,8 @@ suites:
       - "windlass-tests::e2e onboarding::quick_start::"
     inputs:
       - README.md
-      - docs/applications.md
+      - worker/operations/src/app/
+      - worker/catalog/examples/stack/stacks/shop/app/
       - tests/tests/onboarding
       - worker/cli/src/init.rs
       - worker/operations/src/init/

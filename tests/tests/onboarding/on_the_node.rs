@@ -29,6 +29,7 @@ fn a_desk_needs_only_git_and_ssh() -> Result<()> {
         node,
         &format!("{} {}", vps::PACKAGES, application::PACKAGES),
     )?;
+    application::offer_base_image(node)?;
     let provider = Provider::start(&owner)?;
     let authority = Authority::asking(&owner.lab, provider.dns)?;
     let roots = [fs::read(authority.own_root())?, fs::read(authority.root())?];
@@ -47,9 +48,8 @@ fn a_desk_needs_only_git_and_ssh() -> Result<()> {
     provider.enter(&step("create_cluster")?.out)?;
     step("install_worker")?;
     owner.add_to_profile("cd cluster")?;
-    application::write_files(&owner)?;
     provider.enter(&step("add_application")?.out)?;
     step("push")?;
-    application::finish(&owner, node)?;
+    application::step(&owner, "order", node)?;
     step("verify").map(drop)
 }

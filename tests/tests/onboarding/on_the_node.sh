@@ -64,28 +64,20 @@ install_worker() {
     eval "$(grep -o 'git clone .*' installed)"
 }
 
-# Components and secrets need the program, so they are added on the node.
+# That needs the program, so it happens on the node.
 add_application() {
-    git switch -qc shop
-    sed -i '/^roles:/ s/]/, swarm, galera]/; s/$/\r/' nodes/vps1.yaml
-    git add -A
-    git commit -qm 'Deploy the shop'
-    git push origin shop
-    in_checkout 'git pull -q origin shop; windlass component add stacks databases db-proxy' |
-        has '1\. Add galera and swarm to the roles[^:]* 2\. See'
-    in_checkout 'windlass secret make; windlass check; git add -A
-        git -c user.name=You -c user.email=you@example.org commit -qm "Add its components"; git push origin HEAD:shop'
-    git switch -q main
+    in_checkout 'windlass app add example:shop --host shop.example.org --database --migrate "python manage.py migrate" --health /health
+        git push origin HEAD:shop'
     git pull -q origin shop
-    in_checkout '! windlass doctor --dns'
+    sed -i '/^roles:/ s/$/ # edited on Windows/; s/$/\r/' nodes/vps1.yaml
+    git commit -qam 'Deploy the shop'
 }
 
-# The image is published afterwards.
-push() { git push -o no-wait; }
+push() { git push; }
 
 verify() {
     eventually status
-    status | has 'Add its components'
+    status | has 'Deploy the shop'
     grep -E '^(total_rss|total_shmem|total_mapped_file|anon|shmem|file_mapped) ' "$cgroup/memory.stat"
     [ "$(grep -rh --include="$events" '^oom_kill ' "$cgroup" | sort -u)" = 'oom_kill 0' ]
     echo 840M >"$cgroup/$limit"

@@ -53,12 +53,6 @@ exec env -i HOME="$PWD" PATH='{}:/usr/sbin:/usr/bin' GIT_CONFIG_NOSYSTEM=1 sh -e
         Ok(fs::write(profile, text)?)
     }
 
-    /// A file of the current folder.
-    pub(super) fn write(&self, path: &str, text: &str) -> Result<()> {
-        let script = format!("install -D -m 644 /dev/stdin {path} <<'END'\n{text}END");
-        self.succeeds(&script).map(drop)
-    }
-
     pub(super) fn command(&self, script: &str) -> Command {
         let mut command = self.lab.run_in_net("unshare");
         command

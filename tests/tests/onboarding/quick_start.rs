@@ -1,5 +1,5 @@
-//! The README's quick start, unchanged, on a machine that has only systemd and sshd. The manual's
-//! application and a second machine follow.
+//! The README's quick start, unchanged, on a machine that has only systemd and sshd. A release
+//! and a second machine follow.
 
 use std::fs;
 use std::process::Command;
@@ -49,7 +49,7 @@ fn await_https(owner: &Owner, host: &str, node: &Node) -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
+fn six_commands_lead_to_an_application_with_a_database_and_https() -> Result<()> {
     let owner = Owner::boot(&LabSpec {
         base: Base::Bare,
         disk: Disk::Host,
@@ -58,6 +58,7 @@ fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
     let first = owner.lab.node("vps1");
     let packages = format!("{PACKAGES} {}", application::PACKAGES);
     let _link = rent(&owner, first, &packages)?;
+    application::offer_base_image(first)?;
     first.sh(BUSY_APT)?;
     first.sh("echo Port 2222 >>/etc/ssh/sshd_config && systemctl restart ssh")?;
     let config = format!(
@@ -86,7 +87,7 @@ fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
     ))?;
 
     let lines = quick_start()?;
-    assert!(lines.len() <= 5, "{lines:#?}");
+    assert!(lines.len() <= 6, "{lines:#?}");
     for line in lines {
         let command = line.split('#').next().unwrap_or_default();
         assert!(
@@ -99,9 +100,9 @@ fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
             owner.succeeds("git push")?.names(&[
                 "ordering the certificate",
                 "Rolled out",
-                "https://example.org",
+                "https://shop.example.org",
             ]);
-            owner.succeeds(&format!("curl -fsS -o /dev/null --cacert ~/roots.pem --resolve example.org:443:{} https://example.org", first.ip()))?;
+            application::step(&owner, "order", first)?;
         } else {
             provider.enter(&owner.types(&line, "y")?.ended(0).out)?;
         }
@@ -110,7 +111,12 @@ fn five_commands_lead_to_https_and_push_to_deploy() -> Result<()> {
     await_https(&owner, "www.example.org", first)?;
     first.sh("! command -v named")?;
     assert_eq!(owner.succeeds("git status --short")?.out, "");
-    application::deploy(&owner, &provider)?;
+    assert_eq!(
+        first.sh("mariadb -NBe 'SELECT item FROM shop.orders'")?,
+        "tea"
+    );
+    application::step(&owner, "release", first)?;
+    first.sh("! journalctl -u windlass | grep 'alert: '")?;
     a_push_sets_up_a_second_machine(&owner, &provider)
 }
 
@@ -118,12 +124,14 @@ fn a_push_sets_up_a_second_machine(owner: &Owner, provider: &Provider<'_>) -> Re
     let second = owner.lab.node("vps2");
     let _link = rent(owner, second, PACKAGES)?;
     second.sh(BUSY_APT)?;
+    application::step(owner, "accept_roles", second)?;
     let add = format!("windlass node add admin@{}", second.ip());
-    let added = owner.types(&add, "y")?.ended(0);
+    // Yes to the host key, no to the roles.
+    let added = owner.types(&add, r"'y\nn'")?.ended(0);
     assert!(added.out.contains("also run galera and swarm"), "{added}");
     owner.succeeds("git push")?;
     await_https(owner, "example.org", second)?;
-    application::await_shop(owner, second)?;
+    application::step(owner, "has_order", second)?;
     // The CA may now ask this node, which must reach the worker.
     let challenge = format!(
         "curl -sS -o /dev/null -w '%{{http_code}}' -H 'Host: example.org' http://{}/.well-known/acme-challenge/none",

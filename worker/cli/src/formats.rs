@@ -64,6 +64,7 @@ fn prints(command: &ProgramCommand) -> Prints {
         ) => Prints::Value,
         ProgramCommand::Init(_)
         | ProgramCommand::Component(_)
+        | ProgramCommand::App(_)
         | ProgramCommand::Node(_)
         | ProgramCommand::Rebuild(_)
         | ProgramCommand::Run(_)

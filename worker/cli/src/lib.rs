@@ -3,6 +3,7 @@
 //! Internal to Windlass: only what `windlass` re-exports is stable.
 
 mod adopt;
+mod app;
 pub mod args;
 mod candidate;
 pub mod cert;
@@ -31,6 +32,7 @@ mod options;
 mod outdated;
 mod outlook;
 mod output;
+mod overview;
 mod owner_line;
 mod plan;
 mod program;
@@ -147,13 +149,14 @@ fn run_here(
     let output = session.output;
     let exit = match command {
         ProgramCommand::Init(args) => operations::init::run(session, files, &(*args).into()),
+        ProgramCommand::App(command) => return app::run(global, session, files, command),
         ProgramCommand::Node(command) => node::run(session, command),
         ProgramCommand::Drill(args) => drill::run(session, &args),
         ProgramCommand::Import(args) => import::run(session, &args),
         ProgramCommand::Rebuild(args) => rebuild::run(session, files, args),
         ProgramCommand::Resync(args) => recovery::resync(session, &args),
         ProgramCommand::Component(command) => component::run(output, files, &global.repo, &command),
-        ProgramCommand::Run(args) => return operations::task::run(session, &args.into()),
+        ProgramCommand::Run(args) => return task::run(session, global, args),
         ProgramCommand::Doctor { dns_check, .. } if dns_check.dns => {
             doctor_dns::run(session, &dns_check)
         }

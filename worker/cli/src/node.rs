@@ -35,6 +35,9 @@ pub(crate) struct NodeAddArgs {
     /// Its roles besides the mesh's (default: an edge node, if it can be one).
     #[arg(long = "role", value_name = "ROLE", value_delimiter = ',')]
     roles: Vec<Label>,
+    /// Also give it the roles of the other nodes, such as swarm and galera, without asking.
+    #[arg(long)]
+    same_roles: bool,
     /// Its public IPv4 or IPv6 address, instead of all detected ones; may be given twice.
     #[arg(long = "public-address", value_name = "ADDRESS")]
     addresses: Vec<IpAddr>,
@@ -63,6 +66,7 @@ impl From<NodeAddArgs> for NodeAddition {
             name: args.name,
             destination: args.destination,
             roles: args.roles,
+            same_roles: args.same_roles,
             addresses: args.addresses,
             trust: args.trust.into(),
             no_commit: args.no_commit,

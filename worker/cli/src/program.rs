@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use windlass_model::ids::{ComponentName, NodeName};
 
+use super::app::AppCommand;
 use super::args::{AFTER_HELP, EventCommand, RollArgs, TOPIC_COMMAND};
 use super::cert::CertCommand;
 use super::component::ComponentCommand;
@@ -17,6 +18,7 @@ use super::init::InitArgs;
 use super::node::NodeCommand;
 use super::notify::NotifyCommand;
 use super::options::{ConfigArg, Global, ResyncArgs};
+use super::overview;
 use super::rebuild::RebuildArgs;
 use super::remote_worker::args::WorkerCommand;
 use super::secret::SecretCommand;
@@ -239,6 +241,9 @@ pub(super) enum ProgramCommand {
     /// Lists, adds and updates the repository's copies of Windlass' components; see `windlass help updating`.
     #[command(subcommand, display_order = 4)]
     Component(ComponentCommand),
+    /// Adds an application, or releases a new version; see `windlass help app-add`.
+    #[command(subcommand, display_order = 0)]
+    App(AppCommand),
     /// Adds a machine to the cluster, or removes one; see `windlass help machines`.
     #[command(subcommand, display_order = 0)]
     Node(NodeCommand),
@@ -289,7 +294,7 @@ pub fn command_line() -> clap::Command {
     // Completions and usage errors list these last, which is where `mut_subcommand` puts them.
     ["doctor", "worker", "init"]
         .into_iter()
-        .fold(CommandLine::command(), |line, name| {
+        .fold(overview::grouped(CommandLine::command()), |line, name| {
             line.mut_subcommand(name, std::convert::identity)
         })
 }
@@ -316,6 +321,29 @@ mod tests {
             }
             commands.extend(command.get_subcommands().cloned());
         }
+    }
+
+    #[test]
+    fn the_help_lists_every_command_once_on_a_short_line() {
+        let mut program = command_line();
+        let help = program.render_long_help().to_string();
+        let (groups, _) = help.split_once("\nOptions:").unwrap();
+        let lines = || groups.lines().filter(|line| line.starts_with("  "));
+        assert!(lines().all(|line| line.len() <= 72), "{help}");
+        let mut listed: Vec<_> = lines()
+            .filter_map(|line| line.split_whitespace().next())
+            .collect();
+        let visible = program
+            .get_subcommands()
+            .filter(|command| !command.is_hide_set());
+        let mut commands: Vec<_> = visible.map(clap::Command::get_name).collect();
+        listed.sort_unstable();
+        commands.sort_unstable();
+        assert_eq!(listed, commands);
+        assert!(
+            help.contains("--age-identity") && help.contains("Exit codes"),
+            "{help}"
+        );
     }
 
     fn parse(line: &str) -> Option<ProgramCommand> {

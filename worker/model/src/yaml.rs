@@ -39,7 +39,7 @@ pub use tree::locate;
 pub use tree::{locate_key, single_values};
 pub(crate) use typed::ascii_name;
 pub use typed::may_have_password;
-pub(crate) use verbatim::{Written, YamlContent, as_tree};
+pub use verbatim::{Written, YamlContent, as_tree};
 pub use within::within;
 #[cfg(feature = "json-schema")]
 pub(crate) use written::WrittenValues;

@@ -2,6 +2,7 @@
 //!
 //! Internal to Windlass: only what `windlass` re-exports is stable.
 
+pub mod app;
 mod built_in;
 pub mod checkout;
 #[cfg(any(test, feature = "checkout-files"))]

@@ -2,6 +2,8 @@
 //! what a started HAProxy answers.
 
 #[cfg(test)]
+mod app;
+#[cfg(test)]
 mod caa;
 #[cfg(test)]
 mod carriers;

@@ -62,7 +62,9 @@ pub use cluster::{
     Cluster, Drift, OnDivergence, OnFailure, OnNewerCommit, Policy, Unreachable, Wave,
 };
 pub use compose::changes::stack_changes;
+pub use compose::dockerignore::DockerIgnore;
 pub use compose::is_confidential_line;
+pub use compose::syntax as compose_syntax;
 pub use crosscheck::caa_exclusions;
 pub use definition_secrets::SecretRecipe;
 pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placement, Site, Target};

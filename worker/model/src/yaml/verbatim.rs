@@ -12,10 +12,10 @@ use super::tree::{Placed, Tree, range};
 use crate::finding::Finding;
 use crate::snapshot::as_text;
 
-pub(crate) type Written = At<YamlContent>;
+pub type Written = At<YamlContent>;
 
 #[derive(Debug, Clone)]
-pub(crate) enum YamlContent {
+pub enum YamlContent {
     Map(Vec<(At<String>, Written)>),
     List(Vec<Written>),
     Text(String),
@@ -24,7 +24,7 @@ pub(crate) enum YamlContent {
 
 impl YamlContent {
     /// Empty unless it is a map.
-    pub(crate) fn entries(&self) -> &[(At<String>, Written)] {
+    pub fn entries(&self) -> &[(At<String>, Written)] {
         match self {
             Self::Map(entries) => entries,
             _ => &[],
@@ -32,19 +32,19 @@ impl YamlContent {
     }
 
     /// The value of a key; an empty one counts as absent.
-    pub(crate) fn get(&self, key: &str) -> Option<&Written> {
+    pub fn get(&self, key: &str) -> Option<&Written> {
         let (_, value) = self.entries().iter().find(|(name, _)| name.value == key)?;
         (!matches!(value.value, Self::Null)).then_some(value)
     }
 
-    pub(crate) fn text(&self) -> Option<&str> {
+    pub fn text(&self) -> Option<&str> {
         match self {
             Self::Text(text) => Some(text),
             _ => None,
         }
     }
 
-    pub(crate) fn is_map(&self) -> bool {
+    pub fn is_map(&self) -> bool {
         matches!(self, Self::Map(_))
     }
 }
@@ -60,7 +60,7 @@ impl Written {
     }
 }
 
-pub(crate) fn as_tree(file: &str, bytes: &[u8]) -> Result<Written, Box<Finding>> {
+pub fn as_tree(file: &str, bytes: &[u8]) -> Result<Written, Box<Finding>> {
     let bytes = as_text(bytes);
     let text = between_values(text(file, &bytes)?);
     let mut options = options();

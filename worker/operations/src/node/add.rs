@@ -7,16 +7,17 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
-use super::options::{NodeAddition, WORKER_ROLE, roll_step};
+use super::options::{NodeAddition, WORKER_ROLE};
+use crate::app::placement::keep_pinned;
 use crate::checkout::Checkout;
-use crate::setup::change::RepoChange;
+use crate::setup::change::{RepoChange, roll_step};
 use crate::setup::enrol::{NewMachine, NodeChoices};
-use crate::setup::{dns_records, owner_keys};
+use crate::setup::{dns_records, owner_keys, yaml_edit};
 
 /// The public SSH keys of the workers, as `worker install` records them.
 const WORKER_KEYS: &str = "keys/worker.pub";
 /// Roles that follow from the machine, or that one node has for the whole cluster.
-const NOT_SUGGESTED: [&str; 11] = [
+const NOT_SUGGESTED: [&str; 14] = [
     "edge",
     "web",
     "wireguard",
@@ -27,8 +28,12 @@ const NOT_SUGGESTED: [&str; 11] = [
     "backup-store",
     "monitor",
     "interconnect",
+    "vpn-server",
+    "home-dns",
+    "gre",
     WORKER_ROLE,
 ];
+const WITH_QUORUM: [&str; 5] = ["swarm", "galera", "consul", "gluster", "rabbitmq"];
 
 pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
     let mut change = RepoChange::open(session)?;
@@ -46,7 +51,15 @@ pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
         roles: args.roles.iter().map(ToString::to_string).collect(),
         addresses: args.addresses.clone(),
     };
-    let node = machine.enrol(&mut change, &choices)?;
+    let mut node = machine.enrol(&mut change, &choices)?;
+    node.notes.extend(offer_roles(
+        session,
+        &mut change,
+        &before,
+        &node.name,
+        args,
+    )?);
+    node.notes.extend(keep_pinned(&mut change, &before)?);
     change.make_secrets(session)?;
     change.verify(session)?;
     let after = change.model()?;
@@ -87,6 +100,52 @@ pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
     Ok(())
 }
 
+fn common_roles(model: &Model) -> BTreeSet<&str> {
+    let nodes = model.nodes.values().filter(|node| !node.is_leaving());
+    nodes
+        .flat_map(|node| node.roles.iter().map(|role| role.as_str()))
+        .filter(|role| !NOT_SUGGESTED.contains(role) && *role != model.cluster.edge.role.as_str())
+        .collect()
+}
+
+/// Gives the node the other nodes' roles if the owner agrees, and returns what to tell.
+fn offer_roles(
+    session: &Checkout,
+    change: &mut RepoChange,
+    before: &Model,
+    name: &NodeName,
+    args: &NodeAddition,
+) -> Result<Option<Text>> {
+    let roles = common_roles(before);
+    let members = |role: &str| {
+        before
+            .nodes
+            .values()
+            .filter(|node| node.has_role(role))
+            .count()
+    };
+    let makes_pair = WITH_QUORUM.iter().any(|role| members(role) == 1);
+    let caution = if makes_pair {
+        " Two members lose their quorum if one fails, so add a third node too."
+    } else {
+        ""
+    };
+    let listed = Text::list(&roles, usize::MAX).plain();
+    let question = format!("Other nodes also run {listed}.{caution} Give {name} the same roles?");
+    let console = session.console();
+    let agrees = || args.roles.is_empty() && console.is_interactive() && console.confirm(&question);
+    if roles.is_empty() || !(args.same_roles || agrees()) {
+        return Ok(None);
+    }
+    for role in roles {
+        let add = |text: &str| yaml_edit::append(text, &["roles"], &yaml_edit::scalar(role));
+        change.edit(&format!("nodes/{name}.yaml"), add)?;
+    }
+    Ok(Some(Text::from(format!(
+        "{name} also gets {listed}.{caution}"
+    ))))
+}
+
 /// The result, with what to consider before the roll.
 fn added(machine: &NewMachine, model: &Model, name: &NodeName, args: &NodeAddition) -> Message {
     let has_role = |role: &str| {
@@ -95,13 +154,8 @@ fn added(machine: &NewMachine, model: &Model, name: &NodeName, args: &NodeAdditi
             .get(name)
             .is_some_and(|node| node.has_role(role))
     };
-    let suggested: BTreeSet<&str> = model
-        .nodes
-        .values()
-        .filter(|node| args.roles.is_empty() && !node.is_leaving())
-        .flat_map(|node| node.roles.iter().map(|role| role.as_str()))
-        .filter(|role| !has_role(role) && !NOT_SUGGESTED.contains(role))
-        .collect();
+    let mut suggested = common_roles(model);
+    suggested.retain(|role| args.roles.is_empty() && !has_role(role));
     let mut message = Message::new(Level::Fine, format!("Added nodes/{name}.yaml."));
     if let Some(warning) = machine.memory_warning(|role| has_role(role) || suggested.contains(role))
     {

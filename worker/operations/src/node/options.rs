@@ -4,7 +4,6 @@ use std::net::IpAddr;
 
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
-use windlass_report::report::message::Step;
 
 use crate::setup::host_key::HostKeyTrust;
 use crate::setup::login::Destination;
@@ -16,6 +15,8 @@ pub struct NodeAddition {
     pub name: Option<NodeName>,
     pub destination: Destination,
     pub roles: Vec<Label>,
+    /// Also the roles of the other nodes, without asking.
+    pub same_roles: bool,
     pub addresses: Vec<IpAddr>,
     pub trust: HostKeyTrust,
     pub no_commit: bool,
@@ -26,13 +27,4 @@ pub struct NodeRemoval {
     /// The machine no longer exists, so all steps are taken at once.
     pub gone: bool,
     pub no_commit: bool,
-}
-
-/// What follows either command.
-pub(super) fn roll_step(no_commit: bool) -> Step {
-    let verb = if no_commit { "Commit and roll" } else { "Roll" };
-    Step::new(format!(
-        "{verb} it out (without a worker: `windlass roll`):"
-    ))
-    .command("git push")
 }

@@ -12,9 +12,9 @@ use windlass_model::model::{Model, Node};
 use windlass_render::component;
 use windlass_report::report::message::{Level, Message, Step};
 
-use super::options::{NodeRemoval, WORKER_ROLE, roll_step};
+use super::options::{NodeRemoval, WORKER_ROLE};
 use crate::checkout::Checkout;
-use crate::setup::change::RepoChange;
+use crate::setup::change::{RepoChange, roll_step};
 use crate::setup::yaml_edit::{self, scalar};
 use crate::setup::{dns_records, git};
 

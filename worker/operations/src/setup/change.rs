@@ -15,8 +15,9 @@ use windlass_model::encrypted_secrets::{self, path_of, public_path_of};
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::model::{self, Model, Recipient};
 use windlass_model::secrets::SecretText;
-use windlass_model::snapshot::{Snapshot, SnapshotEntry};
+use windlass_model::snapshot::{MAX_DEPTH, MAX_FILES, MAX_TOTAL_BYTES, Snapshot, SnapshotEntry};
 use windlass_report::report::findings::{self, Style};
+use windlass_report::report::message::Step;
 
 use super::wanted_secrets::wanted;
 use super::{git, interruption};
@@ -61,6 +62,25 @@ impl RepoChange {
         self.after.entries.contains_key(path)
     }
 
+    /// The files at or below a path.
+    pub(crate) fn below(&self, path: &str) -> Vec<String> {
+        let all = self.after.entries.keys();
+        all.filter(|file| Path::new(file).starts_with(path))
+            .cloned()
+            .collect()
+    }
+
+    pub(crate) fn put_secret(
+        &mut self,
+        model: &Model,
+        name: &str,
+        secret: &SecretText,
+    ) -> Result<()> {
+        let secret = age::usable(secret.reveal()).with_context(|| name.to_owned())?;
+        self.put(&path_of(name), encrypted(model, &secret)?);
+        Ok(())
+    }
+
     pub(crate) fn text(&self, path: &str) -> Result<String> {
         let bytes = self.after.file(path).with_context(|| {
             format!("there is no {path} here: go to the cluster repository, or give -C")
@@ -92,8 +112,26 @@ impl RepoChange {
         loaded.model.ok_or_else(|| self.refusal(&loaded.findings))
     }
 
+    /// The limits apply while a tree is read, which this one was not.
+    fn refuse_oversize(&self) -> Result<()> {
+        let paths = || self.after.entries.keys();
+        let bytes: usize = paths()
+            .filter_map(|path| self.after.file(path))
+            .map(<[u8]>::len)
+            .sum();
+        ensure!(
+            paths().len() <= MAX_FILES
+                && bytes as u64 <= MAX_TOTAL_BYTES
+                && paths().all(|path| path.split('/').count() <= MAX_DEPTH),
+            "the repository would exceed {MAX_FILES} files, {} MiB or {MAX_DEPTH} levels of folders; an application can be built from its Git URL instead",
+            MAX_TOTAL_BYTES >> 20
+        );
+        Ok(())
+    }
+
     /// Loads and renders the result.
     pub(crate) fn verify(&self, session: &Checkout) -> Result<()> {
+        self.refuse_oversize()?;
         let prepared = session.render_snapshot(Arc::new(self.after.clone()))?;
         if prepared.findings.has_errors() {
             return Err(self.refusal(&prepared.findings));
@@ -150,11 +188,14 @@ impl RepoChange {
 
     /// A commit must not take the owner's unfinished edits along.
     pub(crate) fn refuse_uncommitted(&self) -> Result<()> {
-        let paths = self.paths();
+        self.refuse_uncommitted_in(&self.paths())
+    }
+
+    pub(crate) fn refuse_uncommitted_in(&self, paths: &[&str]) -> Result<()> {
         if paths.is_empty() {
             return Ok(());
         }
-        let edited = git::on_paths(&self.dir, &["status", "--short"], &paths)?;
+        let edited = git::on_paths(&self.dir, &["status", "--short"], paths)?;
         ensure!(
             edited.is_empty(),
             "commit or stash your changes to these files first:\n{edited}"
@@ -285,4 +326,13 @@ fn encrypted(model: &Model, secret: &SecretText) -> Result<Vec<u8>> {
         "a new key needs `secrets.recipients` in cluster.yaml: see `windlass help secrets`"
     );
     Ok(age::seal(secret, &recipients)?)
+}
+
+/// What follows a change.
+pub(crate) fn roll_step(no_commit: bool) -> Step {
+    let verb = if no_commit { "Commit and roll" } else { "Roll" };
+    Step::new(format!(
+        "{verb} it out (without a worker: `windlass roll`):"
+    ))
+    .command("git push")
 }

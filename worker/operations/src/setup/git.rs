@@ -8,7 +8,19 @@ use windlass_adapters::git::checkout;
 
 /// Returns the standard output.
 pub(crate) fn run(dir: &Path, words: &[&str]) -> Result<String> {
+    output(Command::new("git"), dir, words)
+}
+
+/// In another repository than the cluster's, also when a hook has set Git's variables.
+pub(crate) fn elsewhere(dir: &Path, words: &[&str]) -> Result<String> {
     let mut git = Command::new("git");
+    for variable in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"] {
+        git.env_remove(variable);
+    }
+    output(git, dir, words)
+}
+
+fn output(mut git: Command, dir: &Path, words: &[&str]) -> Result<String> {
     let ended = git.arg("-C").arg(dir).args(words).output();
     let ended = ended.context("cannot run `git` (Debian package git)")?;
     let errors = String::from_utf8_lossy(&ended.stderr);
@@ -22,7 +34,13 @@ pub(crate) fn run(dir: &Path, words: &[&str]) -> Result<String> {
 }
 
 pub(super) fn on_paths(dir: &Path, words: &[&str], paths: &[&str]) -> Result<String> {
-    run(dir, &[words, &["--"], paths].concat())
+    // An application's files have names such as `[id].js`.
+    let paths: Vec<String> = paths
+        .iter()
+        .map(|path| format!(":(literal){path}"))
+        .collect();
+    let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
+    run(dir, &[words, &["--"], &paths].concat())
 }
 
 /// Commits these paths alone, whatever else is staged. A failure unstages them.

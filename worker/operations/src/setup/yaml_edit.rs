@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result};
 use serde_json::Value;
 use windlass_model::yaml;
 
-use super::yaml_outline::{ValueSlot, YamlOutline};
+use super::yaml_outline::{ValueSlot, YamlOutline, quoted_length};
 
 pub(crate) fn get(text: &str, path: &[&str]) -> Option<Value> {
     let document = parse(text)?;
@@ -23,6 +23,71 @@ pub(crate) fn set(text: &str, path: &[&str], value: &str) -> Result<String> {
         return Ok(text.to_owned());
     }
     verified(text, path, &intended, with_value(text, path, value))
+}
+
+/// Like `set`, but the other entries of the section may inherit the new value through an anchor.
+pub(crate) fn set_inherited(text: &str, path: [&str; 3], value: &str) -> Result<String> {
+    let [section, _, key] = path;
+    let rest = |text: &str| {
+        let mut document = parse(text)?;
+        let entries = document.get_mut(section)?.as_object_mut()?.values_mut();
+        for entry in entries.filter_map(Value::as_object_mut) {
+            entry.remove(key);
+        }
+        Some(document)
+    };
+    set(text, &path, value).or_else(|error| {
+        let intended = Some(parse_value(value)?);
+        with_value(text, &path, value)
+            .filter(|edited| get(edited, &path) == intended && rest(edited) == rest(text))
+            .ok_or(error)
+    })
+}
+
+/// Adds a map to a section. Each line has one of its keys.
+pub(crate) fn add_map(text: &str, path: [&str; 2], lines: &str) -> Result<String> {
+    let (outline, lines) = (YamlOutline::new(text), Vec::from_iter(lines.lines()));
+    let flow = format!("{{ {} }}", lines.join(", "));
+    let block = outline.find(&path[..1]).map(|section| {
+        let indent = format!("\n{}", "  ".repeat(outline.column(section.value.start)));
+        let entry = format!("{}:{indent}{}", path[1], lines.join(&indent));
+        with_entry(text, &section.value, "", &entry)
+    });
+    verified(text, &path, &parse_value(&flow)?, block).or_else(|_| set(text, &path, &flow))
+}
+
+/// Replaces a single value where it is written. The caller must verify the result.
+pub(crate) fn with_scalar(text: &str, node: &yaml::Written, new: &str) -> Option<String> {
+    let lines = text.split_inclusive('\n');
+    let line: usize = lines
+        .take(node.line.checked_sub(1)? as usize)
+        .map(str::len)
+        .sum();
+    let (column, _) = text[line..]
+        .char_indices()
+        .nth(node.column.checked_sub(1)? as usize)?;
+    let mut rest = &text[line + column..];
+    while rest.starts_with(['&', '!']) {
+        rest = rest.split_once(char::is_whitespace)?.1.trim_start();
+    }
+    let before = &text[..text.len() - rest.len()];
+    let is_quoted = rest.starts_with(['"', '\'']);
+    if !is_quoted {
+        rest = rest.strip_prefix(node.text()?)?;
+    }
+    // Two single quotes stand for one.
+    while rest.starts_with(['"', '\'']) {
+        rest = &rest[quoted_length(rest.as_bytes())?..];
+    }
+    let is_name = new.starts_with(char::is_alphabetic) && !new.ends_with(':');
+    let bare = new.replace([':', '#'], "-");
+    let stays_plain = !is_quoted && is_name && scalar(&bare) == bare;
+    let written = if stays_plain {
+        new.to_owned()
+    } else {
+        scalar(new)
+    };
+    Some([before, &written, rest].concat())
 }
 
 /// Adds an item to a list, unless it is there. A single value becomes a list.

@@ -12,7 +12,7 @@ pub(super) struct YamlOutline<'a> {
 
 /// The place of a value.
 pub(super) struct ValueSlot {
-    /// Just behind its key's colon.
+    /// Just behind its key's colon, or its anchor.
     pub(super) after_key: usize,
     pub(super) value: Range<usize>,
 }
@@ -68,9 +68,15 @@ impl<'a> YamlOutline<'a> {
     pub(super) fn value_of(&self, entry: &Range<usize>, key: &str) -> Option<ValueSlot> {
         let colon = entry.clone().find(|at| self.masked[*at] == b':')?;
         let written = self.text[entry.start..colon].trim_matches([' ', '"', '\'']);
+        let mut value = self.trimmed(colon + 1..entry.end);
+        let after_key = if self.masked[value.clone()].starts_with(b"&") {
+            value.find(|at| self.masked[*at].is_ascii_whitespace())?
+        } else {
+            colon + 1
+        };
         (written == key).then(|| ValueSlot {
-            after_key: colon + 1,
-            value: self.trimmed(colon + 1..entry.end),
+            after_key,
+            value: self.trimmed(after_key..entry.end),
         })
     }
 
@@ -151,7 +157,7 @@ impl<'a> YamlOutline<'a> {
 }
 
 /// The length of the quoted text that a line starts with, if it ends there.
-fn quoted_length(line: &[u8]) -> Option<usize> {
+pub(super) fn quoted_length(line: &[u8]) -> Option<usize> {
     let quote = *line.first()?;
     let mut at = 1;
     while *line.get(at)? != quote {

@@ -21,6 +21,8 @@ pub use text::is_confidential_line;
 
 mod addresses;
 mod backups;
+mod build;
+mod build_context;
 pub(super) mod changes;
 mod closed_ports;
 mod collisions;
@@ -28,6 +30,7 @@ mod data_folders;
 mod databases;
 mod dependencies;
 mod deploy;
+pub(super) mod dockerignore;
 mod document;
 mod dotenv;
 mod environment;
@@ -44,11 +47,13 @@ mod placement;
 mod ports;
 mod process;
 mod reader;
+mod replacement;
 mod schedule;
 mod servers;
 mod sites;
 mod stack;
 mod start_order;
+pub mod syntax;
 mod text;
 mod units;
 mod unset;
@@ -65,6 +70,7 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
         let nodes = placement::component_nodes(model, snapshot, schema);
         let backed_up = placement::component_nodes(model, snapshot, backups::COMPONENT);
         let runs_late_jobs = folder::has_feature(snapshot, schema, "late_jobs");
+        let (can_build, mut packed) = (folder::has_feature(snapshot, schema, "builds"), 0);
         findings.extend(folder::strays(snapshot, kind));
         for name in names(snapshot, kind, findings) {
             let folder = format!("{kind}/{name}");
@@ -79,8 +85,10 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
                 file: &file,
                 known_secrets: &known,
                 runs_late_jobs,
+                can_build,
                 state: Collected::default(),
             };
+            reader.state.packed = packed;
             if nodes.is_empty() {
                 let finding = Finding::warning(codes::STACK_PLACEMENT, "no node runs this stack");
                 let hint = "give nodes the role that `on` of the component for stacks names";
@@ -91,11 +99,9 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
                 backups::check(&mut reader, stack, &backed_up);
             }
             let mut state = reader.state;
-            if state
-                .findings
-                .iter()
-                .any(|it| it.severity == Severity::Error)
-            {
+            packed = state.packed;
+            let is_error = |finding: &Finding| finding.severity == Severity::Error;
+            if state.findings.iter().any(is_error) {
                 broken.insert(name);
             }
             findings.extend(std::mem::take(&mut state.findings));
@@ -105,12 +111,42 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
             stacks.extend(stack);
         }
     }
+    accept_source_folders(&stacks, findings);
     databases::check_exclusive(&stacks, findings);
     host_names::check(&stacks, findings);
     forwards::resolve(snapshot, model, &stacks, &broken, findings);
     collisions::check(model, &stacks, findings);
     sites::resolve(model, &stacks, &broken, findings);
     closed_ports::check(snapshot, model, &stacks, findings);
+}
+
+/// Withdraws the warning that nothing reads a top-level folder, if a build does.
+fn accept_source_folders(stacks: &[Stack], findings: &mut Findings) {
+    let top = |path: &str| path.split('/').next().map(str::to_owned);
+    let mut read = BTreeSet::new();
+    for stack in stacks {
+        let folders = stack
+            .builds
+            .values()
+            .filter_map(|build| build.settings.folder.as_deref());
+        read.extend(
+            folders
+                .map(top)
+                .filter(|folder| *folder != top(&stack.file)),
+        );
+    }
+    let is_withdrawn = |finding: &Finding| {
+        finding.code == codes::UNKNOWN_FILE
+            && finding.severity == Severity::Warning
+            && finding
+                .at
+                .as_ref()
+                .is_some_and(|at| read.contains(&top(&at.file)))
+    };
+    *findings = std::mem::take(findings)
+        .into_iter()
+        .filter(|finding| !is_withdrawn(finding))
+        .collect();
 }
 
 /// The kind of the stacks, and the path of its schema.

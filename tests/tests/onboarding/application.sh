@@ -1,0 +1,39 @@
+#!/bin/bash
+# application.sh STEP EDGE: uses the guide's shop from the owner's checkout.
+set -Eeuo pipefail
+trap 'echo "failed in line $LINENO: $BASH_COMMAND" >&2' ERR
+edge=$2
+
+visit() { curl -fsS -m 20 --cacert ~/roots.pem --resolve "shop.example.org:443:$edge" "https://shop.example.org$1" "${@:2}"; }
+
+order() {
+    visit / | grep 'Release 1 on vps1'
+    visit /orders/first -d item=tea | grep 'Thank you'
+    has_order
+}
+
+has_order() { visit / | grep '1 order so far'; }
+
+release() {
+    cp -r stacks/shop/app ~/shop
+    sed -i s/RELEASE=1/RELEASE=2/ ~/shop/Dockerfile
+    windlass app release shop ~/shop --push --wait
+    visit / | grep 'Release 2 on vps1'
+    has_order
+}
+
+# In a copy of the checkout, which is never pushed. EDGE is not yet a node.
+accept_roles() {
+    cp -r . ~/copy
+    cd ~/copy
+    windlass app add wiki:1 --host wiki.example.org --port 80 --volume pages:/pages
+    echo y | script --quiet --return --command "windlass node add admin@$edge --accept-host-key" /dev/null
+    grep 'roles:.*galera, swarm' nodes/vps2.yaml
+    grep 'x-node: vps1' stacks/wiki/compose.yaml
+    if grep x-node stacks/shop/compose.yaml; then false; fi
+    git reset -q --hard HEAD~
+    windlass node add "admin@$edge" --accept-host-key --same-roles
+    grep 'roles:.*galera, swarm' nodes/vps2.yaml
+}
+
+"$1"

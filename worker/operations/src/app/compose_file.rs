@@ -1,0 +1,277 @@
+//! A Compose file that is being edited. A value is replaced where it is written, so an anchor keeps
+//! serving all its aliases.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, Result, anyhow, ensure};
+use windlass_model::model::compose_syntax::expanded;
+use windlass_model::yaml::{Written, YamlContent, as_tree};
+
+use super::image;
+use crate::setup::yaml_edit::{self, scalar};
+
+pub(super) struct ComposeFile {
+    /// For messages.
+    pub(super) path: String,
+    pub(super) text: String,
+    pub(super) tree: Written,
+    /// Those of `.env` that are no secrets.
+    pub(super) variables: BTreeMap<String, String>,
+}
+
+impl ComposeFile {
+    pub(super) fn parse(path: &str, text: String) -> Result<Self> {
+        let file = Self {
+            path: path.to_owned(),
+            tree: tree_of(path, &text)?,
+            text,
+            variables: BTreeMap::new(),
+        };
+        ensure!(!file.services().is_empty(), "{path} has no `services`");
+        Ok(file)
+    }
+
+    pub(super) fn place(&self, node: &Written) -> String {
+        format!("{}:{}", self.path, node.line)
+    }
+
+    pub(super) fn section(&self, key: &str) -> Vec<(String, Written)> {
+        let entries = self.tree.get(key).into_iter().flat_map(|map| map.entries());
+        entries
+            .map(|(name, node)| (name.value.clone(), node.clone()))
+            .collect()
+    }
+
+    /// Without those that a profile switches off.
+    pub(super) fn services(&self) -> Vec<(String, Written)> {
+        let active = self.variables.get("COMPOSE_PROFILES");
+        let is_active = |profile: &Written| {
+            let mut names = active.iter().flat_map(|list| list.split(','));
+            names.any(|name| name == "*" || profile.text() == Some(name.trim()))
+        };
+        let mut services = self.section("services");
+        services.retain(|(_, service)| {
+            let profiles = items(service, "profiles");
+            profiles.is_empty() || profiles.iter().any(is_active)
+        });
+        services
+    }
+
+    pub(super) fn service(&self, name: &str) -> Result<Written> {
+        let found = self.tree.get("services").and_then(|all| all.get(name));
+        found
+            .cloned()
+            .with_context(|| format!("{} has no service {name}", self.path))
+    }
+
+    pub(super) fn value(&self, node: &Written) -> Option<String> {
+        expanded(node.text()?, &self.variables)
+    }
+
+    pub(super) fn field(&self, map: &Written, key: &str) -> Option<String> {
+        self.value(map.get(key)?)
+    }
+
+    /// The build context or the image.
+    pub(super) fn origin(&self, service: &Written) -> Option<String> {
+        if !is_built(service) {
+            return self.field(service, "image");
+        }
+        context(service).map_or_else(|| Some(".".to_owned()), |node| self.value(node))
+    }
+
+    /// The services that run the owner's application: all with the origin of the one that is named,
+    /// or else with the only origin that is built or is not a database or proxy.
+    pub(super) fn application(&self, named: Option<&str>) -> Result<Vec<(String, Written)>> {
+        let mut services = self.services();
+        services.retain(|(_, service)| is_built(service) || service.get("image").is_some());
+        if let Some(name) = named {
+            let origin = self.origin(&self.service(name)?);
+            services.retain(|(_, service)| self.origin(service) == origin);
+            services.sort_by_key(|(other, _)| other != name);
+        } else {
+            prefer(&mut services, |(_, service)| is_built(service));
+            prefer(&mut services, |(_, service)| {
+                !image::is_companion(&self.origin(service).unwrap_or_default())
+            });
+            services.sort_by_key(|(_, service)| items(service, "ports").is_empty());
+        }
+        let (_, first) = services
+            .first()
+            .context("give a --service that has `image` or `build`")?;
+        let names: Vec<&str> = services.iter().map(|(name, _)| name.as_str()).collect();
+        let mut origins = services.iter().map(|(_, service)| self.origin(service));
+        ensure!(
+            origins.all(|origin| origin == self.origin(first)),
+            "the services have different images: give --service with one of {}",
+            names.join(", ")
+        );
+        Ok(services)
+    }
+
+    pub(super) fn edit(&mut self, edit: impl FnOnce(&str) -> Result<String>) -> Result<()> {
+        self.text = edit(&self.text).with_context(|| self.path.clone())?;
+        self.tree = tree_of(&self.path, &self.text)?;
+        Ok(())
+    }
+
+    /// Services that inherit the key from this one change with it.
+    pub(super) fn set(&mut self, service: &str, key: &str, value: &str) -> Result<()> {
+        self.edit(|text| yaml_edit::set_inherited(text, ["services", service, key], value))
+    }
+
+    pub(super) fn append(&mut self, service: &str, key: &str, item: &str) -> Result<()> {
+        let path = ["services", service, key];
+        // A list that is shared through an anchor must be written anew.
+        self.edit(|text| yaml_edit::append(text, &path, item))
+            .or_else(|_| {
+                let old = self.service(service)?;
+                let old = items(&old, key).iter().map(flow);
+                self.set(service, key, &list(old.chain([item.to_owned()])))
+            })
+    }
+
+    /// Gives single values of the present tree a new text.
+    pub(super) fn replace(&mut self, mut changes: Vec<(Written, String)>) -> Result<()> {
+        let position = |node: &Written| (node.line, node.column);
+        changes.retain(|(node, new)| node.text() != Some(new));
+        changes.sort_by_key(|(node, _)| position(node));
+        changes.dedup_by_key(|(node, _)| position(node));
+        // From the end, so that the remaining positions stay valid.
+        for (node, new) in changes.iter().rev() {
+            let intended = leaves(&self.tree, &[]).into_iter().map(|leaf| {
+                let is_changed = position(leaf) == position(node);
+                if is_changed {
+                    Some(new.as_str())
+                } else {
+                    leaf.text()
+                }
+            });
+            let intended: Vec<_> = intended.collect();
+            let is_intended = |text: &String| {
+                tree_of(&self.path, text).is_ok_and(|tree| {
+                    let found = leaves(&tree, &[]).into_iter().map(|leaf| leaf.text());
+                    found.eq(intended.iter().copied())
+                })
+            };
+            let edited = yaml_edit::with_scalar(&self.text, node, new).filter(is_intended);
+            let edited = edited.with_context(|| {
+                let place = self.place(node);
+                format!("{place}: this value cannot be edited safely: write it on one line, or move it to .env")
+            })?;
+            self.edit(|_| Ok(edited))?;
+        }
+        Ok(())
+    }
+}
+
+fn tree_of(path: &str, text: &str) -> Result<Written> {
+    as_tree(path, text.as_bytes()).map_err(|finding| {
+        let line = finding.at.as_ref().map_or(1, |at| at.line.max(1));
+        anyhow!("{path}:{line}: {}", finding.message)
+    })
+}
+
+/// Keeps the candidates that fit, unless none does.
+pub(super) fn prefer<T>(candidates: &mut Vec<T>, fits: impl Fn(&T) -> bool) {
+    if candidates.iter().any(&fits) {
+        candidates.retain(fits);
+    }
+}
+
+pub(super) fn items<'n>(map: &'n Written, key: &str) -> &'n [Written] {
+    map.get(key).map_or(&[], |node| match &node.value {
+        YamlContent::List(items) => items,
+        _ => std::slice::from_ref(node),
+    })
+}
+
+/// The value of a key in the long form, or the short form itself.
+pub(super) fn short_or<'n>(node: &'n Written, key: &str) -> Option<&'n Written> {
+    if node.is_map() {
+        node.get(key)
+    } else {
+        Some(node)
+    }
+}
+
+pub(super) fn context(service: &Written) -> Option<&Written> {
+    short_or(service.get("build")?, "context")
+}
+
+pub(super) fn is_built(service: &Written) -> bool {
+    let policy = service.get("pull_policy").and_then(|policy| policy.text());
+    service.get("build").is_some() && (service.get("image").is_none() || policy == Some("build"))
+}
+
+/// All single values, except those below these keys.
+pub(super) fn leaves<'n>(node: &'n Written, skipped: &[&str]) -> Vec<&'n Written> {
+    match &node.value {
+        YamlContent::Map(entries) => entries
+            .iter()
+            .filter(|(key, _)| !skipped.contains(&key.as_str()))
+            .flat_map(|(_, value)| leaves(value, skipped))
+            .collect(),
+        YamlContent::List(items) => items
+            .iter()
+            .flat_map(|item| leaves(item, skipped))
+            .collect(),
+        _ => vec![node],
+    }
+}
+
+/// As one line of YAML.
+pub(super) fn flow(node: &Written) -> String {
+    match &node.value {
+        YamlContent::Map(entries) => map(entries
+            .iter()
+            .map(|(key, value)| (key.as_str(), flow(value)))),
+        YamlContent::List(items) => list(items.iter().map(flow)),
+        YamlContent::Text(text) => scalar(text),
+        YamlContent::Null => "null".to_owned(),
+    }
+}
+
+pub(super) fn list(items: impl Iterator<Item = String>) -> String {
+    format!("[{}]", Vec::from_iter(items).join(", "))
+}
+
+pub(super) fn map<'k>(entries: impl Iterator<Item = (&'k str, String)>) -> String {
+    let entries = entries.map(|(key, value)| format!("{}: {value}", scalar(key)));
+    format!("{{ {} }}", Vec::from_iter(entries).join(", "))
+}
+
+/// Protects a text from interpolation.
+pub(super) fn literal(text: &str) -> String {
+    text.replace('$', "$$")
+}
+
+/// An entry of `environment`, in a map or a list.
+pub(super) struct EnvironmentEntry<'n> {
+    pub(super) name: &'n str,
+    pub(super) value: Option<&'n str>,
+    node: &'n Written,
+}
+
+impl<'n> EnvironmentEntry<'n> {
+    pub(super) fn all(service: &'n Written) -> Vec<Self> {
+        let of_map = items(service, "environment")
+            .iter()
+            .flat_map(|map| map.entries());
+        let of_map = of_map.map(|(name, node)| (name.as_str(), node.text(), node));
+        let of_list = items(service, "environment").iter().filter_map(|node| {
+            let mut parts = node.text()?.splitn(2, '=');
+            Some((parts.next()?, parts.next(), node))
+        });
+        of_map
+            .chain(of_list)
+            .map(|(name, value, node)| Self { name, value, node })
+            .collect()
+    }
+
+    /// For `ComposeFile::replace`. `None` for a name alone.
+    pub(super) fn changed_to(&self, value: &str) -> Option<(Written, String)> {
+        let before = self.node.text()?.strip_suffix(self.value?)?;
+        Some((self.node.clone(), format!("{before}{value}")))
+    }
+}

@@ -1,0 +1,142 @@
+//! Decides which of an application's values become secrets. Git never forgets, so a value of an env
+//! file stays readable only if it is evidently harmless, or cannot be a secret where it is used.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Result, ensure};
+use windlass_model::model::compose_syntax::{
+    expanded, first_assignment, is_password, variables_in,
+};
+use windlass_model::secrets::SecretText;
+
+use super::env_file::EnvFile;
+
+/// The last words of names.
+const HARMLESS: &str = "BACKEND CONCURRENCY CONNECTION DATABASE DB DEBUG DIR DOMAIN DRIVER EMAIL ENGINE ENV \
+    ENVIRONMENT FILE FROM GID HOST HOSTNAME HOSTS LANG LEVEL LOCALE MODE MODULE NAME ORIGINS PATH PGDATA PGID \
+    PORT PROFILES PUID REGION SIZE TAG TIMEOUT TIMEZONE TYPE TZ UID URI URL USER USERNAME VERSION WORKERS";
+const SWITCHES: [&str; 9] = ["", "0", "1", "true", "false", "yes", "no", "on", "off"];
+/// Leaves room for a number.
+const LONGEST_NAME: usize = 56;
+
+/// The new secrets of one stack.
+pub(super) struct StackSecrets {
+    pub(super) stack: String,
+    /// Those of the repository, which are never replaced.
+    pub(super) existing: BTreeSet<String>,
+    pub(super) values: BTreeMap<String, SecretText>,
+}
+
+impl StackSecrets {
+    /// Secrets are shared by the cluster, so the name begins with the stack's.
+    pub(super) fn name_for(&self, variable: &str) -> String {
+        let lead = if self.stack.starts_with(char::is_numeric) {
+            "_"
+        } else {
+            ""
+        };
+        let name = format!("{lead}{}_{variable}", self.stack).to_ascii_lowercase();
+        let mut name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+        name.truncate(LONGEST_NAME);
+        name
+    }
+
+    /// Returns the secret's name.
+    pub(super) fn store(&mut self, variable: &str, value: &str) -> String {
+        let first = self.name_for(variable);
+        let (mut name, mut number) = (first.clone(), 1);
+        while self.existing.contains(&name)
+            || self
+                .values
+                .get(&name)
+                .is_some_and(|other| other.reveal() != value)
+        {
+            number += 1;
+            name = format!("{first}_{number}");
+        }
+        self.values.insert(name.clone(), SecretText::new(value));
+        name
+    }
+
+    /// Returns what to write in the value's place. A secret does not keep line ends at its end.
+    pub(super) fn reference(&mut self, variable: &str, value: &str) -> String {
+        let (value, end) = value.split_at(value.trim_end_matches(['\n', '\r']).len());
+        format!("${{{}}}{end}", self.store(variable, value))
+    }
+
+    /// For a value that the owner has written openly: a reference, if it is a literal password.
+    pub(super) fn if_password(&mut self, name: &str, value: &str) -> Option<String> {
+        let is_literal = variables_in(value).next().is_none();
+        let value = value.replace("$$", "$");
+        (is_literal && is_password(name, &value)).then(|| self.reference(name, &value))
+    }
+
+    /// `structural`: the variables that are used where no secret can be, such as in `image`.
+    pub(super) fn seal(
+        &mut self,
+        path: &str,
+        file: &mut EnvFile,
+        structural: &BTreeSet<String>,
+    ) -> Result<()> {
+        for entry in &mut file.entries {
+            let Some((name, value)) = entry.assignment.clone() else {
+                entry.text = without_old_secret(&entry.text);
+                continue;
+            };
+            let blanks = variables_in(&value).map(|used| (used.to_owned(), String::new()));
+            let blanks = BTreeMap::from_iter(blanks);
+            let written = expanded(&value.replace(":?", "?"), &blanks);
+            if blanks.is_empty() {
+                let value = value.replace("$$", "$");
+                let may_stay = structural.contains(&name) || is_harmless(&name, &value);
+                if is_password(&name, &value) || !may_stay {
+                    entry.set(&name, &self.reference(&name, &value));
+                }
+            } else {
+                ensure!(
+                    written
+                        .is_some_and(|text| !is_password(&name, text.trim()) && !has_token(&text)),
+                    "{path}:{}: {name} mixes a secret with variables. Put the value in single quotes if \
+                     its `$` is literal, or give the secret a variable of its own",
+                    entry.line
+                );
+            }
+        }
+        Ok(())
+    }
+}
+
+fn is_harmless(name: &str, value: &str) -> bool {
+    let last = name.rsplit('_').next().unwrap_or(name).to_ascii_uppercase();
+    let has_harmless_name = HARMLESS.split(' ').any(|word| word == last);
+    let may_have_login = value.contains(['=', '?']) || value.contains('@') && value.contains(':');
+    let is_hook = name.to_ascii_uppercase().contains("HOOK");
+    SWITCHES.contains(&value.trim().to_ascii_lowercase().as_str())
+        || has_harmless_name && !may_have_login && !is_hook && !has_token(value)
+}
+
+/// Whether it has a long run of characters that is no word.
+fn has_token(value: &str) -> bool {
+    let mut runs = value.split(|c: char| !c.is_ascii_alphanumeric());
+    runs.any(|run| run.len() >= 24 || run.len() >= 12 && run.contains(char::is_numeric))
+}
+
+/// A password that was commented out may still be valid.
+fn without_old_secret(comment: &str) -> String {
+    let Some((before, _)) = comment.split_once('=') else {
+        let is_secret = has_token(comment) && !comment.contains("://") || is_password("", comment);
+        return if is_secret && comment.contains('#') {
+            "#"
+        } else {
+            comment
+        }
+        .to_owned();
+    };
+    let start = before.trim_end().rfind([' ', '#']).map_or(0, |at| at + 1);
+    match first_assignment(&comment[start..]) {
+        Some((name, Some(value))) if is_harmless(name, &value) => comment.to_owned(),
+        _ if !before.contains(char::is_alphanumeric) => comment.to_owned(),
+        _ if has_token(before) || is_password("", before) => "#".to_owned(),
+        _ => format!("{before}="),
+    }
+}

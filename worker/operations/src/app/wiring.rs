@@ -1,0 +1,221 @@
+//! Writes the options of `app add` into a Compose file: a new one, or the owner's.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+use anyhow::{Context as _, Result, ensure};
+use windlass_model::yaml::Written;
+use windlass_report::report::message::Text;
+
+use super::compose_file::{ComposeFile, flow, items, list, literal, map};
+use super::draft::StackDraft;
+use super::image::{self, BuildStage};
+use super::options::AppDatabase;
+use super::source::label;
+use crate::setup::yaml_edit::{self, scalar};
+
+/// What a migration takes over from the application's service.
+const MIGRATION_KEYS: &str = "build configs depends_on entrypoint env_file environment extra_hosts image \
+                              networks pull_policy secrets user volumes working_dir";
+const COMPLETED: &str = "service_completed_successfully";
+
+/// A new file. `origin` is its line with `image` or `build`.
+pub(super) fn generate(
+    draft: &mut StackDraft<'_>,
+    origin: &str,
+    stage: BuildStage,
+) -> Result<ComposeFile> {
+    let mut volumes = draft.args.volumes.clone();
+    for path in &stage.volumes {
+        let path = path.trim_end_matches('/');
+        if !volumes.iter().any(|(_, mounted)| mounted == path) && path != "/tmp" {
+            volumes.extend(label(path).map(|name| (name, path.to_owned())));
+        }
+    }
+    let mut text =
+        format!("# `windlass help compose` explains the keys.\nx-app: &app\n  {origin}\n");
+    if !draft.settings.is_empty() {
+        text += "  environment:\n";
+    }
+    for (name, value) in &draft.settings {
+        writeln!(text, "    {}: {}", scalar(name), scalar(value))?;
+    }
+    if !volumes.is_empty() {
+        let mounts = volumes
+            .iter()
+            .map(|(name, path)| mount(name.as_str(), path));
+        writeln!(text, "  volumes: {}", list(mounts))?;
+    }
+    text += "services:\n";
+    let web = draft.args.service.as_deref().unwrap_or("web");
+    if let Some(line) = &draft.args.migrate {
+        writeln!(
+            text,
+            "  migrate:\n    <<: *app\n    command: {}",
+            command(line)
+        )?;
+    }
+    writeln!(text, "  {}:\n    <<: *app", scalar(web))?;
+    let mut compose = ComposeFile::parse(&format!("stacks/{}/compose.yaml", draft.name), text)?;
+    if draft.args.migrate.is_some() {
+        depend(&mut compose, web, "migrate", COMPLETED)?;
+    }
+    for (name, _) in &volumes {
+        declare_volume(&mut compose, name.as_str())?;
+    }
+    draft.exposed.insert(web.to_owned(), stage.tcp_ports);
+    Ok(compose)
+}
+
+/// Adds volumes and a migration to the owner's file.
+pub(super) fn extend(draft: &StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
+    let named = draft.args.service.as_deref();
+    for (name, path) in &draft.args.volumes {
+        for (service, _) in compose.application(named)? {
+            compose.append(&service, "volumes", &mount(name.as_str(), path))?;
+        }
+        declare_volume(compose, name.as_str())?;
+    }
+    let Some(line) = &draft.args.migrate else {
+        return Ok(());
+    };
+    ensure!(
+        compose.service("migrate").is_err(),
+        "{} already has a service migrate: omit --migrate",
+        compose.path
+    );
+    let services = compose.application(named)?;
+    // The job cannot wait for services that wait for it, so it copies one that needs none of them.
+    let is_independent = |service: &Written| {
+        let needed = dependencies(service);
+        !services
+            .iter()
+            .any(|(name, _)| needed.iter().any(|(other, _)| other == name))
+    };
+    let model = services.iter().find(|(_, service)| is_independent(service));
+    let keys = model.iter().flat_map(|(_, service)| service.entries());
+    let mut job = String::new();
+    for (key, value) in
+        keys.filter(|(key, _)| MIGRATION_KEYS.split(' ').any(|taken| taken == key.as_str()))
+    {
+        writeln!(job, "{key}: {}", flow(value))?;
+    }
+    writeln!(job, "command: {}", command(line))?;
+    compose.edit(|text| yaml_edit::add_map(text, ["services", "migrate"], &job))?;
+    services
+        .iter()
+        .try_for_each(|(name, _)| depend(compose, name, "migrate", COMPLETED))
+}
+
+/// Adds the database and the secrets that must be declared.
+pub(super) fn connect(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
+    if let Some(kind) = draft.args.database {
+        ensure!(
+            compose.service("db").is_err(),
+            "{} already has a service db: omit --database, or remove the service",
+            compose.path
+        );
+        match kind {
+            AppDatabase::MariaDb => {
+                compose.edit(|text| yaml_edit::set(text, &["x-database"], &scalar(&draft.name)))?
+            }
+            AppDatabase::Postgres => add_postgres(draft, compose)?,
+        }
+        draft.notes.push(Text::from(
+            "The application finds its database in DATABASE_URL.",
+        ));
+    }
+    for secret in &draft.generated {
+        compose.edit(|text| yaml_edit::append(text, &["x-secrets"], secret))?;
+    }
+    for (id, secret) in &draft.git_secrets {
+        let stored = format!("{{ external: true, name: {secret} }}");
+        compose.edit(|text| yaml_edit::set(text, &["secrets", id], &stored))?;
+    }
+    Ok(())
+}
+
+fn add_postgres(draft: &StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
+    let mut networks = BTreeSet::new();
+    for (name, service) in compose.application(draft.args.service.as_deref())? {
+        depend(compose, &name, "db", "service_healthy")?;
+        let first = items(&service, "networks").first().and_then(|node| {
+            node.text()
+                .or_else(|| Some(node.entries().first()?.0.as_str()))
+        });
+        networks.insert(scalar(first.unwrap_or("default")));
+    }
+    let (user, secret) = (scalar(&draft.name), draft.secrets.name_for("db"));
+    // During its first start the server listens only on its socket.
+    let service = format!(
+        "image: \"postgres:17\"
+environment: {{ POSTGRES_USER: {user}, POSTGRES_PASSWORD: \"${{{secret}}}\" }}
+healthcheck: {{ test: [CMD, pg_isready, -h, 127.0.0.1, -U, {user}], interval: 5s, start_period: 60s }}
+networks: {}
+volumes: [\"postgres:/var/lib/postgresql/data\"]",
+        list(networks.into_iter())
+    );
+    compose.edit(|text| yaml_edit::add_map(text, ["services", "db"], &service))?;
+    declare_volume(compose, "postgres")
+}
+
+/// The registry that `--registry-user` is for.
+pub(super) fn registry(draft: &StackDraft<'_>, compose: &ComposeFile) -> Result<String> {
+    let services = compose.application(draft.args.service.as_deref())?;
+    let image = services
+        .iter()
+        .find_map(|(_, service)| compose.field(service, "image"));
+    let image = image.context("--registry-user needs an image, but the application is built")?;
+    Ok(image::registry(&image).to_owned())
+}
+
+/// Compose runs no shell, which `a && b` needs. Other commands must work in images without one.
+fn command(line: &str) -> String {
+    let written = scalar(&literal(line));
+    let program = line.split(' ').next().unwrap_or(line);
+    if line.contains(['&', ';', '|', '$', '<', '>', '*', '`', '\n']) || program.contains('=') {
+        return format!("[sh, -c, {written}]");
+    }
+    written
+}
+
+fn mount(name: &str, path: &str) -> String {
+    scalar(&literal(&format!("{name}:{path}")))
+}
+
+fn declare_volume(compose: &mut ComposeFile, name: &str) -> Result<()> {
+    if compose
+        .section("volumes")
+        .iter()
+        .any(|(other, _)| other == name)
+    {
+        return Ok(());
+    }
+    compose.edit(|text| yaml_edit::set(text, &["volumes", name], "{}"))
+}
+
+/// `depends_on` in its long form.
+fn dependencies(service: &Written) -> Vec<(&str, String)> {
+    let mut all = Vec::new();
+    for item in items(service, "depends_on") {
+        all.extend(
+            item.text()
+                .map(|name| (name, "{ condition: service_started }".to_owned())),
+        );
+        all.extend(
+            item.entries()
+                .iter()
+                .map(|(name, how)| (name.as_str(), flow(how))),
+        );
+    }
+    all
+}
+
+fn depend(compose: &mut ComposeFile, name: &str, on: &str, condition: &str) -> Result<()> {
+    let service = compose.service(name)?;
+    let others = dependencies(&service)
+        .into_iter()
+        .filter(|(other, _)| *other != on);
+    let all = others.chain([(on, format!("{{ condition: {condition} }}"))]);
+    compose.set(name, "depends_on", &map(all))
+}

@@ -1,0 +1,36 @@
+//! `windlass app` on the files that owners bring. The cases are in app.sh.
+
+use std::process::Command;
+
+fn run(group: &str) {
+    let home = tempfile::tempdir().unwrap();
+    let status = Command::new("bash")
+        .arg(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/definitions/app.sh"
+        ))
+        .args([env!("CARGO_BIN_EXE_windlass"), group])
+        .current_dir(home.path())
+        .status();
+    assert!(status.unwrap().success());
+}
+
+#[test]
+fn images_folders_and_git_urls_become_applications() {
+    run("source");
+}
+
+#[test]
+fn compose_files_keep_their_comments_and_lose_their_passwords() {
+    run("compose");
+}
+
+#[test]
+fn a_refusal_changes_nothing() {
+    run("refusal");
+}
+
+#[test]
+fn a_release_changes_only_the_application() {
+    run("release");
+}
