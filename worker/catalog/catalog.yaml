@@ -21,7 +21,7 @@ examples:
   stack: [
     backup-store, backups, base, bind-primary, bind-secondary, consul, consul-dns, container-firewall, databases, db-proxy, fail2ban,
     firewall, galera, gluster, gre, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
-    registry-trust, sshd, stacks, swarm, tinc, windlass-worker, xinetd,
+    registry-trust, sshd, stacks, swarm, tinc, upgrades, windlass-worker, xinetd,
     ]
 
 # `add` also brings these, beside those in the component's `after`.
@@ -284,3 +284,21 @@ fixes:
     kind: other
     problem: small or distant servers keep electing new leaders
     action: The Consul servers restart one at a time.
+  - id: connections-to-old-containers
+    components: [haproxy]
+    after: "0.3.0"
+    kind: other
+    problem: open connections keep requests with a container that is being replaced
+  - id: release-downtime
+    components: [stacks]
+    after: "0.3.0"
+    kind: other
+    problem: an application on one node is down during each release
+    action: >-
+      Update haproxy too. New containers now start beside the old ones. If a service must never run
+      twice, see "Services that stop first" in `windlass help applications`.
+  - id: idle-check-traffic
+    components: [haproxy, db-proxy]
+    after: "0.3.0"
+    kind: other
+    problem: health checks between idle nodes use much of a small server's traffic allowance

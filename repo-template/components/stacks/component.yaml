@@ -11,6 +11,10 @@ vars:
   drain: 30s
   notice: 5s
   keep: 2
+  builders: []
+  build_memory: 0
+  build_cache: 2G
+  build_reserve: 1G
 
 var_types:
   deadline: { description: The time in which a new container must be healthy unless it is recovering its data., type: duration, unit: s, min: 5s, max: 20m }
@@ -27,11 +31,19 @@ var_types:
     unit: s
     max: 1m
   keep: { description: How many earlier releases of each stack keep their images on the nodes., type: integer, min: 1, max: 20 }
+  builders:
+    description: The nodes that build images, in order of preference. Otherwise the first of a service's nodes builds.
+    list: { type: text, example: vps3 }
+  build_memory: { description: 'The memory for the steps of a build; with 0, three quarters of what is available.', type: size, unit: B }
+  build_cache: { description: Docker's build cache is trimmed to this size after each build., type: size, unit: B }
+  build_reserve: { description: The disk space that builds and copies of their images leave free., type: size, unit: B }
 
 secrets: [stacks.*, registries.password, offers.registries.secret]
 
 offers:
   ports:
+    # Nodes copy built images from each other.
+    - { when: nodes | length > 1, port: 2378 }
     - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
       when: node.name in service.value.nodes
       port: "{{ port.published }}/{{ port.protocol }}"
@@ -40,6 +52,11 @@ offers:
   database_clients:
     - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
       when: node.name in service.value.nodes and stack.value.database | default(value="")
+      port: "{{ port.published }}/{{ port.protocol }}"
+  # For haproxy: an open connection would keep requests with the old container.
+  switched_ports:
+    - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
+      when: node.name in service.value.nodes and stack.value.replacement[service.key] | default(value="") == "beside"
       port: "{{ port.published }}/{{ port.protocol }}"
   shows:
     - each: stack in definitions.stacks
@@ -62,12 +79,20 @@ offers:
       value: "{{ service.value.image }}"
   cautions:
     - each: [stack in definitions.stacks, service in stack.value.services, 'folder in ["services", "secrets", "files"]']
-      when: service.value.kind in ["published", "internal"] and service.value.nodes == [node.name]
+      when: service.value.nodes[0] == node.name and stack.value.replacement[service.key] | default(value="beside") != "beside"
       path: /etc/windlass/stacks/{{ stack.key }}/{{ folder }}/{{ service.key }}.{{ "txt" if folder == "files" else "json" }}
-      text: "{{ service.key }} of the stack {{ stack.key }} runs only on {{ node.name }}, so it is down while it is replaced."
+      text: >-
+        {%- set reason = stack.value.replacement[service.key] -%}
+        {%- set is_on_each = service.value.kind == "published" or service.value.global -%}
+        {%- set count = service.value.nodes | length if is_on_each else service.value.replicas -%}
+        {%- set reasons = {"volume": "writes to a volume", "server": "is a database or cache", "owner": "has `order: stop-first`",
+        "udp": "publishes a UDP port", "host_network": "has `network_mode: host`"} -%}
+        {{ service.key }} of the stack {{ stack.key }} {{ reasons[reason] }}, so it stops first
+        {%- if count > 1 %}, one container at a time.{% else %} and is down while it is replaced.{% endif -%}
+        {%- if reason == "volume" %} If two containers can share its files, set `deploy.update_config.order` to `start-first`.{% endif -%}
 
-packages: [python3, iptables, iproute2]
-units: [windlass-stacks, windlass-stacks-addresses]
+packages: [python3, iptables, iproute2, rsync, socat]
+units: [windlass-stacks, windlass-stacks-images.socket, windlass-stacks-addresses]
 
 files:
   - { path: /usr/local/sbin/windlass-stacks, source: windlass-stacks, mode: "0755" }
@@ -75,6 +100,15 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/address_plan.py, source: windlass_stacks/address_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/addresses.py, source: windlass_stacks/addresses.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/adjustments.py, source: windlass_stacks/adjustments.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/build_image.py, source: windlass_stacks/build_image.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/build_limits.py, source: windlass_stacks/build_limits.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/build_peers.py, source: windlass_stacks/build_peers.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/build_plan.py, source: windlass_stacks/build_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/build_server.py, source: windlass_stacks/build_server.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/build_sources.py, source: windlass_stacks/build_sources.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/build_transfer.py, source: windlass_stacks/build_transfer.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/build_work.py, source: windlass_stacks/build_work.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/builds.py, source: windlass_stacks/builds.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/cli.py, source: windlass_stacks/cli.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/consent.py, source: windlass_stacks/consent.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/crash_plan.py, source: windlass_stacks/crash_plan.py }
@@ -85,7 +119,10 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/drain.py, source: windlass_stacks/drain.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/drain_plan.py, source: windlass_stacks/drain_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/errors.py, source: windlass_stacks/errors.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/events.py, source: windlass_stacks/events.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/guard.py, source: windlass_stacks/guard.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/handover.py, source: windlass_stacks/handover.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/handover_plan.py, source: windlass_stacks/handover_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/health.py, source: windlass_stacks/health.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/helpers.py, source: windlass_stacks/helpers.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/image_facts.py, source: windlass_stacks/image_facts.py }
@@ -96,9 +133,19 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/log_plan.py, source: windlass_stacks/log_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/logs.py, source: windlass_stacks/logs.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/manual.py, source: windlass_stacks/manual.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/move.py, source: windlass_stacks/move.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/move_copy.py, source: windlass_stacks/move_copy.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/move_folders.py, source: windlass_stacks/move_folders.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/move_guard.py, source: windlass_stacks/move_guard.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/move_plan.py, source: windlass_stacks/move_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/move_steps_plan.py, source: windlass_stacks/move_steps_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/memory.py, source: windlass_stacks/memory.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/password_plan.py, source: windlass_stacks/password_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/passwords.py, source: windlass_stacks/passwords.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/patience.py, source: windlass_stacks/patience.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/port_plan.py, source: windlass_stacks/port_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/ports.py, source: windlass_stacks/ports.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/prefetch.py, source: windlass_stacks/prefetch.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/processes.py, source: windlass_stacks/processes.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/progress.py, source: windlass_stacks/progress.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/queries.py, source: windlass_stacks/queries.py }
@@ -108,15 +155,21 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/retention.py, source: windlass_stacks/retention.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/roll_plan.py, source: windlass_stacks/roll_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/services.py, source: windlass_stacks/services.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/sockets.py, source: windlass_stacks/sockets.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/spec.py, source: windlass_stacks/spec.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/standby.py, source: windlass_stacks/standby.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/status.py, source: windlass_stacks/status.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/status_socket.py, source: windlass_stacks/status_socket.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/storage_plan.py, source: windlass_stacks/storage_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/trial.py, source: windlass_stacks/trial.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/update_plan.py, source: windlass_stacks/update_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/updates.py, source: windlass_stacks/updates.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/verdicts.py, source: windlass_stacks/verdicts.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/volume_plan.py, source: windlass_stacks/volume_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/volumes.py, source: windlass_stacks/volumes.py }
   - { path: /etc/systemd/system/windlass-stacks-addresses.service, source: windlass-stacks-addresses.service }
+  - { path: /etc/systemd/system/windlass-stacks-images.socket, template: images.socket.tera }
+  - { path: /etc/systemd/system/windlass-stacks-images@.service, source: images.service }
   - { path: /etc/systemd/system/windlass-stacks.service, source: windlass-stacks.service }
   - { path: /etc/windlass/stacks/node.json, template: node.json.tera }
   - { path: /etc/windlass/stacks/sites.json, template: sites.json.tera }
@@ -131,6 +184,15 @@ files:
     when: service.value.files | length > 0
     path: /etc/windlass/stacks/{{ stack.key }}/files/{{ service.key }}.txt
     template: files.txt.tera
+  - each: &builds [stack in definitions.stacks, build in stack.value.builds]
+    path: /etc/windlass/stacks/{{ stack.key }}/builds/{{ build.key }}.json
+    content: |
+      {{ {...build.value, "data": ""} | json(pretty=true) }}
+  # Sources may contain keys, and nobody can read a diff of Base64.
+  - each: *builds
+    path: /etc/windlass/stacks/{{ stack.key }}/builds/{{ build.key }}.base64
+    content: "{{ build.value.data }}"
+    secret: true
   # Apart, so that a preview can show the differences of the rest.
   - each: *services
     path: /etc/windlass/stacks/{{ stack.key }}/secrets/{{ service.key }}.json
@@ -167,6 +229,8 @@ apply:
     start: windlass-stacks
   - when: [/etc/systemd/system/windlass-stacks-addresses.service, /usr/local/lib/windlass/windlass_stacks/*]
     restart: windlass-stacks-addresses
+  - when: /etc/systemd/system/windlass-stacks-images*
+    restart: windlass-stacks-images.socket
   # The program ends each wait itself, and lets a download or a recovery run while it advances.
   - label: pull images and run migrations
     when: &deployed
@@ -204,7 +268,11 @@ watch:
     when: '[name for name, service in stack.value.services if node.name in service.nodes] | length > 0'
     application: "{{ stack.key }}"
     label: the stack {{ stack.key }} is healthy
-    command: windlass-stacks status {{ stack.key }}
+    command: |
+      reply=$(echo {{ stack.key }} | socat -t 20 - UNIX:/run/windlass-stacks.status 2>/dev/null) || reply=''
+      [ -n "$reply" ] || exec windlass-stacks status {{ stack.key }}
+      printf '%s\n' "${reply#* }"
+      exit "${reply%% *}"
     advice: windlass run stacks logs {{ stack.key }}
   - value: unmounted image volumes
     command: if cat /var/lib/windlass-stacks/unmounted 2>/dev/null; then exit 1; else exit 75; fi
@@ -247,6 +315,15 @@ tasks:
     prepare: windlass-stacks refused "$stack"
     confirm: These changes are no longer refused. Named volumes and folders stay on the nodes; unnamed volumes are deleted.
     run: windlass-stacks accept "$stack"
+  move:
+    description: Copy a stack's data to the node or storage for which a roll was refused, and repeat that roll. The old data stays.
+    args: { stack: *stack }
+    input:
+      plan: exec windlass-stacks move-plan "$stack"
+      run: exec windlass-stacks move-input
+    prepare: exec windlass-stacks move-step
+    confirm: The services now stop, until the last changes are copied and they start on the other storage.
+    run: exec windlass-stacks move-step
   moved:
     description: Let the stack start on another node or on a new machine, after you copied its data there.
     args: { stack: *stack }
@@ -256,6 +333,7 @@ tasks:
 # Volumes and images stay.
 remove:
   - { label: remove the bytecode, run: rm -rf /usr/local/lib/windlass/windlass_stacks/__pycache__ }
+  - stop: windlass-stacks-images.socket
   - stop: windlass-stacks-addresses
   - stop: windlass-stacks
   - label: unschedule jobs

@@ -18,18 +18,23 @@ pub struct Writers {
 impl Writers {
     /// `run` makes the names that they store unique.
     pub fn start(platform: &Platform, run: &str) -> Result<Self> {
+        Self::at(platform, "shop", run)
+    }
+
+    /// For any site. Each path begins with `run`.
+    pub fn at(platform: &Platform, site: &str, run: &str) -> Result<Self> {
         let mut writers = Self {
             processes: Vec::new(),
             logs: Vec::new(),
         };
         for edge in platform.edges() {
             let log = platform.cluster.dir().join(format!("writer-{run}-{edge}"));
-            let mut curl = platform.curl(edge, "shop");
+            let mut curl = platform.curl(edge, site);
             curl.args(["--rate", "3/s", "--data", "", "--output", "/dev/null"])
                 // curl buffers its standard output.
                 .arg("--write-out")
                 .arg("%{stderr}%{http_code} %{url} %{errormsg}%header{x-error}\n")
-                .arg(format!("https://shop.{DOMAIN}/{run}-{edge}-[1-1000000]"))
+                .arg(format!("https://{site}.{DOMAIN}/{run}-{edge}-[1-1000000]"))
                 .stdin(Stdio::null())
                 .stdout(Stdio::null())
                 .stderr(File::create(&log)?);

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use windlass_tests::applications::Platform;
+use windlass_tests::applications::{Platform, Writers};
 
 const NODE: &str = "vps1";
 const PATIENCE: Duration = Duration::from_mins(4);
@@ -18,11 +18,12 @@ done";
 fn a_push_deploys_an_application_and_a_bad_release_is_rolled_back() -> Result<()> {
     let mut platform = Platform::new(&[NODE], &["galera"], &["databases", "db-proxy"])?;
     platform.patience = PATIENCE;
-    let steps: [(&str, Step); 5] = [
+    let steps: [(&str, Step); 6] = [
         ("the node is set up", set_up),
         ("the images are pushed", push_images),
         ("release 1 is deployed", deploy),
         ("release 2 migrates", migrate),
+        ("a file of nginx changes", change_file),
         ("a crashing release is rolled back", roll_back),
     ];
     for (name, step) in steps {
@@ -62,9 +63,11 @@ fn deploy(platform: &Platform) -> Result<()> {
 }
 
 fn migrate(platform: &Platform) -> Result<()> {
+    let writers = Writers::at(platform, "notes", "?visit")?;
     let report = platform.outcome(&platform.retag_image("notes", "django", "2")?)?;
     ensure!(report.outcome == "rolled-out", "{}", report.text);
     serves(platform, "2")?;
+    writers.unharmed(platform, "a new tag")?;
     let applied = migrations(platform)?;
     ensure!(applied == "0001_initial,0002_stars", "{applied}");
     let logs = platform
@@ -74,11 +77,23 @@ fn migrate(platform: &Platform) -> Result<()> {
     a_note_is_processed(platform, "a note after the migration", "2")
 }
 
+fn change_file(platform: &Platform) -> Result<()> {
+    let writers = Writers::at(platform, "notes", "?visit")?;
+    let added = "listen 8080; location /added { return 200 added; }";
+    platform
+        .cluster
+        .replace("stacks/notes/nginx.conf", "listen 8080;", added)?;
+    platform.rolled_out("Add a page")?;
+    ensure!(platform.fetch(NODE, "notes", "/added", &[])? == "added");
+    writers.unharmed(platform, "a changed file")
+}
+
 fn roll_back(platform: &Platform) -> Result<()> {
     let before = platform.fetch(NODE, "notes", "/notes", &[])?;
     for expected in ["the first note", "after the migration", "stars"] {
         ensure!(before.contains(expected), "{before}");
     }
+    let writers = Writers::at(platform, "notes", "?visit")?;
     let report = platform.outcome(&platform.retag_image("notes", "django", "crash")?)?;
     println!("{}", report.text);
     ensure!(report.outcome == "rolled-back", "{}", report.text);
@@ -90,6 +105,7 @@ fn roll_back(platform: &Platform) -> Result<()> {
         ensure!(text.contains(expected), "{}", report.text);
     }
     serves(platform, "2")?;
+    writers.unharmed(platform, "a crashing image")?;
     let after = platform.fetch(NODE, "notes", "/notes", &[])?;
     ensure!(after == before, "{before} became {after}");
     a_note_is_processed(platform, "a note after the rollback", "2")

@@ -66,7 +66,7 @@ fn one_node_runs_a_stack_with_files_secrets_and_a_job() -> Result<()> {
 
     platform.push_shop(&["2"])?;
     let commit = platform.retag("2")?;
-    let gap = "web of the stack shop runs only on vps1";
+    let gap = "web of the stack shop writes to a volume";
     cluster.says(&["plan"])?.names(&[gap]);
     platform.outcome(&commit)?;
     platform.serves("2")?;

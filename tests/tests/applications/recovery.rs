@@ -25,7 +25,7 @@ services:
       WORDPRESS_DB_NAME: blog
       WORDPRESS_DB_USER: blog
       WORDPRESS_DB_PASSWORD: ${blog_db}
-    volumes: [\"uploads:/var/lib/wordpress/wp-content/uploads\"]
+    volumes: [\"uploads:/var/www/html/wp-content/uploads\"]
 volumes:
   uploads: { x-shared: true }
 ";

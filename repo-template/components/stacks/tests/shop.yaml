@@ -22,3 +22,5 @@ expect:
     contains: [mail_key]
   - file: /etc/windlass/stacks/shop/secrets/web.json
     not_contains: [mail_key]
+  - file: /etc/windlass/stacks/shop/stack.json
+    contains: ['"replacement": {"web":"beside"}']

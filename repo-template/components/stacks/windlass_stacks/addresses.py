@@ -8,30 +8,39 @@ import os
 import signal
 import time
 from contextlib import suppress
+from functools import lru_cache
 
 from . import address_plan, docker, guard, health, instances, lock, processes, services
-from .definitions import Service, load_all, node
+from .address_plan import Addresses
+from .definitions import FOLDER, Service, load_all, node
 from .errors import StepError
 from .spec import STACK
 
 POLL = 2
+# During a handover: the old container stops two seconds after its address is withdrawn.
+QUICK_POLL = 0.4
+# The longest wait for a reload. nginx keeps its workers if it cannot read its configuration.
+RELOAD = 5
 # Seconds in which a program can find the new address itself.
 GRACE = 15
 
 
 def follow() -> None:
-    known: set[tuple[str, str]] | None = None
+    known: Addresses | None = None
     # By container: its service, and when it is probed.
     suspects: dict[str, tuple[Service, float]] = {}
     last_error = ""
     while True:
+        is_handing_over = False
         try:
-            current = _addresses()
-            if renumbered := {name for name, _ in current - (known or set())}:
+            listed = current() if _has_neighbours(_definition_times()) else set()
+            settled = address_plan.settled(listed, known or set())
+            is_handing_over = settled != listed
+            if renumbered := {name for name, _ in settled - (known or set())}:
                 found = _react(renumbered)
                 # The first reading shows no change. A needless reload is harmless, but a restart is not.
                 suspects |= found if known is not None else {}
-            known = current
+            known = settled
             for container, (service, due) in list(suspects.items()):
                 if time.monotonic() > due and not lock.is_held():
                     del suspects[container]
@@ -39,10 +48,21 @@ def follow() -> None:
         except (StepError, OSError) as error:
             if str(error) != last_error:
                 print(last_error := str(error), flush=True)
-        time.sleep(POLL)
+        time.sleep(QUICK_POLL if is_handing_over else POLL)
 
 
-def _addresses() -> set[tuple[str, str]]:
+def _definition_times() -> frozenset[int]:
+    return frozenset(path.stat().st_ctime_ns for pattern in ("*/stack.json", "*/services") for path in FOLDER.glob(pattern))
+
+
+@lru_cache(maxsize=1)
+def _has_neighbours(_times: frozenset[int]) -> bool:
+    stacks = load_all()
+    lasting = [service for stack in stacks for service in stack.services if service.kind in ("published", "internal")]
+    return any(address_plan.neighbours(service, stacks) for service in lasting)
+
+
+def current() -> Addresses:
     """Swarm services with their addresses, as this node's DNS has them. Reading them causes no traffic."""
     containers = docker.find("containers/json", label=STACK)
     networks = {net["NetworkID"] for container in containers for net in container["NetworkSettings"]["Networks"].values()}
@@ -68,8 +88,29 @@ def _react(renumbered: set[str]) -> dict[str, tuple[Service, float]]:
     return suspects
 
 
+def has_proxies(candidates: list[Service]) -> bool:
+    return any(_masters(container["Id"]) for service in candidates for container in instances.containers(service))
+
+
+def reload_proxies(candidates: list[Service]) -> None:
+    """Returns once the former workers accept no more connections."""
+    for container in (container["Id"] for service in candidates for container in instances.containers(service)):
+        if (former := _workers(container)) and _reload_nginx(container):
+            deadline = time.monotonic() + RELOAD
+            while former & _workers(container) and time.monotonic() < deadline:
+                time.sleep(0.1)
+
+
+def _masters(container: str) -> list[int]:
+    return [pid for pid, title in processes.read(container, "cmdline") if title.startswith("nginx: master")]
+
+
+def _workers(container: str) -> set[int]:
+    return {pid for pid, title in processes.read(container, "cmdline") if title.rstrip("\0 ") == "nginx: worker process"}
+
+
 def _reload_nginx(container: str) -> bool:
-    masters = [pid for pid, title in processes.read(container, "cmdline") if title.startswith("nginx: master")]
+    masters = _masters(container)
     for pid in masters:
         with suppress(ProcessLookupError):
             os.kill(pid, signal.SIGHUP)

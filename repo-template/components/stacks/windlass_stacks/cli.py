@@ -1,15 +1,34 @@
 """The command line, for the component's actions, gates, units and tasks."""
 
 import argparse
+import signal
 import sys
 import threading
 from contextlib import suppress
 
-from . import addresses, consent, crashes, deploy, docker, drain, instances, jobs, lock, manual, progress, queries, status
+from . import (
+    addresses,
+    consent,
+    crashes,
+    deploy,
+    docker,
+    drain,
+    instances,
+    jobs,
+    lock,
+    manual,
+    move,
+    ports,
+    progress,
+    queries,
+    status,
+)
+from .build_server import serve as serve_images
 from .definitions import load, load_all
 from .docker import DockerError
 from .errors import StepError
 from .spec import STACK
+from .status_socket import serve as serve_status
 
 STEPS = {"prepare": deploy.prepare, "switch": deploy.switch, "prune": deploy.prune}
 
@@ -17,10 +36,12 @@ STEPS = {"prepare": deploy.prepare, "switch": deploy.switch, "prune": deploy.pru
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="windlass-stacks")
     verbs = parser.add_subparsers(dest="verb", required=True)
-    for verb in (*STEPS, "check", "drain", "undrain", "follow"):
+    for verb in (*STEPS, "check", "drain", "undrain", "follow", "serve-images", "move-input", "move-step"):
         verbs.add_parser(verb)
     of_service = ("logs", "exec", "restart", "stop", "job")
-    of_stack = {verb: verbs.add_parser(verb) for verb in ("status", "digests", "moved", "refused", "accept", *of_service)}
+    of_stack = {
+        verb: verbs.add_parser(verb) for verb in ("status", "digests", "move-plan", "moved", "refused", "accept", *of_service)
+    }
     for verb, subparser in of_stack.items():
         subparser.add_argument("stack")
         if verb in of_service:
@@ -56,6 +77,10 @@ def _run(arguments: argparse.Namespace) -> int:
             queries.digests(load(arguments.stack))
         case "job":
             jobs.trigger(load(arguments.stack).select(arguments.service)[0], arguments.timer)
+        case "move-plan":
+            move.plan(arguments.stack)
+        case "move-input" | "move-step":
+            move.step(is_input=arguments.verb == "move-input")
         case "moved":
             manual.moved(arguments.stack)
         case "stop":
@@ -69,7 +94,12 @@ def _run(arguments: argparse.Namespace) -> int:
                 consent.give(arguments.stack)
         case "follow":
             threading.Thread(target=crashes.follow, daemon=True).start()
+            threading.Thread(target=serve_status, daemon=True).start()
+            threading.Thread(target=ports.follow, daemon=True).start()
+            signal.signal(signal.SIGTERM, ports.stop_following)
             addresses.follow()
+        case "serve-images":
+            serve_images()
         case "check":
             load_all()
         case "drain":
@@ -92,7 +122,7 @@ def main(words: list[str]) -> int:
             if words[0] in STEPS:
                 progress.journal(line)
         # To a task, 75 means that another node should try.
-        return 1 if words[0] in ("restart", "stop", "moved", "job") else error.status
+        return 1 if words[0] in ("restart", "stop", "move-step", "moved", "job") else error.status
     except OSError as error:
         print(f"error: {error}", file=sys.stderr)
         return 1

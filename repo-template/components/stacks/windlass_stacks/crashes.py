@@ -12,6 +12,7 @@ from . import crash_plan, docker, records, verdicts
 from .crash_plan import Crash, Kind
 from .docker import Json
 from .errors import StepError
+from .handover_plan import NAME
 from .spec import STACK
 
 STATE = Path("/run/windlass-stacks.crashes")
@@ -48,7 +49,7 @@ def _record(kind: Kind, moment: float, container: str, labels: dict[str, str]) -
     details = docker.inspect(f"/containers/{container}/json")
     uptime = moment - datetime.fromisoformat(details["State"]["StartedAt"]).timestamp() if details else 0
     crash = Crash(kind, moment, container, labels.get("com.docker.swarm.task.id", ""), uptime)
-    known = crash_plan.with_crash(_known(), labels.get("com.docker.swarm.service.name", ""), crash)
+    known = crash_plan.with_crash(_known(), labels.get(NAME) or labels.get("com.docker.swarm.service.name", ""), crash)
     temporary = STATE.with_suffix(".new")
     temporary.write_text(json.dumps(known, default=asdict))
     temporary.replace(STATE)

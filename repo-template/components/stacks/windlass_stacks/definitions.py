@@ -1,6 +1,7 @@
 """What Windlass rendered for this node."""
 
 import json
+import os
 import re
 from collections import Counter
 from dataclasses import dataclass, field
@@ -34,6 +35,10 @@ def node() -> Json:
     return read("node.json")
 
 
+def is_rollback() -> bool:
+    return bool(os.environ.get("WINDLASS_ROLLBACK"))
+
+
 def is_local_data(mount: Json, system_path: re.Pattern[str] = SYSTEM_PATH) -> bool:
     if mount["type"] == "volume":
         is_remote = mount.get("driver", "local") != "local" or mount["options"].get("type", "none") != "none"
@@ -59,6 +64,8 @@ class Service:
     is_late: bool = False
     # It runs the application's image, not that of a database or proxy beside it.
     is_main: bool = True
+    # A new container may run beside the old one.
+    starts_first: bool = False
 
     def __str__(self) -> str:
         return f"{self.stack}: {self.name} ({short_image(self.compose['image'])})"
@@ -169,7 +176,10 @@ def load(name: str) -> Stack:
             late.add(service)
         is_main = compose["image"] == main
         server, labels = stack.get("servers", {}).get(service, {}), stack.get("service_labels", {}).get(service, [])
-        services.append(Service(name, compose, secrets, stack["writer"], server, needs, labels, service in late, is_main))
+        starts_first = stack.get("replacement", {}).get(service) == "beside"
+        services.append(
+            Service(name, compose, secrets, stack["writer"], server, needs, labels, service in late, is_main, starts_first)
+        )
     return Stack(name, services)
 
 

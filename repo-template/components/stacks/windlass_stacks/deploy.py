@@ -1,6 +1,5 @@
 """The three steps of a roll: `prepare` on the first node, `switch` on each, `prune` on the last."""
 
-import os
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -9,15 +8,19 @@ from pathlib import Path
 from typing import assert_never
 
 from . import (
+    builds,
     consent,
     docker,
     drain,
     guard,
+    handover,
     helpers,
     image_facts,
     images,
     jobs,
     logs,
+    move_guard,
+    prefetch,
     records,
     retention,
     roll_plan,
@@ -27,7 +30,7 @@ from . import (
     updates,
     volumes,
 )
-from .definitions import Service, Stack, node
+from .definitions import Service, Stack, is_rollback, node
 from .errors import RetryLater, StepError
 from .roll_plan import Chore, Deploy, DeployElsewhere, Provide, Step, Switch, Verify
 from .update_plan import Action, Update
@@ -36,12 +39,12 @@ from .update_plan import Action, Update
 LAST_TO_ROLL_BACK = Path("/run/windlass-stacks.last")
 
 
-def is_rollback() -> bool:
-    return bool(os.environ.get("WINDLASS_ROLLBACK"))
-
-
 def prepare(stacks: list[Stack]) -> None:
     """Everything that must be there before any instance changes."""
+    with _lenient_in_rollback():
+        builds.provide(stacks)
+    if not is_rollback():
+        prefetch.start(stacks, [name for name in _nodes_behind(stacks) if name != node()["name"]])
     planned = _plan(stacks, stacks)
     by_name = {stack.name: stack for stack in stacks}
     paired = [(by_name[update.service.stack], update) for update in planned]
@@ -75,10 +78,12 @@ def _plan(chosen: list[Stack], stacks: list[Stack]) -> list[Update]:
 def _admit(due: list[tuple[Stack, Update]], stacks: list[Stack]) -> None:
     """Whatever refuses the roll or makes it wait is found before anything changes."""
     consent.forget_refused()
+    move_guard.forget_unsettled()
     for stack, update in due:
         updates.require_unpaused(stack.name)
         if roll_plan.must_be_ready(stack, update.service, node()["name"], is_rollback=False):
             updates.require_ready(update)
+        handover.require_room(update)
         # The image of another node's stack is examined in that node's turn. Returning to a kept image needs no registry.
         if not stack.home and not images.was_deployed(update.service, releases=None):
             image_facts.fetch(update.wanted, update.node_name)
@@ -158,11 +163,12 @@ def _apply(steps: Iterable[Step], stacks: list[Stack], planned: list[Update]) ->
             case Chore.REOPEN_PORTS:
                 drain.reopen()
             case Chore.RETAIN_IMAGES:
+                prefetch.finish()
                 images.retain(stacks, is_rollback())
             case Chore.REMOVE_STRAYS:
                 _remove_strays(stacks)
             case Chore.REMOVE_STRAYS_IF_ALL_SWITCHED:
-                if _have_all_switched(stacks):
+                if not _nodes_behind(stacks):
                     _remove_strays(stacks)
             case Chore.FORGET_RECORDS:
                 _forget_records(stacks)
@@ -174,6 +180,8 @@ def _deploy(update: Update, stacks: list[Stack], verify_later: bool = False) -> 
     # A rollback runs no job, so it need not query which have finished.
     is_finished_job = not is_rollback() and updates.is_finished_job(update)
     try:
+        if update.service.kind in ("published", "internal"):
+            handover.tidy(update.service, update.name, stacks)
         match update_plan.action(update, is_finished_job, is_rollback()):
             case Action.CARRY_OUT:
                 updates.carry_out(update, stacks, verify_later)
@@ -194,10 +202,10 @@ def _is_last_to_roll_back(stacks: list[Stack]) -> bool:
     return roll_plan.is_last_to_roll_back(failed, _release(stacks), releases)
 
 
-def _have_all_switched(stacks: list[Stack]) -> bool:
+def _nodes_behind(stacks: list[Stack]) -> list[str]:
     ready = services.ready_nodes().values()
     members = [name for name in node()["members"] if name in ready]
-    return not any(roll_plan.runs_another_release(records.get("node", name), _release(stacks)) for name in members)
+    return [name for name in members if roll_plan.runs_another_release(records.get("node", name), _release(stacks))]
 
 
 def _forget_records(stacks: list[Stack]) -> None:
@@ -226,7 +234,7 @@ def _lenient_in_rollback() -> Iterator[None]:
 
 def _remove_stray_instances(stacks: list[Stack]) -> None:
     for stray in roll_plan.instances_on(node()["name"], updates.strays(stacks)):
-        drain.drain(docker.find("containers/json", label=f"com.docker.swarm.service.id={stray['ID']}"))
+        drain.drain(services.containers(stray))
         services.remove(stray)
 
 
@@ -236,7 +244,7 @@ def _remove_strays(stacks: list[Stack]) -> None:
             print(f"the job {stray['Spec']['Name']} is still running", flush=True)
         else:
             services.remove(stray)
-            records.drop("unverified", stray["Spec"]["Name"])
+            records.drop("unverified", services.usual_name(stray))
     for kind in ("secrets", "configs"):
         for found in docker.find(kind, label=spec.STACK):
             docker.remove_unused(f"/{kind}/{found['ID']}")

@@ -8,11 +8,12 @@ import subprocess
 import time
 from collections.abc import Callable, Iterable
 
-from . import docker, drain_plan
+from . import drain_plan, port_plan
 from .definitions import node
 from .docker import Json
 from .errors import StepError
-from .health import PROBE_SOURCE
+from .health import PROBE_SOURCES
+from .sockets import Sockets
 
 
 def close(ports: Iterable[int]) -> None:
@@ -25,7 +26,7 @@ def reopen(ports: Iterable[int] | None = None) -> None:
 
 
 def _change(wanted: Callable[[set[int]], set[int]]) -> None:
-    for program, exempt_source in (("iptables", PROBE_SOURCE), ("ip6tables", None)):
+    for program, exempt_source in (("iptables", PROBE_SOURCES), ("ip6tables", None)):
         listed = subprocess.run([program, "-w", "-S"], capture_output=True, text=True, check=False).stdout.splitlines()
         rules = drain_plan.rules(listed, wanted(drain_plan.closed_ports(listed)), exempt_source)
         if not rules:
@@ -39,38 +40,21 @@ def _change(wanted: Callable[[set[int]], set[int]]) -> None:
 
 def drain(containers: list[Json], also: Iterable[int] = ()) -> None:
     """Refuses new connections to the containers' ports, and `also` to those; waits for the requests under way."""
-    close({*also, *(port["PublicPort"] for container in containers for port in _ports(container))})
+    close({*also, *(port for container in containers for port in port_plan.host_ports(container))})
+    await_clear(list(map(Sockets, containers)), node()["vars"]["drain"], node()["vars"]["notice"])
+
+
+def await_clear(containers: list[Sockets], seconds: float, idle_from: float) -> bool:
+    """Whether their requests have ended in time. Idle connections count for the first `idle_from` seconds."""
     began = time.monotonic()
-    listeners = [_listener(container) for container in containers if _ports(container)]
-    clear = 0
-    while clear < 2 and time.monotonic() - began < node()["vars"]["drain"]:
-        connections = [connection for listener in listeners for connection in _connections(listener)]
-        edges_know = time.monotonic() - began >= node()["vars"]["notice"]
-        clear = clear + 1 if drain_plan.is_clear(connections, edges_know) else 0
+    was_clear = False
+    while (waited := time.monotonic() - began) < seconds:
+        is_clear = drain_plan.is_clear(
+            [line for container in containers for line in container.connections()], waited >= idle_from
+        )
+        # Twice, because a connection may be on its way through Docker's proxy.
+        if is_clear and was_clear:
+            return True
+        was_clear = is_clear
         time.sleep(0.1)
-
-
-def _ports(container: Json) -> list[Json]:
-    return [port for port in container["Ports"] if port["Type"] == "tcp" and "PublicPort" in port]
-
-
-def _listener(container: Json) -> list[str]:
-    """The command that lists connections to its published ports. Those of other containers, over the overlay, are left out."""
-    details = docker.call("GET", f"/containers/{container['Id']}/json")
-    ports = " or ".join(f"sport = :{port['PrivatePort']}" for port in _ports(container))
-    overlays = "".join(
-        f" and not src {net['IPAddress']}" for net in details["NetworkSettings"]["Networks"].values() if net["IPAddress"]
-    )
-    return [
-        "nsenter",
-        f"--net=/proc/{details['State']['Pid']}/ns/net",
-        "ss",
-        "-HOtni",
-        "state",
-        "established",
-        f"( {ports} ){overlays}",
-    ]
-
-
-def _connections(listener: list[str]) -> list[str]:
-    return subprocess.run(listener, capture_output=True, text=True, check=False).stdout.splitlines()
+    return False

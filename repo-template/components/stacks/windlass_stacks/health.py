@@ -6,9 +6,11 @@ import ssl
 from . import verdicts
 from .definitions import Service, node, read
 from .docker import Json
+from .port_plan import BYPASS_SOURCE
 
-# Connections from this address pass a port that is being drained.
 PROBE_SOURCE = "127.0.0.2"
+# Connections from that address and from BYPASS_SOURCE pass a port that is being drained.
+PROBE_SOURCES = "127.0.0.2/31"
 TIMEOUT = 5
 
 
@@ -16,14 +18,22 @@ def sites_of(service: Service) -> list[Json]:
     return [site for site in read("sites.json")["sites"] if site["port"] in service.tcp_ports and site["scheme"] != "h2c"]
 
 
-def problem(service: Service, node_name: str = "", while_drained: bool = False) -> str | None:
-    """Why the instance on that node, by default this one, is not healthy."""
+def problem(
+    service: Service, node_name: str = "", while_drained: bool = False, host_ports: dict[int, int] | None = None
+) -> str | None:
+    """Why the instance on that node, by default this one, is not healthy. `host_ports` are those of a container on standby."""
+    source = (PROBE_SOURCE, 0) if while_drained else None
     for site in sites_of(service):
         address = dict(site["servers"]).get(node_name) if node_name not in ("", node()["name"]) else "127.0.0.1"
         if not address:
             continue
         try:
-            status = _get(site, address, (PROBE_SOURCE, 0) if while_drained else None)
+            if host_ports is None:
+                status = _get(site, address, source)
+            elif site["port"] in host_ports:
+                status = _get(site | {"port": host_ports[site["port"]]}, address, (BYPASS_SOURCE, 0))
+            else:
+                return f"does not publish port {site['port']}"
         except (OSError, http.client.HTTPException) as error:
             return f"does not answer {site['path']} on port {site['port']} ({error})"
         if not verdicts.is_accepted(status, site["status"]):

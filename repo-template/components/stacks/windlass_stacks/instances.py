@@ -1,9 +1,9 @@
-"""Replaces this node's instance of a published service while the other nodes serve."""
+"""Stops this node's instance of a published service and starts the next, while the other nodes serve."""
 
 import time
 from collections.abc import Callable
 
-from . import docker, drain, health, services
+from . import docker, drain, health, services, standby
 from .definitions import Service, node
 from .docker import Json
 from .spec import SERVICE, STACK, is_stopped
@@ -13,9 +13,10 @@ PEER_PATIENCE = 45
 
 
 def containers(service: Service) -> list[Json]:
-    """Those that run on this node. Docker lists them without quorum too."""
+    """Those that serve on this node. Docker lists them without quorum too."""
     found = docker.find("containers/json", label=f"{STACK}={service.stack}")
-    return [container for container in found if container["Labels"].get(SERVICE) == service.name]
+    found = [container for container in found if container["Labels"].get(SERVICE) == service.name]
+    return [container for container in found if not standby.has(container)] or found
 
 
 def _peers(service: Service) -> dict[str, Json]:
@@ -28,6 +29,10 @@ def _peers(service: Service) -> dict[str, Json]:
 
 def _healthy_peers(service: Service, peers: dict[str, Json]) -> int:
     return sum(bool(services.running(existing)) and not health.problem(service, name) for name, existing in peers.items())
+
+
+def healthy_peers(service: Service) -> int:
+    return _healthy_peers(service, _peers(service))
 
 
 def await_peer(service: Service) -> int:

@@ -48,7 +48,8 @@ def _stoppable(stack_name: str, name: str) -> list[Json]:
         (service, existing)
         for service in reversed(load(stack_name).select(name))
         for swarm_name in sorted({service.swarm_name(node_name) for node_name in service.nodes})
-        if (existing := services.deployed(swarm_name)) and not spec.is_stopped(existing["Spec"])
+        for existing in services.pair(swarm_name)
+        if not spec.is_stopped(existing["Spec"])
     ]
     consent.require([refusal for service, existing in found for refusal in guard.unsaved(service, existing["Spec"])])
     return [existing for _, existing in found]

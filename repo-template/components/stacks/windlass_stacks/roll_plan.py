@@ -6,6 +6,7 @@ from enum import Enum, auto
 
 from .definitions import Service, Stack
 from .docker import Json
+from .handover_plan import twin_name
 from .spec import KIND, NODE, container_of
 from .update_plan import Update
 
@@ -157,6 +158,7 @@ def is_last_to_roll_back(failed: str | None, restored: str, releases_of_nodes: l
 def strays(stacks: list[Stack], deployed: list[Json]) -> list[Json]:
     """The Swarm services that no stack defines."""
     wanted = {service.swarm_name(name) for stack in stacks for service in stack.services for name in service.nodes}
+    wanted |= set(map(twin_name, wanted))
     return [existing for existing in deployed if existing["Spec"]["Name"] not in wanted]
 
 

@@ -2,8 +2,9 @@
 
 import time
 from collections.abc import Callable
+from dataclasses import dataclass
 
-from . import crashes, docker, images, logs, progress, records, update_plan, verdicts
+from . import crashes, docker, events, handover_plan, images, logs, progress, records, standby, update_plan, verdicts
 from .definitions import Service, node, short_image
 from .docker import DockerError, Json
 from .errors import ContainerError, StepError
@@ -15,10 +16,24 @@ from .verdicts import Progress, Verdict
 POLL = 0.2
 
 
+def pair(name: str) -> list[Json]:
+    """The active Swarm service, which may be a twin, and during a handover the one on standby."""
+    # Docker matches the beginning of a name.
+    found = docker.find("services", name=name[: handover_plan.COMMON_LENGTH])
+    return handover_plan.active_first(name, found, standby.get(name))
+
+
 def deployed(name: str) -> Json | None:
-    found = docker.inspect(f"/services/{name}")
-    # Docker also matches the beginning of an id.
-    return found if found and found["Spec"]["Name"] == name else None
+    return next(iter(pair(name)), None)
+
+
+def usual_name(existing: Json) -> str:
+    return str(container_of(existing["Spec"]).get("Labels", {}).get(handover_plan.NAME, existing["Spec"]["Name"]))
+
+
+def containers(existing: Json) -> list[Json]:
+    """Those that run on this node."""
+    return docker.find("containers/json", label=f"com.docker.swarm.service.id={existing['ID']}")
 
 
 def apply(spec: Json, existing: Json | None) -> None:
@@ -77,7 +92,7 @@ def remove(existing: Json) -> None:
     # Swarm does not report when the containers of a removed service have released their ports and volumes.
     stop(existing)
     docker.remove_unused(f"/services/{existing['ID']}")
-    records.drop(crashes.VERIFIED, existing["Spec"]["Name"])
+    records.drop(crashes.VERIFIED, usual_name(existing))
 
 
 def tasks(existing: Json) -> list[Json]:
@@ -129,9 +144,24 @@ def start_time(service: Service, existing: Json) -> float:
     return float(node()["vars"]["deadline"] + first_check / SECOND)
 
 
+@dataclass(frozen=True)
+class Watch:
+    # Returns what is wrong with the instance.
+    probe: Callable[[], str | None] | None
+    # Otherwise the containers must also stay up for a while after the probe has passed.
+    is_conclusive: bool
+    # Gets the tasks whenever they are read.
+    observe: Callable[[list[Json]], None] | None = None
+
+
 def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[], str | None] | None = None) -> None:
-    """`probe` returns what is wrong with the instance."""
-    existing = docker.call("GET", f"/services/{name}")
+    if not (existing := deployed(name)):
+        raise StepError(f"{service} is not deployed")
+    await_tasks(service, existing, is_new, Watch(probe, probe is not None))
+    crashes.settle(usual_name(existing), service.stack)
+
+
+def await_tasks(service: Service, existing: Json, is_new: bool, watch: Watch) -> None:
     if reason := verdicts.why_stopped(existing):
         raise StepError(f"{service} {reason}")
     count = wanted(service, existing)
@@ -142,25 +172,26 @@ def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[],
     ended: dict[str, Json] = {}
     while True:
         current = tasks(existing)
+        if watch.observe:
+            watch.observe(current)
         ended |= {task["ID"]: task for task in current if verdicts.has_ended(task)}
         up = [task for task in current if verdicts.is_up(task)]
         ids = [task["ID"] for task in up]
-        if ids != stable_ids:
+        problem = watch.probe() if watch.probe and len(up) >= count else None
+        if ids != stable_ids or (problem and not watch.is_conclusive):
             stable_ids, stable_since = ids, time.monotonic()
-        problem = probe() if probe and len(up) >= count else None
         observed = Progress(
             wanted=count,
             up=len(up),
             crashes=len(ended),
             stable_for=time.monotonic() - stable_since,
-            has_probe=probe is not None,
+            has_probe=watch.is_conclusive,
             probe_fails=bool(problem),
             is_new=is_new,
             is_late=(len(up) < count or bool(problem or ended)) and patience.has_ended(current),
         )
         match verdicts.of_update(observed):
             case Verdict.HEALTHY:
-                crashes.settle(name, service.stack)
                 if is_new and up:
                     # If something else fails, the rollback removes this service.
                     logs.keep(service, up[-1], logs.read(service, up[-1]), has_failed=False)
@@ -172,4 +203,4 @@ def await_healthy(service: Service, name: str, is_new: bool, probe: Callable[[],
                 raise failure(service, task, verdicts.describe(task) if task else f"has not started after {seconds:.0f} s")
             case Verdict.UNDECIDED:
                 progress.heartbeat()
-                time.sleep(POLL)
+                events.wait(POLL)

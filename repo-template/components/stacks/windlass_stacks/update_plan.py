@@ -48,7 +48,7 @@ def is_current(existing: Json | None, spec: Json) -> bool:
     # What people most often change by hand.
     have, want = (side["TaskTemplate"]["ContainerSpec"] for side in (existing["Spec"], spec))
     old, new = ([entry.replace(ESCAPED_BRACES, "{{") for entry in side.get("Env", [])] for side in (have, want))
-    return bool(have["Image"].endswith(want["Image"].partition("@")[2]) and old == new)
+    return bool(have["Image"].endswith(want["Image"].rpartition("@")[2]) and old == new)
 
 
 def is_due(update: Update, is_finished_job: bool) -> bool:
@@ -100,8 +100,8 @@ class Change(Enum):
 
 def change(old: Json, new: Json) -> Change:
     """How a Swarm service gets from one specification to the next."""
-    # Swarm cannot change a service's mode.
-    if old["Mode"].keys() != new["Mode"].keys():
+    # Swarm cannot change a service's name or mode.
+    if old["Name"] != new["Name"] or old["Mode"].keys() != new["Mode"].keys():
         return Change.RECREATE
     if grace_period(old) > SWARM_WAITS and new["Mode"] == {"Replicated": {"Replicas": 1}}:
         return Change.STOP_AND_UPDATE

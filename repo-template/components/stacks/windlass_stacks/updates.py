@@ -7,10 +7,12 @@ from pathlib import Path
 
 from . import (
     docker,
+    handover,
     helpers,
     images,
     instances,
     jobs,
+    move_guard,
     passwords,
     progress,
     records,
@@ -112,6 +114,7 @@ def strays(stacks: list[Stack]) -> list[Json]:
 def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:
     service = update.service
     require_unpaused(service.stack)
+    move_guard.before_start(update)
     for stray in strays(stacks):
         if volume_plan.are_rivals(stray["Spec"], update.wanted):
             services.remove(stray)
@@ -123,6 +126,8 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
     progress.step(f"{service.stack}: starting {service.name}")
     # Without this, a retry would take a service for healthy because its specification is current.
     records.put("unverified", update.name, update.name, service.stack)
+    if handover.replace(update, stacks):
+        return _finish(update)
     if method is Method.DRAIN_AND_REPLACE and update.node_name == node()["name"]:
         instances.replace(service, update.name, update.is_new, lambda: _apply(update))
     else:
@@ -133,6 +138,11 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
         if service.kind == "published" and not update.is_new:
             # Its node probes it in its turn.
             return
+    _finish(update)
+
+
+def _finish(update: Update) -> None:
+    service = update.service
     records.drop("unverified", update.name)
     progress.step(f"{service.stack}: {service.name} switched to {version_of(service.compose['image'])}")
 

@@ -21,6 +21,8 @@ services:
     <<: *app
     healthcheck: { test: [CMD, wget, -qO-, "http://127.0.0.1:8000/health"], interval: 2s, start_period: 60s }
     stop_grace_period: 25s
+    # Two containers can share the uploads.
+    deploy: { update_config: { order: start-first } }
     depends_on: &ready
       migrate: { condition: service_completed_successfully }
       redis: { condition: service_healthy }

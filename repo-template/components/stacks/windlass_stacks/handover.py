@@ -1,0 +1,170 @@
+"""Starts a service's new container beside the old one, moves the traffic, and drains the old one.
+
+Wherever this is interrupted, one of the two serves and the other is on standby, which `tidy` removes.
+"""
+
+import time
+from collections.abc import Callable
+
+from . import (
+    address_plan,
+    addresses,
+    crashes,
+    docker,
+    drain,
+    events,
+    handover_plan,
+    health,
+    instances,
+    logs,
+    memory,
+    ports,
+    progress,
+    services,
+    standby,
+    update_plan,
+)
+from .definitions import Service, Stack, is_rollback, node
+from .docker import Json
+from .errors import ContainerError, StepError
+from .handover_plan import Remedy, Shortage
+from .memory import NoRoom
+from .sockets import Sockets
+from .trial import Trial
+from .update_plan import Update
+
+# Seconds that Swarm may take to act on a removed service.
+SWARM_REACTS = 30
+
+
+def _predecessor(update: Update) -> Json | None:
+    """The Swarm service beside which the new one starts."""
+    if update.is_new or not handover_plan.can_run_twice(update.service, update.node_name == node()["name"]):
+        return None
+    return update.existing if update.existing and services.running(update.existing) else None
+
+
+def require_room(update: Update) -> None:
+    """Refuses a release before its migrations run."""
+    if old := _predecessor(update):
+        try:
+            memory.require_room(update.service, services.containers(old))
+        except NoRoom:
+            if _remedy(update.service, old) is Remedy.REFUSE:
+                raise
+
+
+def _remedy(service: Service, old: Json) -> Remedy:
+    if service.kind == "published":
+        return handover_plan.remedy(Shortage(is_rollback(), not health.problem(service), instances.healthy_peers(service)))
+    is_serving = all(Sockets(container).listening() for container in services.containers(old))
+    return handover_plan.remedy(Shortage(is_rollback(), is_serving, 0))
+
+
+def replace(update: Update, stacks: list[Stack]) -> bool:
+    """Returns False if the old container must stop first."""
+    tidy(update.service, update.name, stacks)
+    if not (old := _predecessor(update)):
+        return False
+    try:
+        _start_beside(update, old, stacks)
+    except NoRoom as error:
+        if _remedy(update.service, old) is Remedy.REFUSE:
+            raise
+        progress.step(f"{error.summary}, so the old one stops first")
+        return False
+    return True
+
+
+def _start_beside(update: Update, old: Json, stacks: list[Stack]) -> None:
+    service, spec = update.service, handover_plan.successor(update.wanted, old["Spec"]["Name"])
+    _await_stopped(spec)
+    memory.require_room(service, services.containers(old))
+    neighbours = address_plan.neighbours(service, stacks)
+    standby.put(update.name, spec["Name"])
+    services.apply(spec, None)
+    trial = Trial(service, old, docker.call("GET", f"/services/{spec['Name']}"), bool(neighbours))
+    try:
+        _judge(trial)
+        trial.release()
+        addresses.reload_proxies(neighbours)
+        standby.put(update.name, old["Spec"]["Name"])
+        ports.steer()
+    except StepError:
+        standby.put(update.name, spec["Name"])
+        raise
+    else:
+        drain.reopen(service.tcp_ports)
+        # Docker deletes the log with the service.
+        for task in services.running(old)[-1:]:
+            logs.keep(service, task, logs.read(service, task, tail=200), has_failed=False)
+    finally:
+        tidy(service, update.name, stacks)
+        crashes.settle(update.name, service.stack)
+
+
+def _judge(trial: Trial) -> None:
+    try:
+        trial.await_healthy()
+    except ContainerError as error:
+        if not is_rollback():
+            raise
+        # It may need another service that is not restored yet.
+        print(f"after the rollback, {error}", flush=True)
+
+
+def tidy(service: Service, name: str, stacks: list[Stack]) -> None:
+    """Drains and removes the Swarm service on standby, if there is one."""
+    for spare in services.pair(name)[1:]:
+        ports.steer()
+        neighbours = address_plan.neighbours(service, stacks)
+        has_closed_ports = _drain(service, spare, neighbours)
+        docker.call("DELETE", f"/services/{spare['ID']}")
+        _forget_address(spare, neighbours)
+        if service.kind != "published":
+            # Another node may switch it next.
+            standby.drop(name)
+        # A drained instance may stop during the next node's turn.
+        if service.kind != "published" or len(service.nodes) == 1 or has_closed_ports:
+            _await_stopped(spare["Spec"])
+        if has_closed_ports:
+            drain.reopen(service.tcp_ports)
+            time.sleep(node()["vars"]["notice"])
+
+
+def _drain(service: Service, spare: Json, neighbours: list[Service]) -> bool:
+    """Returns whether it had to close the published ports."""
+    containers = [Sockets(container) for container in services.containers(spare)]
+    # A proxy on another node may know only this address yet.
+    if neighbours and all(neighbour.nodes == [node()["name"]] for neighbour in neighbours):
+        for container in containers:
+            container.refuse_containers()
+    limit, notice = node()["vars"]["drain"], node()["vars"]["notice"]
+    if drain.await_clear(containers, min(notice, limit), idle_from=limit):
+        return False
+    if service.kind != "published" or not instances.healthy_peers(service):
+        drain.await_clear(containers, limit - notice, idle_from=0)
+        return False
+    # An edge that keeps its connections open, as with HTTP/2, stops using them only when its health check fails.
+    drain.close(service.tcp_ports)
+    drain.await_clear(containers, limit, idle_from=notice)
+    return True
+
+
+def _forget_address(removed: Json, neighbours: list[Service]) -> None:
+    """Swarm withdraws the address two seconds before it stops the container. Afterwards, connections to it would hang."""
+    if addresses.has_proxies(neighbours):
+        _await(lambda: all(name != removed["Spec"]["Name"] for name, _ in addresses.current()), SWARM_REACTS, poll=0.1)
+        addresses.reload_proxies(neighbours)
+
+
+def _await_stopped(spec: Json) -> None:
+    label = f"{standby.SWARM_NAME}={spec['Name']}"
+    _await(lambda: not docker.find("containers/json", label=label), update_plan.grace_period(spec) + SWARM_REACTS, poll=0.5)
+
+
+def _await(is_done: Callable[[], bool], seconds: float, poll: float) -> None:
+    deadline = time.monotonic() + seconds
+    while not is_done() and time.monotonic() < deadline:
+        progress.heartbeat()
+        events.wait(poll)

@@ -1,0 +1,91 @@
+"""Decides whether a new container starts beside the old one, and under which name. No I/O.
+
+Swarm's own `start-first` cannot share a host port, waits for no site's health path, and drains nothing. So a service
+alternates between two Swarm services: one under its usual name, and its twin.
+"""
+
+import copy
+import hashlib
+import json
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from .definitions import Service
+from .docker import Json
+from .spec import container_of
+
+# Labels of a twin's containers: the usual name, and pairs of a published port and its target.
+NAME, PORTS = "windlass.name", "windlass.ports"
+# Swarm allows 63 characters.
+COMMON_LENGTH = 56
+# Bytes that stay available to the node's other programs.
+SPARE_MEMORY = 64 << 20
+
+
+def twin_name(name: str) -> str:
+    """A fixed suffix could be the name of another service or node."""
+    return f"{name[:COMMON_LENGTH]}-{hashlib.sha256(name.encode()).hexdigest()[:6]}"
+
+
+def both_names(name: str) -> set[str]:
+    return {name, twin_name(name)}
+
+
+def active_first(name: str, deployed: list[Json], standby: str) -> list[Json]:
+    """Only the node that switches knows `standby`. To the others, the older service is active until it is removed."""
+    pair = [existing for existing in deployed if existing["Spec"]["Name"] in both_names(name)]
+    return sorted(pair, key=lambda existing: (existing["Spec"]["Name"] == standby, existing["CreatedAt"]))
+
+
+def successor(wanted: Json, active_name: str) -> Json:
+    """The specification under the name that is free. Docker chooses a twin's host ports."""
+    name = wanted["Name"]
+    if active_name != name:
+        return wanted
+    twin: Json = copy.deepcopy(wanted) | {"Name": twin_name(name)}
+    ports = [(port.pop("PublishedPort"), port["TargetPort"]) for port in twin["EndpointSpec"]["Ports"]]
+    container_of(twin)["Labels"] |= {NAME: name, PORTS: json.dumps(ports)}
+    for network in twin["TaskTemplate"]["Networks"]:
+        network["Aliases"] = sorted({*network["Aliases"], name})
+    return twin
+
+
+def can_run_twice(service: Service, is_planned_for_here: bool) -> bool:
+    if not service.starts_first or service.engine:
+        return False
+    if service.kind == "published":
+        return is_planned_for_here
+    # Swarm replaces replicas on several nodes one at a time, while the others serve.
+    return len(service.nodes) == 1 or (service.compose["replicas"] == 1 and not service.compose["global"])
+
+
+def needed_memory(service: Service, used: list[int]) -> int:
+    """`used` has the bytes of each old container, which are the best guess for a new one."""
+    each = max(*used, service.compose["reservations"].get("memory", 0))
+    each = min(each, service.compose["limits"].get("memory") or each)
+    count = service.compose["replicas"] if service.kind == "internal" else 1
+    return int(each * count + SPARE_MEMORY)
+
+
+@dataclass(frozen=True)
+class Shortage:
+    """The circumstances in which there is no room for a second container."""
+
+    is_rollback: bool
+    is_serving: bool
+    healthy_peers: int
+
+
+class Remedy(Enum):
+    STOP_FIRST = auto()
+    REFUSE = auto()
+
+
+def remedy(shortage: Shortage) -> Remedy:
+    causes_outage = shortage.is_serving and not shortage.healthy_peers
+    return Remedy.REFUSE if causes_outage and not shortage.is_rollback else Remedy.STOP_FIRST
+
+
+def awaited_ports(old: set[int], new: set[int], targets: set[int]) -> set[int]:
+    """From the ports on which the containers listen. Only published targets must stay: a release may change any other."""
+    return (old & targets) - new if new else old

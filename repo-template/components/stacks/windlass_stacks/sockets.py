@@ -1,0 +1,61 @@
+"""The network of a container on this node. One that has just ended has no sockets."""
+
+import subprocess
+
+from . import docker
+from .docker import Json
+from .errors import StepError
+
+NOT_LOOPBACK = "not src 127.0.0.0/8 and not src [::1]"
+
+
+class Sockets:
+    def __init__(self, container: Json) -> None:
+        details = docker.inspect(f"/containers/{container['Id']}/json")
+        self._pid = details["State"]["Pid"] if details else 0
+        self._targets = {port["PrivatePort"] for port in container["Ports"] if port["Type"] == "tcp" and "PublicPort" in port}
+        self._overlays = [net["IPAddress"] for net in container["NetworkSettings"]["Networks"].values() if net["IPAddress"]]
+        self._refuses_overlays = False
+        self._knocked: set[int] = set()
+
+    def _run(self, *words: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(["nsenter", f"--net=/proc/{self._pid}/ns/net", *words], capture_output=True, text=True, check=False)
+
+    def _backlogs(self) -> dict[int, int]:
+        """For each listening port, the connections that wait to be accepted."""
+        rows = map(str.split, self._run("ss", "-Hltn", NOT_LOOPBACK).stdout.splitlines())
+        return {int(row[3].rpartition(":")[2]): int(row[1]) for row in rows}
+
+    def listening(self) -> set[int]:
+        return set(self._backlogs())
+
+    def accepting(self) -> set[int]:
+        """The ports that have accepted the connection of an earlier call. gunicorn listens before it loads its application."""
+        backlogs = self._backlogs()
+        accepted = {port for port in self._knocked if backlogs.get(port) == 0}
+        for port in backlogs.keys() - self._knocked:
+            self._run("socat", "-u", "/dev/null", f"TCP:{[*self._overlays, '127.0.0.1'][0]}:{port},connect-timeout=1")
+        self._knocked = set(backlogs)
+        return accepted
+
+    def connections(self) -> list[str]:
+        """Its clients, as lines of `ss`. Other containers count only while they are refused, or they would never end."""
+        ports = self.listening() if self._refuses_overlays else self._targets
+        if not ports:
+            return []
+        conditions = ["( " + " or ".join(f"sport = :{port}" for port in ports) + " )", NOT_LOOPBACK]
+        conditions += [] if self._refuses_overlays else [f"not src {address}" for address in self._overlays]
+        return self._run("ss", "-HOtni", "state", "established", " and ".join(conditions)).stdout.splitlines()
+
+    def refuse_containers(self) -> None:
+        """They then try the service's other address, before they have sent anything. The rule ends with the container."""
+        self._refuses_overlays = bool(self._overlays) and not self._change_rule("-I").returncode
+
+    def admit_containers(self) -> None:
+        if self._refuses_overlays and (failed := self._change_rule("-D")).returncode:
+            raise StepError(f"a new container cannot be opened to the others: {failed.stderr.strip()}")
+        self._refuses_overlays = False
+
+    def _change_rule(self, verb: str) -> subprocess.CompletedProcess[str]:
+        rule = f"INPUT ! -i lo -d {','.join(self._overlays)} -p tcp --syn -j REJECT --reject-with tcp-reset"
+        return self._run("iptables", "-w", verb, *rule.split())

@@ -1,0 +1,58 @@
+"""Judges a new container while the old one serves, and keeps other containers away from it until then."""
+
+from . import handover_plan, health, memory, port_plan, services
+from .definitions import Service
+from .docker import Json
+from .memory import NoRoom
+from .sockets import Sockets
+
+
+class Trial:
+    def __init__(self, service: Service, old: Json, new: Json, has_neighbours: bool) -> None:
+        self._service, self._new, self._has_neighbours = service, new, has_neighbours
+        self._has_site = bool(health.sites_of(service))
+        compared = [] if self._has_site else services.containers(old)
+        self._old_ports = {port for container in compared for port in Sockets(container).listening()}
+        self._containers: list[Json] = []
+        self._sockets: dict[str, Sockets] = {}
+
+    def await_healthy(self) -> None:
+        probe = self._site_problem if self._has_site else self._port_problem
+        services.await_tasks(self._service, self._new, False, services.Watch(probe, self._has_site, self._observe))
+
+    def release(self) -> None:
+        for container in self._containers:
+            memory.set_expendable(container, False)
+            self._sockets[container["Id"]].admit_containers()
+
+    def _observe(self, tasks: list[Json]) -> None:
+        if any(
+            task["Status"]["State"] == "pending" and "insufficient resources" in task["Status"].get("Err", "") for task in tasks
+        ):
+            raise NoRoom(self._service, "no node can reserve its memory and processors twice")
+        self._containers = services.containers(self._new)
+        for container in self._containers:
+            if container["Id"] not in self._sockets:
+                self._sockets[container["Id"]] = sockets = Sockets(container)
+                # With a health check, Swarm itself withholds the address.
+                if self._has_neighbours and not _has_health_check(container):
+                    sockets.refuse_containers()
+                memory.set_expendable(container, True)
+
+    def _site_problem(self) -> str | None:
+        if not self._containers:
+            return "has no container"
+        return health.problem(self._service, host_ports=port_plan.host_ports(self._containers[0]))
+
+    def _port_problem(self) -> str | None:
+        targets = {port["target"] for port in self._service.compose["ports"]}
+        for container in self._containers if self._old_ports else []:
+            if _has_health_check(container):
+                continue
+            if awaited := handover_plan.awaited_ports(self._old_ports, self._sockets[container["Id"]].accepting(), targets):
+                return f"accepts no connection on port {min(awaited)}, unlike before (if intended, give it a `healthcheck`)"
+        return None
+
+
+def _has_health_check(container: Json) -> bool:
+    return "health" in container["Status"]

@@ -1,0 +1,130 @@
+"""When a container starts beside the old one, and how traffic reaches it."""
+
+import unittest
+from dataclasses import replace
+
+from stacks_fixture import Tables, built, service, shop
+from windlass_stacks import address_plan, handover_plan, port_plan, roll_plan, spec, update_plan
+from windlass_stacks.definitions import Service
+from windlass_stacks.handover_plan import Remedy, Shortage, twin_name
+from windlass_stacks.port_plan import IPV4, IPV6
+
+MIB = 1 << 20
+PORT = {"protocol": "tcp", "published": 9001, "target": 8000}
+WEB = service("web", "published", ports=[PORT], networks=[{"name": "shop_default", "aliases": ["web"]}])
+USUAL, TWIN = "shop_web_vps1", twin_name("shop_web_vps1")
+
+
+def willing(of: Service) -> Service:
+    return replace(of, starts_first=True)
+
+
+class Twins(Tables):
+    def test_the_longest_names_stay_valid_and_distinct(self) -> None:
+        names = {twin_name("a" * 62 + last) for last in "12"}
+        self.assertEqual([len(name) for name in names], [63, 63])
+
+    def test_a_twin_is_the_same_release_without_the_port(self) -> None:
+        wanted = built(WEB)
+        twin = handover_plan.successor(wanted, USUAL)
+        self.assertNotIn("PublishedPort", twin["EndpointSpec"]["Ports"][0])
+        self.assertEqual(twin["TaskTemplate"]["Networks"][0]["Aliases"], [USUAL, "web"])
+        self.assertTrue(update_plan.is_current({"Spec": twin}, wanted))
+        self.assertEqual(roll_plan.strays([shop(WEB)], [{"Spec": twin}]), [])
+        self.assertEqual(update_plan.change(twin, wanted), update_plan.Change.RECREATE)
+        self.assertEqual(handover_plan.successor(wanted, TWIN), built(WEB))
+
+    def test_which_is_active(self) -> None:
+        def order(oldest_first: list[str], standby: str) -> list[str]:
+            deployed = [{"Spec": {"Name": name}, "CreatedAt": str(age)} for age, name in enumerate(oldest_first)]
+            return [found["Spec"]["Name"] for found in handover_plan.active_first(USUAL, deployed[::-1], standby)]
+
+        rows = [
+            ("before the switch", [USUAL, TWIN], TWIN, [USUAL, TWIN]),
+            ("after the switch", [USUAL, TWIN], USUAL, [TWIN, USUAL]),
+            ("seen from another node", [TWIN, USUAL], "", [TWIN, USUAL]),
+            ("made again after it was on standby", [USUAL], USUAL, [USUAL]),
+            ("a node with a longer name", ["shop_web_vps10"], "", []),
+        ]
+        self.check(order, rows)
+
+    def test_who_can_run_twice(self) -> None:
+        rows = [
+            ("an instance", willing(WEB), True, True),
+            ("another node's instance", willing(WEB), False, False),
+            ("stop-first", WEB, True, False),
+            ("a database", replace(willing(WEB), server={"engine": "postgres"}), True, False),
+            ("one replica anywhere", willing(service("api")), False, True),
+            ("replicas on one node", willing(service("api", nodes=["vps1"], replicas=2)), True, True),
+            ("replicas on several nodes", willing(service("api", replicas=2)), True, False),
+        ]
+        self.check(handover_plan.can_run_twice, rows)
+
+    def test_awaited_ports(self) -> None:
+        rows = [
+            ("a worker", set(), set(), set(), set()),
+            ("still starting", {80}, set(), set(), {80}),
+            ("another internal port", {80}, {81}, set(), set()),
+            ("only its metrics are up", {80, 99}, {99}, {80}, {80}),
+            ("a target that was never used", {80}, {80}, {80, 443}, set()),
+        ]
+        self.check(handover_plan.awaited_ports, rows)
+
+    def test_proxies_ignore_a_container_on_trial(self) -> None:
+        old, new = (USUAL, "10.0.0.2"), (TWIN, "10.0.0.3")
+        self.check(address_plan.settled, [("both run", {old, new}, {old}, {old}), ("alone", {new}, {old}, {new})])
+
+
+class Memory(Tables):
+    def test_needed(self) -> None:
+        rows = [
+            ("as the old one", WEB, [100 * MIB], 164 * MIB),
+            ("a reservation", service("api", reservations={"memory": 200 * MIB}), [100 * MIB], 264 * MIB),
+            ("a lower limit", service("api", limits={"memory": 50 * MIB}), [100 * MIB], 114 * MIB),
+            ("more replicas", service("api", replicas=3), [100 * MIB, 90 * MIB], 364 * MIB),
+        ]
+        self.check(handover_plan.needed_memory, rows)
+
+    def test_remedy(self) -> None:
+        alone = Shortage(is_rollback=False, is_serving=True, healthy_peers=0)
+        rows = [
+            ("the only instance", alone, Remedy.REFUSE),
+            ("another node serves", replace(alone, healthy_peers=1), Remedy.STOP_FIRST),
+            ("it serves nobody", replace(alone, is_serving=False), Remedy.STOP_FIRST),
+            ("a rollback", replace(alone, is_rollback=True), Remedy.STOP_FIRST),
+        ]
+        self.check(handover_plan.remedy, rows)
+
+
+class Ports(Tables):
+    def test_host_ports(self) -> None:
+        bound = [{"Type": "tcp", "PrivatePort": 8000, "IP": ip, "PublicPort": port} for ip, port in (("0.0.0.0", 7), ("::", 8))]
+        labels = spec.container_of(handover_plan.successor(built(WEB), USUAL))["Labels"]
+        twin = {"Ports": [*bound, {"Type": "tcp", "PrivatePort": 22}], "Labels": labels}
+        rows = [
+            ("IPv4", twin, IPV4, {9001: 7}),
+            ("IPv6", twin, IPV6, {9001: 8}),
+            ("no twin", twin | {"Labels": {}}, IPV4, {7: 7}),
+        ]
+        self.check(port_plan.host_ports, rows)
+
+    def test_destinations(self) -> None:
+        def destinations(listed: list[str]) -> list[str]:
+            return [line.split()[-1] for line in port_plan.nat_rules(listed, {9001: 32768}, IPV4) if "--dport 9001 " in line]
+
+        rule = "-A DOCKER ! -i docker_gwbridge -p tcp -m tcp --dport 32768 -j DNAT --to-destination 172.18.0.3:8000"
+        without_proxy = "-A OUTPUT -m addrtype --dst-type LOCAL -j DOCKER"
+        rows = [
+            ("loopback goes to Docker's proxy", [rule], [":32768", "172.18.0.3:8000", ":32768"]),
+            ("userland-proxy: false", [rule, without_proxy], ["172.18.0.3:8000", ":32768"]),
+            ("another container's UDP port", [rule.replace("tcp", "udp")], [":32768", ":32768"]),
+        ]
+        self.check(destinations, rows)
+
+    def test_a_hook_is_added_once(self) -> None:
+        rules = port_plan.nat_rules([f"-A OUTPUT {port_plan.HOOK}"], {}, IPV4)
+        self.assertEqual([line.split()[1] for line in rules if line.startswith("-I")], ["PREROUTING"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,167 @@
+#!/bin/bash
+# On one node, no release fails a request. `direct` is published, and `web` is behind an nginx that resolves it once.
+# Neither has a health check or stops gracefully.
+# shellcheck source=tests/tests/applications/data/owner.sh
+. "$(dirname "${BASH_SOURCE[0]}")/owner.sh"
+
+page() { on vps1 "curl -fsm 5 -H 'Host: $1.example.org' '${2:-127.0.0.1}'"; }
+serves() { [ "$(page direct), $(page proxied)" = "notes $1, notes $1" ]; }
+count() { on vps1 "$1 | wc -l"; }
+has_services() { [ "$(count 'docker service ls -q')" = "$1" ]; }
+is_redirected() { on vps1 "grep -qsx $1 /run/windlass-stacks.ports"; }
+undo() { git revert --no-commit HEAD && commit; }
+
+unharmed() {
+    local answers
+    answers=$(on vps1 'cat visits; : >visits')
+    if grep -v '^200 ' <<<"$answers"; then fail "requests have failed"; fi
+    [ "$(wc -l <<<"$answers")" -gt 10 ] || fail "too few requests"
+    echo "none of $(wc -l <<<"$answers") requests has failed"
+    has_services 3 || fail "a service is left over"
+}
+
+use_released_components() {
+    rm -r components/{stacks,haproxy}
+    tar -xzf "$project/worker/catalog/releases/05-0.3.0.tar.gz" -C components stacks haproxy
+}
+
+an_older_component_deploys() {
+    use_released_components
+    set_up 'deadline: 40s'
+    image nginx nginx:1 'USER nginx' 'CMD ["nginx", "-e", "stderr"]'
+    image django django:1 'ENV RELEASE=1 DJANGO_SETTINGS_MODULE=plain' 'USER app' 'WORKDIR /app' 'CMD ["gunicorn"]'
+    on vps1 "set -e; docker create --name base $registry/django:1
+        for tag in 2 crash; do docker commit -c \"ENV RELEASE=\$tag\" base $registry/django:\$tag; docker push -q $registry/django:\$tag; done
+        docker rm base; docker rmi $registry/django:{2,crash}" >/dev/null
+    stack notes <<'END'
+x-app: &app
+  image: REGISTRY/django:1
+  stop_signal: SIGINT
+  environment: { ALLOWED_HOSTS: "*", DATABASE_URL: "mysql://a:b@unused/c", REDIS_URL: "redis://unused", SECRET_KEY: "${key}" }
+  volumes: ["./plain.py:/app/plain.py:ro"]
+x-secrets: [key]
+services:
+  direct: { <<: *app, ports: ["9002:8000"] }
+  web: { <<: *app }
+  nginx:
+    image: REGISTRY/nginx:1
+    ports: ["9001:8080"]
+    volumes: ["./nginx.conf:/etc/nginx/conf.d/default.conf:ro"]
+    depends_on: [web]
+END
+    echo 'server { listen 8080; location / { proxy_pass http://web:8000; } location /file { return 200 one; } }' >stacks/notes/nginx.conf
+    echo 'from notes.settings import *; SECURE_SSL_REDIRECT = False' >stacks/notes/plain.py
+    mkdir sites
+    echo '{ hosts: [proxied.example.org], on: { stack: notes }, port: 9001 }' >sites/proxied.yaml
+    echo '{ hosts: [direct.example.org], on: { stack: notes }, port: 9002 }' >sites/direct.yaml
+    roll
+    eventually serves 1
+}
+
+its_update_replaces_no_container() {
+    local before
+    before=$(containers vps1)
+    windlass component update stacks haproxy
+    roll
+    is "$before" containers vps1
+    on vps1 'cat >visitors.py; systemd-run -qu visitors -p StandardOutput=append:/root/visits python3 /root/visitors.py {direct,proxied}.example.org' \
+        <"$project/tests/tests/applications/data/visitors.py"
+}
+
+a_new_tag_and_a_changed_file() {
+    edit notes s/django:1/django:2/
+    # shellcheck disable=SC2016 # nginx's variable
+    sed -i 's/200 one/200 $remote_addr/' stacks/notes/nginx.conf
+    roll
+    serves 2 || fail "release 2 is not served"
+    is 'notes 2' page direct '[::1]:9002'
+    local address
+    address=$(on vps1 'docker info -f {{.Swarm.NodeAddr}}')
+    is "$address" page proxied "$address:9001/file"
+    unharmed
+}
+
+crashing_images() {
+    local before service
+    before=$(containers vps1)
+    for service in direct web; do
+        edit notes "s|$service: { <<: \*app|&, image: '$registry/django:crash'|"
+        fails roll
+        names "$service (django:crash)" "No module named 'payments'"
+        undo
+    done
+    is "$before" containers vps1
+    unharmed
+}
+
+a_changed_setting_is_rolled_back_by_a_later_gate() {
+    edit notes 's/environment: {/& RELEASE: "3",/'
+    mkdir components/veto
+    echo '{ name: veto, on: { role: swarm }, after: [stacks], files: [{ path: /etc/veto, content: "x" }],
+        gates: [{ command: "test ! -e /etc/veto", deadline: 2s }] }' >components/veto/component.yaml
+    fails roll
+    undo
+    is 2 count "grep -o 'notes 3. [a-z]*' visits | sort -u"
+    serves 2 || fail "release 2 is not back"
+    unharmed
+}
+
+too_little_memory() {
+    on vps1 "sed -E 's/^(MemAvailable|SwapFree):.*/\1: 35840 kB/' /proc/meminfo >meminfo; mount --bind meminfo /proc/meminfo"
+    edit notes s/django:2/django:1/
+    fails roll
+    on vps1 'umount /proc/meminfo'
+    undo
+    names 'cannot start beside its old container' 'vps1 has 70 MiB' 'order: stop-first'
+    unharmed
+}
+
+# Once before the switch, and once after it.
+a_killed_handover_is_tidied() {
+    local moment
+    for moment in "docker service inspect notes_direct_vps1" '! grep -x 9002 /run/windlass-stacks.ports'; do
+        on vps1 "windlass-stacks restart notes direct & timeout 60 sh -c 'until $moment; do sleep 0.02; done' >/dev/null 2>&1; kill -9 \$!"
+        has_services 4 || fail "the handover was not interrupted"
+        serves 2 || fail "release 2 is not served"
+        on vps1 'windlass-stacks switch'
+        unharmed
+    done
+}
+
+the_port_follows_a_crash_and_a_restart_of_docker() {
+    on vps1 'systemctl stop visitors'
+    is_redirected 9001 || fail "nginx is no twin"
+    on vps1 "docker kill $(containers vps1 notes_nginx)"
+    eventually serves 2
+    # As after a reboot, only the disk knows which service is active.
+    on vps1 'systemctl stop windlass-stacks-addresses docker.socket docker; iptables -t nat -F WINDLASS-PORTS
+        rm /run/windlass-stacks.ports; systemctl start windlass-stacks-addresses docker'
+    eventually serves 2
+}
+
+the_owner_chooses_stop_first() {
+    edit notes 's/web: { <<: \*app/&, deploy: { update_config: { order: stop-first } }, labels: { a: b }/'
+    commit
+    said=$(windlass plan 2>&1) || true
+    names 'web of the stack notes' 'stops first and is down while it is replaced'
+    local since=$EPOCHSECONDS
+    roll
+    is 'die start' on vps1 "docker events --since $since --until 0s -f label=windlass.service=web -f event=die -f event=start --format {{.Action}} | xargs"
+    eventually serves 2
+}
+
+the_older_component_takes_the_port_back() {
+    use_released_components
+    roll
+    eventually serves 2
+}
+
+cases=(
+    an_older_component_deploys its_update_replaces_no_container a_new_tag_and_a_changed_file crashing_images
+    a_changed_setting_is_rolled_back_by_a_later_gate too_little_memory a_killed_handover_is_tidied
+    the_port_follows_a_crash_and_a_restart_of_docker the_owner_chooses_stop_first the_older_component_takes_the_port_back
+)
+for case in "${cases[@]}"; do
+    step "${case//_/ }"
+    "$case"
+done
