@@ -42,7 +42,7 @@ suites: ## List the suites, with their times and whether they are due
 lint: ## Check format, lints, dependencies and shell scripts
 	@scripts/lint.sh
 
-bench: ## Measure Windlass beside a shell script, pyinfra and Ansible (ONLY=backups: backup and restore)
+bench: ## Measure Windlass beside a shell script, pyinfra and Ansible (ONLY=new-tag,first-push: only these parts)
 	@tests/bench/run.sh
 
 dist: ## Build signed tarballs, Debian packages and an apt repository for amd64 and arm64 (target/dist)

@@ -2,7 +2,9 @@
 
 use std::fmt::Write as _;
 
+use super::applications::IdleNode;
 use super::checks::{CheckTime, RepositorySize};
+use super::first_push::RUNNING;
 use super::report::Report;
 use super::tool::{Scenario, Tool};
 
@@ -10,6 +12,23 @@ use super::tool::{Scenario, Tool};
 type Aim = (&'static str, f64, fn(&Report) -> Option<f64>);
 
 const AIMS: &[Aim] = &[
+    ("a new tag, × `docker service update`", 1.2, |report| {
+        Some(report.new_tag.as_ref()?.ratio)
+    }),
+    ("the whole stack's first push, min", 4.5, |report| {
+        let mut milestones = report.first_push.iter();
+        let running = milestones.find(|step| step.reached == RUNNING)?;
+        Some(f64::from(running.seconds) / 60.0)
+    }),
+    ("idle node with applications, GB a month", 40.0, |report| {
+        highest(report, |node| node.gb_per_month)
+    }),
+    ("its checks and timers, % of a core", 1.0, |report| {
+        highest(report, |node| node.windlass_cpu_percent)
+    }),
+    ("the default policy, further soaks", 2.0, |report| {
+        Some(report.default_policy.as_ref()?.soaks)
+    }),
     ("all files, × the floor", 1.5, |it| {
         to_floor(it, Scenario::Change)
     }),
@@ -59,6 +78,10 @@ const AIMS: &[Aim] = &[
         Some(it.idle.as_ref()?.node_cpu_percent)
     }),
 ];
+
+fn highest(report: &Report, figure: fn(&IdleNode) -> f64) -> Option<f64> {
+    report.idle_cluster.iter().map(figure).reduce(f64::max)
+}
 
 fn to_floor(report: &Report, scenario: Scenario) -> Option<f64> {
     report

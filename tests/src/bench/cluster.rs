@@ -11,6 +11,8 @@ use super::tool::Tool;
 use super::workspace::{succeed, write_files};
 use crate::lab::{Lab, Node};
 
+pub(super) const NO_SOAK: &str = "policy: { serial: [1], min_healthy_time: 0s }";
+
 /// Writes the repository; `set_version` makes its first commit.
 pub(super) fn create(lab: &Lab, dir: &Path) -> Result<()> {
     let nodes = lab.nodes().iter();
@@ -36,7 +38,7 @@ pub(super) fn create(lab: &Lab, dir: &Path) -> Result<()> {
     // The version stands here alone, so that one changed line changes every file.
     let cluster = format!(
         "name: bench\ndomain: example.org\nnetworks: {{ public: {a}.{b}.{c}.0/24 }}\norder: [{}]\n\
-         edge: {{ role: edge, network: public }}\npolicy: {{ serial: [1], min_healthy_time: 0s }}\n\
+         edge: {{ role: edge, network: public }}\n{NO_SOAK}\n\
          components:\n  bench:\n    vars:\n      version: VERSION\n",
         order.join(", ")
     );

@@ -78,6 +78,7 @@ fn repository(lab: &Lab, sites: u16) -> Result<Cluster> {
     // on this one.
     let haproxy = "components/haproxy/component.yaml";
     cluster.replace(haproxy, "check_interval: 2s", "check_interval: 10m")?;
+    cluster.replace(haproxy, "standby_interval: 10s", "standby_interval: 10m")?;
     for folder in ["sites", "components/hello"] {
         fs::remove_dir_all(cluster.checkout().join(folder))?;
     }

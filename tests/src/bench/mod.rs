@@ -3,9 +3,12 @@
 //! turns and only ratios count.
 
 mod aims;
+mod applications;
 mod checks;
 mod cluster;
 mod content;
+mod default_policy;
+mod first_push;
 mod hooks;
 mod idle;
 mod imports;
@@ -24,7 +27,10 @@ mod views;
 mod workspace;
 
 pub use aims::aims;
+pub use applications::{IdleNode, applications, idle_cluster};
 pub use checks::{CheckTime, RepositorySize, check_time};
+pub use default_policy::{DefaultPolicy, default_policy};
+pub use first_push::{Milestone, first_push};
 pub use hooks::{Hooks, hooks};
 pub use idle::{Idle, idle};
 pub use imports::{ImportTime, imports};

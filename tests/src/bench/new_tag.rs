@@ -9,7 +9,6 @@ use serde::Serialize;
 use super::numbers::{Spread, millis, shown};
 use crate::applications::{Platform, VPSS};
 
-const STACK: &str = "services:\n  web:\n    image: REGISTRY/shop:1\n    ports: [\"9001:8000\"]\n";
 const CREATE: &str = "docker service create --quiet --name bare --with-registry-auth --mode global \
     --network bare --endpoint-mode dnsrr --publish mode=host,published=9100,target=8000 \
     --health-cmd 'wget -q -O- http://127.0.0.1:8000/health' --health-interval 1s \
@@ -22,16 +21,7 @@ pub struct NewTag {
     pub ratio: f64,
 }
 
-pub fn new_tag(rounds: usize) -> Result<NewTag> {
-    let platform = Platform::new(&["vps1", "vps2", "vps3", "homelab"], &[], &[])?;
-    let no_soak = "min_healthy_time: 0s";
-    platform
-        .cluster
-        .replace("cluster.yaml", "min_healthy_time: 1s", no_soak)?;
-    platform.write_stack("shop", STACK, "{ path: /health }")?;
-    platform.rolled_out("Start the shop")?;
-    platform.push_shop(&["1"])?;
-    platform.serves("1")?;
+pub fn new_tag(platform: &Platform, rounds: usize) -> Result<NewTag> {
     let (manager, registry) = (platform.lab.node("vps1"), platform.registry());
     let password = platform
         .home()
@@ -72,6 +62,7 @@ pub fn new_tag(rounds: usize) -> Result<NewTag> {
         ours.push(our_time);
         bare.push(bare_time);
     }
+    manager.sh("docker service rm bare")?;
     let (windlass, docker) = Spread::of(&ours)
         .zip(Spread::of(&bare))
         .context("no rounds")?;

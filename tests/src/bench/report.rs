@@ -4,7 +4,10 @@ use std::fmt::Write as _;
 
 use serde::Serialize;
 
+use super::applications::IdleNode;
 use super::checks::{self, CheckTime};
+use super::default_policy::DefaultPolicy;
+use super::first_push::Milestone;
 use super::hooks::Hooks;
 use super::idle::Idle;
 use super::imports::{self, ImportTime};
@@ -29,6 +32,9 @@ pub struct Report {
     pub hooks: Option<Hooks>,
     pub pushes: Option<Pushes>,
     pub new_tag: Option<NewTag>,
+    pub default_policy: Option<DefaultPolicy>,
+    pub idle_cluster: Vec<IdleNode>,
+    pub first_push: Vec<Milestone>,
     pub previews: Option<Previews>,
     pub views: Option<Views>,
     /// Parts that could not be measured, and why.
@@ -97,10 +103,32 @@ pub fn markdown(report: &Report) -> String {
     if let Some(measured) = &report.views {
         views::table(&mut text, measured);
     }
+    clusters(&mut text, report);
     for why in &report.missing {
         _ = writeln!(text, "Not measured: {why}\n");
     }
     text
+}
+
+fn clusters(text: &mut String, report: &Report) {
+    if let Some(measured) = &report.default_policy {
+        _ = writeln!(
+            text,
+            "All files with a new repository's policy: {}. Without soaks: {}.\n",
+            around(&measured.time),
+            around(&measured.without_soaks)
+        );
+    }
+    for idle in &report.idle_cluster {
+        _ = writeln!(
+            text,
+            "Idle {}: {:.0} GB a month; {:.1} % of a core, of which {:.1} % are Windlass' checks and timers.\n",
+            idle.node, idle.gb_per_month, idle.total_cpu_percent, idle.windlass_cpu_percent
+        );
+    }
+    for Milestone { seconds, reached } in &report.first_push {
+        _ = writeln!(text, "First push, after {seconds} s: {reached}.\n");
+    }
 }
 
 fn machine(text: &mut String, machine: &Machine) {

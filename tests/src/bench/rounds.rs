@@ -97,14 +97,20 @@ pub fn compare(
 }
 
 /// Windlass adopts new nodes; every other tool finds its files there already.
-fn first_roll(lab: &Lab, work: &Workspace, logs: &Path) -> Result<()> {
+pub(super) fn first_roll(lab: &Lab, work: &Workspace, logs: &Path) -> Result<()> {
     let log = logs.join("windlass-first.log");
     run(lab, work, Tool::Windlass, Scenario::Change, &log)
         .context("Windlass cannot take the nodes over")?;
     Ok(())
 }
 
-fn run(lab: &Lab, work: &Workspace, tool: Tool, scenario: Scenario, log: &Path) -> Result<f64> {
+pub(super) fn run(
+    lab: &Lab,
+    work: &Workspace,
+    tool: Tool,
+    scenario: Scenario,
+    log: &Path,
+) -> Result<f64> {
     let out = File::create(log)?;
     let mut command = tool.command(scenario, work);
     command

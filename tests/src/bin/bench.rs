@@ -8,10 +8,11 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, Parser, Subcommand, ValueEnum};
 use windlass_tests::bench::{
-    Machine, Report, RepositorySize, Tool, Workspace, aims, check_time, compare, hooks, idle,
-    imports, markdown, measure_here, new_tag, previews, pushes, scales, views,
+    Machine, Report, RepositorySize, Tool, Workspace, aims, applications, check_time, compare,
+    default_policy, first_push, hooks, idle, idle_cluster, imports, markdown, measure_here,
+    new_tag, previews, pushes, scales, views,
 };
 use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::{Lab, LabSpec};
@@ -34,8 +35,27 @@ enum Verb {
     Core { sites: usize, port: usize },
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Part {
+    Core,
+    Checks,
+    Pushes,
+    IdleWorker,
+    Tools,
+    DefaultPolicy,
+    Previews,
+    Hooks,
+    Views,
+    IdleCluster,
+    NewTag,
+    FirstPush,
+}
+
 #[derive(Args)]
 struct Run {
+    /// The parts to measure (default: all).
+    #[arg(long, value_enum, value_delimiter = ',')]
+    only: Vec<Part>,
     /// How often the tools do every scenario; 0: leave it out.
     #[arg(long, default_value_t = 3, env = "BENCH_ROUNDS")]
     rounds: usize,
@@ -51,7 +71,7 @@ struct Run {
     /// Generated repositories with more nodes are left out.
     #[arg(long, default_value_t = 100, env = "BENCH_CHECK_NODES")]
     check_nodes: u16,
-    /// How long the idle worker is measured; 0: leave it out. Under 10 overstates processor time.
+    /// How long the idle worker and cluster are measured; 0: leave them out. Under 10 overstates processor time.
     #[arg(long, default_value_t = 10, env = "BENCH_IDLE_MINUTES")]
     idle_minutes: u8,
     /// How often hooks are sent through RabbitMQ; 0: leave it out.
@@ -91,6 +111,31 @@ struct Run {
     json: PathBuf,
 }
 
+impl Run {
+    /// Zero for a part that is not selected.
+    fn rounds_of(&self, part: Part) -> usize {
+        if !self.only.is_empty() && !self.only.contains(&part) {
+            return 0;
+        }
+        match part {
+            Part::Core => self.core_rounds,
+            Part::Checks => self.check_rounds,
+            Part::Pushes => self.push_rounds,
+            Part::IdleWorker | Part::IdleCluster => self.idle_minutes.into(),
+            Part::Tools | Part::DefaultPolicy => self.rounds,
+            Part::Previews => self.preview_rounds,
+            Part::Hooks => self.hook_rounds,
+            Part::Views => self.view_rounds,
+            Part::NewTag => self.tag_rounds,
+            Part::FirstPush => 1,
+        }
+    }
+
+    fn idle_window(&self) -> Duration {
+        Duration::from_mins(self.idle_minutes.into())
+    }
+}
+
 fn main() -> ExitCode {
     let result = match Arguments::parse().command {
         Verb::Run(run) => measure(&run),
@@ -122,6 +167,7 @@ fn measure(run: &Run) -> Result<()> {
     sections.offline();
     sections.with_aims();
     sections.without_aims();
+    sections.with_applications();
     println!("{}", sections.tables());
     sections.save()?;
     eprintln!(
@@ -170,14 +216,14 @@ impl Sections<'_> {
 
     fn offline(&mut self) {
         let run = self.run;
-        self.section("the core", run.core_rounds, |report| {
+        self.section("the core", run.rounds_of(Part::Core), |report| {
             report.core = scales(&std::env::current_exe()?, run.core_rounds)?;
             Ok(())
         });
         for size in RepositorySize::ALL {
             if size.nodes <= usize::from(run.check_nodes) {
                 let name = format!("check of {} nodes and {} sites", size.nodes, size.sites);
-                self.section(&name, run.check_rounds, |report| {
+                self.section(&name, run.rounds_of(Part::Checks), |report| {
                     report
                         .checks
                         .push(check_time(&run.windlass, size, run.check_rounds)?);
@@ -185,7 +231,7 @@ impl Sections<'_> {
                 });
             }
         }
-        self.section("imports", run.check_rounds, |report| {
+        self.section("imports", run.rounds_of(Part::Checks), |report| {
             report.imports = imports(&run.windlass, run.check_rounds)?;
             Ok(())
         });
@@ -193,25 +239,35 @@ impl Sections<'_> {
 
     fn with_aims(&mut self) {
         let (run, mut starter) = (self.run, None);
-        let idle_minutes = usize::from(run.idle_minutes);
-        self.section("the starter's lab", run.push_rounds + idle_minutes, |_| {
+        let idle_minutes = run.rounds_of(Part::IdleWorker);
+        let push_rounds = run.rounds_of(Part::Pushes);
+        self.section("the starter's lab", push_rounds + idle_minutes, |_| {
             let lab = Lab::boot(&LabSpec::default())?;
             starter = Some((Cluster::make(&lab)?, lab));
             Ok(())
         });
         if let Some((cluster, lab)) = starter {
-            self.section("pushes", run.push_rounds, |report| {
+            self.section("pushes", push_rounds, |report| {
                 report.pushes = Some(pushes(&lab, &cluster, run.push_rounds)?);
                 Ok(())
             });
             self.section("the idle worker", idle_minutes, |report| {
-                let window = Duration::from_mins(run.idle_minutes.into());
+                let window = run.idle_window();
                 report.idle = Some(idle(&lab, &cluster, &run.windlass, window, &run.logs)?);
                 Ok(())
             });
         }
-        self.section("the tools", run.rounds, |report| on_nodes(run, report));
-        self.section("previews", run.preview_rounds, |report| {
+        self.section("the tools", run.rounds_of(Part::Tools), |report| {
+            on_nodes(run, report)
+        });
+        let rounds = run.rounds_of(Part::DefaultPolicy);
+        self.section("the default policy", rounds, |report| {
+            let (lab, folder) = (Lab::boot(&LabSpec::default())?, tempfile::tempdir()?);
+            let mut work = Workspace::create(&lab, folder.path(), &run.windlass, &run.venv)?;
+            report.default_policy = Some(default_policy(&lab, &mut work, rounds, &run.logs)?);
+            Ok(())
+        });
+        self.section("previews", run.rounds_of(Part::Previews), |report| {
             report.previews = Some(previews(
                 &run.windlass,
                 run.preview_sites,
@@ -224,11 +280,11 @@ impl Sections<'_> {
 
     fn without_aims(&mut self) {
         let run = self.run;
-        self.section("hooks", run.hook_rounds, |report| {
+        self.section("hooks", run.rounds_of(Part::Hooks), |report| {
             report.hooks = Some(hooks(&run.windlass, run.hook_rounds, &run.logs)?);
             Ok(())
         });
-        self.section("the web UI", run.view_rounds, |report| {
+        self.section("the web UI", run.rounds_of(Part::Views), |report| {
             report.views = Some(views(
                 &run.windlass,
                 run.view_sites,
@@ -237,8 +293,30 @@ impl Sections<'_> {
             )?);
             Ok(())
         });
-        self.section("a new tag", run.tag_rounds, |report| {
-            report.new_tag = Some(new_tag(run.tag_rounds)?);
+    }
+
+    fn with_applications(&mut self) {
+        let (run, mut platform) = (self.run, None);
+        let idle_minutes = run.rounds_of(Part::IdleCluster);
+        let tag_rounds = run.rounds_of(Part::NewTag);
+        self.section("the applications' lab", idle_minutes + tag_rounds, |_| {
+            platform = Some(applications(idle_minutes > 0)?);
+            Ok(())
+        });
+        if let Some(platform) = platform {
+            self.section("a new tag", tag_rounds, |report| {
+                report.new_tag = Some(new_tag(&platform, run.tag_rounds)?);
+                Ok(())
+            });
+            self.section("the idle cluster", idle_minutes, |report| {
+                report.idle_cluster = idle_cluster(&platform, run.idle_window())?;
+                Ok(())
+            });
+            let log = platform.worker.log().unwrap_or_default();
+            _ = write(&run.logs.join("applications.log"), &log);
+        }
+        self.section("the first push", run.rounds_of(Part::FirstPush), |report| {
+            report.first_push = first_push(&run.logs)?;
             Ok(())
         });
     }

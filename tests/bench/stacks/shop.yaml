@@ -1,0 +1,4 @@
+services:
+  web:
+    image: REGISTRY/shop:1
+    ports: ["9001:8000"]
