@@ -193,9 +193,10 @@ class Copies(unittest.TestCase):
         self.assertEqual(listing(self.root / "old"), before)
 
     def test_without_a_change(self):
-        (self.root / "old").mkdir()
+        self.shell("cp -a . ../old")
         for step in list(Pass)[1:]:
             self.between_tasks(step)
+        self.assertLess((self.target / "sparse").stat().st_blocks, 2000)
         self.assertEqual(listing(self.target), listing(self.source))
 
     def test_the_sender_ends_with_the_receiver(self):

@@ -1467,7 +1467,7 @@ task_dir() { # task_dir ID: sets in
 	in=/run/windlass-task-$1
 }
 
-verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; where they apply: disruptive, raw, terminal, record
+verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; where they apply: disruptive, abandoned, raw, terminal, record
 	task_dir "$1"
 	mkdir "$scratch/in"
 	try "cannot unpack the task" tar -C "$scratch/in" -xzf - --no-same-owner --no-same-permissions
@@ -1476,7 +1476,7 @@ verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; w
 	if [ -e "$scratch/in/disruptive" ]; then
 		get "$root/attempt"
 		get "$root/attempts/$got/phase"
-		case $got in activating | activated | rolling-back) true ;; *) roll_is_near ;; esac &&
+		case $got in activating | activated | rolling-back) true ;; *) roll_is_near && { in_rolling_task || ! grep -qsxFf "$root/attempt" "$scratch/in/abandoned"; } ;; esac &&
 			end refused "it is in a roll; try again when that has ended"
 	fi
 	rm -rf "$in"

@@ -2,6 +2,7 @@
 
 import json
 import os
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -91,7 +92,9 @@ def _running(moves: list[Move]) -> list[Json]:
 
 
 def step(is_input: bool) -> None:
-    """Windlass also runs the input of a step that has no peer."""
+    """Windlass also runs the input of a step that has no peer. It is empty, but must be read."""
+    if not is_input:
+        sys.stdin.read()
     order = json.loads(os.environ["WINDLASS_STEP"])
     match Verb(order["verb"]):
         case Verb.SEND | Verb.RECEIVE | Verb.COPY_HERE as verb if is_input == (verb is not Verb.COPY_HERE):

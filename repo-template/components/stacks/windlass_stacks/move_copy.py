@@ -114,7 +114,8 @@ def send(step: Pass, source: Path, notes: Path, target: Path | None, basis: str 
     if not step.is_live:
         options += ["--from0", f"--files-from={notes / step}"]
     if step is Pass.COPY and basis:
-        options.append(f"--copy-dest={basis}")
+        # rsync would duplicate an unchanged file without its holes.
+        options += [f"--copy-dest={basis}", "--ignore-times"]
     pipes = [] if target else [os.dup(0), os.dup(1)]
     if not target:
         options += ["--compress", f"--rsh={RELAY.format(*pipes)}"]

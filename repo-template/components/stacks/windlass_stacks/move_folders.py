@@ -99,7 +99,7 @@ def _replaceable(move: Move) -> Path:
 
 
 def make_room(move: Move, count: int, size: int, largest: int) -> None:
-    tell(f"From {move.source} to {move.target}: {count} files and folders, {amount(size)}.")
+    tell(f"From {move.source} to {move.target}: {amount(size)}, entries: {count}.")
     target = _replaceable(move)
     target.parent.mkdir(parents=True, exist_ok=True)
     _beside(target).mkdir(mode=0o700, exist_ok=True)

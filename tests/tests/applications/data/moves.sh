@@ -21,7 +21,7 @@ is_whole() {
 windlass component add gluster >/dev/null
 sed -i 's/\[swarm/&, gluster/' nodes/vps[12].yaml
 set_up 'deadline: 10s'
-image nginx plain:1 'STOPSIGNAL SIGKILL'
+image nginx plain:1 'WORKDIR /'
 on vps1 'tar c images' | on vps2 'tar x'
 stack wiki <<'END'
 x-node: vps1
@@ -29,6 +29,7 @@ services:
   web:
     image: REGISTRY/plain:1
     command: [busybox, nc, -ll, -p, "8000", -e, sh, -c, "read row && echo >/a/rows/$$row && echo $$row"]
+    stop_signal: SIGKILL
     ports: ["9001:8000"]
     volumes: ["pages:/a", "./uploads:/b"]
   tidy: { image: "REGISTRY/plain:1", command: "ls /a", x-schedule: "@daily", volumes: ["pages:/a"] }
@@ -56,10 +57,21 @@ step "the plan and the refusal name the command, which stops nothing before its 
 before=$(containers vps1)
 edit wiki s/vps1/vps2/
 fails roll
-names 'push, then run' 'To move it'
+names 'To move it'
+said=$(windlass plan --retry 2>&1) || true
+names 'push, then run'
 fails windlass run stacks move wiki </dev/null
 names comparing 'wiki_tidy, wiki_web' 'not run'
 is "$before" containers vps1
+
+step "Ctrl-C in the final copy"
+set -m
+move >../output 2>&1 </dev/null &
+set +m
+eventually grep -q 'last changes' ../output
+kill -INT -- "-$!"
+eventually grep 'Repeat this command' ../output
+is '' containers vps1 wiki
 
 step "if the roll does not use the copy, the stack returns to its old data, and the copy is void"
 edit wiki s/vps2/vps1/

@@ -21,6 +21,8 @@ pub struct TaskCall<'a> {
     pub node: &'a NodeName,
     /// The confirmed release that the task was read from.
     pub release: Digest,
+    /// The token of a staged attempt whose roll has ended, which the node cannot know.
+    pub abandoned: Option<&'a str>,
     pub task: &'a ReleaseTask,
     pub arguments: Vec<(String, String)>,
     pub words: &'a [String],
@@ -60,6 +62,10 @@ impl TaskCall<'_> {
         for (name, is_set) in flags {
             files.extend(is_set.then(|| (name.to_owned(), self.task.id())));
         }
+        files.extend(
+            self.abandoned
+                .map(|token| ("abandoned".to_owned(), token.to_owned())),
+        );
         for (name, value) in &self.arguments {
             files.push((format!("argument/{name}"), value.clone()));
         }

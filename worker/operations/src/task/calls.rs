@@ -23,6 +23,7 @@ pub(super) fn call<'a>(
     Ok(TaskCall {
         node: &found.node,
         release: found.release,
+        abandoned: found.abandoned.as_deref(),
         task,
         arguments,
         words: &args.words,

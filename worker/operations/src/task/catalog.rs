@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeReader as _;
 use windlass_engine::members::Machines;
-use windlass_engine::observed::UnusableRelease;
+use windlass_engine::observed::{Attempt, AttemptPhase, UnusableRelease};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::release::{ReleaseTask, TaskStage};
 use windlass_render::component::TaskArguments as _;
@@ -17,6 +17,7 @@ pub(super) struct NodeTask {
     pub(super) node: NodeName,
     pub(super) release: Digest,
     pub(super) is_in_turn: bool,
+    pub(super) abandoned: Option<String>,
     pub(super) task: ReleaseTask,
 }
 
@@ -33,6 +34,11 @@ pub(super) struct TaskCatalog {
 impl TaskCatalog {
     pub(super) async fn read(nodes: &Nodes, machines: &Machines) -> Self {
         let states = join_all(machines.order.iter().map(|node| nodes.glance(node))).await;
+        let attempts = states
+            .iter()
+            .flatten()
+            .filter_map(|state| state.attempt.clone());
+        let attempts = Vec::from_iter(attempts);
         let mut catalog = Self::default();
         for (node, state) in machines.order.iter().zip(states) {
             let state = state.map_err(|error| error.to_string());
@@ -56,6 +62,7 @@ impl TaskCatalog {
                         node: node.clone(),
                         release: release.digest,
                         is_in_turn: state.is_changing(),
+                        abandoned: abandoned(state.attempt.as_ref(), &attempts),
                         task,
                     }));
                 }
@@ -93,6 +100,17 @@ impl TaskCatalog {
         }
         text
     }
+}
+
+/// The token of an attempt whose turn never comes, because its roll was rolled back on another node.
+fn abandoned(attempt: Option<&Attempt>, of_all_nodes: &[Attempt]) -> Option<String> {
+    let staged = attempt.filter(|attempt| attempt.phase == AttemptPhase::Staged)?;
+    let ends_it =
+        |other: &Attempt| other.phase == AttemptPhase::RolledBack && other.fence >= staged.fence;
+    of_all_nodes
+        .iter()
+        .any(ends_it)
+        .then(|| staged.token.clone())
 }
 
 fn where_and_when(task: &ReleaseTask, nodes: &[&str]) -> String {

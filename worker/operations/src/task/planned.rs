@@ -63,11 +63,13 @@ struct PlannedRun<'a> {
     session: &'a Checkout,
     nodes: &'a Nodes,
     catalog: &'a TaskCatalog,
+    /// Replaces `catalog` after a roll.
+    reread: Option<TaskCatalog>,
     planner: &'a NodeTask,
     task: &'a ReleaseTask,
     args: &'a TaskOptions,
     id: String,
-    cluster: &'a ClusterName,
+    model: &'a Model,
     retry: Option<RetryRoll<'a>>,
 }
 
@@ -93,15 +95,16 @@ pub(super) async fn run(
     let Some(planner) = sources.stage(task, TaskStage::Plan).first().copied() else {
         return plain.await;
     };
-    let run = PlannedRun {
+    let mut run = PlannedRun {
         session,
         nodes,
         catalog: sources,
+        reread: None,
         planner,
         task,
         args,
         id: uuid::Uuid::new_v4().simple().to_string(),
-        cluster: &model.cluster.name,
+        model,
         retry,
     };
     let plan = match Box::pin(run.read_plan()).await {
@@ -152,7 +155,7 @@ impl PlannedRun<'_> {
             .with_context(|| format!("the plan from {} is malformed", self.planner.node))
     }
 
-    async fn group(&self, group: &StepGroup) -> u8 {
+    async fn group(&mut self, group: &StepGroup) -> u8 {
         let status = self.steps(&group.prepare, Some(TaskStage::Prepare)).await;
         if status != 0 {
             return status;
@@ -172,7 +175,7 @@ impl PlannedRun<'_> {
         status
     }
 
-    async fn steps(&self, steps: &[TaskStep], stage: Option<TaskStage>) -> u8 {
+    async fn steps(&mut self, steps: &[TaskStep], stage: Option<TaskStage>) -> u8 {
         let output = self.session.console();
         for step in steps {
             let ended = Box::pin(self.step(step, stage)).await;
@@ -188,15 +191,16 @@ impl PlannedRun<'_> {
         0
     }
 
-    async fn step(&self, step: &TaskStep, stage: Option<TaskStage>) -> Result<u8> {
+    async fn step(&mut self, step: &TaskStep, stage: Option<TaskStage>) -> Result<u8> {
         let (session, nodes) = (self.session, self.nodes);
         if session.cancel.is_cancelled() {
             return Ok(runner::INTERRUPTED);
         }
         if step.retry {
             let retry = self.retry.context("this command cannot repeat a roll")?;
-            let exit = tokio::task::block_in_place(|| retry(self.cluster))?;
-            return Ok(u8::from(exit != ExitCode::SUCCESS));
+            let exit = tokio::task::block_in_place(|| retry(&self.model.cluster.name));
+            self.reread = Some(TaskCatalog::read(nodes, &Machines::from_model(self.model)).await);
+            return Ok(u8::from(exit? != ExitCode::SUCCESS));
         }
         if let Some(peer) = &step.peer {
             let calls = self.calls(step, Some(TaskStage::Input), &step.nodes)?;
@@ -221,9 +225,10 @@ impl PlannedRun<'_> {
         stage: Option<TaskStage>,
         nodes: &[NodeName],
     ) -> Result<Vec<TaskCall<'_>>> {
+        let catalog = self.reread.as_ref().unwrap_or(self.catalog);
         let mut found = match stage {
-            Some(stage) => self.catalog.stage(self.task, stage),
-            None => Vec::from_iter(&self.catalog.tasks),
+            Some(stage) => catalog.stage(self.task, stage),
+            None => Vec::from_iter(&catalog.tasks),
         };
         // An earlier release of the task would ignore the step, and do its whole work.
         found.retain(|NodeTask { node, task, .. }| {
