@@ -18,9 +18,9 @@ NOTICED = Path("/run/windlass-db-health/noticed")
 MARIADB = "/run/mysqld/mysqld.sock"
 USER = b"windlass-db-health"
 
-# In seconds. Proxies check every second; one that was silent for longer than PROXY_SILENCE is not waited for.
+# In seconds. Proxies check at least every 3 seconds; one that was silent for longer than PROXY_SILENCE is not waited for.
 ANSWER_LIFETIME = 0.5
-PROXY_SILENCE = 4.0
+PROXY_SILENCE = 5.0
 QUERY_TIMEOUT = 2.0
 
 IP_FREEBIND = 15
@@ -131,6 +131,8 @@ def serve(listener: socket.socket) -> None:
     invited: dict[str, float] = {}
     # Which proxies those were before this process started is not known.
     knows_proxies_at = time.monotonic() + PROXY_SILENCE
+    # With this and MSG_MORE, one packet acknowledges the request, answers it and ends the connection.
+    listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
     listener.settimeout(0.5)
     while True:
         # Both signals are blocked, so they stay pending until they are taken.
@@ -154,7 +156,7 @@ def serve(listener: socket.socket) -> None:
                 else:
                     status = b"200 Healthy"
                     invited[proxy] = time.monotonic()
-                client.sendall(b"HTTP/1.0 " + status + b"\r\nContent-Length: 0\r\n\r\n")
+                client.sendall(b"HTTP/1.0 " + status + b"\r\nContent-Length: 0\r\n\r\n", socket.MSG_MORE)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ unit=windlass-db-proxy
 process() { echo 'show info' | socat - "UNIX:/run/$unit/stats" 2>/dev/null | sed -n 's/^Pid: //p'; }
 
 old=$(process)
-systemctl daemon-reload
+# This also reloads the unit files.
 systemctl enable --quiet "$unit"
 systemctl reload-or-restart "$unit"
 for _ in $(seq 100); do

@@ -25,8 +25,24 @@ arguments() {
         awk '$0 == "--datadir" || $0 == "-h" { getline; $0 = "--datadir=" $0 } { sub(/^-h/, "--datadir="); print }'
 }
 
+# Whether it runs in the default directory, and no option could name another. Every health check comes here.
+is_plain() {
+    pid=$({ printf '%s\n' "$configured" && systemctl show-environment &&
+        systemctl show --property=MainPID,ExecStart,Environment,EnvironmentFiles mariadb; } | awk -v usual="--datadir=$default" '
+        function judge(text) {
+            if (text != usual && tolower(text) ~ /--(loose[-_])?(wsrep[-_])?data|defaults|(^|[^a-z])-h/) is_odd = 1
+        }
+        { judge($0) }
+        sub(/^EnvironmentFiles=/, "") && NF { while ((getline line <$1) > 0) judge(line) }
+        sub(/^MainPID=/, "") { pid = $0 }
+        END { if (!is_odd) print pid }')
+    # shellcheck disable=SC3013 # dash has `-ef`
+    [ "/proc/${pid:-0}/cwd" -ef "$default" ]
+}
+
 command -v my_print_defaults >/dev/null || { echo "$default"; exit; }
 configured=$(options)
+if is_plain; then echo "$default" && exit; fi
 data=$(printf '%s\n' "$configured" | last "$datadir")
 data=${data:-$default}
 case $data in /*) ;; *) unknown "write datadir = $data as an absolute path" ;; esac

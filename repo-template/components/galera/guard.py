@@ -37,6 +37,7 @@ RETURN_MARGIN = 4
 # In seconds.
 DISK_INTERVAL = 2
 UNIT_INTERVAL = 10
+OPTIONS_INTERVAL = 60
 START_INTERVAL = 300
 # For another member that gave up its vote at the same moment to take it back.
 VOTE_PAUSE = 3
@@ -249,7 +250,7 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     disks, starts = DiskGuard(), StartGuard()
     folders: list[Path] = []
-    unit_due_at = 0.0
+    unit_due_at = options_due_at = 0.0
     # The file goes with the component, or with a rollback to a release without the guard.
     while SETTINGS.exists():
         try:
@@ -257,6 +258,8 @@ def main() -> None:
             if time.monotonic() >= unit_due_at:
                 unit_due_at = time.monotonic() + UNIT_INTERVAL
                 starts.check(settings["stall_timeout"])
+            if time.monotonic() >= options_due_at:
+                options_due_at = time.monotonic() + OPTIONS_INTERVAL
                 # The server does not read root's own option file.
                 folders = written_folders(run("env", "HOME=/nonexistent", "my_print_defaults", "--mysqld").splitlines())
             disks.check(folders, settings["members"])

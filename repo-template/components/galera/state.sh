@@ -5,7 +5,11 @@ data=${1:?}
 silent() { echo "$*" >&2; exit 1; }
 saved() { sed -n "s/^$1: *//p" "$data/grastate.dat"; }
 unit() { systemctl show --property="$1" --value mariadb; }
-told() { printf '%s\n' "$status" | awk -v name="wsrep_$1" '$1 == name { print $2 }'; }
+told() {
+    while read -r name value; do [ "$name" != "wsrep_$1" ] || echo "${value%% *}"; done <<END
+$status
+END
+}
 
 # Without an id it was being filled, or was at odds with the others: what lies here may look whole, and is not.
 out() {

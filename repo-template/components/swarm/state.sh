@@ -40,12 +40,35 @@ managers() {
     timeout 5 docker node inspect --format '{{with .ManagerStatus}}{{.Addr}} {{.Reachability}} {{$.Status.State}} {{$.ID}}{{end}}' $ids
 }
 
+# The usual answer in one request; the client's three commands take many times the processor time.
+ready_manager() {
+    {
+        openssl x509 -noout -subject -nameopt multiline -in "$data/certificates/swarm-node.crt" &&
+            curl -qfsm 2 --noproxy '*' --unix-socket /run/docker.sock -G --data-urlencode 'filters={"role":["manager"]}' http://docker/nodes |
+            grep -oE '"ID":"[a-z0-9]+","Version":[{]|"Status":[{]"State":"[a-z]+"|"ManagerStatus":[{][^}]*'
+    } 2>/dev/null | awk -F '"| = ' '
+        /^ *organizationName/ { swarm = $2 }
+        /^ *commonName/ { self = $2 }
+        $2 == "ID" { id = $4; state = "" }
+        $2 == "Status" { state = $6 }
+        $2 == "ManagerStatus" && match($0, /[^"]*:2377"/) {
+            addresses = addresses "\n" substr($0, RSTART, RLENGTH - 6)
+            if (id == self && state == "ready" && /"Reachability":"reachable"/) is_in = 1
+        }
+        END { if (!is_in) exit 1; print swarm addresses }'
+}
+
 case $(unit ActiveState) in
 active) ;;
 inactive | failed) out ;;
 activating) starting ;;
 *) silent "docker is stopping" ;;
 esac
+
+if found=$(ready_manager); then
+    echo "$found" | { read -r swarm && echo "in id=$swarm members=$(sort -u | paste -sd,)"; }
+    exit
+fi
 
 format='{{with .Swarm}}{{.LocalNodeState}}|{{.ControlAvailable}}|{{.NodeID}}|{{with .Cluster}}{{.ID}}{{end}}|{{.Error}}{{end}}'
 info=$(timeout 15 docker info --format "$format") || silent "docker does not respond"

@@ -108,7 +108,7 @@ fn a_restart_waits_while_healing_makes_progress() -> Result<()> {
     vps2.limit_network(Some(2500))?;
     give(&cluster, "gluster", &["vps2"])?;
     roll(&cluster, "Grow")?.names(&["vps2 joined"]);
-    vps1.sh("! windlass-gluster healed")?;
+    vps1.sh("! windlass-gluster healed && ! windlass-gluster watch healed")?;
     cluster.replace(COMPONENT, "log_level: INFO", "log_level: ERROR")?;
     eprintln!("{}", roll(&cluster, "Restart the bricks")?.ended(0));
     let sums = "cd /srv/brick/shared && cat large small/* | sha256sum";
@@ -159,7 +159,7 @@ fn crashes_are_repaired_and_a_minority_writes_nothing() -> Result<()> {
     vps1.sh("systemctl start windlass-shared")?;
 
     vps1.sh("kill -KILL $(cat /run/gluster/vols/shared/*-shared.pid)")?;
-    eventually(vps1, "windlass-gluster online | grep offline")?;
+    eventually(vps1, "windlass-gluster watch online | grep offline")?;
     eventually(vps1, "windlass-gluster online && windlass-gluster healed")?;
 
     lab.node("vps2").kill()?;

@@ -14,7 +14,7 @@ expect:
       - "http-check expect status 200,204"
       - |
         server vps2 127.0.0.1:8081 check
-            server vps1 10.0.0.1:8081 check backup
+            server vps1 10.0.0.1:8081 check backup inter 10s fastinter 2s downinter 2s pool-max-conn 0
       - option idle-close-on-response
       - hard-stop-after 60s
     not_contains:

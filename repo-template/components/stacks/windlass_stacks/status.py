@@ -11,7 +11,13 @@ SEARCHED_LINES = 300
 
 
 def show(stack: Stack, only_local: bool, is_changing: bool) -> int:
-    """`only_local` judges the present moment of what is bound to this node."""
+    code, line = judge(stack, only_local, is_changing)
+    print(line)
+    return code
+
+
+def judge(stack: Stack, only_local: bool, is_changing: bool) -> tuple[int, str]:
+    """The exit status and the status line. `only_local` judges the present moment of what is bound to this node."""
     local = [service for service in stack.services if service.may_run_here and (service.is_bound or not only_local)]
     main = sorted(local, key=lambda service: ("published", "internal", "scheduled", "job").index(service.kind))[:1]
     version, problems = "unknown", []
@@ -30,8 +36,7 @@ def show(stack: Stack, only_local: bool, is_changing: bool) -> int:
                 problems.append(Problem(f"{name} {problem.summary}", detail))
     except DockerError as error:
         problems = [Problem("Docker cannot be queried", str(error))]
-    print(verdicts.status_line(version, problems))
-    return int(bool(problems))
+    return int(bool(problems)), verdicts.status_line(version, problems)
 
 
 def _is_updating(service: Service) -> bool:

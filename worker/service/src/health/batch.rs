@@ -10,7 +10,7 @@ const GRACE: u32 = 2;
 const TIMED_OUT: [i32; 2] = [124, 137];
 
 /// The exit status, or `None` after a timeout, and the output.
-pub(super) type Outcome = (Option<i32>, String);
+pub(super) type BatchedResult = (Option<i32>, String);
 
 pub(super) struct Batch {
     pub(super) script: String,
@@ -46,7 +46,7 @@ printf '{mark} %s %s\n' "$3" "$code"
     }
 
     /// Of the first probes. If the agent has cut the output, the others must run alone.
-    pub(super) fn outcomes(&self, mut rest: &str) -> Vec<Outcome> {
+    pub(super) fn outcomes(&self, mut rest: &str) -> Vec<BatchedResult> {
         let mut outcomes = Vec::new();
         while let Some((output, end)) =
             rest.split_once(&format!("{} {} ", self.mark, outcomes.len()))
