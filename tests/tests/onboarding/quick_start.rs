@@ -86,6 +86,21 @@ fn six_commands_lead_to_an_application_with_a_database_and_https() -> Result<()>
         stripped.display()
     ))?;
 
+    type_commands(&owner, &provider, first)?;
+    await_https(&owner, "example.org", first)?;
+    await_https(&owner, "www.example.org", first)?;
+    first.sh("! command -v named")?;
+    assert_eq!(owner.succeeds("git status --short")?.out, "");
+    assert_eq!(
+        first.sh("mariadb -NBe 'SELECT item FROM shop.orders'")?,
+        "tea"
+    );
+    application::step(&owner, "release", first)?;
+    first.sh("! journalctl -u windlass | grep 'alert: '")?;
+    a_push_sets_up_a_second_machine(&owner, &provider)
+}
+
+fn type_commands(owner: &Owner, provider: &Provider<'_>, first: &Node) -> Result<()> {
     let lines = quick_start()?;
     assert!(lines.len() <= 6, "{lines:#?}");
     for line in lines {
@@ -102,22 +117,12 @@ fn six_commands_lead_to_an_application_with_a_database_and_https() -> Result<()>
                 "Rolled out",
                 "https://shop.example.org",
             ]);
-            application::step(&owner, "order", first)?;
+            application::step(owner, "order", first)?;
         } else {
             provider.enter(&owner.types(&line, "y")?.ended(0).out)?;
         }
     }
-    await_https(&owner, "example.org", first)?;
-    await_https(&owner, "www.example.org", first)?;
-    first.sh("! command -v named")?;
-    assert_eq!(owner.succeeds("git status --short")?.out, "");
-    assert_eq!(
-        first.sh("mariadb -NBe 'SELECT item FROM shop.orders'")?,
-        "tea"
-    );
-    application::step(&owner, "release", first)?;
-    first.sh("! journalctl -u windlass | grep 'alert: '")?;
-    a_push_sets_up_a_second_machine(&owner, &provider)
+    Ok(())
 }
 
 fn a_push_sets_up_a_second_machine(owner: &Owner, provider: &Provider<'_>) -> Result<()> {

@@ -90,12 +90,16 @@ pub(super) fn compose(draft: &mut StackDraft<'_>, file: &Path) -> Result<Compose
             compose.append(name, "env_file", SETTINGS_FILE)?;
         }
     }
+    note_overrides(draft, file);
+    Ok(compose)
+}
+
+fn note_overrides(draft: &mut StackDraft<'_>, file: &Path) {
     for ending in ["override.yaml", "override.yml"] {
         let other = file.with_extension(ending);
         let note = Text::fill("{} was not read.", [other.display().to_string()]);
         draft.notes.extend(other.exists().then_some(note));
     }
-    Ok(compose)
 }
 
 /// The variables that the files take from `.env`.

@@ -139,20 +139,7 @@ fn choose(
     let published: BTreeSet<_> = tcp
         .map(|entry| (entry.service.clone(), entry.target))
         .collect();
-    let mut known = published.clone();
-    for (name, service) in compose.services() {
-        let exposed = items(&service, "expose")
-            .iter()
-            .filter_map(|node| tcp_port(&compose.value(node)?));
-        let declared = draft.exposed.get(&name).into_iter().flatten().copied();
-        known.extend(exposed.chain(declared).map(|port| (name.clone(), port)));
-        if compose
-            .field(&service, "image")
-            .is_some_and(|image| is_backend(&image))
-        {
-            known.retain(|(other, _)| *other != name);
-        }
-    }
+    let known = with_exposed(draft, compose, &published);
     let mut found = Vec::from_iter(known);
     found.retain(|(_, port)| {
         wanted.map_or_else(|| !NOT_HTTP.contains(port), |wanted| wanted == *port)
@@ -199,6 +186,29 @@ fn choose(
             )
         }
     }
+}
+
+/// Adds the ports that services only declare, and omits those of databases.
+fn with_exposed(
+    draft: &StackDraft<'_>,
+    compose: &ComposeFile,
+    published: &BTreeSet<(String, u16)>,
+) -> BTreeSet<(String, u16)> {
+    let mut known = published.clone();
+    for (name, service) in compose.services() {
+        let exposed = items(&service, "expose")
+            .iter()
+            .filter_map(|node| tcp_port(&compose.value(node)?));
+        let declared = draft.exposed.get(&name).into_iter().flatten().copied();
+        known.extend(exposed.chain(declared).map(|port| (name.clone(), port)));
+        if compose
+            .field(&service, "image")
+            .is_some_and(|image| is_backend(&image))
+        {
+            known.retain(|(other, _)| *other != name);
+        }
+    }
+    known
 }
 
 fn taken(model: &Model) -> BTreeSet<u16> {

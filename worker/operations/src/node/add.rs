@@ -52,13 +52,8 @@ pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
         addresses: args.addresses.clone(),
     };
     let mut node = machine.enrol(&mut change, &choices)?;
-    node.notes.extend(offer_roles(
-        session,
-        &mut change,
-        &before,
-        &node.name,
-        args,
-    )?);
+    let accepted = offer_roles(session, &mut change, &before, &node.name, args)?;
+    node.notes.extend(accepted);
     node.notes.extend(keep_pinned(&mut change, &before)?);
     change.make_secrets(session)?;
     change.verify(session)?;
