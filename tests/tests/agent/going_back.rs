@@ -207,14 +207,14 @@ async fn an_extended_timer_does_not_fire_at_its_first_deadline() {
 #[ignore = "lab: needs root"]
 async fn a_timer_waits_for_the_extended_deadline_and_then_fires() {
     let stop = "systemctl stop 'windlass-deadman*.timer'";
-    let (bench, one, two) = prepared(|turn| turn.forward.push(command(stop))).await;
+    let (bench, ..) = prepared(|turn| turn.forward.push(command(stop))).await;
     bench.activate("1-b", 4).await.unwrap();
     let (fence, began) = (fence(1), std::time::Instant::now());
     let extended = bench.nodes.extend(&fence, "1-b", &bench.name, 8).await;
     extended.unwrap();
     bench.wait_rolled_back().await;
     assert!(began.elapsed() >= Duration::from_secs(8));
-    assert_old(&bench, &one, &two).await;
+    assert_eq!(bench.read(OLD), "old\n");
 }
 
 /// Otherwise the node would restore only the files that it knows of.
