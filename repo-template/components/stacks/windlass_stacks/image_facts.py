@@ -5,7 +5,7 @@ import posixpath
 import tarfile
 from dataclasses import asdict, dataclass, field
 
-from . import docker, images, records, volume_plan
+from . import build_peers, docker, images, records, volume_plan
 from .docker import DockerError, Json
 from .helpers import NO_PROGRAM
 from .spec import STACK, container_of
@@ -25,7 +25,7 @@ class Facts:
 
 def _key(spec: Json) -> str:
     container = container_of(spec)
-    return f"{container['Image'].partition('@')[2]} {container.get('User', '')}"
+    return f"{container['Image'].rpartition('@')[2]} {container.get('User', '')}"
 
 
 def recorded(spec: Json) -> Facts | None:
@@ -33,7 +33,8 @@ def recorded(spec: Json) -> Facts | None:
     if text := records.get(RECORD, _key(spec)):
         return Facts(**json.loads(text))
     container = container_of(spec)
-    image = docker.inspect(f"/images/{images.without_tag(container['Image'])}/json") if "@" in container["Image"] else None
+    is_pinned = "@" in container["Image"] or images.is_built(container["Image"])
+    image = docker.inspect(f"/images/{images.without_tag(container['Image'])}/json") if is_pinned else None
     if not image:
         return None
     config = image.get("Config") or {}
@@ -49,7 +50,11 @@ def recorded(spec: Json) -> Facts | None:
 
 def fetch(spec: Json, node_name: str) -> None:
     """For a service of that other node. Docker cannot inspect an image in a registry or on another node."""
-    if not recorded(spec):
+    if recorded(spec):
+        return
+    if images.is_built(container_of(spec)["Image"]):
+        build_peers.ask(node_name, {"verb": "examine", "spec": spec}, lambda _text: None)
+    else:
         with images.borrowed(container_of(spec)["Image"], node_name):
             recorded(spec)
 

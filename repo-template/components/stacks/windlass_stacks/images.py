@@ -8,14 +8,15 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from . import docker, progress, records, retention
+from . import builds, docker, progress, records, retention
+from .build_image import HUB
+from .build_plan import PREFIX
 from .definitions import Service, Stack, node, read, short_image
 from .docker import DockerError, Json
 from .errors import RetryLater
 
 # Survives the loss of the swarm. `pins`: tag to digest. `history`: for each stack the image lists of its last releases.
 STATE = Path("/var/lib/windlass-stacks/images.json")
-HUB = {"docker.io", "index.docker.io", "registry-1.docker.io"}
 # The longest silence of a pull.
 PULL_TIMEOUT = 300
 
@@ -48,7 +49,14 @@ def login_for(image: str) -> str:
     return ""
 
 
+def is_built(image: str) -> bool:
+    """Such an image is in no registry, and has no digest: its tag stands for its sources."""
+    return image.startswith(PREFIX)
+
+
 def without_tag(reference: str) -> str:
+    if is_built(reference):
+        return reference
     name, _, digest = reference.partition("@")
     if ":" in name.rsplit("/", 1)[-1]:
         name = name.rpartition(":")[0]
@@ -87,6 +95,10 @@ def _pull_patiently(reference: str) -> None:
 def resolve(service: Service) -> str:
     """The image with the digest that its tag had at its first use; pulled, if the service may run here."""
     image: str = service.compose["image"]
+    if is_built(image):
+        if service.may_run_here:
+            builds.provide_here(service)
+        return image
     state = _state()
     recorded = image.partition("@")[2] or records.get("image", image)
     digest = recorded or state["pins"].get(image)
@@ -134,6 +146,17 @@ def retain(stacks: list[Stack], is_rollback: bool) -> None:
         if _remove(image, state["pins"][image]):
             del state["pins"][image]
     _save(state)
+    tags = [tag for found in docker.find("images/json", reference=f"{PREFIX}*") for tag in found["RepoTags"] or []]
+    for image in retention.unused_images({tag: tag for tag in tags if is_built(tag)}, state["history"], is_rollback):
+        docker.remove_unused(f"/images/{image}")
+
+
+def remove_unpinned(image: str) -> None:
+    """Unless a kept release has the same image, under whichever tag."""
+    found = docker.inspect(f"/images/{image}/json")
+    digests = {name.partition("@")[2] for name in (found or {}).get("RepoDigests") or []}
+    if found and digests.isdisjoint(_state()["pins"].values()):
+        docker.remove_unused(f"/images/{image}")
 
 
 def _remove(image: str, digest: str) -> bool:

@@ -86,6 +86,9 @@ def digests(stack: Stack) -> None:
     """Lines to paste into compose.yaml: what is deployed, and what the registry has under the tag now."""
     deployed = {service.name: (service, existing) for service, existing in _sources(stack, "")}
     for name, (service, existing) in sorted(deployed.items()):
+        if images.is_built(service.compose["image"]):
+            print(f"{name}\n  built: {existing['Spec']['TaskTemplate']['ContainerSpec']['Image']}")
+            continue
         tag = service.compose["image"].partition("@")[0]
         digest = existing["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"].partition("@")[2]
         print(f"{name}\n  deployed: {tag}@{digest}")

@@ -20,7 +20,7 @@ const OTHER_FOLDERS: [&str; 5] = ["components", "definitions", "errors", "keys",
 pub(super) const IGNORED_FOLDERS: [&str; 5] = ["docs", "scripts", "hooks", "schemas", "tests"];
 
 /// How a pointer of Git LFS begins. A checkout replaces it with the file, a commit keeps it.
-const POINTER: &[u8] = b"version https://git-lfs.github.com/spec/v1\n";
+pub(super) const POINTER: &[u8] = b"version https://git-lfs.github.com/spec/v1\n";
 
 /// Reports what cannot be read, and what Windlass does not read.
 pub(super) fn survey(snapshot: &Snapshot, findings: &mut Findings) {
@@ -71,6 +71,7 @@ fn too_large(path: &str, bytes: u64) -> Finding {
     let hint = match folder(path) {
         "zones" => "move the records of a subdomain into a zone of its own",
         "components" => "have the nodes download it: give its entry in `files` a `url`",
+        "stacks" => "put it into an image; a `build` from a Git URL has no such limit",
         _ => "make it smaller, or move it to `docs/` if the cluster does not need it",
     };
     Finding::error(codes::TOO_MUCH, message)
@@ -184,7 +185,7 @@ pub fn is_read(path: &str) -> bool {
     path == "cluster.yaml" || is_known(folder(path))
 }
 
-fn pointer(path: &str) -> Finding {
+pub(super) fn pointer(path: &str) -> Finding {
     let message = "this is a Git LFS pointer, not the file: commits are read without LFS";
     Finding::error(codes::NOT_A_FILE, message)
         .at(Location::file(path))

@@ -107,8 +107,20 @@ impl<'a> SharedContext<'a> {
 
     /// The content digests of repository files. A path that is no file of the snapshot is left out.
     pub(super) fn digests_of(&self, files: BTreeSet<&str>) -> BTreeMap<String, Digest> {
-        let digest = |file: &str| Some((file.to_owned(), *self.digests.get(file)?));
+        let digest = |file: &str| Some((file.to_owned(), self.digest_of(file)?));
         files.into_iter().filter_map(digest).collect_map()
+    }
+
+    /// A path that ends with `/` stands for all files below it.
+    fn digest_of(&self, path: &str) -> Option<Digest> {
+        if !path.ends_with('/') {
+            return self.digests.get(path).copied();
+        }
+        let later = self.digests.range(path.to_owned()..);
+        let below = later.take_while(|(file, _)| file.starts_with(path));
+        let parts =
+            below.flat_map(|(file, digest)| [file.as_bytes(), digest.as_bytes().as_slice()]);
+        Some(Digest::of_parts(parts))
     }
 
     /// All nodes in the cluster's order.

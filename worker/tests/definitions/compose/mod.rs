@@ -5,6 +5,7 @@ use windlass_model::codes::plan::PORT_CLOSED;
 
 use crate::definitions::fixture::{Repository, lines};
 
+mod builds;
 mod data;
 mod meaning;
 mod refusals;

@@ -127,7 +127,11 @@ fn rules_of_the_whole_stack_are_checked() {
             "warning WL192",
             "nginx:latest",
         ),
-        ("services: { a: { build: . } }", "error WL10", "add `image:"),
+        (
+            "services: { a: { build: . } }",
+            "error WL182",
+            "component update stacks",
+        ),
         (
             "services: { ../a: { image: 'a:1' } }",
             "error WL189",

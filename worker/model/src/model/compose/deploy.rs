@@ -3,8 +3,9 @@
 use super::keys;
 use super::reader::StackReader;
 use super::schedule::SCHEDULE;
-use super::stack::{Constraint, Restart, Service};
+use super::stack::{Constraint, Replacement, Restart, Service};
 use super::units::{BYTES, LIMIT, MILLICORES, Unit};
+use crate::codes::definitions as codes;
 use crate::yaml::{At, Written};
 
 const REPLICAS: Unit<u64> = Unit {
@@ -78,6 +79,7 @@ pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut S
         return;
     };
     service.replicas = placed(reader, deploy, "replicas", &REPLICAS).unwrap_or(service.replicas);
+    service.wishes.replacement = update_order(reader, deploy);
     let policy = reader.section(deploy, "restart_policy", &keys::RESTART_POLICY);
     let restart = policy.and_then(|policy| placed(reader, policy, "condition", &RESTART));
     service.wishes.restart = restart.unwrap_or(service.wishes.restart);
@@ -100,6 +102,22 @@ pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut S
     if let Some(node) = reader.section(deploy, "resources", &keys::RESOURCES) {
         resources(reader, node, service);
     }
+}
+
+/// Earlier releases ignored the key, so a mistake in it is no error.
+fn update_order(reader: &mut StackReader<'_>, deploy: &Written) -> Option<At<Replacement>> {
+    let order = reader.ignored(deploy.get("update_config")?, "order")?;
+    if order.value == "start-first" {
+        return Some(order.with(Replacement::Beside));
+    }
+    if order.value != "stop-first" {
+        let (message, hint) = (
+            "this `order` is unknown, so the service stops first",
+            "write `start-first` or `stop-first`",
+        );
+        reader.warn(codes::STACK_IGNORED, &order, message, hint);
+    }
+    Some(order.with(Replacement::Owner))
 }
 
 fn processes(reader: &mut StackReader<'_>, map: &Written, key: &str) -> Option<u64> {

@@ -10,8 +10,8 @@ use super::text::{Interpolated, PRIVATE};
 use super::units::{Unit, is_name, name_and_tag};
 use super::volumes::{self, Volumes};
 use super::{
-    addresses, data_folders, databases, dependencies, deploy, environment, extends, keys, mounts,
-    placement, ports, process, start_order,
+    addresses, build, data_folders, databases, dependencies, deploy, environment, extends, keys,
+    mounts, placement, ports, process, replacement, start_order,
 };
 use crate::codes::definitions as codes;
 use crate::collect::CollectMap as _;
@@ -71,9 +71,14 @@ pub(super) fn read(
         late_jobs: start.late_jobs,
         servers: databases::servers(&services),
         service_labels: service_labels(&services),
+        builds: std::mem::take(&mut reader.state.builds),
         ..Stack::default()
     };
-    let texts = services.values().flat_map(Service::texts);
+    let of_builds = stack
+        .builds
+        .values()
+        .flat_map(|build| build.settings.secrets.values());
+    let texts = services.values().flat_map(Service::texts).chain(of_builds);
     for name in texts.flat_map(Interpolated::references) {
         if !name.starts_with(PRIVATE) {
             stack.secrets.insert(name.to_owned());
@@ -82,6 +87,7 @@ pub(super) fn read(
         }
     }
     stack.services = services;
+    stack.replacement = replacement::of_services(reader, &stack);
     databases::check(reader, &stack);
     data_folders::check(reader, &stack);
     addresses::check(reader, &document);
@@ -161,7 +167,7 @@ fn services(reader: &mut StackReader<'_>, document: &Written) -> Option<BTreeMap
         files: ["configs", "secrets"].map(|key| mounted_files::declared(reader, document, key)),
         node: extension(document, "x-node").and_then(|node| reader.text(node)),
     };
-    let mut services = BTreeMap::new();
+    let mut active = Vec::new();
     for (name, node) in entries {
         let node = extends::resolved(reader, listed, node);
         if !is_name(name, "_-") {
@@ -170,11 +176,19 @@ fn services(reader: &mut StackReader<'_>, document: &Written) -> Option<BTreeMap
                 "rename it: letters, digits, `_` and `-`, with a letter or digit at both ends";
             reader.error(codes::STACK_NAME, name, &message, hint);
         } else if is_active(reader, name, &node) {
-            services.insert(
-                name.value.clone(),
-                service(reader, name, &node, &declarations),
-            );
+            active.push((name, node));
         }
+        if reader.is_exhausted() {
+            return None;
+        }
+    }
+    let [_, secrets] = &declarations.files;
+    let mut built = build::read_all(reader, &active, secrets);
+    let mut services = BTreeMap::new();
+    for (name, node) in active {
+        let image = built.remove(name.as_str());
+        let service = service(reader, name, &node, image, &declarations);
+        services.insert(name.value.clone(), service);
         if reader.is_exhausted() {
             return None;
         }
@@ -211,6 +225,7 @@ fn service(
     reader: &mut StackReader<'_>,
     name: &At<String>,
     node: &Written,
+    built_image: Option<String>,
     declared: &Declarations<'_>,
 ) -> Service {
     let mut service = Service {
@@ -218,6 +233,8 @@ fn service(
         ..Service::default()
     };
     reader.check_keys(node, &keys::SERVICE);
+    let image = built_image.or_else(|| process::image(reader, node, name));
+    service.image = image.unwrap_or_default();
     process::read(reader, node, &mut service);
     environment::read(reader, node, &mut service);
     deploy::read(reader, node, &mut service);

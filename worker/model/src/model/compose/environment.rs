@@ -6,7 +6,7 @@ use super::dotenv::assignments;
 use super::keys;
 use super::reader::{StackReader, items, short};
 use super::stack::Service;
-use super::text::Interpolated;
+use super::text::{Interpolated, PRIVATE};
 use super::units::{SWITCH, Unit};
 use crate::codes::definitions as codes;
 use crate::collect::CollectMap as _;
@@ -174,6 +174,24 @@ pub(super) fn options(
     let pairs = pairs(reader, map, key).into_iter();
     let literal = pairs.filter_map(|(name, value)| {
         let value = reader.without_secrets(&value.unwrap_or_default(), &name)?;
+        Some((name.value, value))
+    });
+    literal.collect_map()
+}
+
+/// A build's `args`. A name alone takes the variable's value, if there is one.
+pub(super) fn arguments(reader: &mut StackReader<'_>, build: &Written) -> BTreeMap<String, String> {
+    let pairs = pairs(reader, build, "args").into_iter();
+    let literal = pairs.filter_map(|(name, value)| {
+        let value = value.or_else(|| reader.variable(&name))?;
+        if value.references().any(|secret| !secret.starts_with(PRIVATE)) {
+            let message = "a secret cannot be a build argument, which the image would keep";
+            let hint = "list it in the build's `secrets`, and read it with `RUN --mount=type=secret,id=NAME`";
+            reader.error(codes::STACK_VARIABLE, &name, message, hint);
+            return None;
+        }
+        reader.charge(value.0.len())?;
+        let value = reader.without_secrets(&value, &name)?;
         Some((name.value, value))
     });
     literal.collect_map()

@@ -12,7 +12,7 @@ const LONGEST_CHAIN: usize = 8;
 const REPLACED: &str = "command entrypoint test";
 const ONE_OR_MANY: &str = "env_file label_file dns dns_search tmpfs";
 /// Keys that take a list or a map.
-const EITHER: &str = "environment labels sysctls depends_on networks extra_hosts";
+const EITHER: &str = "args environment labels sysctls depends_on networks extra_hosts";
 
 pub(super) fn resolved(
     reader: &mut StackReader<'_>,
@@ -87,6 +87,13 @@ fn merge(key: &str, base: Written, over: Written) -> Written {
     let place = over.with(());
     if keys::has(ONE_OR_MANY, key) {
         return place.with(YamlContent::List([base.items(), over.items()].concat()));
+    }
+    if key == "build" && base.is_map() != over.is_map() {
+        let in_full = |build: Written| match build.value {
+            YamlContent::Map(entries) => entries,
+            _ => vec![(build.with("context".to_owned()), build)],
+        };
+        return place.with(merge_maps(in_full(base), in_full(over)));
     }
     let is_mixed = keys::has(EITHER, key) && base.is_map() != over.is_map();
     place.with(match (base.value, over.value) {

@@ -19,6 +19,7 @@ pub(in crate::model) fn findings(model: &Model, snapshot: &Snapshot) -> Findings
         let mut by_entry: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for path in stack.beside.iter().chain([&stack.file]) {
             if let Some(entry) = path.split('/').nth(2)
+                && !path.ends_with('/')
                 && !snapshot.entries.contains_key(&**path)
             {
                 by_entry.entry(entry).or_default().insert(path);

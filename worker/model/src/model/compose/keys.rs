@@ -39,12 +39,12 @@ pub(super) const TOP: Keys = Keys {
 };
 
 pub(super) const SERVICE: Keys = Keys {
-    read: "cap_add cap_drop command configs container_name cpus depends_on deploy dns dns_opt dns_search \
+    read: "build cap_add cap_drop command configs container_name cpus depends_on deploy dns dns_opt dns_search \
            entrypoint env_file environment extends extra_hosts group_add healthcheck hostname image init \
            label_file labels links logging mem_limit mem_reservation network_mode networks pids_limit ports \
-           profiles read_only restart scale secrets security_opt shm_size stdin_open stop_grace_period \
+           profiles pull_policy read_only restart scale secrets security_opt shm_size stdin_open stop_grace_period \
            stop_signal sysctls tmpfs tty ulimits user volumes working_dir x-node x-schedule",
-    idle: "annotations attach build develop expose isolation pull_policy pull_refresh_after",
+    idle: "annotations attach develop expose isolation pull_refresh_after",
     lost: &[
         (
             "cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpuset",
@@ -87,6 +87,33 @@ pub(super) const SERVICE: Keys = Keys {
         (
             "use_api_socket",
             "mount `/var/run/docker.sock` in `volumes`",
+        ),
+    ],
+};
+
+pub(super) const BUILD: Keys = Keys {
+    read: "args context dockerfile dockerfile_inline extra_hosts labels network no_cache pull secrets target",
+    idle: "isolation provenance sbom tags",
+    lost: &[
+        (
+            "cache_from cache_to no_cache_filter",
+            "the node that builds keeps the cache",
+        ),
+        (
+            "platforms",
+            "the image is built for each processor of its nodes",
+        ),
+        ("shm_size ulimits", "builds have Docker's defaults"),
+    ],
+    refused: &[
+        (
+            "additional_contexts",
+            "use one context, and stages of one Dockerfile",
+        ),
+        ("entitlements privileged", "builds run without privileges"),
+        (
+            "ssh",
+            "pass the key in `secrets`; `GIT_SSH_KEY` also fetches the context",
         ),
     ],
 };

@@ -114,6 +114,20 @@ impl FileSources<'_> {
         }
     }
 
+    /// A build's secrets, by the ids that the Dockerfile mounts.
+    pub(super) fn of_build(
+        &self,
+        reader: &mut StackReader<'_>,
+        build: &Written,
+    ) -> BTreeMap<String, Interpolated> {
+        let secrets = items(build, self.key).iter().filter_map(|item| {
+            let file = self.mounted(reader, item)?;
+            let id = item.with(file.target.trim_start_matches("/run/secrets/").to_owned());
+            Some((reader.parse(&id, &OBJECT_NAME)?, file.text?))
+        });
+        secrets.collect_map()
+    }
+
     fn mounted(&self, reader: &mut StackReader<'_>, item: &Written) -> Option<MountedFile> {
         let source = if item.is_map() {
             reader.check_keys(item, &keys::FILE_MOUNT);

@@ -52,7 +52,6 @@ const WORD: Unit<String> = Unit {
 };
 
 pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut Service) {
-    service.image = image(reader, node, &service.name).unwrap_or_default();
     service.entrypoint = node.get("entrypoint").and_then(|it| command(reader, it));
     service.command = node.get("command").and_then(|it| command(reader, it));
     let check = reader.section(node, "healthcheck", &keys::HEALTHCHECK);
@@ -101,11 +100,14 @@ fn each<T>(reader: &mut StackReader<'_>, node: &Written, key: &str, unit: &Unit<
         .collect()
 }
 
-fn image(reader: &mut StackReader<'_>, node: &Written, service: &At<String>) -> Option<String> {
+pub(super) fn image(
+    reader: &mut StackReader<'_>,
+    node: &Written,
+    service: &At<String>,
+) -> Option<String> {
     let Some(written) = node.get("image") else {
         let message = format!("the service `{}` has no `image`", short(service));
-        let hint =
-            "add `image: REGISTRY/NAME:TAG`; Windlass builds nothing, so push the image from CI";
+        let hint = "add `image: REGISTRY/NAME:TAG`, or `build: ./FOLDER`";
         reader.error(codes::MISSING_KEY, service, &message, hint);
         return None;
     };
@@ -114,9 +116,10 @@ fn image(reader: &mut StackReader<'_>, node: &Written, service: &At<String>) -> 
         && !image.contains('/')
     {
         let message = format!(
-            "Windlass builds nothing, so `{image}` would come from Docker Hub's official images"
+            "with `image`, Windlass builds nothing, so `{image}` would come from Docker Hub's official images"
         );
-        let hint = "push the image from CI and write `REGISTRY/NAME:TAG`; if the official image is meant, remove `build`";
+        let hint =
+            "to build it, add `pull_policy: build`; if the official image is meant, remove `build`";
         reader.warn(codes::STACK_IGNORED, build, &message, hint);
     }
     let (_, tag) = name_and_tag(&image);
@@ -206,7 +209,7 @@ fn healthcheck(reader: &mut StackReader<'_>, node: &Written) -> Healthcheck {
     }
 }
 
-fn extra_hosts(reader: &mut StackReader<'_>, node: &Written) -> Vec<ExtraHost> {
+pub(super) fn extra_hosts(reader: &mut StackReader<'_>, node: &Written) -> Vec<ExtraHost> {
     let [map] = items(node, "extra_hosts") else {
         return each(reader, node, "extra_hosts", &EXTRA_HOST);
     };

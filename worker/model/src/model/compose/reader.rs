@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::keys::{self, Keys};
+use super::stack::Build;
 use super::text::{Interpolated, PRIVATE, Piece, is_confidential_line, is_password};
 use super::units::{Unit, addresses_in, normalized};
 use super::unset::{QUOTE, Usage};
@@ -33,6 +34,7 @@ pub(super) struct StackReader<'a> {
     pub(super) known_secrets: &'a BTreeSet<String>,
     /// Whether the component can run a job after the published services.
     pub(super) runs_late_jobs: bool,
+    pub(super) can_build: bool,
     pub(super) state: Collected,
 }
 
@@ -47,6 +49,9 @@ pub(super) struct Collected {
     /// Where each secret is first used.
     pub(super) used: BTreeMap<String, Location>,
     pub(super) inputs: BTreeSet<String>,
+    pub(super) builds: BTreeMap<String, Build>,
+    /// The bytes in the contexts of this stack and of all before it.
+    pub(super) packed: usize,
     pub(super) ports: usize,
     pub(super) told_of_address: bool,
     /// `COMPOSE_PROJECT_NAME` of `.env`.

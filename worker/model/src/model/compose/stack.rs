@@ -28,6 +28,60 @@ pub(super) struct Stack {
     pub(super) service_labels: BTreeMap<String, BTreeSet<String>>,
     /// The jobs that run after the published services.
     pub(super) late_jobs: Vec<String>,
+    /// Of the published and internal services.
+    pub(super) replacement: BTreeMap<String, Replacement>,
+    /// By the first of the services that share the image.
+    pub(super) builds: BTreeMap<String, Build>,
+}
+
+/// All but the first are reasons why the old container stops first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Replacement {
+    Beside,
+    HostNetwork,
+    Udp,
+    Server,
+    Owner,
+    Volume,
+}
+
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Build {
+    pub(super) image: String,
+    #[serde(flatten)]
+    pub(super) settings: BuildSettings,
+    /// The Dockerfile's lines, unless another repository has it.
+    pub(super) instructions: Vec<String>,
+    /// Of a folder, each as `MODE DIGEST SIZE PATH`, so that a diff has one line for a file.
+    pub(super) files: Vec<String>,
+    /// Their contents, one after the other, in Base64.
+    pub(super) data: String,
+}
+
+#[derive(Debug, Default, PartialEq, Eq, Serialize)]
+pub(super) struct BuildSettings {
+    #[serde(skip)]
+    pub(super) folder: Option<String>,
+    pub(super) git: Option<PinnedCommit>,
+    pub(super) dockerfile: String,
+    #[serde(skip)]
+    pub(super) dockerfile_inline: Option<String>,
+    pub(super) target: Option<String>,
+    pub(super) args: BTreeMap<String, String>,
+    pub(super) labels: BTreeMap<String, String>,
+    pub(super) secrets: BTreeMap<String, Interpolated>,
+    pub(super) network: Option<String>,
+    pub(super) extra_hosts: Vec<ExtraHost>,
+    pub(super) no_cache: bool,
+    pub(super) pull: bool,
+}
+
+#[derive(Debug, PartialEq, Eq, Serialize)]
+pub(super) struct PinnedCommit {
+    pub(super) url: String,
+    pub(super) commit: String,
+    pub(super) folder: String,
 }
 
 impl Stack {
@@ -105,6 +159,7 @@ pub(super) struct Wishes {
     pub(super) local_data: Vec<At<LocalData>>,
     pub(super) shared_volume: Option<At<()>>,
     pub(super) service_labels: BTreeSet<String>,
+    pub(super) replacement: Option<At<Replacement>>,
     /// An entry of `volumes` has an error, so `mounts` is incomplete.
     pub(super) has_unread_mount: bool,
 }
@@ -177,7 +232,7 @@ pub(super) struct Ulimit {
     pub(super) hard: i64,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, PartialEq, Eq, Serialize)]
 pub(super) struct ExtraHost {
     pub(super) host: String,
     pub(super) address: String,

@@ -1,0 +1,88 @@
+"""Decides which node builds an image, which nodes copy it, and what Docker is told. No I/O."""
+
+import re
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from .docker import Json
+
+# How Windlass names the images that it builds. No registry can have this port.
+PREFIX = "localhost:0/"
+MIB = 1 << 20
+# In BuildKit's plain output: "#7 [app 2/4] RUN make", and "#7 0.31 what the step printed".
+INSTRUCTION = re.compile(r"#\d+ (\[[^\]]*\d+/\d+\] .+)")
+OUTPUT = re.compile(r"(#\d+) \d+\.\d+ (.*)")
+FAILURE = re.compile(r"(#\d+) ERROR: (.*)")
+
+
+@dataclass(frozen=True)
+class Peer:
+    """A node that responds."""
+
+    name: str
+    architecture: str
+    # The layers of those wanted images that it has.
+    images: dict[str, list[str]]
+
+
+@dataclass(frozen=True)
+class Build:
+    node: str
+
+
+@dataclass(frozen=True)
+class Copy:
+    source: str
+    target: str
+
+
+def steps(image: str, targets: Sequence[str], builders: Sequence[str], peers: Sequence[Peer]) -> list[Build | Copy]:
+    """One build for each processor that has no copy yet, on the first of `builders` that can. A rollback has no builders."""
+    by_name = {peer.name: peer for peer in peers}
+    holders = {peer.architecture: peer.name for peer in reversed(peers) if image in peer.images}
+    builds: list[Build] = []
+    copies: list[Copy] = []
+    for target in (peer for peer in peers if peer.name in targets and image not in peer.images):
+        if target.architecture not in holders:
+            able = [name for name in builders if name in by_name and by_name[name].architecture == target.architecture]
+            if not able:
+                continue
+            holders[target.architecture] = able[0]
+            builds.append(Build(able[0]))
+        if holders[target.architecture] != target.name:
+            copies.append(Copy(holders[target.architecture], target.name))
+    return [*builds, *copies]
+
+
+def present_layers(wanted: list[str], local_images: Iterable[list[str]]) -> int:
+    """Docker reuses a layer only above the same lower layers."""
+    counts = (count for layers in local_images for count in range(len(layers) + 1) if layers[:count] == wanted[:count])
+    return max(counts, default=0)
+
+
+def memory_limit(configured: int, available: int) -> int:
+    """By default, running programs keep a quarter of what was available."""
+    return configured or max(available * 3 // 4, 64 * MIB)
+
+
+def options(recipe: Json, secrets_folder: str) -> list[str]:
+    """Of `docker build`."""
+    return [
+        "--progress=plain",
+        f"--tag={recipe['image']}",
+        *(f"--{key}={recipe[key]}" for key in ("target", "network") if key in recipe),
+        *(flag for key, flag in (("no_cache", "--no-cache"), ("pull", "--pull")) if recipe[key]),
+        *(f"--build-arg={name}={value}" for name, value in recipe["args"].items()),
+        *(f"--label={name}={value}" for name, value in recipe["labels"].items()),
+        *(f"--add-host={entry['host']}:{entry['address']}" for entry in recipe["extra_hosts"]),
+        *(f"--secret=id={name},src={secrets_folder}/{name}" for name in recipe["secrets"]),
+    ]
+
+
+def failed_step(log: Sequence[str]) -> tuple[str, list[str]]:
+    """Docker's error, and what the step that caused it printed."""
+    failures = [found for found in map(FAILURE.match, log) if found]
+    if not failures:
+        return (log[-1] if log else "Docker printed nothing"), []
+    step, error = failures[0].groups()
+    return error, [found[2] for found in map(OUTPUT.match, log) if found and found[1] == step]

@@ -1,0 +1,40 @@
+"""Answers one request of another node. systemd starts it for each connection, which is its standard input."""
+
+import json
+import socket
+import time
+from io import BufferedRWPair
+
+from . import build_peers, build_transfer, builds, image_facts
+from .errors import RetryLater, StepError
+
+# Seconds between two signs of life. When one cannot be sent, the other node has given up, and the work ends.
+HEARTBEAT = 2
+
+
+def serve() -> None:
+    with build_peers.secured(socket.socket(fileno=0), is_server=True) as stream:
+        try:
+            _answer(stream)
+        except (StepError, OSError) as error:
+            output = list(error.output) if isinstance(error, StepError) else []
+            build_peers.write(stream, {"error": str(error), "output": output, "retry": isinstance(error, RetryLater)})
+
+
+def _answer(stream: BufferedRWPair) -> None:
+    sent = time.monotonic()
+
+    def report(text: str) -> None:
+        nonlocal sent
+        if text or time.monotonic() - sent > HEARTBEAT:
+            sent = time.monotonic()
+            build_peers.write(stream, {"step": text})
+
+    match json.loads(stream.readline()):
+        case {"verb": "send", "image": image, "skip": skip}:
+            build_transfer.send(image, skip, stream, report)
+        case {"verb": "examine", "spec": spec}:
+            image_facts.recorded(spec)
+            build_peers.write(stream, {"result": {}})
+        case message:
+            build_peers.write(stream, {"result": builds.perform(message, report)})

@@ -1,0 +1,130 @@
+"""Gets the images of `build` onto the nodes that may run them."""
+
+import os
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
+
+from . import build_image, build_peers, build_plan, build_transfer, log_plan, logs, progress, records, verdicts
+from .build_plan import PREFIX, Build, Copy, Peer
+from .build_work import Report
+from .definitions import FOLDER, Service, Stack, is_rollback, node, read, version_of
+from .docker import Json
+from .errors import ContainerError, RetryLater, StepError
+
+LONGEST_STEP = 100
+
+
+def provide(stacks: Sequence[Stack]) -> None:
+    """A node that does not respond gets its images in its own turn."""
+    users: dict[str, list[Service]] = {}
+    for service in (service for stack in stacks for service in stack.services):
+        if service.compose["image"].startswith(PREFIX):
+            users.setdefault(service.compose["image"], []).append(service)
+    peers = _survey(list(users)) if users else []
+    for services in users.values():
+        nodes = [name for name in node()["members"] if any(name in service.nodes for service in services)]
+        _deliver(services[0], nodes, nodes, peers)
+
+
+def provide_here(service: Service) -> None:
+    image = service.compose["image"]
+    if not build_transfer.layers([image]):
+        _deliver(service, [node()["name"]], service.nodes, _survey([image]))
+        if not build_transfer.layers([image]):
+            raise StepError(f"{service}: no node has this image any more, and a rollback builds nothing")
+
+
+def perform(message: Json, report: Report) -> Json:
+    """For this node or another. Returns what the node has of `images` afterwards."""
+    match message["verb"]:
+        case "build":
+            build_image.build(message["recipe"], report)
+        case "fetch":
+            build_transfer.fetch(message["images"][0], message["source"], message["layers"], report)
+    return {"architecture": os.uname().machine, "images": build_transfer.layers(message["images"])}
+
+
+def _on(name: str, message: Json, report: Report) -> Peer:
+    result = perform(message, report) if name == node()["name"] else build_peers.ask(name, message, report)
+    return Peer(name, result["architecture"], result["images"])
+
+
+def _survey(images: list[str]) -> list[Peer]:
+    def query(name: str) -> Peer | None:
+        try:
+            return _on(name, {"verb": "list", "images": images}, lambda _text: None)
+        except StepError as error:
+            if name == node()["name"]:
+                raise
+            progress.step(f"{name} exchanges no images for now: {error}")
+            return None
+
+    # Waits for a quorum.
+    records.swarm()
+    with ThreadPoolExecutor() as pool:
+        return [peer for peer in pool.map(query, node()["members"]) if peer]
+
+
+def _deliver(service: Service, targets: list[str], nodes: list[str], peers: list[Peer]) -> None:
+    image, by_name = service.compose["image"], {peer.name: peer for peer in peers}
+    builders = [] if is_rollback() else [*node()["vars"]["builders"], *nodes]
+    for step in build_plan.steps(image, targets, builders, peers):
+        match step:
+            case Build(name):
+                by_name[name] = _build(service, name)
+            case Copy(source, target):
+                progress.step(f"{service.stack}: copying {version_of(image)} from {source} to {target}")
+                message = {"verb": "fetch", "images": [image], "source": source, "layers": by_name[source].images[image]}
+                try:
+                    _on(target, message, _reporter(service))
+                except StepError as error:
+                    raise RetryLater(f"{service} cannot be copied from {source} to {target}: {error}") from error
+
+
+def _reporter(service: Service) -> Report:
+    def report(text: str) -> None:
+        if text:
+            progress.step(f"{service.stack}: {logs.shown(service, text)[:LONGEST_STEP]}")
+        progress.heartbeat()
+
+    return report
+
+
+def _build(service: Service, name: str) -> Peer:
+    image = service.compose["image"]
+    progress.step(f"{service.stack}: building {version_of(image)} on {name}")
+    try:
+        return _on(name, {"verb": "build", "images": [image], "recipe": _recipe(service)}, _reporter(service))
+    except RetryLater as error:
+        output = [logs.shown(service, line)[-logs.LONGEST_LINE :] for line in error.output[-10:]]
+        raise RetryLater(f"{service.stack}: {logs.shown(service, str(error))}", output) from error
+    except StepError as error:
+        raise _failure(service, name, error) from error
+
+
+def _recipe(service: Service) -> Json:
+    for path in (FOLDER / service.stack).glob("builds/*.json"):
+        recipe = read(str(path))
+        if recipe["image"] == service.compose["image"]:
+            secrets = {name: service.expand(text) for name, text in recipe["secrets"].items()}
+            return recipe | read("logins.json") | {"secrets": secrets, "data": path.with_suffix(".base64").read_text()}
+    raise StepError("no `build` of this stack makes that image")
+
+
+def _failure(service: Service, name: str, error: StepError) -> StepError:
+    """Also keeps the log."""
+    now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S}Z"
+    texts = [logs.shown(service, line)[: logs.LONGEST_LINE] for line in error.output]
+    log = logs.Log([(now, text) for text in texts], None)
+    logs.keep(service, {"ID": service.compose["image"]}, log, has_failed=True)
+    _, printed = build_plan.failed_step(texts)
+    index = log_plan.first_error([(now, text) for text in printed])
+    telling = printed[-1 if index is None else index] if printed else ""
+    cause = logs.shown(service, str(error))
+    return ContainerError(
+        f"{service.stack} {version_of(service.compose['image'])} failed to build on {name}",
+        verdicts.quoting(cause if len(cause) <= 250 else f"{cause[:120]} ... {cause[-120:]}", telling),
+        f"windlass run stacks logs {service.stack} {service.name} -- --failed",
+        log.texts(),
+    )
