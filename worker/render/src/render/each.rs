@@ -118,13 +118,15 @@ impl EachLoop<'_> {
 
     /// None where a path leads nowhere.
     fn list(&self, template: &str, clause: Clause<'_>, outer: &Item<'_>) -> Result<Value, Finding> {
-        if clause.is_path() {
+        if let Some(path) = plain_path(clause) {
             let shared = || self.scope.get(clause.root()).map(|named| &named.value);
             let root = outer.value(clause.root()).or_else(shared);
-            let mut keys = clause.list.split('.').skip(1);
+            let mut keys = path.split('.').skip(1);
             let found = root
                 .and_then(|root| keys.try_fold(root, |at, key| at.as_map()?.get(&Key::Str(key))));
-            return Ok(found.cloned().unwrap_or_else(Value::none));
+            if found.is_some_and(|list| list.as_map().is_some()) || clause.is_path() {
+                return Ok(found.cloned().unwrap_or_else(Value::none));
+            }
         }
         let mut context = context_of(self.scope);
         outer.add_to(&mut context);
@@ -179,12 +181,13 @@ impl EachLoop<'_> {
             return Some(items.collect());
         }
         let pairs = list.as_map()?.iter().map(|(key, value)| {
-            let pair = object([("key", key.as_value()), ("value", value.clone())]);
+            let pair = Value::from(object([("key", key.as_value()), ("value", value.clone())]));
+            let digest = known_digest(root, clause, key, &pair);
             let Some(files @ [file, ..]) = root.and_then(|root| definition(root, clause, key))
             else {
-                return item(pair.into(), None, whole);
+                return item(pair, digest, whole);
             };
-            let mut item = item(pair.into(), None, files);
+            let mut item = item(pair, digest, files);
             item.definition.get_or_insert_with(|| Arc::clone(file));
             item
         });
@@ -202,6 +205,34 @@ impl EachLoop<'_> {
             .at(self.folder.place(&self.folder.clause(each, clause)))
             .hint(hint)
     }
+}
+
+/// Also of definitions with an empty default, which may be too large to pass through a template.
+fn plain_path(clause: Clause<'_>) -> Option<&str> {
+    let start = clause.start();
+    let rest = clause.list.strip_prefix(start)?.replace(' ', "");
+    let has_default = clause.root() == "definitions" && rest == "|default(value={})";
+    (clause.is_path() || has_default).then_some(start)
+}
+
+/// The digest of a map's entry, where it need not be computed again.
+fn known_digest(
+    root: Option<&Arc<Named>>,
+    clause: Clause<'_>,
+    key: &Key<'_>,
+    pair: &Value,
+) -> Option<Digest> {
+    let path = format!("{}.{}", plain_path(clause)?, key.as_value());
+    let Some(root) = root else {
+        // The outer item's digest covers its parts.
+        return Some(Digest::of(path.as_bytes()));
+    };
+    Some(
+        *root
+            .definition_digests
+            .get(&path)?
+            .get_or_init(|| values::digest(pair)),
+    )
 }
 
 /// The files of the definition with this name, its own first, where the clause walks `definitions.<kind>`.

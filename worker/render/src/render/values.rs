@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 use serde::Serialize;
 use serde_json::Value as Json;
 use tera::{Map, Value};
+use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::Digest;
 use windlass_model::model::definitions::OwnVars;
 
@@ -24,6 +25,8 @@ pub(super) struct Named {
     pub(super) items: Vec<Files>,
     /// Only of `definitions`: kind → name → file.
     pub(super) kinds: KindFiles,
+    /// By `definitions.KIND.NAME`. Many loops walk a definition, which may hold a build's sources.
+    pub(super) definition_digests: BTreeMap<String, OnceLock<Digest>>,
     digests: OnceLock<(Digest, Vec<Digest>)>,
 }
 
@@ -34,12 +37,20 @@ impl Named {
             files: Arc::from(files),
             items: Vec::new(),
             kinds: KindFiles::new(),
+            definition_digests: BTreeMap::new(),
             digests: OnceLock::new(),
         })
     }
 
     pub(super) fn of_kinds(value: Value, kinds: KindFiles) -> Arc<Self> {
+        let paths = kinds.iter().flat_map(|(kind, files)| {
+            files
+                .keys()
+                .map(move |name| format!("definitions.{kind}.{name}"))
+        });
+        let definition_digests = paths.map(|path| (path, OnceLock::new())).collect_map();
         Arc::new(Self {
+            definition_digests,
             value,
             files: kinds
                 .values()
@@ -61,6 +72,7 @@ impl Named {
             files: Arc::from(files),
             items,
             kinds: KindFiles::new(),
+            definition_digests: BTreeMap::new(),
             digests: OnceLock::new(),
         })
     }
