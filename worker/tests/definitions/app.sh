@@ -102,6 +102,7 @@ source_folder() {
     compose 9001:3000 app-data:/app/data
     git -C cluster config core.quotePath false
     files compose.yaml app/{Dockerfile,.dockerignore,.gitignore,old.js,link.js,'pages/[id] é.js'}
+    rm -r shop/pg
     commit shop
     release ./shop
     said already
