@@ -74,6 +74,11 @@ class Twins(Tables):
         old, new = (USUAL, "10.0.0.2"), (TWIN, "10.0.0.3")
         self.check(address_plan.settled, [("both run", {old, new}, {old}, {old}), ("alone", {new}, {old}, {new})])
 
+    def test_withdrawn_addresses(self) -> None:
+        listed, old, new = {(USUAL, "10.0.0.2"), (TWIN, "10.0.0.3")}, bytes([10, 0, 0, 2]), bytes([10, 0, 0, 3])
+        rows = [("both resolve", old + new, set()), ("the old one is stopping", new, {USUAL}), ("no reply", b"", set())]
+        self.check(lambda reply: address_plan.withdrawn(USUAL, listed, reply), rows)
+
 
 class Memory(Tables):
     def test_needed(self) -> None:

@@ -191,7 +191,11 @@ files:
   # Sources may contain keys, and nobody can read a diff of Base64.
   - each: *builds
     path: /etc/windlass/stacks/{{ stack.key }}/builds/{{ build.key }}.base64
-    content: "{{ build.value.data }}"
+    # Outside of such a block, the agent would take each stretch for a key, and search all output for it.
+    content: |
+      -----BEGIN PUBLIC DATA-----
+      {{ build.value.data }}
+      -----END PUBLIC DATA-----
     secret: true
   # Apart, so that a preview can show the differences of the rest.
   - each: *services
@@ -225,6 +229,8 @@ apply:
   - label: compile the program
     when: /usr/local/lib/windlass/windlass_stacks/*
     run: python3 -m compileall -f -q --invalidation-mode checked-hash /usr/local/lib/windlass/windlass_stacks
+  # systemd asks for no reload when the file of a running unit returns, as after a change to an older copy.
+  - { when: /etc/systemd/system/windlass-stacks-*, run: systemctl daemon-reload }
   - when: /etc/systemd/system/windlass-stacks.service
     start: windlass-stacks
   - when: [/etc/systemd/system/windlass-stacks-addresses.service, /usr/local/lib/windlass/windlass_stacks/*]
@@ -261,7 +267,10 @@ gates:
   - each: stack in definitions.stacks
     when: '[name for name, service in stack.value.services if service.kind == "published" and node.name in service.nodes] | length > 0'
     label: the instance of {{ stack.key }} is healthy
-    command: windlass-stacks status --local {{ stack.key }}
+    # The resident process confirms this much sooner. The program itself reports what is wrong.
+    command: >-
+      echo --local {{ stack.key }} | socat -t 5 - UNIX:/run/windlass-stacks.status 2>/dev/null | grep -q '^0 '
+      || windlass-stacks status --local {{ stack.key }}
 
 watch:
   - each: stack in definitions.stacks

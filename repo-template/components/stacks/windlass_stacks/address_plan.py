@@ -1,5 +1,7 @@
 """Decides which services may still use a former address of another. No I/O."""
 
+from ipaddress import ip_address
+
 from .definitions import Service, Stack
 from .handover_plan import both_names, twin_name
 
@@ -20,11 +22,22 @@ def neighbours(service: Service, stacks: list[Stack]) -> list[Service]:
     ]
 
 
+def doubled(listed: Addresses) -> set[str]:
+    """The usual names of the services that run twice."""
+    names = {name for name, _ in listed}
+    return {name for name in names if twin_name(name) in names}
+
+
+def withdrawn(name: str, listed: Addresses, dns_reply: bytes) -> set[str]:
+    """Which of the two Swarm services the reply for their usual name leaves out. It covers only one of their networks."""
+    answered = {owner for owner, address in listed if owner in both_names(name) and ip_address(address).packed in dns_reply}
+    return both_names(name) - answered if answered else set()
+
+
 def settled(current: Addresses, known: Addresses) -> Addresses:
     """A container that starts beside the old one may still fail, so its address counts only once it is alone."""
-    names = {name for name, _ in current}
-    doubled = {either for name in names if twin_name(name) in names for either in both_names(name)}
-    return {entry for entry in current if entry in known or entry[0] not in doubled}
+    unsettled = {either for name in doubled(current) for either in both_names(name)}
+    return {entry for entry in current if entry in known or entry[0] not in unsettled}
 
 
 def renumbered_peers(service: Service, renumbered: set[str], stacks: list[Stack]) -> list[Service]:

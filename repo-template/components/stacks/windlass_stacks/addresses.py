@@ -14,11 +14,12 @@ from . import address_plan, docker, guard, health, instances, lock, processes, s
 from .address_plan import Addresses
 from .definitions import FOLDER, Service, load_all, node
 from .errors import StepError
+from .sockets import Sockets
 from .spec import STACK
 
 POLL = 2
 # During a handover: the old container stops two seconds after its address is withdrawn.
-QUICK_POLL = 0.4
+QUICK_POLL = 0.25
 # The longest wait for a reload. nginx keeps its workers if it cannot read its configuration.
 RELOAD = 5
 # Seconds in which a program can find the new address itself.
@@ -65,13 +66,17 @@ def _has_neighbours(_times: frozenset[int]) -> bool:
 def current() -> Addresses:
     """Swarm services with their addresses, as this node's DNS has them. Reading them causes no traffic."""
     containers = docker.find("containers/json", label=STACK)
-    networks = {net["NetworkID"] for container in containers for net in container["NetworkSettings"]["Networks"].values()}
-    found = set()
-    for network in filter(None, networks):
-        details = docker.inspect(f"/networks/{network}?verbose=true") or {}
-        for name, entry in (details.get("Services") or {}).items():
-            found |= {(name, task["EndpointIP"]) for task in entry["Tasks"] or []}
-    return found
+    members = {net["NetworkID"]: member for member in containers for net in member["NetworkSettings"]["Networks"].values()}
+    found: Addresses = set()
+    withdrawn: set[str] = set()
+    for network in filter(None, members):
+        entries = (docker.inspect(f"/networks/{network}?verbose=true") or {}).get("Services") or {}
+        listed = {(name, task["EndpointIP"]) for name, entry in entries.items() for task in entry["Tasks"] or []}
+        found |= listed
+        # Docker lists a withdrawn address until its container has ended, which is too late for a reload.
+        for name in address_plan.doubled(listed):
+            withdrawn |= address_plan.withdrawn(name, found, Sockets(members[network]).resolve(name))
+    return {(name, address) for name, address in found if name not in withdrawn}
 
 
 def _react(renumbered: set[str]) -> dict[str, tuple[Service, float]]:

@@ -1,5 +1,7 @@
 """The network of a container on this node. One that has just ended has no sockets."""
 
+import os
+import struct
 import subprocess
 
 from . import docker
@@ -37,6 +39,20 @@ class Sockets:
             self._run("socat", "-u", "/dev/null", f"TCP:{[*self._overlays, '127.0.0.1'][0]}:{port},connect-timeout=1")
         self._knocked = set(backlogs)
         return accepted
+
+    def resolve(self, label: str) -> bytes:
+        """The reply of Docker's DNS to a query for the A records of a name without dots, or nothing."""
+        query = struct.pack(f">HHH6xB{len(label)}sxHH", 1, 0, 1, len(label), label.encode(), 1, 1)
+        command = ["nsenter", f"--net=/proc/{self._pid}/ns/net", "socat", "-t", "1", "-", "UDP:127.0.0.11:53"]
+        given, writer = os.pipe()
+        os.write(writer, query)
+        os.close(writer)
+        with subprocess.Popen(command, stdin=given, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0) as client:
+            os.close(given)
+            reply: bytes = client.stdout.read(4096) if client.stdout else b""
+            # It would wait for further replies.
+            client.kill()
+        return reply
 
     def connections(self) -> list[str]:
         """Its clients, as lines of `ss`. Other containers count only while they are refused, or they would never end."""

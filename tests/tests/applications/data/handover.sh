@@ -49,7 +49,9 @@ services:
     volumes: ["./nginx.conf:/etc/nginx/conf.d/default.conf:ro"]
     depends_on: [web]
 END
-    echo 'server { listen 8080; location / { proxy_pass http://web:8000; } location /file { return 200 one; } }' >stacks/notes/nginx.conf
+    # By default nginx avoids a refusing address for ten seconds, which would hide a late reload.
+    echo 'upstream app { server web:8000 max_fails=0; }
+        server { listen 8080; location / { proxy_pass http://app; } location /file { return 200 one; } }' >stacks/notes/nginx.conf
     echo 'from notes.settings import *; SECURE_SSL_REDIRECT = False' >stacks/notes/plain.py
     mkdir sites
     echo '{ hosts: [proxied.example.org], on: { stack: notes }, port: 9001 }' >sites/proxied.yaml
