@@ -130,6 +130,11 @@ fn a_container_reaches_only_its_stack_its_database_and_the_sites() -> Result<()>
     cluster
         .says(&["run", "stacks", "restart", "shop", "web"])?
         .ended(0);
+    platform.until("the old containers have stopped", || {
+        let script = format!("[ $(echo {SHOPS_CONTAINER} | wc -w) = 1 ]");
+        let nodes = platform.lab.nodes();
+        nodes.iter().all(|node| node.sh(&script).is_ok())
+    })?;
     let containers = vps1.sh("docker ps --quiet")?;
     cluster.append("cluster.yaml", "# Nothing to allow.\n")?;
     platform.rolled_out("Keep no connection")?;

@@ -17,9 +17,9 @@ pub(crate) fn open(day: &Day) -> Result<()> {
     day.removes(6, "sites/wiki.yaml")?;
     day.edits(7, CLUSTER, (policy, &with("firewall", "open: [5432]")))?;
     day.edits(8, SSHD, ("MaxAuthTries 6", "MaxAuthTries 3"))?;
-    let enable = "systemctl enable";
-    let logged = format!("logger 'reloading haproxy'\n{enable}");
-    day.edits(9, RELOAD, (enable, &logged))?;
+    let ports = "for port in";
+    let logged = format!("logger 'reloading haproxy'\n{ports}");
+    day.edits(9, RELOAD, (ports, &logged))?;
     day.fake.open(10, "alice", &[("README.md", "Words.\n")]);
     day.edits(
         11,

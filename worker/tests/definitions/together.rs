@@ -278,37 +278,43 @@ fn keys_and_backups_in_the_swarm_get_a_warning() {
     }
 }
 
-/// The files that the page on applications has its reader write.
-fn documented_shop() -> Repository {
-    let page = fs::read_to_string(root().join("docs/applications.md")).unwrap();
-    let mut repository = with_roles(
-        with_networks(Repository::starter()),
-        "wireguard, galera, swarm",
-    );
-    for block in page.split("```yaml ").skip(1) {
-        let (path, rest) = block.split_once('\n').unwrap();
-        let (text, _) = rest.split_once("```").unwrap();
-        let indent = text.len() - text.trim_start().len();
-        let lines = text
-            .lines()
-            .map(|line| format!("{}\n", line.get(indent..).unwrap_or("")));
-        // The starter has no authority to order from.
-        let text = lines.collect::<String>().replace("tls: true\n", "");
-        repository = repository.with(&[(path, &text)]);
-    }
-    repository
+const SHOP: &str = "x-database: shop
+x-app: &app
+  image: registry.example.org/shop:1.4.2
+  environment:
+    DATABASE_URL: mysql://shop:${shop_db}@db/shop
+services:
+  migrate:
+    <<: *app
+    command: python manage.py migrate
+  web:
+    <<: *app
+    ports: ['9001:8000']
+    depends_on: { migrate: { condition: service_completed_successfully } }
+";
+
+fn shop_with_database() -> Repository {
+    let site = "hosts: [shop.example.org]\non: { stack: shop }\nhealth: { path: /health }\n";
+    let login = "address: ghcr.io\nuser: example\npassword: ghcr_token\n";
+    let starter = with_networks(Repository::starter());
+    with_roles(starter, "wireguard, galera, swarm").with(&[
+        ("stacks/shop/compose.yaml", SHOP),
+        ("databases/shop.yaml", "password: shop_db\n"),
+        ("sites/shop.yaml", site),
+        ("registries/ghcr.yaml", login),
+    ])
 }
 
 #[test]
-fn the_documented_application_renders_and_its_mistakes_are_named() {
-    let shop = documented_shop();
+fn an_application_renders_and_its_mistakes_are_named() {
+    let shop = shop_with_database();
     assert_eq!(errors(shop.render().1), "");
     let web = shop.file("vps2", "/etc/windlass/stacks/shop/services/web.json");
     assert!(web.contains("mysql://shop:${shop_db}@db/shop"), "{web}");
     let edge = shop.file("vps2", "/etc/haproxy/haproxy.cfg");
     assert!(edge.contains("server vps2 127.0.0.1:9001 check"), "{edge}");
 
-    let late = documented_shop().edited("nodes/vps1.yaml", "galera, ", "");
+    let late = shop_with_database().edited("nodes/vps1.yaml", "galera, ", "");
     let refused = errors(late.render().1);
     let is_named =
         refused.contains("stacks/shop/compose.yaml") && refused.contains("before vps1 uses it");

@@ -30,11 +30,7 @@ async fn a_command_that_changes_is_shown_and_is_part_of_what_is_reviewed() {
     let world = SandboxFixture::new();
     let before = world.bundle("main");
     let asked = world.request(1, |world| {
-        world.edit(
-            RELOAD,
-            "systemctl enable",
-            &format!("{LINE}systemctl enable"),
-        );
+        world.edit(RELOAD, "for port in", &format!("{LINE}for port in"));
     });
     let preview = world.look(&asked).await;
     let words = first_sentence(&preview);
