@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""hub.py ADDRESS PORT [NAME:TAG TAR CONFIG]...: stands in for Docker Hub, as an entry of Docker's `registry-mirrors`.
+"""hub.py ADDRESS PORT CERTIFICATE KEY [NAME:TAG TAR CONFIG]...: stands in for Docker Hub, as an entry of Docker's `registry-mirrors`.
 
 Each root file system becomes an official image. CONFIG is JSON, such as {"Cmd": ["/start"]}.
 """
@@ -7,6 +7,7 @@ Each root file system becomes an official image. CONFIG is JSON, such as {"Cmd":
 import gzip
 import hashlib
 import json
+import ssl
 import subprocess
 import sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -66,6 +67,11 @@ class Hub(BaseHTTPRequestHandler):
     do_HEAD = do_GET
 
 
-for first in range(3, len(sys.argv), 3):
+for first in range(5, len(sys.argv), 3):
     add_image(*sys.argv[first : first + 3])
-ThreadingHTTPServer((sys.argv[1], int(sys.argv[2])), Hub).serve_forever()
+# Docker 20.10 builds with a mirror only over TLS.
+tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+tls.load_cert_chain(sys.argv[3], sys.argv[4])
+server = ThreadingHTTPServer((sys.argv[1], int(sys.argv[2])), Hub)
+server.socket = tls.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+server.serve_forever()

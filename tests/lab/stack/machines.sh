@@ -11,6 +11,8 @@ own_service() {
 prepare_machine() {
     on "$1" sh <"$STACK/../gre-stand-in.sh"
     echo "nameserver $WORLD" >"$(root_of "$1")/etc/resolv.conf"
+    # For the stand-in of Docker Hub.
+    cp "$OWNER/acme-root.pem" "$(root_of "$1")/etc/ssl/certs"
 }
 
 enter_host_key() {

@@ -104,9 +104,9 @@ serve_consul() {
 }
 
 serve_images() {
-    in_background hub "$STACK/../images/hub.py" "$WORLD" 5000 python:3.13-slim "$python" '{}' \
+    in_background hub "$STACK/../images/hub.py" "$WORLD" 5000 pebble.pem pebble.key python:3.13-slim "$python" '{}' \
         wordpress:6 "$wordpress" '{"Cmd": ["/start"], "Volumes": {"/var/www/html": {}}, "StopSignal": "SIGWINCH"}'
-    eventually 120 outside curl -fsS "http://$WORLD:5000/v2/"
+    eventually 120 outside curl -fsS --cacert acme-root.pem "https://$WORLD:5000/v2/"
 }
 
 prepare_homelab() {
@@ -154,7 +154,7 @@ write_repository() {
     # What the lab needs: its downloads, its unsigned root zone, no upgrade on Sundays, and time for shared processors.
     edit cluster.yaml 'url: .*' "url: http://$WORLD/consul.tar.gz"
     edit cluster.yaml 'sha256: .*' "sha256: \"$(sha256sum <../downloads/consul.tar.gz | cut -c 1-64)\""
-    edit cluster.yaml '^components:' "&\n  swarm: { vars: { settings: { registry-mirrors: ['http://$WORLD:5000'] } } }"
+    edit cluster.yaml '^components:' "&\n  swarm: { vars: { settings: { registry-mirrors: ['https://$WORLD:5000'] } } }"
     edit cluster.yaml '^components:' "&\n  home-dns: { vars: { forwarders: [$WORLD], validate: false } }"
     edit cluster.yaml '^components:' '&\n  upgrades: { vars: { at: "" } }'
     edit cluster.yaml 'min_healthy_time: 10s' 'min_healthy_time: 2s\n  reconnect_deadline: 90s'
@@ -177,9 +177,9 @@ ln -s "$(readlink -f "$2")" "$OWNER/bin/windlass"
 cd "$OWNER"
 wire
 for node in "${!LAN[@]}"; do move_home "$node"; done
-for node in "${NODES[@]}"; do prepare_machine "$node"; done
 start_resolver
 start_authority
+for node in "${NODES[@]}"; do prepare_machine "$node"; done
 serve_consul
 serve_images
 prepare_homelab
