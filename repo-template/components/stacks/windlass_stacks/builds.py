@@ -108,7 +108,8 @@ def _recipe(service: Service) -> Json:
         recipe = read(str(path))
         if recipe["image"] == service.compose["image"]:
             secrets = {name: service.expand(text) for name, text in recipe["secrets"].items()}
-            return recipe | read("logins.json") | {"secrets": secrets, "data": path.with_suffix(".base64").read_text()}
+            _begin, data, _end = path.with_suffix(".base64").read_text().splitlines()
+            return recipe | read("logins.json") | {"secrets": secrets, "data": data}
     raise StepError("no `build` of this stack makes that image")
 
 

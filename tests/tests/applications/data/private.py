@@ -8,6 +8,9 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 
 class Private(SimpleHTTPRequestHandler):
+    # BuildKit tries TLS first, and falls back only if the refusal has a status line.
+    default_request_version = "HTTP/1.0"
+
     def do_GET(self) -> None:
         if not base64.b64decode(self.headers.get("Authorization", "").removeprefix("Basic ")).endswith(b":open-sesame"):
             self.send_response(401)
