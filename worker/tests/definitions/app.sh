@@ -90,7 +90,7 @@ source_folder() {
     echo 'VOLUME ["/app/data"]' >>shop/Dockerfile
     echo node_modules >shop/.gitignore
     printf '*.log\nDockerfile\n' >shop/.dockerignore
-    for file in .env config/prod.env .env.local node_modules/a debug.log config/master.key; do echo A=hunter | put "shop/$file"; done
+    for file in .env config/prod.env .env.local env.production live.env.bak .kamal/secrets node_modules/a debug.log config/master.key; do echo A=hunter | put "shop/$file"; done
     printf -- '-----BEGIN %s KEY-----\nhunter\n' PRIVATE >shop/tls.pem
     printf 'a\r\n' | put 'shop/pages/[id] é.js'
     echo 'services: { db: { image: postgres, volumes: ["./pg:/data"] } }' >shop/compose.dev.yml
@@ -99,6 +99,7 @@ source_folder() {
     ln -s .env shop/innocent
     ln -s old.js shop/link.js
     add shop
+    said 'Git ignores them: node_modules/'
     compose 9001:3000 app-data:/app/data
     git -C cluster config core.quotePath false
     files compose.yaml app/{Dockerfile,.dockerignore,.gitignore,old.js,link.js,'pages/[id] é.js'}
@@ -201,6 +202,8 @@ services:
     environment: &env
       DATABASE_URL: mysql://root:hunter@localhost/dev
       SECRET_KEY: ${SECRET_KEY:?}
+      ConnectionStrings__Shop: Host=db;Password=hunter
+      REPORTS: https://hunter0123456789@errors.example.org/1
     volumes:
       - ..:/app
   worker:
@@ -216,8 +219,20 @@ END
     compose 'context: ./parent' 'pull_policy: build' 9001:3000 '${shop_db}' 'rake db:migrate' files:/files
     lacks :/app
     touch shop/new.rb
+    refused 'give the Compose file' release ./shop
     release shop/deploy/production.yml
     files compose.yaml .env windlass.env parent/{Dockerfile,new.rb,settings/live}
+}
+
+compose_with_bare_arguments_and_an_ignored_file() {
+    dockerfile shop
+    echo THEME=dark >shop/.env
+    echo local.ini | put shop/conf/.gitignore
+    touch shop/conf/{app,local}.ini
+    echo 'services: { web: { build: { context: ., args: [THEME, FONT] }, volumes: ["./conf:/conf:ro"] } }' >shop/compose.yaml
+    add shop -e FONT=serif
+    has stacks/shop/.env THEME=dark FONT=serif
+    said 'Git ignores them: conf/local.ini'
 }
 
 compose_written_for_windlass() {
@@ -248,6 +263,8 @@ refusal_of_bad_input() {
     printf 'services:\n  a: { image: a, ports: ["81:81"], privileged: true }\n  b: { image: b, ports: ["82:82"] }\n' >shop/compose.yaml
     refused '--service b --port 82' add shop
     refused 'compose.yaml:2' add shop --port 82 --database --service b
+    printf 'services: { a: { build: "https://hunter@git.example.org/a.git#%040d" } }' 1 >shop/pinned.yaml
+    refused 'login' add shop/pinned.yaml --port 80
     printf '\nPASSWORD=a$hunter\n' >shop/.env
     refused '.env:2' add shop
     echo 'PASSWORD="hunter' >shop/.env
@@ -267,6 +284,17 @@ refusal_at_the_last_moment() {
     sed -i /^internal/d cluster/cluster.yaml
     commit cluster
     refused 'needs a private network' windlass app add other --host other.example.org --port 80 --database
+}
+
+release_of_a_folder_with_two_compose_files() {
+    dockerfile shop
+    echo A=hunter >shop/live
+    echo 'services: { web: { build: . } }' >shop/compose.yaml
+    echo 'services: { web: { build: ., env_file: live, environment: { TOKEN: hunter } } }' >shop/production.yml
+    echo 'services: { mailer: { class: Mailer } }' >shop/settings.yml
+    add shop/production.yml
+    release ./shop
+    files compose.yaml live source/{Dockerfile,settings.yml}
 }
 
 release_of_shared_images() {

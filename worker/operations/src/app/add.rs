@@ -222,7 +222,7 @@ fn write_stack(
             .notes
             .push(Text::from("Encrypted in secrets/: ").join(names).ended());
     }
-    draft.notes.extend(draft.copy.note());
+    draft.notes.extend(draft.copy.notes());
     draft
         .notes
         .extend(placement::pin_new(change, &file, draft.args.node.as_ref())?);

@@ -246,7 +246,7 @@ pub(super) fn literal(text: &str) -> String {
     text.replace('$', "$$")
 }
 
-/// An entry of `environment`, in a map or a list.
+/// An entry of `environment` or `args`, in a map or a list.
 pub(super) struct EnvironmentEntry<'n> {
     pub(super) name: &'n str,
     pub(super) value: Option<&'n str>,
@@ -255,11 +255,13 @@ pub(super) struct EnvironmentEntry<'n> {
 
 impl<'n> EnvironmentEntry<'n> {
     pub(super) fn all(service: &'n Written) -> Vec<Self> {
-        let of_map = items(service, "environment")
-            .iter()
-            .flat_map(|map| map.entries());
+        Self::under(service, "environment")
+    }
+
+    pub(super) fn under(parent: &'n Written, key: &str) -> Vec<Self> {
+        let of_map = items(parent, key).iter().flat_map(|map| map.entries());
         let of_map = of_map.map(|(name, node)| (name.as_str(), node.text(), node));
-        let of_list = items(service, "environment").iter().filter_map(|node| {
+        let of_list = items(parent, key).iter().filter_map(|node| {
             let mut parts = node.text()?.splitn(2, '=');
             Some((parts.next()?, parts.next(), node))
         });

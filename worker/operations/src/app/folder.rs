@@ -15,7 +15,17 @@ use crate::setup::git;
 const TOO_LARGE: &str =
     "list what the image does not need in .dockerignore, or build from a Git URL";
 const CREDENTIALS: &str =
-    ".aws .envrc .envs .git-credentials .netrc .pgpass .pypirc .ssh master.key";
+    ".aws .envrc .envs .git-credentials .kamal .netrc .pgpass .pypirc .ssh master.key";
+/// As in `env.production` or `live.env.bak`, but not `env.py`.
+const AFTER_ENV: [&str; 7] = [
+    "backup",
+    "bak",
+    "local",
+    "old",
+    "prod",
+    "production",
+    "staging",
+];
 /// They would change how the cluster's repository stores the copy.
 const OF_GIT: [&str; 3] = [".git", ".gitattributes", ".gitmodules"];
 
@@ -26,6 +36,8 @@ pub(super) struct FolderCopy {
     /// Canonical paths that a folder around them is copied without.
     excluded: Vec<PathBuf>,
     withheld: BTreeSet<String>,
+    /// What Docker would have found in the owner's folder, such as `dist/`.
+    ignored_by_git: BTreeSet<String>,
     size: u64,
 }
 
@@ -55,12 +67,18 @@ impl FolderCopy {
             dir.display()
         );
         paths.push(dockerfile.to_owned());
+        let missed = ignored(dir).into_iter();
+        self.ignored_by_git
+            .extend(missed.filter(|path| !ignore.excludes(path)));
         self.add_files(dir, &paths, to)
     }
 
     /// A file or folder that a container mounts, and so cannot do without.
     pub(super) fn add_mounted(&mut self, path: &Path, to: &str) -> Result<()> {
         if path.is_dir() {
+            let missed = ignored(path).into_iter();
+            self.ignored_by_git
+                .extend(missed.map(|file| format!("{to}/{file}")));
             return self.add_files(path, &listed(path)?, to);
         }
         let bytes = read(path)?;
@@ -114,9 +132,22 @@ impl FolderCopy {
         Ok(())
     }
 
-    pub(super) fn note(&self) -> Option<Text> {
-        let lead = Text::from("Not copied, because they may hold credentials: ");
-        (!self.withheld.is_empty()).then(|| lead.join(Text::list(&self.withheld, 10)).ended())
+    pub(super) fn notes(&self) -> Vec<Text> {
+        let omitted = [
+            (
+                "Not copied, because they may hold credentials: ",
+                &self.withheld,
+            ),
+            (
+                "Left out of the copied folders, because Git ignores them: ",
+                &self.ignored_by_git,
+            ),
+        ];
+        omitted
+            .into_iter()
+            .filter(|(_, paths)| !paths.is_empty())
+            .map(|(lead, paths)| Text::from(lead).join(Text::list(paths, 10)).ended())
+            .collect()
     }
 }
 
@@ -148,25 +179,29 @@ pub(super) fn has_tracked_files(dir: &Path) -> bool {
     names.any(|name| !name.starts_with('.'))
 }
 
-/// The files that Git does not ignore, also outside of a repository and in submodules.
-fn listed(dir: &Path) -> Result<Vec<String>> {
-    const LIST: [&str; 5] = [
-        "ls-files",
-        "-z",
-        "--cached",
-        "--others",
-        "--exclude-standard",
-    ];
-    let mut printed = git::elsewhere(dir, &LIST).unwrap_or_default();
-    if printed.is_empty() {
-        let empty = tempfile::tempdir()?;
-        git::elsewhere(empty.path(), &["init", "--quiet", "--bare"])?;
-        let git_dir = format!("--git-dir={}", empty.path().display());
-        printed = git::elsewhere(
-            dir,
-            &[&[git_dir.as_str(), "--work-tree=."], &LIST[..]].concat(),
-        )?;
+/// `git ls-files`, also outside of a repository, and in a folder that one ignores as a whole.
+fn git_files(dir: &Path, options: &[&str]) -> Result<String> {
+    const LIST: &[&str] = &["ls-files", "-z", "--others", "--exclude-standard"];
+    let known = git::elsewhere(dir, &[LIST, &["--cached"][..]].concat());
+    if known.is_ok_and(|files| !files.is_empty()) {
+        return git::elsewhere(dir, &[LIST, options].concat());
     }
+    let empty = tempfile::tempdir()?;
+    git::elsewhere(empty.path(), &["init", "--quiet", "--bare"])?;
+    let git_dir = format!("--git-dir={}", empty.path().display());
+    let alone = [git_dir.as_str(), "--work-tree=."];
+    git::elsewhere(dir, &[&alone[..], LIST, options].concat())
+}
+
+/// Only for a note, so a failure of Git does not count.
+fn ignored(dir: &Path) -> Vec<String> {
+    let printed = git_files(dir, &["--ignored", "--directory"]).unwrap_or_default();
+    printed.split_terminator('\0').map(str::to_owned).collect()
+}
+
+/// The files that Git does not ignore, also in submodules.
+fn listed(dir: &Path) -> Result<Vec<String>> {
+    let printed = git_files(dir, &["--cached"])?;
     ensure!(
         !printed.contains('\u{fffd}'),
         "{} has a file whose name is not UTF-8",
@@ -191,6 +226,7 @@ pub(super) fn is_credential(path: &Path, bytes: &[u8]) -> bool {
         let ending = name.rsplit(['.', '-', '_']).next().unwrap_or(name);
         let is_template = ["dist", "example", "sample", "template"].contains(&ending);
         (name.starts_with(".env") || name.ends_with(".env")) && !is_template
+            || name.split('.').any(|part| part == "env") && AFTER_ENV.contains(&ending)
             || CREDENTIALS.split(' ').any(|known| known == name)
     });
     let text = str::from_utf8(bytes).unwrap_or_default();

@@ -37,14 +37,21 @@ impl GitContext {
         Ok(())
     }
 
-    /// Turns the revision into a commit with the owner's Git, and returns its Dockerfile.
-    pub(super) fn fetch(&mut self) -> Result<Option<String>> {
-        let (url, revision) = (self.url.as_str(), self.revision.as_str());
+    /// Forges also take a token in the place of the user.
+    pub(super) fn refuse_login(&self) -> Result<()> {
+        let url = self.url.as_str();
         let login = url.split('/').nth(2).and_then(|host| host.rsplit_once('@'));
         ensure!(
             login.is_none_or(|(user, _)| url.starts_with("ssh://") && !user.contains(':')),
             "the URL would be committed with its login: remove that, and give --secret GIT_AUTH_TOKEN"
         );
+        Ok(())
+    }
+
+    /// Turns the revision into a commit with the owner's Git, and returns its Dockerfile.
+    pub(super) fn fetch(&mut self) -> Result<Option<String>> {
+        self.refuse_login()?;
+        let (url, revision) = (self.url.as_str(), self.revision.as_str());
         ensure!(
             !revision.contains(['*', ':']),
             "{revision} is no branch, tag or commit"

@@ -118,8 +118,20 @@ fn variables(compose: &ComposeFile, dotenv: &EnvFile) -> BTreeSet<String> {
     for (_, source) in [compose.section("secrets"), compose.section("configs")].concat() {
         names.extend(compose.field(&source, "environment"));
     }
+    names.extend(bare_arguments(compose));
     names.insert("COMPOSE_PROFILES".to_owned());
     names
+}
+
+/// Build arguments without a value, which take that of the variable.
+fn bare_arguments(compose: &ComposeFile) -> Vec<String> {
+    let services = compose.section("services");
+    let builds = services.iter().filter_map(|(_, keys)| keys.get("build"));
+    builds
+        .flat_map(|build| EnvironmentEntry::under(build, "args"))
+        .filter(|entry| entry.value.is_none())
+        .map(|entry| entry.name.to_owned())
+        .collect()
 }
 
 /// The variables that end up where the loader takes no secret.
@@ -132,6 +144,7 @@ fn structural(compose: &ComposeFile, dotenv: &EnvFile) -> BTreeSet<String> {
     let nodes = sections.flat_map(|(_, node)| leaves(node, &TAKE_SECRETS));
     let used = nodes.filter_map(|node| node.text()).flat_map(variables_in);
     let mut names: BTreeSet<String> = used.map(str::to_owned).collect();
+    names.extend(bare_arguments(compose));
     for (name, value) in dotenv.assignments().rev() {
         if names.contains(name) {
             names.extend(variables_in(value).map(str::to_owned));
@@ -177,6 +190,7 @@ fn pinned_contexts(compose: &ComposeFile) -> Result<Vec<(Written, String)>> {
             && let Some(written) = compose.value(node)
             && let Some(mut remote) = GitContext::parse(&written)
         {
+            remote.refuse_login()?;
             remote.pin()?;
             let pinned = remote.to_string();
             changes.extend((pinned != written).then(|| (node.clone(), literal(&pinned))));

@@ -11,7 +11,7 @@ use super::env_file::EnvFile;
 use super::folder::{FolderCopy, has_tracked_files, read_text};
 use super::git_source::GitContext;
 use super::image::is_backend;
-use super::source::folder_of;
+use super::source::{file_name, folder_of, is_yaml};
 
 #[derive(PartialEq, Eq)]
 pub(super) enum PathUse {
@@ -207,7 +207,7 @@ pub(super) fn exclude_private(file: &Path, paths: &[UsedPath], copy: &mut Folder
     }
 }
 
-/// The same for a folder that is built alone, but has Compose files for development.
+/// The same for a folder that is built alone, but has Compose files, whatever their names.
 pub(super) fn exclude_beside(dir: &Path, copy: &mut FolderCopy) {
     let is_compose = |name: &str| {
         COMPOSE_FILES
@@ -216,11 +216,20 @@ pub(super) fn exclude_beside(dir: &Path, copy: &mut FolderCopy) {
             .any(|(stem, ending)| name.starts_with(stem) && name.ends_with(ending))
     };
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    for entry in entries.filter(|entry| is_compose(&entry.file_name().to_string_lossy())) {
-        copy.exclude(&entry.path());
-        let Ok((compose, _)) = open(&entry.path()) else {
+    let files = entries.map(|entry| entry.path());
+    for file in files.filter(|file| is_yaml(file_name(file))) {
+        let has_usual_name = is_compose(file_name(&file));
+        if has_usual_name {
+            copy.exclude(&file);
+        }
+        let Ok((compose, _)) = open(&file) else {
             continue;
         };
+        // An application's own settings may have `services` too.
+        let services = compose.services();
+        if !has_usual_name && services.iter().all(|(_, keys)| keys.get("build").is_none()) {
+            continue;
+        }
         let mut paths = used(&compose, dir);
         // Its other services also mount folders of sources for writing.
         paths.retain(|path| {
@@ -230,7 +239,7 @@ pub(super) fn exclude_beside(dir: &Path, copy: &mut FolderCopy) {
                 .and_then(|service| compose.origin(&service));
             path.usage != PathUse::Data || image.is_some_and(|image| is_backend(&image))
         });
-        exclude_private(&entry.path(), &paths, copy);
+        exclude_private(&file, &paths, copy);
     }
 }
 

@@ -204,7 +204,7 @@ impl ReleasedStack {
         {
             change.put(&within(path), bytes);
         }
-        if let Some(note) = copy.note() {
+        for note in copy.notes() {
             session.console().note(&clean(&note.plain()));
         }
         let described = git::elsewhere(dir, &["describe", "--tags", "--always", "--dirty"]);
@@ -231,6 +231,12 @@ impl ReleasedStack {
             ensure!(
                 path.rewritten.is_none(),
                 "{}: only a subfolder of the stack can be replaced; change these sources directly",
+                self.compose.place(&path.node)
+            );
+            // Only that file tells which of the folder's files are secrets or data.
+            ensure!(
+                !matches!(path.to.split('/').next(), Some("source" | "parent")),
+                "{}: give the Compose file that you added, with the same `context` and `dockerfile` as here",
                 self.compose.place(&path.node)
             );
             ensure!(

@@ -68,7 +68,8 @@ impl StackSecrets {
     pub(super) fn if_password(&mut self, name: &str, value: &str) -> Option<String> {
         let is_literal = variables_in(value).next().is_none();
         let value = value.replace("$$", "$");
-        (is_literal && is_password(name, &value)).then(|| self.reference(name, &value))
+        let is_secret = is_password(name, &value) || has_login(&value);
+        (is_literal && is_secret).then(|| self.reference(name, &value))
     }
 
     /// `structural`: the variables that are used where no secret can be, such as in `image`.
@@ -113,6 +114,16 @@ fn is_harmless(name: &str, value: &str) -> bool {
     let is_hook = name.to_ascii_uppercase().contains("HOOK");
     SWITCHES.contains(&value.trim().to_ascii_lowercase().as_str())
         || has_harmless_name && !may_have_login && !is_hook && !has_token(value)
+}
+
+/// Finds `Host=db;Password=x`, `jdbc:…?password=x` and `https://TOKEN@host`.
+fn has_login(value: &str) -> bool {
+    let parts = value.split([';', '&', '?', ',', ' ']);
+    let mut settings = parts.filter_map(|part| part.split_once('='));
+    let url = value.split_once("://");
+    let login = url.and_then(|(_, rest)| rest.split('/').next()?.split_once('@'));
+    settings.any(|(name, text)| is_password(name, text))
+        || login.is_some_and(|(user, _)| has_token(user))
 }
 
 /// Whether it has a long run of characters that is no word.

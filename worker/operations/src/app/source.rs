@@ -91,7 +91,7 @@ pub(super) fn label(text: &str) -> Option<Label> {
     name.to_ascii_lowercase().trim_matches('-').parse().ok()
 }
 
-fn is_yaml(name: &str) -> bool {
+pub(super) fn is_yaml(name: &str) -> bool {
     name.ends_with(".yaml") || name.ends_with(".yml")
 }
 
