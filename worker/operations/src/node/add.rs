@@ -17,7 +17,7 @@ use crate::setup::{dns_records, owner_keys, yaml_edit};
 /// The public SSH keys of the workers, as `worker install` records them.
 const WORKER_KEYS: &str = "keys/worker.pub";
 /// Roles that follow from the machine, or that one node has for the whole cluster.
-const NOT_SUGGESTED: [&str; 14] = [
+const NOT_SUGGESTED: [&str; 15] = [
     "edge",
     "web",
     "wireguard",
@@ -31,6 +31,7 @@ const NOT_SUGGESTED: [&str; 14] = [
     "vpn-server",
     "home-dns",
     "gre",
+    "registry",
     WORKER_ROLE,
 ];
 const WITH_QUORUM: [&str; 5] = ["swarm", "galera", "consul", "gluster", "rabbitmq"];
@@ -95,11 +96,18 @@ pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
     Ok(())
 }
 
+/// Not the roles of a single machine behind the edge, such as the one that marks a Git server.
 fn common_roles(model: &Model) -> BTreeSet<&str> {
+    let edge = model.cluster.edge.role.as_str();
+    let is_common = |role: &str| {
+        let holders = Vec::from_iter(model.nodes.values().filter(|node| node.has_role(role)));
+        holders.len() > 1 || holders.iter().any(|node| node.has_role(edge))
+    };
     let nodes = model.nodes.values().filter(|node| !node.is_leaving());
     nodes
         .flat_map(|node| node.roles.iter().map(|role| role.as_str()))
-        .filter(|role| !NOT_SUGGESTED.contains(role) && *role != model.cluster.edge.role.as_str())
+        .filter(|role| !NOT_SUGGESTED.contains(role) && *role != edge)
+        .filter(|role| WITH_QUORUM.contains(role) || is_common(role))
         .collect()
 }
 
