@@ -302,3 +302,4 @@ fixes:
     after: "0.3.0"
     kind: other
     problem: health checks between idle nodes use much of a small server's traffic allowance
+    action: If you have set haproxy's `check_interval`, set `standby_interval` too.
