@@ -127,6 +127,8 @@ def _preview(rebuild: Rebuild, search: Search) -> list[Json]:
     for node in settings("restore")["registries"]:
         if node in rebuild.lost:
             tell(f"The registry on {node} is lost. Unless a folder above has its images, you must push them again.")
+    if (built := settings("restore").get("built")) and all(node in rebuild.lost for node in settings("restore")["managers"]):
+        tell(f"No stack starts until {', '.join(built)} can be built again, so no Git URL of a build may lead to this cluster.")
     return []
 
 

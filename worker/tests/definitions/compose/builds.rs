@@ -80,6 +80,7 @@ fn a_build_that_cannot_work_is_refused() {
         ("/srv/shop", "cannot be a build context"),
         ("'https://example.org/a.git#main'", "names no commit"),
         ("'https://me:pw@example.org/a.git'", "contains a password"),
+        ("'https://0123456789abcdef0123456789@a.org/a'", "a password"),
         ("'file:///srv/a.git'", "nor a Git URL"),
         ("{ args: [TOKEN] }", "cannot be a build argument"),
         ("{ secrets: [npm] }", "no secret `npm`"),

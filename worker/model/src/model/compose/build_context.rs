@@ -42,7 +42,7 @@ pub(super) fn git_source(
             "this is neither a folder nor a Git URL",
             "write `./FOLDER` or `https://HOST/NAME.git#COMMIT`",
         )
-    } else if is_password("", url) {
+    } else if is_password("", url) || has_token(url) {
         (
             "the URL contains a password",
             "remove it, and list the secret `GIT_AUTH_TOKEN` in the build's `secrets`",
@@ -66,6 +66,12 @@ pub(super) fn git_source(
     };
     reader.error(codes::WRONG_VALUE, context, message, hint);
     None
+}
+
+/// Forges take a token in place of the user's name, and no token is as short as a usual name.
+fn has_token(url: &str) -> bool {
+    let login = url.split('/').nth(2).and_then(|host| host.split_once('@'));
+    url.starts_with("http") && login.is_some_and(|(user, _)| user.len() >= 26)
 }
 
 /// Its path in the repository.
