@@ -15,7 +15,7 @@ from pathlib import Path
 from .errors import StepError
 from .move_steps_plan import Pass
 
-RSYNC = ["rsync", "--archive", "--hard-links", "--acls", "--xattrs", "--sparse", "--numeric-ids", "--force", "--protect-args"]
+RSYNC = ["rsync", "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--force", "--protect-args"]
 # Times are compared to the nanosecond. These attributes belong to the file system, not to the data.
 RSYNC += ["--modify-window=-1"]
 RSYNC += [f"--filter=-x {name}" for name in ("system.*", "security.selinux", "trusted.gluster*", "trusted.gfid*", "trusted.afr*")]
@@ -32,6 +32,8 @@ TOLERATED = {Pass.COPY: (INCOMPLETE, VANISHED), Pass.COMPARE: (VANISHED,)}
 RELAY = "bash -c 'shift; echo \"$*\" >&{1}; exec 2>&-; cat <&0 >&{1} & exec cat <&{0} {1}>&-'"
 # Seconds. A write to mapped memory changes a file's time only once in half a minute, and the bricks' clocks may differ.
 QUIET = 120
+# Bytes of holes that are worth keeping. For that rsync writes single kilobytes, which is slow on GlusterFS.
+HOLES = 10_000_000
 PROGRESS = re.compile(r"\s*([\d,]+)\s+\d+%")
 
 
@@ -66,6 +68,10 @@ def measure(root: Path) -> tuple[int, int, int]:
     return max(count - 1, 0), total, largest
 
 
+def _holes(status: os.stat_result) -> int:
+    return max(status.st_size - status.st_blocks * 512, 0) if stat.S_ISREG(status.st_mode) else 0
+
+
 def _version(name: bytes, status: os.stat_result) -> int:
     """No program can set a file's ctime."""
     facts = (name, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns)
@@ -78,8 +84,9 @@ def _note_quiet(root: Path, notes: Path) -> None:
     (notes / "quiet").write_bytes(quiet.tobytes())
 
 
-def _list_changes(root: Path, notes: Path) -> None:
-    """Writes the names for each final pass. Walking the target instead could take an hour on GlusterFS."""
+def _list_changes(root: Path, notes: Path) -> int:
+    """Writes the names for each final pass, because walking a target on GlusterFS is slow. Returns the bytes of their holes."""
+    holes = 0
     quiet, renamed = set(array("Q", (notes / "quiet").read_bytes())), set()
     with (
         open(notes / Pass.FILES, "wb") as files,
@@ -94,6 +101,7 @@ def _list_changes(root: Path, notes: Path) -> None:
                     folders.write(name + b"/\0")
                 else:
                     files.write(name + b"\0")
+                    holes += _holes(status)
                 # rsync would read all files of `.`.
                 changed.write(name + b"\0" if name != b"." else b"")
                 # It may have had another name during the comparison, which its entries do not show.
@@ -102,15 +110,19 @@ def _list_changes(root: Path, notes: Path) -> None:
             if not is_folder and status.st_nlink > 1:
                 # rsync links only the names of one run.
                 folders.write(name + b"\0")
+    return holes
 
 
 def send(step: Pass, source: Path, notes: Path, target: Path | None, basis: str = "") -> None:
     """Without `target`, to `receive` at the other end of this task. `basis` is an older copy there, which saves traffic."""
+    holes = sum(_holes(status) for _, status in _walk(source)) if step.is_live else 0
     if step is Pass.COMPARE:
         _note_quiet(source, notes)
     elif step is Pass.FILES:
-        _list_changes(source, notes)
+        holes = _list_changes(source, notes)
     options = [*OPTIONS[step], "--info=progress2" if step is not Pass.VERIFY else "--info=flist0"]
+    if holes > HOLES:
+        options.append("--sparse")
     if not step.is_live:
         options += ["--from0", f"--files-from={notes / step}"]
     if step is Pass.COPY and basis:
