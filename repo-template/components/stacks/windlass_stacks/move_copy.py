@@ -32,7 +32,7 @@ TOLERATED = {Pass.COPY: (INCOMPLETE, VANISHED), Pass.COMPARE: (VANISHED,)}
 RELAY = "bash -c 'shift; echo \"$*\" >&{1}; exec 2>&-; cat <&0 >&{1} & exec cat <&{0} {1}>&-'"
 # Seconds. A write to mapped memory changes a file's time only once in half a minute, and the bricks' clocks may differ.
 QUIET = 120
-# Bytes of holes that are worth keeping. For that rsync writes single kilobytes, which is slow on GlusterFS.
+# Bytes of holes that are worth keeping. For that rsync makes smaller writes, and on GlusterFS each has a cost.
 HOLES = 10_000_000
 PROGRESS = re.compile(r"\s*([\d,]+)\s+\d+%")
 
