@@ -43,7 +43,8 @@ managers() {
 # The usual answer in one request; the client's three commands take many times the processor time.
 ready_manager() {
     {
-        openssl x509 -noout -subject -nameopt multiline -in "$data/certificates/swarm-node.crt" &&
+        # Otherwise it loads every CA of the system.
+        SSL_CERT_FILE=/dev/null openssl x509 -noout -subject -nameopt multiline -in "$data/certificates/swarm-node.crt" &&
             curl -qfsm 2 --noproxy '*' --unix-socket /run/docker.sock -G --data-urlencode 'filters={"role":["manager"]}' http://docker/nodes |
             grep -oE '"ID":"[a-z0-9]+","Version":[{]|"Status":[{]"State":"[a-z]+"|"ManagerStatus":[{][^}]*'
     } 2>/dev/null | awk -F '"| = ' '
