@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""hub.py ADDRESS PORT CERTIFICATE KEY [NAME:TAG TAR CONFIG]...: stands in for Docker Hub, as an entry of Docker's `registry-mirrors`.
+"""hub.py ADDRESS PORT CERTIFICATE KEY [NAME:TAG TAR CONFIG]...: stands in for Docker Hub, in Docker's `registry-mirrors`.
 
 Each root file system becomes an official image. CONFIG is JSON, such as {"Cmd": ["/start"]}.
 """
