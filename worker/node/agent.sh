@@ -801,6 +801,8 @@ restore_units() {
 	states "$scratch/units" | paste "$at/units" - | awk -F "$tab" -v OFS="$tab" '
 		NF < 13 { next }
 		{ runs = $10 ~ /^(active|reloading|refreshing)$/; new = $3 == "joins" }
+		# It ran without a file, so nothing can start it again.
+		$9 == "not-found" && !runs { next }
 		$5 == "activating" || ($5 == "active" && $4 == "masked") { if (!runs) verb[$1] = "try"; next }
 		$5 ~ /^(active|reloading|refreshing)$/ {
 			ran[$1]
