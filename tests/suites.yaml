@@ -1123,6 +1123,7 @@ suites:
     tests:
       - "windlass-tests::e2e applications::data::one_node_fails_no_request_during_releases"
     inputs:
+      - repo-template/components/backups/windlass_backups/swarm.py
       - repo-template/components/haproxy/haproxy.cfg.tera
       - repo-template/components/stacks/
       - tests/lab/images/

@@ -2,10 +2,23 @@
 
 import unittest
 from dataclasses import replace
+from unittest.mock import patch
 
 from stacks_fixture import Tables, built, service, shop
-from windlass_stacks import address_plan, handover_plan, port_plan, roll_plan, spec, update_plan
+from windlass_stacks import (
+    address_plan,
+    build_peers,
+    handover,
+    handover_plan,
+    memory,
+    port_plan,
+    roll_plan,
+    services,
+    spec,
+    update_plan,
+)
 from windlass_stacks.definitions import Service
+from windlass_stacks.errors import RetryLater
 from windlass_stacks.handover_plan import Remedy, Shortage, twin_name
 from windlass_stacks.port_plan import IPV4, IPV6
 
@@ -100,8 +113,49 @@ class Memory(Tables):
         ]
         self.check(handover_plan.remedy, rows)
 
+    def test_the_node_that_runs_it_decides(self) -> None:
+        api = willing(service("api"))
+        update = update_plan.Update(api, built(api), {"ID": "old", "Spec": built(api)}, "vps1")
+
+        def outcome(reply: object) -> Remedy | None:
+            with (
+                patch.object(memory, "node", return_value={"name": "vps1"}),
+                patch.multiple(handover, node=memory.node),
+                patch.multiple(services, ready_nodes=lambda: {"3": "vps3"}, running=lambda _: [{"NodeID": "3"}]),
+                patch.object(build_peers, "ask", side_effect=[reply] * 3),
+            ):
+                try:
+                    handover.require_room(update)
+                except memory.NoRoom:
+                    return Remedy.REFUSE
+                try:
+                    memory.require_room(api, update.existing)
+                except memory.NoRoom:
+                    return Remedy.STOP_FIRST
+            return None
+
+        full = {"used": [100 * MIB], "available": 163 * MIB, "is_listening": True}
+        rows = [
+            ("room for two", full | {"available": 164 * MIB}, None),
+            ("a server", full, Remedy.REFUSE),
+            ("a worker", full | {"is_listening": False}, Remedy.STOP_FIRST),
+            ("it has just ended", full | {"used": []}, None),
+            ("an older component", RetryLater("refused"), Remedy.STOP_FIRST),
+        ]
+        self.check(outcome, rows)
+
 
 class Ports(Tables):
+    def test_added_ports(self) -> None:
+        wider = service("web", "published", ports=[PORT, PORT | {"published": 9002}])
+        rows = [
+            ("one more", wider, built(WEB), {9002}),
+            ("one more than a twin", wider, handover_plan.successor(built(WEB), USUAL), {9002}),
+            ("the same two for one target", wider, built(wider), set()),
+            ("one fewer", WEB, built(wider), set()),
+        ]
+        self.check(handover_plan.added_ports, rows)
+
     def test_host_ports(self) -> None:
         bound = [{"Type": "tcp", "PrivatePort": 8000, "IP": ip, "PublicPort": port} for ip, port in (("0.0.0.0", 7), ("::", 8))]
         labels = spec.container_of(handover_plan.successor(built(WEB), USUAL))["Labels"]

@@ -42,7 +42,7 @@ secrets: [stacks.*, registries.password, offers.registries.secret]
 
 offers:
   ports:
-    # Nodes copy built images from each other.
+    # Nodes copy built images from each other, and ask how much memory is available.
     - { when: nodes | length > 1, port: 2378 }
     - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
       when: node.name in service.value.nodes
@@ -229,7 +229,7 @@ apply:
   - label: compile the program
     when: /usr/local/lib/windlass/windlass_stacks/*
     run: python3 -m compileall -f -q --invalidation-mode checked-hash /usr/local/lib/windlass/windlass_stacks
-  # systemd asks for no reload when the file of a running unit returns, as after a change to an older copy.
+  # An older copy leaves these units running without files. Only a reload lets systemd load them again, and it asks for none.
   - { when: /etc/systemd/system/windlass-stacks-*, run: systemctl daemon-reload }
   - when: /etc/systemd/system/windlass-stacks.service
     start: windlass-stacks

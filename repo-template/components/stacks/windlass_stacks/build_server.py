@@ -3,9 +3,10 @@
 import json
 import socket
 import time
+from dataclasses import asdict
 from io import BufferedRWPair
 
-from . import build_peers, build_transfer, builds, image_facts
+from . import build_peers, build_transfer, builds, image_facts, memory
 from .errors import RetryLater, StepError
 
 # Seconds between two signs of life. When one cannot be sent, the other node has given up, and the work ends.
@@ -36,5 +37,7 @@ def _answer(stream: BufferedRWPair) -> None:
         case {"verb": "examine", "spec": spec}:
             image_facts.recorded(spec)
             build_peers.write(stream, {"result": {}})
+        case {"verb": "memory", "service": service}:
+            build_peers.write(stream, {"result": asdict(memory.measure(service))})
         case message:
             build_peers.write(stream, {"result": builds.perform(message, report)})

@@ -168,7 +168,9 @@ def load(name: str) -> Stack:
     # Each service gets all of them, because its output may quote another's.
     secrets = {key: value for service in stack["order"] for key, value in _secrets(name, service).items()}
     services, late = [], set(stack.get("late_jobs", []))
-    composed = {service: _compose(name, service) for service in stack["order"]}
+    # After a rollback to an older copy of the component, the resident process still has to reload the proxies.
+    is_older = "replacement" not in stack
+    composed = {service: _compose(name, service, is_older) for service in stack["order"]}
     main = main_image(list(composed.values()))
     for service, compose in composed.items():
         needs = stack.get("dependencies", {}).get(service, [])
@@ -190,10 +192,11 @@ def main_image(composed: list[Json]) -> str:
     return max(counts, key=lambda image: counts[image], default="")
 
 
-def _compose(stack: str, service: str) -> Json:
+def _compose(stack: str, service: str, may_lack_listing: bool) -> Json:
     compose = read(f"{stack}/services/{service}.json")
-    if compose["files"]:
-        texts = mounted_texts((FOLDER / stack / "files" / f"{service}.txt").read_bytes().decode())
+    listing = FOLDER / stack / "files" / f"{service}.txt"
+    if compose["files"] and (listing.exists() or not may_lack_listing):
+        texts = mounted_texts(listing.read_bytes().decode())
         for file in (file for file in compose["files"] if file["target"] in texts):
             file["text"] = texts[file["target"]]
     return compose

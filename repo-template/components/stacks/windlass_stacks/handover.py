@@ -48,7 +48,7 @@ def require_room(update: Update) -> None:
     """Refuses a release before its migrations run."""
     if old := _predecessor(update):
         try:
-            memory.require_room(update.service, services.containers(old))
+            memory.require_room(update.service, old)
         except NoRoom:
             if _remedy(update.service, old) is Remedy.REFUSE:
                 raise
@@ -57,8 +57,8 @@ def require_room(update: Update) -> None:
 def _remedy(service: Service, old: Json) -> Remedy:
     if service.kind == "published":
         return handover_plan.remedy(Shortage(is_rollback(), not health.problem(service), instances.healthy_peers(service)))
-    is_serving = all(Sockets(container).listening() for container in services.containers(old))
-    return handover_plan.remedy(Shortage(is_rollback(), is_serving, 0))
+    _, usage = memory.usage_of(old)
+    return handover_plan.remedy(Shortage(is_rollback(), bool(usage and usage.is_listening), 0))
 
 
 def replace(update: Update, stacks: list[Stack]) -> bool:
@@ -79,7 +79,10 @@ def replace(update: Update, stacks: list[Stack]) -> bool:
 def _start_beside(update: Update, old: Json, stacks: list[Stack]) -> None:
     service, spec = update.service, handover_plan.successor(update.wanted, old["Spec"]["Name"])
     _await_stopped(spec)
-    memory.require_room(service, services.containers(old))
+    memory.require_room(service, old)
+    # A twin does not bind its published ports, so its rule would take another program's traffic.
+    if taken := set(filter(ports.has_listener, handover_plan.added_ports(service, old["Spec"]))):
+        raise StepError(f"{service} cannot publish port {min(taken)}: another program on {node()['name']} listens on it")
     neighbours = address_plan.neighbours(service, stacks)
     standby.put(update.name, spec["Name"])
     services.apply(spec, None)

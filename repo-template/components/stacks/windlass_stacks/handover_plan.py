@@ -50,6 +50,13 @@ def successor(wanted: Json, active_name: str) -> Json:
     return twin
 
 
+def added_ports(service: Service, old: Json) -> set[int]:
+    """The published ports that the deployed specification lacks."""
+    bound = {port.get("PublishedPort") for port in old.get("EndpointSpec", {}).get("Ports", [])}
+    redirected = {published for published, _ in json.loads(container_of(old).get("Labels", {}).get(PORTS, "[]"))}
+    return service.tcp_ports - bound - redirected
+
+
 def can_run_twice(service: Service, is_planned_for_here: bool) -> bool:
     if not service.starts_first or service.engine:
         return False

@@ -2,12 +2,14 @@
 
 import re
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 
-from . import handover_plan, processes
+from . import build_peers, handover_plan, processes, progress, services
 from .definitions import Service, node
 from .docker import Json
 from .errors import StepError
+from .sockets import Sockets
 
 
 class NoRoom(StepError):
@@ -19,6 +21,15 @@ class NoRoom(StepError):
         )
 
 
+@dataclass(frozen=True)
+class Usage:
+    """Of a service's containers on one node, in bytes."""
+
+    used: list[int]
+    available: int
+    is_listening: bool
+
+
 def _bytes(listing: str, keys: str) -> int:
     return 1024 * sum(map(int, re.findall(rf"^(?:{keys}): +(\d+) kB", listing, re.MULTILINE)))
 
@@ -28,14 +39,30 @@ def _used(container: Json) -> int:
     return sum(_bytes(text, "Pss_Anon|Pss_Shmem|SwapPss") for _, text in processes.read(container["Id"], "smaps_rollup"))
 
 
-def require_room(service: Service, old: list[Json]) -> None:
-    """`old` are its containers on this node."""
-    if not old:
-        return
-    needed = handover_plan.needed_memory(service, list(map(_used, old)))
+def measure(service_id: str) -> Usage:
+    containers = services.containers({"ID": service_id})
     available = _bytes(Path("/proc/meminfo").read_text(), "MemAvailable|SwapFree")
-    if needed > available:
-        raise NoRoom(service, f"that takes about {needed >> 20} MiB of memory, and {node()['name']} has {available >> 20} MiB")
+    return Usage(list(map(_used, containers)), available, all(Sockets(container).listening() for container in containers))
+
+
+def usage_of(old: Json) -> tuple[str, Usage | None]:
+    """The node that runs it, and its reply. A node with an older copy of the component gives none."""
+    ready, here = services.ready_nodes(), node()["name"]
+    name = next((ready[task["NodeID"]] for task in services.running(old) if task["NodeID"] in ready), here)
+    if name == here:
+        return name, measure(old["ID"])
+    try:
+        return name, Usage(**build_peers.ask(name, {"verb": "memory", "service": old["ID"]}, progress.step))
+    except StepError:
+        return name, None
+
+
+def require_room(service: Service, old: Json) -> None:
+    name, usage = usage_of(old)
+    if not usage:
+        raise NoRoom(service, f"{name} does not report its memory on port {build_peers.PORT}")
+    if usage.used and (needed := handover_plan.needed_memory(service, usage.used)) > usage.available:
+        raise NoRoom(service, f"that takes about {needed >> 20} MiB of memory, and {name} has {usage.available >> 20} MiB")
 
 
 def set_expendable(container: Json, is_expendable: bool) -> None:

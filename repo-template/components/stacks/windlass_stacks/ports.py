@@ -20,6 +20,10 @@ REDIRECTED = Path("/run/windlass-stacks.ports")
 RECHECK = 10
 
 
+def has_listener(port: int) -> bool:
+    return bool(subprocess.run(["ss", "-Hltn", f"sport = :{port}"], capture_output=True, check=False).stdout)
+
+
 def steer() -> None:
     _steer_to(lambda: [twin for twin in docker.find("containers/json", label=PORTS) if port_plan.host_ports(twin)])
 

@@ -16,6 +16,8 @@ KIND = "windlass.kind"
 DATA = "windlass.data"
 # The component backups sets this label while it restores the stack.
 PAUSED = "windlass.paused"
+# The service is stopped for the task `move`.
+MOVING = "windlass.moving"
 # Makes `docker stack ls` and Portainer group the services.
 NAMESPACE = "com.docker.stack.namespace"
 MILLISECOND = 1_000_000
@@ -176,7 +178,7 @@ def _container(service: Service, image: str, labels: dict[str, str], node_name: 
         "CapabilityAdd": [_capability(name) for name in compose["cap_add"]],
         "CapabilityDrop": [_capability(name) for name in compose["cap_drop"]],
         "Ulimits": [{"Name": limit["name"], "Soft": limit["soft"], "Hard": limit["hard"]} for limit in compose["ulimits"]],
-        "Mounts": [_mount(mount, context.node["shared_folder"]) for mount in compose["mounts"]],
+        "Mounts": [swarm_mount(mount, context.node["shared_folder"]) for mount in compose["mounts"]],
         "StopGracePeriod": compose.get("stop_grace_period", 10_000) * MILLISECOND,
     }
     for name, key in (("entrypoint", "Command"), ("command", "Args")):
@@ -230,7 +232,7 @@ def shared_path(shared_folder: str, mount: Json) -> str:
     return f"{shared_folder}/{mount['source']}"
 
 
-def _mount(mount: Json, shared_folder: str) -> Json:
+def swarm_mount(mount: Json, shared_folder: str) -> Json:
     result: Json = {"Target": mount["target"], "ReadOnly": mount.get("read_only", False)}
     if mount["type"] == "tmpfs":
         return result | {"Type": "tmpfs", "TmpfsOptions": {"SizeBytes": mount.get("size", 0), "Mode": mount.get("mode", 0)}}

@@ -50,7 +50,8 @@ class Trial:
             if _has_health_check(container):
                 continue
             if awaited := handover_plan.awaited_ports(self._old_ports, self._sockets[container["Id"]].accepting(), targets):
-                return f"accepts no connection on port {min(awaited)}, unlike before (if intended, give it a `healthcheck`)"
+                advice = "if intended, give it a `healthcheck` or `order: stop-first`"
+                return f"accepts no connection on port {min(awaited)}, unlike before ({advice})"
         return None
 
 

@@ -6,7 +6,7 @@ from enum import Enum, auto
 
 from .definitions import Service
 from .docker import Json
-from .spec import PAUSED, STACK, data_marker, is_stopped
+from .spec import MOVING, PAUSED, STACK, data_marker, is_stopped
 
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
 # The exit status after SIGKILL. Docker does not always notice that the kernel sent it for lack of memory.
@@ -87,6 +87,8 @@ def why_stopped(existing: Json) -> str | None:
     stack = existing["Spec"]["Labels"][STACK]
     if PAUSED in existing["Spec"]["Labels"]:
         return f"is stopped for a restore; `windlass run backups resume {stack}` starts it"
+    if MOVING in existing["Spec"]["Labels"]:
+        return f"is stopped for a move of its data; `windlass run stacks move {stack}` completes it"
     return f"is stopped; `windlass run stacks restart {stack}` starts it" if is_stopped(existing["Spec"]) else None
 
 

@@ -9,6 +9,7 @@ serves() { [ "$(page direct), $(page proxied)" = "notes $1, notes $1" ]; }
 count() { on vps1 "$1 | wc -l"; }
 has_services() { [ "$(count 'docker service ls -q')" = "$1" ]; }
 is_redirected() { on vps1 "grep -qsx $1 /run/windlass-stacks.ports"; }
+is_twin() { [ -n "$(on vps1 "docker ps -q -f label=windlass.service=$1 -f label=windlass.name")" ]; }
 undo() { git revert --no-commit HEAD && commit; }
 
 unharmed() {
@@ -23,6 +24,15 @@ unharmed() {
 use_released_components() {
     rm -r components/{stacks,haproxy}
     tar -xzf "$project/worker/catalog/releases/05-0.3.0.tar.gz" -C components stacks haproxy
+}
+
+roll_into_a_failing_gate() {
+    mkdir components/veto
+    echo '{ name: veto, on: { role: swarm }, after: [stacks], files: [{ path: /etc/veto, content: "x" }],
+        gates: [{ command: "test ! -e /etc/veto", deadline: 2s }] }' >components/veto/component.yaml
+    fails roll
+    undo
+    names 'Rolled back: the gate test ! -e /etc/veto failed' 'Every node runs the release from before'
 }
 
 an_older_component_deploys() {
@@ -98,11 +108,7 @@ crashing_images() {
 
 a_changed_setting_is_rolled_back_by_a_later_gate() {
     edit notes 's/environment: {/& RELEASE: "3",/'
-    mkdir components/veto
-    echo '{ name: veto, on: { role: swarm }, after: [stacks], files: [{ path: /etc/veto, content: "x" }],
-        gates: [{ command: "test ! -e /etc/veto", deadline: 2s }] }' >components/veto/component.yaml
-    fails roll
-    undo
+    roll_into_a_failing_gate
     is 2 count "grep -o 'notes 3. [a-z]*' visits | sort -u"
     serves 2 || fail "release 2 is not back"
     unharmed
@@ -130,6 +136,16 @@ a_killed_handover_is_tidied() {
     done
 }
 
+the_port_of_another_program_is_refused() {
+    on vps1 'systemd-run -qu other socat TCP-LISTEN:9003,fork /dev/null'
+    edit notes 's/"9002:8000"/&, "9003:8001"/'
+    fails roll
+    undo
+    on vps1 'systemctl stop other'
+    names 'cannot publish port 9003'
+    unharmed
+}
+
 the_port_follows_a_crash_and_a_restart_of_docker() {
     on vps1 'systemctl stop visitors'
     is_redirected 9001 || fail "nginx is no twin"
@@ -138,6 +154,16 @@ the_port_follows_a_crash_and_a_restart_of_docker() {
     # As after a reboot, only the disk knows which service is active.
     on vps1 'systemctl stop windlass-stacks-addresses docker.socket docker; iptables -t nat -F WINDLASS-PORTS
         rm /run/windlass-stacks.ports; systemctl start windlass-stacks-addresses docker'
+    eventually serves 2
+}
+
+a_restore_pauses_and_resumes_twins() {
+    is_twin web || fail "web is no twin"
+    tar -cC "$project/repo-template/components/backups" windlass_backups | on vps1 'tar -x'
+    local python='PYTHONPATH=/usr/local/lib/windlass python3 -Bc "from windlass_backups import swarm'
+    on vps1 "$python; swarm.pause(bool)\""
+    is '' containers vps1 notes_
+    on vps1 "$python; swarm.resume(bool); swarm.await_stack('notes')\""
     eventually serves 2
 }
 
@@ -152,16 +178,44 @@ the_owner_chooses_stop_first() {
     eventually serves 2
 }
 
+a_return_to_the_older_component_is_rolled_back() {
+    use_released_components
+    roll_into_a_failing_gate
+    is 'active active' on vps1 'systemctl is-active windlass-stacks-{addresses,images.socket} | xargs'
+    eventually serves 2
+}
+
 the_older_component_takes_the_port_back() {
+    edit notes 's/, deploy: .*a: b }//'
+    echo '# changed' >>stacks/notes/nginx.conf
+    roll
+    { is_twin web && is_twin nginx; } || fail "web and nginx are no twins"
     use_released_components
     roll
+    is_as_released
+}
+
+an_update_with_a_new_tag_is_rolled_back() {
+    windlass component update stacks haproxy
+    edit notes s/django:2/django:1/
+    roll_into_a_failing_gate
+    is_as_released
+}
+
+is_as_released() {
     eventually serves 2
+    # nginx takes its addresses in turn.
+    for _ in 1 2 3 4; do serves 2 || fail "nginx still has the twin's address"; done
+    has_services 3 || fail "a twin is left over"
+    is 0 count 'iptables -t nat -S WINDLASS-PORTS | grep DNAT'
 }
 
 cases=(
     an_older_component_deploys its_update_replaces_no_container a_new_tag_and_a_changed_file crashing_images
     a_changed_setting_is_rolled_back_by_a_later_gate too_little_memory a_killed_handover_is_tidied
-    the_port_follows_a_crash_and_a_restart_of_docker the_owner_chooses_stop_first the_older_component_takes_the_port_back
+    the_port_of_another_program_is_refused the_port_follows_a_crash_and_a_restart_of_docker a_restore_pauses_and_resumes_twins
+    the_owner_chooses_stop_first a_return_to_the_older_component_is_rolled_back the_older_component_takes_the_port_back
+    an_update_with_a_new_tag_is_rolled_back
 )
 for case in "${cases[@]}"; do
     step "${case//_/ }"
