@@ -184,6 +184,19 @@ pub(crate) async fn membership<N: NodeWriter>(
     (standings, choices.collect_map())
 }
 
+/// Adds the action's step to the batch, if it may run with the others. Links are probed only for a bootstrap.
+fn admit(
+    batch: &mut StepBatch,
+    look: &ComponentLook<'_>,
+    action: &MembershipAction<DueStep>,
+) -> bool {
+    match action {
+        MembershipAction::Run((_, kind)) => batch.admit(look, kind),
+        MembershipAction::ProbeLinks => batch.admit(look, &JobKind::Bootstrap),
+        MembershipAction::Wait(_) => false,
+    }
+}
+
 impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
     pub async fn round(&self, memory: &mut Memory) -> Round {
         let observed = self.observe(memory).await;
@@ -205,12 +218,7 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         for ((look, mut view), action) in looks.iter_mut().zip(views).zip(actions) {
             let memory = memory.of(look.component);
             if !steps.is_empty() {
-                let is_admitted = match &action {
-                    MembershipAction::Run((_, kind)) => batch.admit(look, kind),
-                    MembershipAction::ProbeLinks => batch.admit(look, &JobKind::Bootstrap),
-                    MembershipAction::Wait(_) => false,
-                };
-                if is_admitted {
+                if admit(&mut batch, look, &action) {
                     let next = self.probe_links(look, &mut view, action, memory, now);
                     if let Next::Run(step) = Box::pin(next).await {
                         steps.push((look, step));

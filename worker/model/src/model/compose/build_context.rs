@@ -124,25 +124,7 @@ pub(super) fn pack(
             .map(str::to_owned)
             .collect();
     }
-    let candidates = [
-        format!("{dockerfile}.dockerignore"),
-        format!("{root}/.dockerignore"),
-    ];
-    let rules = candidates
-        .iter()
-        .find_map(|path| snapshot.file(path))
-        .unwrap_or_default();
-    reader.charge(rules.len())?;
-    let Some(rules) = DockerIgnore::new(&String::from_utf8_lossy(rules)) else {
-        let message = "its `.dockerignore` has a malformed pattern, or more than 1000";
-        reader.error(
-            codes::STACK_FILE,
-            at,
-            message,
-            "close each `[`, or write it as `\\[`",
-        );
-        return None;
-    };
+    let rules = ignore_rules(reader, root, &dockerfile, at)?;
     // Otherwise each changed setting would build a new image.
     let settings = [reader.file.to_owned(), format!("{}/.env", reader.folder)];
     let mut data = Vec::new();
@@ -174,4 +156,25 @@ pub(super) fn pack(
     reader.state.inputs.insert(format!("{root}/"));
     build.data = STANDARD.encode(data);
     Some(())
+}
+
+/// As in BuildKit, a Dockerfile's own file takes the place of the folder's.
+fn ignore_rules(
+    reader: &mut StackReader<'_>,
+    root: &str,
+    dockerfile: &str,
+    at: &At<String>,
+) -> Option<DockerIgnore> {
+    let snapshot = reader.snapshot;
+    let bytes = (snapshot.file(&format!("{dockerfile}.dockerignore")))
+        .or_else(|| snapshot.file(&format!("{root}/.dockerignore")))
+        .unwrap_or_default();
+    reader.charge(bytes.len())?;
+    let rules = DockerIgnore::new(&String::from_utf8_lossy(bytes));
+    if rules.is_none() {
+        let message = "its `.dockerignore` has a malformed pattern, or more than 1000";
+        let hint = "close each `[`, or write it as `\\[`";
+        reader.error(codes::STACK_FILE, at, message, hint);
+    }
+    rules
 }
