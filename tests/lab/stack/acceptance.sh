@@ -47,7 +47,8 @@ a_login_and_a_plugin_outlast_a_release() {
 
 status_fits_a_screen() {
     local start printed lines
-    eventually 300 healthy
+    # Just after a push, the worker has no current health check, and the command probes the nodes instead.
+    eventually 300 contains 'Checked ' windlass status
     start=$(date +%s%3N)
     printed=$(windlass status 2>&1) || fail "$printed"
     lines=$(wc -l <<<"$printed")
@@ -123,8 +124,9 @@ a_vps_is_small() {
 accept() {
     local check status=0
     for check in the_second_roll_is_empty the_turns_went_through_rabbitmq rows_and_files_reach_every_vps \
-        git_takes_a_push_and_sees_the_client http_is_redirected only_the_public_ports_are_open backups_can_be_restored \
-        a_vps_is_small status_fits_a_screen a_login_and_a_plugin_outlast_a_release icinga_has_no_problem healthy; do
+        git_takes_a_push_and_sees_the_client http_is_redirected only_the_public_ports_are_open \
+        a_login_and_a_plugin_outlast_a_release backups_can_be_restored a_vps_is_small status_fits_a_screen \
+        icinga_has_no_problem healthy; do
         [[ ,${WINDLASS_CASES:-$check}, == *,$check,* ]] || continue
         if "$STACK/desk.sh" "$LAB" ". \"\$STACK/acceptance.sh\"; $check"; then
             progress "ok: $check"
