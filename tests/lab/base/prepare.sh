@@ -7,7 +7,7 @@ root=$1
 product_services=(
     haproxy named named-resolvconf.service consul containerd docker docker.socket docker-registry
     mariadb unbound unbound-resolvconf glusterd tinc openvpn xinetd fail2ban icinga2 rsyslog cron systemd-timesyncd
-    systemd-resolved e2scrub_reap.service
+    etcd patroni postgresql systemd-resolved e2scrub_reap.service
     apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer
     fstrim.timer logrotate.timer
 )
