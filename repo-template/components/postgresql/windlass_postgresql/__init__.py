@@ -1,0 +1,1 @@
+"""PostgreSQL as a clustered service. Patroni elects the primary; this package starts, copies and reports members."""

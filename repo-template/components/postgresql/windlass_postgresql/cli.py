@@ -1,0 +1,69 @@
+"""usage: windlass-postgresql COMMAND
+
+status             lists the members
+switchover [NODE]  makes a standby the primary
+psql [ARGUMENT…]   runs psql on the primary, as the superuser
+exec PROGRAM…      the same for any client, such as pg_dump
+primary            prints the primary's name
+role               prints whether this node is `primary` or `standby`
+bindir             prints the directory of the server's programs"""
+
+import inspect
+import os
+import signal
+import sys
+from collections.abc import Callable
+
+from . import guard, membership, node, servers, settings, status, switchover
+from .node import Failure, NotYet
+
+
+def execute(program: str, *arguments: str) -> None:
+    login = servers.login(servers.await_primary().address)
+    environment = {"PGDATABASE": "postgres", **os.environ, **{f"PG{key.upper()}": value for key, value in login.items()}}
+    environment["PATH"] = f"{node.programs()}:{os.environ.get('PATH', os.defpath)}"
+    # Python ignores this signal, and the program would inherit that.
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+    os.execvpe(program, [program, *arguments], environment)
+
+
+COMMANDS: dict[str, Callable[..., int | None]] = {
+    "status": status.table,
+    "switchover": switchover.switchover,
+    "psql": lambda *arguments: execute("psql", *arguments),
+    "exec": execute,
+    "primary": lambda: print(servers.await_primary().name),
+    "role": status.print_role,
+    "bindir": lambda: print(node.programs()),
+    # For component.yaml.
+    "check": settings.check,
+    "state": membership.state,
+    "bootstrap": membership.bootstrap,
+    "start": membership.start,
+    "forget": membership.forget,
+    "reload": settings.reload,
+    "align": settings.align,
+    "watch-role": status.watch_role,
+    "watch-lag": status.watch_lag,
+    "watch-disk": status.watch_disk,
+    # For the units and Patroni.
+    "before-start": settings.before_start,
+    "configure": settings.configure,
+    "before-stop": switchover.before_stop,
+    "before-promotion": membership.before_promotion,
+    "guard": guard.main,
+}
+
+
+def main(arguments: list[str]) -> int:
+    try:
+        command = COMMANDS[arguments[0]]
+        inspect.signature(command).bind(*arguments[1:])
+    except (LookupError, TypeError):
+        print(__doc__, file=sys.stderr)
+        return 2
+    try:
+        return command(*arguments[1:]) or 0
+    except (Failure, OSError) as error:
+        print(f"error: {error}", file=sys.stderr)
+        return os.EX_TEMPFAIL if isinstance(error, NotYet) else 1

@@ -1,0 +1,143 @@
+"""Runs beside Patroni: opens the proxies' port on the primary, ends a hung Patroni, and looks after etcd and the disk."""
+
+import json
+import select
+import socket
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+
+from . import api, node, servers, settings
+from .config_plan import DATA, HANDING_OVER, MIB, PRIMARY_PORT
+from .member_plan import disk_reserve
+from .node import Failure
+
+
+def accepts_writes() -> bool:
+    """By PostgreSQL's files, which are cheap enough to read several times a second."""
+    with suppress(OSError):
+        if 0 <= time.time() - HANDING_OVER.stat().st_mtime < 15:
+            return False
+    with suppress(OSError, IndexError):
+        lines = (DATA / "postmaster.pid").read_text().splitlines()
+        return lines[7].strip() == "ready" and not (DATA / "standby.signal").exists()
+    return False
+
+
+class Guard:
+    def __init__(self) -> None:
+        self.config = node.config()
+        self.is_primary = False
+        self.misses = 0
+        self.next_probe = 0.0
+
+    def serve_port(self) -> None:
+        if not self.is_primary:
+            return
+        with socket.create_server((self.config.listen, PRIMARY_PORT)) as port:
+            port.setblocking(False)
+            print("this node is the primary", flush=True)
+            while self.is_primary:
+                if select.select([port], [], [], 0.25)[0]:
+                    with suppress(OSError):
+                        port.accept()[0].close()
+        print("this node is no longer the primary", flush=True)
+
+    def probe_patroni(self) -> None:
+        writable = accepts_writes()
+        self.is_primary &= writable
+        if writable == self.is_primary and time.monotonic() < self.next_probe:
+            return
+        self.next_probe = time.monotonic() + (2 if writable else 5)
+        try:
+            if writable:
+                status, text = api.patroni(self.config.listen, "/primary")
+                self.is_primary = status == 200 and json.loads(text).get("role") in ("primary", "master")
+            if self.is_primary or api.patroni(self.config.listen, "/liveness")[0] == 200:
+                self.misses = 0
+            else:
+                self.count_miss()
+                time.sleep(2)
+        except api.TimedOut:
+            self.count_miss()
+        except Failure:
+            # Patroni is starting, stopping or loading new certificates. Only the last leaves the primary as it is.
+            self.misses = 0
+            self.is_primary = self.is_primary and servers.observe() is not None
+            time.sleep(0.5)
+
+    def count_miss(self) -> None:
+        """Counts probes rather than time, which also passes while the whole machine is frozen."""
+        self.misses += 1
+        # Five take about as long as the lock lasts. Where no standby could take over, a slow server is better than none.
+        limit = 5 if accepts_writes() and len(node.members()) > 1 else 40
+        if self.misses >= limit:
+            self.misses = 0
+            if node.is_running():
+                print("Patroni hangs, so it is killed together with PostgreSQL", flush=True)
+                self.is_primary = False
+                node.run("systemctl", "kill", "--signal=KILL", node.UNIT)
+
+    def reload_certificates(self) -> None:
+        if settings.STARTED_WITH.exists() and not settings.api_ca().exists():
+            node.run("systemctl", "reload", node.UNIT)
+
+    def tend_etcd(self) -> None:
+        if not self.is_primary:
+            return
+        found = api.keys()
+        if found.get("leader") == self.config.name and "id" not in found:
+            # etcd was rebuilt under a running primary, which has every commit.
+            api.create("sync", json.dumps({"leader": self.config.name}))
+            api.create("id", node.identity())
+        move_etcd_leader(api.synchronous(found))
+
+    def release_log(self) -> None:
+        """On a nearly full disk, writes matter more than sparing an absent standby a new copy."""
+        total, free = node.disk()
+        if not self.is_primary or free >= disk_reserve(total):
+            return
+        released = servers.query(
+            servers.LOCAL,
+            f"""SELECT (pg_replication_slot_advance(slot_name, pg_current_wal_flush_lsn())).slot_name FROM pg_replication_slots
+                WHERE slot_type = 'physical' AND NOT active AND pg_current_wal_lsn() - restart_lsn > {64 * MIB}""",
+        )
+        if released:
+            print(f"the disk is nearly full, so no log is kept for {', '.join(released.split())}", flush=True)
+            servers.query(servers.LOCAL, "CHECKPOINT", timeout=600)
+
+
+def move_etcd_leader(standbys: list[str]) -> None:
+    """A new etcd leader renews all leases, so losing both leaders at once would delay the failover."""
+    if not standbys:
+        return
+    status = api.etcd("maintenance/status", {}, only_local=True)
+    if status.get("leader") != status["header"]["member_id"]:
+        return
+    for member in api.etcd("cluster/member/list", {}, only_local=True)["members"]:
+        if member.get("name") == standbys[0] and not member.get("isLearner"):
+            # etcd refuses writes while it waits for the successor, so that one must be up.
+            address = api.addresses(api.keys())[standbys[0]]
+            if api.request(address, 2379, "/health", None, timeout=3)[0] == 200:
+                api.etcd("maintenance/transfer-leadership", {"targetID": member["ID"]}, only_local=True)
+
+
+def repeat(job: Callable[[], None], seconds: float) -> None:
+    reported = None
+    while True:
+        try:
+            job()
+            reported = None
+        except Exception as error:  # A job must outlive whatever it meets.
+            if str(error) != reported:
+                reported = str(error)
+                print(f"{job.__name__}: {error}", flush=True)
+        time.sleep(seconds)
+
+
+def main() -> None:
+    guard = Guard()
+    for job in ((guard.probe_patroni, 0.25), (guard.reload_certificates, 1), (guard.tend_etcd, 5), (guard.release_log, 5)):
+        threading.Thread(target=repeat, args=job, daemon=True).start()
+    repeat(guard.serve_port, 0.25)

@@ -1,0 +1,84 @@
+"""What a member's observations mean, and what follows from them."""
+
+from dataclasses import dataclass
+from enum import Enum
+
+from .config_plan import LIMITS, MIB
+
+LASTING_LAG_SECONDS = 300
+
+
+class Role(Enum):
+    PRIMARY = "primary"
+    BLOCKED = "primary, waiting for a standby"
+    UNCONFIRMED = "primary, not confirmed by Patroni"
+    STANDBY = "standby"
+    DETACHED = "standby, not replicating"
+    STOPPED = "stopped"
+
+    @property
+    def is_active(self) -> bool:
+        return self in (Role.PRIMARY, Role.STANDBY)
+
+
+@dataclass(frozen=True)
+class Server:
+    """What a running PostgreSQL reports. `position` is how many bytes of log it has written or replayed."""
+
+    in_recovery: bool
+    streaming: bool
+    needs_standby: bool
+    synchronous: list[str]
+    position: int
+    paused: bool
+    settings: dict[str, str]
+
+
+def role_of(server: Server | None, holds_lock: bool) -> Role:
+    if server is None:
+        return Role.STOPPED
+    if server.in_recovery:
+        return Role.STANDBY if server.streaming else Role.DETACHED
+    if not holds_lock:
+        return Role.UNCONFIRMED
+    return Role.BLOCKED if server.needs_standby and not server.synchronous else Role.PRIMARY
+
+
+def rank(timeline: int, lsn: str) -> int:
+    """Orders members by their data. What a former primary wrote after a promotion was never acknowledged."""
+    high, low = lsn.split("/")
+    return timeline << 48 | (int(high, 16) << 32 | int(low, 16)) >> 3
+
+
+def next_restart(servers: dict[str, Server], desired: dict[str, str]) -> str | None:
+    """Standbys raise a limit before the primary, but can lower it only after the primary."""
+
+    def urgency(name: str) -> int:
+        server = servers[name]
+        if not server.in_recovery:
+            return 1
+        return 0 if server.paused or any(int(server.settings[limit]) < int(desired[limit]) for limit in LIMITS) else 2
+
+    due = [name for name, server in servers.items() if server.settings != desired or server.paused]
+    return min(due, key=urgency, default=None)
+
+
+@dataclass(frozen=True)
+class LagMark:
+    """Where the primary was at some time."""
+
+    position: int
+    time: float
+    failing: bool = False
+
+
+def next_lag_mark(mark: LagMark | None, primary: int, replayed: int, now: float) -> LagMark:
+    if mark is None or mark.position > primary:
+        return LagMark(primary, now)
+    if replayed >= mark.position:
+        return LagMark(primary, now, mark.failing and primary - replayed > 16 * MIB)
+    return LagMark(mark.position, mark.time, mark.failing or now - mark.time > LASTING_LAG_SECONDS)
+
+
+def disk_reserve(disk_size: int) -> int:
+    return min(1024 * MIB, disk_size // 10)

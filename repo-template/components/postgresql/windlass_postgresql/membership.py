@@ -1,0 +1,147 @@
+"""The steps that Windlass sends to a member."""
+
+import json
+import os
+import time
+from contextlib import suppress
+
+from . import api, data, node, servers, settings
+from .config_plan import DATA, roster, with_roster, with_settings
+from .member_plan import Role, rank
+from .node import Failure, NotYet
+from .progress import Progress, recovery_marks
+
+# Longer than an election that first waits for a lock to expire.
+IDLE_SECONDS = 45
+
+
+def state() -> None:
+    running = node.is_running()
+    if node.data_folder() is None:
+        if running:
+            raise Failure("Patroni is running without data")
+        print("none")
+    # The wait hides the seconds in which a standby attaches to a new primary.
+    elif running and node.config().name in node.members() and node.poll(6, lambda: servers.local_role().is_active):
+        print(f"in id={node.identity()} members={','.join(sorted(node.members()))}")
+    else:
+        print(f"out id={node.identity()}{position() if running else ''}")
+
+
+def position() -> str:
+    """Only if etcd has lost the cluster. Patroni then cannot know who has every commit, so Windlass compares all members."""
+    with suppress(Failure):
+        if api.keys(only_local=True).get("id") != node.identity():
+            _, timeline, lsn, _ = servers.query(servers.LOCAL, "IDENTIFY_SYSTEM", replication=True).split("|")
+            return f" position={rank(int(timeline), lsn)}"
+    return ""
+
+
+def before_promotion() -> None:
+    if api.keys().get("id") != node.identity():
+        raise Failure("not promoting: etcd does not know this data, and another member may have newer commits")
+
+
+def bootstrap() -> None:
+    if os.environ.get("WINDLASS_STEP") != "bootstrap":
+        raise Failure("use `windlass bootstrap postgresql NODE`, which checks the other members first")
+    config = node.config()
+    settings.load_units()
+    node.programs()
+    if not node.poll(30, etcd_responds):
+        raise Failure("etcd has no quorum, so recover etcd first")
+    node.run("systemctl", "stop", node.UNIT)
+    if node.data_folder() is None:
+        data.initialise()
+    system = node.system_identifier()
+    keeps_identity = node.identity().startswith(system) and not os.environ.get("WINDLASS_GIVEN_UP")
+    node.write(node.IDENTITY, node.identity() if keeps_identity else f"{system}-{os.urandom(4).hex()}")
+    values = {
+        "id": node.identity(),
+        "initialize": system,
+        "config": json.dumps(with_roster(with_settings({}, config), {config.name})),
+        # Patroni promotes only the members that this key names.
+        "sync": json.dumps({"leader": config.name}),
+    }
+    api.store({**dict.fromkeys(["leader", "failover", "failsafe", "history", "status"]), **values}, [])
+    start_units()
+    if not becomes_active():
+        raise start_failure()
+
+
+def etcd_responds() -> bool:
+    with suppress(NotYet):
+        api.keys()
+        return True
+    return False
+
+
+def start() -> None:
+    step = os.environ.get("WINDLASS_STEP", "apply")
+    settings.load_units()
+    if step == "join":
+        data.copy_from(servers.await_primary(), may_erase_first=True)
+    elif step == "apply":
+        # Not in other steps, because a member that was away may have an old release.
+        settings.publish()
+    start_units()
+    if step == "start" and servers.find_primary() is None:
+        # The election may need members that are started after this one.
+        return
+    if not becomes_active():
+        if step != "start":
+            raise start_failure()
+        copy_again()
+    name = node.config().name
+    api.change_config(lambda shared: with_roster(shared, roster(shared) | {name}))
+    node.poll(10, lambda: name in node.members())
+
+
+def copy_again() -> None:
+    """For a standby that cannot be rewound, or whose log the primary no longer has."""
+    primary = servers.await_primary()
+    if primary.name == node.config().name:
+        return
+    if api.keys().get("id") != node.identity():
+        raise Failure(f"{DATA} belongs to another cluster")
+    node.report(f"this standby cannot catch up with {primary.name}")
+    data.copy_from(primary, may_erase_first=False)
+    start_units()
+    if not becomes_active():
+        raise start_failure()
+
+
+def start_units() -> None:
+    # Fails if the data's version is not installed, before anything is stopped.
+    node.programs()
+    if node.unit_property("UnitFileState") != "enabled":
+        node.run("systemctl", "enable", "--quiet", node.UNIT)
+    if node.is_running() and not settings.needs_restart():
+        settings.reload()
+    else:
+        node.run("systemctl", "stop", node.UNIT)
+        node.run("systemctl", "restart", node.GUARD, node.UNIT)
+
+
+def becomes_active() -> bool:
+    progress = Progress()
+    while not (role := servers.local_role()).is_active:
+        marks = recovery_marks()
+        is_recovering = role is Role.STOPPED and marks
+        if progress.idle_seconds(marks) > (node.config().stall_timeout if is_recovering else IDLE_SECONDS):
+            return False
+        time.sleep(1)
+    return True
+
+
+def start_failure() -> Failure:
+    log = node.run("journalctl", "--unit", node.UNIT, "--lines=40", "--output=cat", "--no-pager")
+    print(log, flush=True)
+    causes = [line for line in log.splitlines() if line.startswith(("FATAL:", "PANIC:", "CRITICAL:", "error:"))]
+    cause = causes[-1] if causes else servers.local_role().value
+    return Failure(f"PostgreSQL did not come up; cause: {cause}; see `windlass run postgresql status`")
+
+
+def forget(member: str) -> None:
+    api.change_config(lambda shared: with_roster(shared, roster(shared) - {member}))
+    node.poll(30, lambda: member not in node.members())
