@@ -1,6 +1,6 @@
 # The worker's image. From the project's root:
 #   docker build -f docker/Dockerfile -t windlass .
-# `make image` builds this same file where there is neither a Docker engine nor a registry; see docs/docker.md.
+# `make image` builds this same file where there is neither a Docker engine nor a registry; see docs/worker.md.
 ARG RUST_IMAGE=docker.io/library/rust:1.95-bookworm
 ARG DEBIAN_IMAGE=docker.io/library/debian:bookworm-slim
 

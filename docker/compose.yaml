@@ -1,8 +1,8 @@
-# The worker and its broker in containers. Copy this folder, follow docs/docker.md, then: docker compose up --detach
+# The worker and its broker in containers. Copy this folder, follow docs/worker.md, then: docker compose up --detach
 services:
   rabbitmq:
     # No management plugin: nothing here needs it.
-    # The minor version is fixed, because an upgrade must not skip one: see docs/docker.md.
+    # The minor version is fixed, because an upgrade must not skip one: see docs/worker.md.
     image: docker.io/library/rabbitmq:4.3
     restart: unless-stopped
     # The broker's data belongs to a node of this name.
@@ -37,7 +37,7 @@ services:
     stop_grace_period: 15m
     ports:
       # Most of the API has no authentication of its own, so only this machine reaches it.
-      # docs/docker.md says how to let hooks in.
+      # docs/worker.md says how to let hooks in.
       - "127.0.0.1:8320:8320"
     read_only: true
     tmpfs:
@@ -45,7 +45,7 @@ services:
     cap_drop: [ALL]
     security_opt:
       - no-new-privileges:true
-      # The checks' sandbox needs these three; docs/docker.md says why, and what happens without
+      # The checks' sandbox needs these three; docs/worker.md says why, and what happens without
       # them.
       - seccomp=./seccomp.json
       - apparmor=unconfined

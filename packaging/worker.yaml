@@ -1,5 +1,5 @@
 # The configuration of `windlass worker`. `windlass help keys-worker` has every key, and
-# `windlass help manual-setup` the steps from here to `systemctl enable --now windlass`.
+# `windlass help worker.md` the steps from here to `systemctl enable --now windlass`.
 listen: 127.0.0.1:8320
 # The unit passes /etc/windlass/ssh-key. Each further credential needs a line in a drop-in:
 #   LoadCredential=hook-secret:/etc/windlass/hook.secret

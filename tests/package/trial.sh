@@ -111,7 +111,7 @@ apt install git curl
 git config --global user.name Owner
 git config --global user.email owner@example.org
 cd
-eval "$(block manual-setup 'windlass init')"
+eval "$(block worker.md 'windlass init')"
 # Programs that are missing, or there without their servers, refuse nothing.
 ends 0 windlass check
 grep -q 'WL305.*haproxy' /srv/said
@@ -138,8 +138,8 @@ step "the guide's worker rolls"
 mkdir -m 0700 ../secrets
 echo aloud >../secrets/word
 echo "a token that no server asks for" >../git-token
-block manual-setup 'clusters:' | sed 's|repository: .*|repository: { url: /srv/git/cluster.git }|; s/poll: .*/poll: 1h/' >/srv/worker.yaml
-block manual-setup 'systemctl enable' >/srv/service.sh
+block worker.md 'clusters:' | sed 's|repository: .*|repository: { url: /srv/git/cluster.git }|; s/poll: .*/poll: 1h/' >/srv/worker.yaml
+block worker.md 'systemctl enable' >/srv/service.sh
 cp /srv/worker.yaml /etc/windlass/worker.yaml
 bash -e /srv/service.sh
 soon 90 rolled_out first

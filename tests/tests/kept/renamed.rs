@@ -1,4 +1,4 @@
-//! A cluster gets another name, as docs/renaming.md describes it.
+//! A cluster gets another name, as docs/machines.md describes it.
 
 use anyhow::{Result, ensure};
 

@@ -15,6 +15,23 @@ use super::args::TOPIC_COMMAND;
 use super::output::Output;
 use super::program::command_line;
 
+/// Pages that were merged into another. Owners' repositories and older programs still name them.
+const MERGED_PAGES: [(&str, &str); 10] = [
+    (
+        "0012-a-commit-is-rendered-twice",
+        "0012-templates-run-in-a-child-process",
+    ),
+    ("acme", "certificates"),
+    ("deploy-on-push", "install"),
+    ("docker", "worker"),
+    ("manual-setup", "worker"),
+    ("page", "access"),
+    ("rabbitmq", "queue"),
+    ("renaming", "machines"),
+    ("updating", "upgrading"),
+    ("worker-yaml", "worker"),
+];
+
 /// The command line, with `help TOPIC` turned into a command: clap's `help` knows only commands.
 pub(super) fn with_topic(mut words: Vec<OsString>) -> Vec<OsString> {
     let cli = command_line();
@@ -75,7 +92,11 @@ fn name(path: &Path) -> Option<&str> {
 /// By its name, or as a link spells it: `../queue.md#dead-letters`.
 fn page<'a>(files: &'a BuiltInFiles, topic: &str) -> Option<&'a File<'a>> {
     let path = topic.split_once('#').map_or(topic, |(path, _)| path);
-    let wanted = name(Path::new(path))?;
+    let typed = name(Path::new(path))?;
+    let wanted = MERGED_PAGES
+        .iter()
+        .find(|(former, _)| former.eq_ignore_ascii_case(typed))
+        .map_or(typed, |(_, current)| current);
     pages(files).find(|page| name(page.path()).is_some_and(|own| own.eq_ignore_ascii_case(wanted)))
 }
 
@@ -129,5 +150,14 @@ mod tests {
             }
         }
         assert!(page("").is_none() && page("..").is_none() && page("guid").is_none());
+    }
+
+    #[test]
+    fn every_released_topic_is_still_found() {
+        let compat = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/compat");
+        let released = std::fs::read_to_string(compat.join("topics.txt")).unwrap();
+        for topic in released.lines() {
+            assert!(page(&FILES, topic).is_some(), "{topic}");
+        }
     }
 }

@@ -238,7 +238,7 @@ pub(super) enum ProgramCommand {
         #[command(flatten)]
         config: ConfigArg,
     },
-    /// Lists, adds and updates the repository's copies of Windlass' components; see `windlass help updating`.
+    /// Lists, adds and updates the repository's copies of Windlass' components; see `windlass help upgrading`.
     #[command(subcommand, display_order = 4)]
     Component(ComponentCommand),
     /// Adds an application, or releases a new version; see `windlass help app-add`.

@@ -23,7 +23,7 @@ pub fn all() -> Vec<(&'static str, Value)> {
 }
 
 /// The type of an event says which schema its data has: `turn.json` for a turn,
-/// `request-changed.json` for a pull request. docs/rabbitmq.md lists them all.
+/// `request-changed.json` for a pull request. docs/queue.md lists them all.
 pub fn own() -> Vec<(&'static str, Value)> {
     vec![
         ("asked.json", schema_of::<OperatorRequest>()),

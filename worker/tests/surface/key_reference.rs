@@ -14,7 +14,7 @@ const PAGES: [(&str, &str, &str); 8] = [
     ("forward", "forwards/NAME.yaml", "forwards"),
     ("certificate", "certificates/NAME.yaml", "certificates"),
     ("component", "component.yaml", "component-yaml"),
-    ("worker", "worker.yaml", "worker-yaml"),
+    ("worker", "worker.yaml", "worker"),
 ];
 const DURATION_PATTERN: &str = "^[0-9][0-9a-z ]*$";
 const TEMPLATE_PATTERN: &str = r"\{[{%]";

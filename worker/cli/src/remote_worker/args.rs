@@ -9,7 +9,7 @@ use crate::options::TrustArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WorkerCommand {
-    /// Installs or upgrades the worker over SSH, so that `git push` deploys; see `windlass help deploy-on-push`.
+    /// Installs or upgrades the worker over SSH, so that `git push` deploys; see `windlass help install`.
     ///
     /// The worker's machine gets root on all nodes. An upgrade keeps its keys, its state and its worker.yaml.
     Install(Box<InstallArgs>),

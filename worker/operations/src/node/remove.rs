@@ -83,7 +83,7 @@ fn refuse_too_early(session: &Checkout, name: &NodeName, node: &Node) -> Result<
     // Its worker would keep running, with root access to the other nodes.
     ensure!(
         !node.has_role(WORKER_ROLE),
-        "{name} runs a worker; move or remove that first: see `windlass help deploy-on-push`"
+        "{name} runs a worker; move or remove that first: see `windlass help install`"
     );
     // Without an upstream, rolls are manual, and their plan warns of a skipped step.
     let file = format!("nodes/{name}.yaml");

@@ -54,7 +54,7 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InstallOptions) -> R
     hosts.extend(new.iter().cloned());
     ensure!(
         hosts.len() == 1 || hosts.iter().all(|host| host.node.is_some()),
-        "several workers must all be nodes; to move the worker, see `windlass help deploy-on-push`"
+        "several workers must all be nodes; to move the worker, see `windlass help install`"
     );
     definitions::add_component(&mut change, session, files)?;
     for host in &new {

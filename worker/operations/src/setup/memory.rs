@@ -1,4 +1,4 @@
-//! Whether a machine has enough memory for its roles. docs/support.md has the measurements.
+//! Whether a machine has enough memory for its roles. docs/sizing.md has the measurements.
 
 /// Prints limits in bytes. A container may see its host's memory, so its cgroup counts too.
 pub const SCRIPT: &str = r#"echo; awk '/^MemTotal:/ { printf "memory %.0f\n", $2 * 1024 }' /proc/meminfo
@@ -7,9 +7,10 @@ cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.stat 2>/dev/null |
 
 /// Firmware and kernel keep a part of each gigabyte that a provider sells.
 const USABLE_MIB_PER_GB: u64 = 850;
-const LARGE_SERVICES: [&str; 6] = [
+const LARGE_SERVICES: [&str; 7] = [
     "swarm",
     "galera",
+    "postgresql",
     "gluster",
     "rabbitmq",
     "monitor",
@@ -51,6 +52,7 @@ mod tests {
             (460, "swarm", true),
             (960, "windlass-worker swarm galera", false),
             (960, "swarm galera gluster", true),
+            (960, "swarm galera postgresql", true),
             (1920, "swarm galera gluster", false),
         ] {
             let warned = warning("vps1", mib, |role| roles.contains(role));
