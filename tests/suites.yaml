@@ -30,6 +30,8 @@ release:
         firewall, galera, gluster, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
         registry-trust, sshd, stacks, swarm, tinc, windlass-worker, xinetd,
         ]
+    # The Django site under write load: PostgreSQL grows to three nodes, loses its primary and all power, and gets a table back.
+    - { suite: postgresql-site, components: [etcd, postgresql, postgresql-databases] }
     # What earlier releases stored.
     - suite: stored-state
     - { suite: backups-store, components: [backup-offsite] }
@@ -530,6 +532,13 @@ suites:
     tests:
       - "windlass-tests::e2e upgrades::release::"
     inputs: [repo-template/components/upgrades/, tests/tests/upgrades/release.rs]
+
+  - name: upgrades-postgresql
+    image: stack
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e upgrades::postgresql::"
+    inputs: [repo-template/components/upgrades/, tests/tests/upgrades/postgresql.rs, tests/tests/upgrades/postgresql.txt]
 
   - name: real-kernel
     image: vm
@@ -1331,6 +1340,35 @@ suites:
       - tests/tests/members/database
       - tests/tests/members/fixture.rs
 
+  - name: postgresql-site
+    image: stack
+    needs: [python]
+    tests:
+      - "windlass-tests::e2e postgresql::three_nodes"
+    inputs:
+      - repo-template/components/db-proxy/
+      - repo-template/components/etcd/
+      - repo-template/components/postgresql
+      - tests/lab/owner.sh
+      - tests/lab/postgresql/
+      - tests/tests/postgresql.rs
+
+  - name: postgresql-data
+    image: stack
+    needs: [postgresql, python]
+    tests:
+      - "windlass-tests::e2e components::their_postgresql_users_"
+      - "windlass-tests::e2e postgresql::one_node"
+    inputs:
+      - repo-template/components/backup
+      - repo-template/components/databases/
+      - repo-template/components/postgresql
+      - repo-template/components/stacks/windlass_stacks/database_
+      - tests/components/postgresql_users_
+      - tests/lab/owner.sh
+      - tests/lab/postgresql/
+      - tests/tests/postgresql.rs
+
   - name: consul
     image: members
     tests:
@@ -1370,6 +1408,17 @@ suites:
       - worker/cli/src/remote_worker/
       - worker/operations/src/remote_worker/
       - worker/operations/src/setup/
+
+  - name: tutorial
+    image: bare
+    on_demand: true
+    needs: [authority, package, page]
+    tests:
+      - "windlass-tests::e2e onboarding::tutorial::"
+    inputs:
+      - README.md
+      - docs/guide.md
+      - tests/tests/onboarding
 
   - name: on-the-node
     image: bare

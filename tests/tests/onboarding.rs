@@ -9,4 +9,5 @@ mod provider;
 mod quick_start;
 mod refusals;
 mod registrar;
+mod tutorial;
 mod vps;

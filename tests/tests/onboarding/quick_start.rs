@@ -6,6 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use tempfile::TempDir;
 use windlass_tests::cluster::{Authority, Said, program};
 use windlass_tests::lab::{Base, Disk, LabSpec, Node, wait_until};
 use windlass_tests::manual;
@@ -47,6 +48,32 @@ fn await_https(owner: &Owner, host: &str, node: &Node) -> Result<()> {
     })
 }
 
+/// Gives `worker install` a CA and a program, which last until the result is dropped.
+pub(super) fn prepare_worker(
+    owner: &Owner,
+    provider: &Provider<'_>,
+) -> Result<(Authority, TempDir)> {
+    let authority = Authority::asking(&owner.lab, provider.dns)?;
+    let roots = [fs::read(authority.own_root())?, fs::read(authority.root())?];
+    fs::write(owner.home.join("roots.pem"), roots.concat())?;
+    // Debug information would triple what is copied to the machine.
+    let folder = tempfile::tempdir()?;
+    let stripped = folder.path().join("windlass");
+    Said::of(
+        Command::new("strip")
+            .arg("-o")
+            .arg(&stripped)
+            .arg(program()?),
+    )?
+    .ended(0);
+    owner.add_to_profile(&format!(
+        "export WINDLASS_ACME_DIRECTORY={} WINDLASS_CA_FILE=$HOME/roots.pem WINDLASS_WORKER_PROGRAM={}",
+        authority.directory(),
+        stripped.display()
+    ))?;
+    Ok((authority, folder))
+}
+
 #[test]
 #[ignore = "lab: needs root"]
 fn six_commands_lead_to_an_application_with_a_database_and_https() -> Result<()> {
@@ -67,24 +94,7 @@ fn six_commands_lead_to_an_application_with_a_database_and_https() -> Result<()>
     );
     fs::write(owner.home.join(".ssh/config"), config)?;
     let provider = Provider::start(&owner)?;
-    let authority = Authority::asking(&owner.lab, provider.dns)?;
-    let roots = [fs::read(authority.own_root())?, fs::read(authority.root())?];
-    fs::write(owner.home.join("roots.pem"), roots.concat())?;
-    // Debug information would triple what is copied to the machine.
-    let folder = tempfile::tempdir()?;
-    let stripped = folder.path().join("windlass");
-    Said::of(
-        Command::new("strip")
-            .arg("-o")
-            .arg(&stripped)
-            .arg(program()?),
-    )?
-    .ended(0);
-    owner.add_to_profile(&format!(
-        "export WINDLASS_ACME_DIRECTORY={} WINDLASS_CA_FILE=$HOME/roots.pem WINDLASS_WORKER_PROGRAM={}",
-        authority.directory(),
-        stripped.display()
-    ))?;
+    let _services = prepare_worker(&owner, &provider)?;
 
     type_commands(&owner, &provider, first)?;
     await_https(&owner, "example.org", first)?;

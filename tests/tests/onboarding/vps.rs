@@ -21,7 +21,7 @@ const DELAY: Duration = Duration::from_millis(50);
 #[must_use]
 pub(super) struct SlowLink(Child);
 
-pub(super) fn rent(owner: &Owner, node: &Node, packages: &str) -> Result<SlowLink> {
+pub(super) fn rent_nearby(owner: &Owner, node: &Node, packages: &str) -> Result<()> {
     node.offer_packages(&Vec::from_iter(packages.split(' ')))?;
     fs::copy(
         owner.home.join(".resolv.conf"),
@@ -29,6 +29,11 @@ pub(super) fn rent(owner: &Owner, node: &Node, packages: &str) -> Result<SlowLin
     )?;
     // nspawn covers this file, which keeps the worker's sandbox from mounting /proc.
     node.sh("umount /proc/kmsg")?;
+    Ok(())
+}
+
+pub(super) fn rent(owner: &Owner, node: &Node, packages: &str) -> Result<SlowLink> {
+    rent_nearby(owner, node, packages)?;
     let mut delay = owner.lab.run_in_net("setpriv");
     delay
         .args(["--pdeathsig", "KILL"])

@@ -1,0 +1,47 @@
+//! docs/guide.md on three empty machines. tutorial.py types its commands and compares their output.
+
+use std::fmt::Write as _;
+use std::fs;
+
+use anyhow::Result;
+use windlass_tests::lab::{Base, Disk, LabSpec};
+
+use super::application;
+use super::owner::Owner;
+use super::provider::Provider;
+use super::quick_start::prepare_worker;
+use super::vps::{PACKAGES, rent_nearby};
+
+const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
+const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/onboarding/tutorial.py");
+const RESULTS: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/tutorial");
+
+#[test]
+#[ignore = "lab: needs root"]
+fn its_commands_print_what_the_page_shows() -> Result<()> {
+    let owner = Owner::boot(&LabSpec {
+        base: Base::Bare,
+        disk: Disk::Host,
+        ..LabSpec::only(&NODES)
+    })?;
+    let packages = format!("{PACKAGES} {}", application::PACKAGES);
+    let mut config = String::new();
+    for (host, name) in (7..).zip(NODES) {
+        let node = owner.lab.node(name);
+        rent_nearby(&owner, node, &packages)?;
+        writeln!(config, "Host 203.0.113.{host}\nHostName {}", node.ip())?;
+        config += "IdentityFile ~/.ssh/servers\n";
+    }
+    fs::write(owner.home.join(".ssh/config"), config)?;
+    application::offer_base_image(owner.lab.node("vps1"))?;
+    let provider = Provider::start(&owner)?;
+    let _services = prepare_worker(&owner, &provider)?;
+
+    let drive = |step: &str| owner.succeeds(&format!("python3 {DRIVER} {RESULTS} {step}"));
+    for section in drive("begin")?.out.split_whitespace() {
+        provider.enter(&drive(section)?.out)?;
+    }
+    drive("screenshot")?;
+    drive("compare")?;
+    Ok(())
+}
