@@ -21,7 +21,7 @@ cargo_tool() {
     "$cargo" install --locked --debug "cargo-$1${2:+@$2}"
 }
 
-everything="build check lab outside authority broker mariadb secrets delay clock mail page monitoring package scripts python newer-pebble rabbitmq4"
+everything="build check lab outside authority broker mariadb postgresql secrets delay clock mail page monitoring package scripts python newer-pebble rabbitmq4"
 wanted=${1:-all}
 case $wanted in
 all) groups=$everything ;;
@@ -69,6 +69,7 @@ group secrets "to decrypt the secrets of a repository" age
 group lab "to boot the lab's machines" mmdebstrap systemd-container iproute2 nftables util-linux openssh-client
 group broker "to test against a message broker" rabbitmq-server
 group mariadb "to test backups against Galera" mariadb-server-core mariadb-client galera-4 tzdata
+group postgresql "to test against PostgreSQL" postgresql python3-psycopg2
 group authority "to test against a certificate authority" pebble
 group outside "to look at the lab from outside" curl bind9-dnsutils socat openssl jq
 group delay "to delay the lab's network" python3
@@ -119,6 +120,7 @@ install_missing() {
         haproxy) services=(haproxy) ;;
         bind9) services=(named) ;;
         openssh-server) services=(ssh) ;;
+        postgresql) services=(postgresql) ;;
         prometheus) services=(prometheus) ;;
         rabbitmq-server) services=(rabbitmq-server epmd.socket epmd) ;;
         *) continue ;;

@@ -1,7 +1,9 @@
 """What protects a stack's data, and what is kept for a rollback."""
 
-from stacks_fixture import ALL, Tables, bind, built, service, shop, volume
-from windlass_stacks import records, retention, volume_plan
+from dataclasses import replace
+
+from stacks_fixture import ALL, NODE, Tables, bind, built, service, shop, volume
+from windlass_stacks import records, refusals, retention, volume_plan
 from windlass_stacks.definitions import Service
 from windlass_stacks.docker import Json
 from windlass_stacks.volume_plan import SHARED
@@ -12,6 +14,20 @@ UPLOADS = volume("shop/uploads", type="shared")
 
 def db(mount: Json, node: str = "vps1", kind: str = "internal") -> Service:
     return service("db", kind, [node], mounts=[mount])
+
+
+class Engines(Tables):
+    def test_a_changed_engine_needs_consent(self) -> None:
+        without = service("web", "published")
+        mariadb = replace(without, writer="single")
+        postgresql = replace(mariadb, postgresql="shop")
+        rows = [
+            ("to PostgreSQL", mariadb, postgresql, 1),
+            ("to MariaDB", postgresql, mariadb, 1),
+            ("unchanged", postgresql, postgresql, 0),
+            ("a first database", without, postgresql, 0),
+        ]
+        self.check(lambda old, new: len(refusals.of_engine(built(old), built(new), NODE["db_hosts"])), rows)
 
 
 class Volumes(Tables):

@@ -30,6 +30,15 @@ fn their_embedded_shell_passes_shellcheck() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
+fn dumps_load_into_real_servers() -> Result<()> {
+    Said::of(unittest("components").args(["--pattern", "dump_loads.py"]))?
+        .ended(0)
+        .hides("Ran 0 tests");
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
 fn their_packet_rules_pass_only_what_they_should() -> Result<()> {
     let python = unittest("packets");
     let mut isolated = Command::new("unshare");
@@ -40,6 +49,18 @@ fn their_packet_rules_pass_only_what_they_should() -> Result<()> {
         .args(python.get_args())
         .env("WINDLASS_BIN", program()?);
     Said::of(isolated.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/packets")))?
+        .ended(0)
+        .hides("Ran 0 tests");
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn their_postgresql_users_have_only_what_is_defined() -> Result<()> {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/components");
+    let mut python = Command::new("/usr/bin/python3");
+    python.args(["-B", "postgresql_users_served.py"]);
+    Said::of(python.current_dir(folder))?
         .ended(0)
         .hides("Ran 0 tests");
     Ok(())

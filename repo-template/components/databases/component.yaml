@@ -1,7 +1,7 @@
 name: databases
-description: A database in Galera and its users for each file in databases/. It never drops data. `windlass help databases` describes the setup.
-on: { role: galera }
-after: [galera]
+description: Reads databases/, and creates those of Galera with their users. It never drops data. `windlass help databases` describes the setup.
+on: { roles: [galera, postgresql] }
+wants: [galera]
 
 vars:
   revoke_delay: 30m
@@ -16,21 +16,48 @@ var_types:
 secrets: [databases.*]
 
 offers:
+  database_engines: [{ engine: mariadb }]
   shows:
-    - { each: database in definitions.databases, what: "database {{ database.value.name | default(value=database.key) }}", removed: its data stays }
+    - each: database in definitions.databases
+      when: &in_galera '"galera" in node.roles and database.value.engine | default(value="mariadb") == "mariadb"'
+      what: database {{ database.value.name | default(value=database.key) }}
+      removed: its data stays
 
 packages: [python3]
 
 files:
+  - { path: /usr/local/sbin/windlass-load, source: windlass-load, mode: "0755" }
+  - { path: /usr/local/lib/windlass/windlass_load/__init__.py, source: windlass_load/__init__.py }
+  - { path: /usr/local/lib/windlass/windlass_load/cli.py, source: windlass_load/cli.py }
+  - { path: /usr/local/lib/windlass/windlass_load/load_plan.py, source: windlass_load/load_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_load/loading.py, source: windlass_load/loading.py }
+  - { path: /usr/local/lib/windlass/windlass_load/mariadb.py, source: windlass_load/mariadb.py }
+  - { path: /usr/local/lib/windlass/windlass_load/mariadb_client.py, source: windlass_load/mariadb_client.py }
+  - { path: /usr/local/lib/windlass/windlass_load/mariadb_definitions.py, source: windlass_load/mariadb_definitions.py }
+  - { path: /usr/local/lib/windlass/windlass_load/mariadb_plan.py, source: windlass_load/mariadb_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_load/postgresql.py, source: windlass_load/postgresql.py }
+  - { path: /usr/local/lib/windlass/windlass_load/postgresql_plan.py, source: windlass_load/postgresql_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_load/postgresql_session.py, source: windlass_load/postgresql_session.py }
+  - { path: /usr/local/lib/windlass/windlass_load/postgresql_swap.py, source: windlass_load/postgresql_swap.py }
+  - { path: /usr/local/lib/windlass/windlass_load/statements.py, source: windlass_load/statements.py }
+  - { path: /usr/local/lib/windlass/windlass_load/stream.py, source: windlass_load/stream.py }
   - path: /usr/local/sbin/windlass-databases
+    when: &member '"galera" in node.roles'
     source: databases.py
     mode: "0755"
   - path: /etc/windlass/databases/node.json
+    when: *member
     template: node.json.tera
   - each: database in definitions.databases
+    when: '"postgresql" in node.roles'
+    path: /etc/windlass/databases/engines/{{ database.key }}
+    template: engine.tera
+  - each: database in definitions.databases
+    when: *in_galera
     path: /etc/windlass/databases/defined/{{ database.key }}.json
     template: database.json.tera
   - each: database in definitions.databases
+    when: *in_galera
     path: /etc/windlass/databases/passwords/{{ database.key }}.json
     secret: true
     content: |
@@ -42,25 +69,55 @@ files:
       }
 
 apply:
-  - label: create databases and users, and add new passwords
+  - each: 'role in [r for r in node.roles if r == "galera"]'
+    label: create databases and users, and add new passwords
     run: /usr/local/sbin/windlass-databases grant
     finding: &failure '^error: (?<message>.+)'
     timeout: 5m
   # In a rollback, other nodes still use the new passwords and users.
-  - label: drop old passwords, and lock removed users
+  - when: [/usr/local/sbin/windlass-databases, /etc/windlass/databases/node.json, /etc/windlass/databases/defined/*, /etc/windlass/databases/passwords/*]
+    label: drop old passwords, and lock removed users
     once: true
-    run: '[ -n "${WINDLASS_ROLLBACK:-}" ] || /usr/local/sbin/windlass-databases revoke'
+    run: '{% if "galera" in node.roles %}[ -n "${WINDLASS_ROLLBACK:-}" ] || /usr/local/sbin/windlass-databases revoke{% else %}true{% endif %}'
     finding: *failure
     timeout: 5m
 
 gates:
   - each: database in definitions.databases
+    when: *in_galera
     label: the users of the database {{ database.key }} can log in
     command: /usr/local/sbin/windlass-databases login {{ database.key | shell_quote }}
 
 tasks:
+  load:
+    description: Load the dump on standard input into a database. A dump that fails changes nothing.
+    args:
+      database: { type: text, example: shop, required: true }
+      from: &from { description: "The database to take, if there are several.", type: text, example: shop_production }
+      replace: &replace { description: Replace existing data. It is kept under another name., type: boolean }
+    # Without `exec`, so that a swap can outlive an interrupted task.
+    run: windlass-load load "$database" "$replace" "$from"
+  move-database:
+    description: Receive a stack's database, as a step of `windlass run stacks move-database`.
+    when: '"postgresql" in node.roles'
+    args: { stack: { type: text, required: true }, from: *from, replace: *replace }
+    input:
+      when: '"postgresql" in node.roles'
+      plan: &elsewhere |
+        echo "error: the command is: windlass run stacks move-database $stack" >&2
+        exit 1
+      run: windlass-load receive
+    run: *elsewhere
   sql:
-    description: Opens the MariaDB client as the user of a database.
+    description: Opens the MariaDB client or psql as the user of a database.
     args: { database: { type: text, required: true } }
     terminal: true
-    run: /usr/local/sbin/windlass-databases sql "$database" "$@"
+    run: |
+      {% set elsewhere = [name for name, d in definitions.databases if not ("postgresql" if d.engine | default(value="") == "postgresql" else "galera") in node.roles] -%}
+      {% for name in elsewhere -%}
+      [ "$database" != {{ name | shell_quote }} ] || exit 75
+      {% endfor -%}
+      if [ -e "/etc/windlass/databases/postgresql/defined/$database.json" ] || [ ! -e /usr/local/sbin/windlass-databases ]; then
+          exec /usr/local/sbin/windlass-pg-databases sql "$database" "$@"
+      fi
+      exec /usr/local/sbin/windlass-databases sql "$database" "$@"

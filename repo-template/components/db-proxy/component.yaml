@@ -1,7 +1,8 @@
 name: db-proxy
-description: Two addresses on each node that forward its containers to a healthy Galera member. `windlass help databases` explains them.
-on: { roles: [swarm, galera] }
-after: [base, firewall, galera]
+description: Two addresses on each node that forward its containers to a healthy Galera member, or to PostgreSQL's primary. `windlass help databases` explains them.
+on: { roles: [swarm, galera, postgresql] }
+after: [base, firewall]
+wants: [galera]
 
 vars:
   network: mesh
@@ -22,6 +23,8 @@ offers:
   db_hosts:
     - { writer: one, address: 198.19.33.1 }
     - { writer: local, address: 198.19.33.2 }
+  postgresql_hosts: [{ address: 198.19.33.1 }]
+  database_engines: [{ engine: mariadb }, { engine: postgresql }]
 
 packages: [haproxy, iproute2, iptables, python3, socat]
 units: [windlass-db-proxy, windlass-db-health]
@@ -29,6 +32,9 @@ units: [windlass-db-proxy, windlass-db-health]
 files:
   - path: /etc/windlass/db-proxy/haproxy.cfg
     template: haproxy.cfg.tera
+  - path: /etc/windlass/db-proxy/await-primary.lua
+    when: &has_postgresql offers.postgresql | length > 0
+    source: await-primary.lua
   - path: /usr/local/lib/windlass-db-proxy/addresses.sh
     source: addresses.sh
   - path: /etc/systemd/system/windlass-db-proxy.service
@@ -74,6 +80,10 @@ watch:
     label: the database proxy reaches a member
     command: sh usable.sh
     impact: Applications there cannot reach the database.
+  - when: *has_postgresql
+    label: the database proxy reaches PostgreSQL's primary
+    command: sh primary.sh
+    impact: Applications there cannot reach PostgreSQL.
 
 remove:
   - label: stop the database proxy, and remove its addresses

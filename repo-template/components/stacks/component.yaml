@@ -2,7 +2,7 @@ name: stacks
 description: Runs the Compose files of stacks/ in the swarm. `windlass help applications` describes the setup.
 on: { role: swarm }
 after: [swarm]
-wants: [galera, databases, db-proxy, gluster, registry, registry-trust]
+wants: [galera, databases, postgresql, postgresql-databases, db-proxy, gluster, registry, registry-trust]
 precedes: [haproxy]
 
 vars:
@@ -41,6 +41,7 @@ var_types:
 secrets: [stacks.*, registries.password, offers.registries.secret]
 
 offers:
+  database_engines: [{ engine: mariadb }, { engine: postgresql }]
   ports:
     # Nodes copy built images from each other, and ask how much memory is available.
     - { when: nodes | length > 1, port: 2378 }
@@ -48,10 +49,13 @@ offers:
       when: node.name in service.value.nodes
       port: "{{ port.published }}/{{ port.protocol }}"
       for: all
-  # For consul-dns.
+  # For consul-dns. It probes only Galera, but Consul's minority has no primary either if etcd runs on the same nodes.
   database_clients:
     - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
-      when: node.name in service.value.nodes and stack.value.database | default(value="")
+      when: >-
+        node.name in service.value.nodes and stack.value.database | default(value="")
+        and (definitions.databases[stack.value.database].engine | default(value="mariadb") == "mariadb"
+        or [n.name for n in nodes if "consul" in n.roles] == [n.name for n in nodes if "postgresql" in n.roles or "etcd" in n.roles])
       port: "{{ port.published }}/{{ port.protocol }}"
   # For haproxy: an open connection would keep requests with the old container.
   switched_ports:
@@ -113,6 +117,10 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/consent.py, source: windlass_stacks/consent.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/crash_plan.py, source: windlass_stacks/crash_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/crashes.py, source: windlass_stacks/crashes.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/database_guard.py, source: windlass_stacks/database_guard.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/database_move.py, source: windlass_stacks/database_move.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/database_plan.py, source: windlass_stacks/database_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/database_source.py, source: windlass_stacks/database_source.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/definitions.py, source: windlass_stacks/definitions.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/deploy.py, source: windlass_stacks/deploy.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/docker.py, source: windlass_stacks/docker.py }
@@ -333,6 +341,18 @@ tasks:
     prepare: exec windlass-stacks move-step
     confirm: The services now stop, until the last changes are copied and they start on the other storage.
     run: exec windlass-stacks move-step
+  move-database:
+    description: Copy a stack's own PostgreSQL into the cluster's after a roll was refused, and repeat that roll. The old volume stays.
+    args:
+      stack: *stack
+      from: { description: "The database to copy, if the container has several.", type: text, example: wiki }
+      replace: { description: Replace the data in the cluster's database. It is kept under another name., type: boolean }
+    input:
+      plan: exec windlass-stacks database-plan "$stack" --replace="$replace"
+      run: exec windlass-stacks database-input "$stack" --source="$from"
+    prepare: exec windlass-stacks database-step "$stack"
+    confirm: The stack now stops, until its database is copied and the roll has started it again.
+    run: exec windlass-stacks database-step "$stack"
   moved:
     description: Let the stack start on another node or on a new machine, after you copied its data there.
     args: { stack: *stack }

@@ -66,6 +66,8 @@ class Service:
     is_main: bool = True
     # A new container may run beside the old one.
     starts_first: bool = False
+    # The name of the stack's database, if the cluster's PostgreSQL has it.
+    postgresql: str = ""
 
     def __str__(self) -> str:
         return f"{self.stack}: {self.name} ({short_image(self.compose['image'])})"
@@ -179,8 +181,9 @@ def load(name: str) -> Stack:
         is_main = compose["image"] == main
         server, labels = stack.get("servers", {}).get(service, {}), stack.get("service_labels", {}).get(service, [])
         starts_first = stack.get("replacement", {}).get(service) == "beside"
+        writer, postgresql = stack["writer"], stack.get("postgresql", "")
         services.append(
-            Service(name, compose, secrets, stack["writer"], server, needs, labels, service in late, is_main, starts_first)
+            Service(name, compose, secrets, writer, server, needs, labels, service in late, is_main, starts_first, postgresql)
         )
     return Stack(name, services)
 

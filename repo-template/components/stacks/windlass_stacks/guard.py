@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from . import consent, docker, image_facts, images, move_guard, passwords, refusals, storage_plan
-from .definitions import Service
+from .definitions import Service, node
 from .docker import Json
 from .refusals import Refusal
 from .spec import STACK
@@ -40,6 +40,8 @@ def _siblings(spec: Json) -> list[Json]:
 def losses(updates: list[Update]) -> Iterator[Refusal]:
     for update in updates:
         for previous in update.previous:
+            if update.service.writer:
+                yield from refusals.of_engine(previous, update.wanted, node()["db_hosts"])
             old, new = _layout(update.service, previous, update.wanted), _layout(update.service, update.wanted, previous)
             for change in storage_plan.detached(old, new):
                 yield refusals.of_detached(old, new, change)

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from . import move_plan, storage_plan
 from .docker import Json
 from .move_plan import Location, Move
-from .spec import NODE
+from .spec import NODE, database_engine
 from .storage_plan import Detached, Layout, Medium, Place, name_of
 from .volume_plan import DATA_FOLDERS
 
@@ -34,6 +34,16 @@ def of_move(stack: str, volume: str, before: str, place: str, destination: Locat
         "See `windlass help storage`",
         destination,
     )
+
+
+def of_engine(old: Json, new: Json, db_hosts: dict[str, str]) -> list[Refusal]:
+    before, after = database_engine(old, db_hosts), database_engine(new, db_hosts)
+    if not before or not after or before == after:
+        return []
+    stack = name_of(new)[0]
+    problem = f"its data is in {before}, and is not copied to its database in {after}"
+    remedy = f"To keep it, use the former database with `engine: {before}`"
+    return [Refusal((stack, name_of(old)[0]), f"engine {stack} {before} {after}", problem, remedy)]
 
 
 def of_stale(spec: Json, move: Move) -> Refusal:

@@ -14,6 +14,8 @@ STACK, SERVICE, NODE, DIGEST = "windlass.stack", "windlass.service", "windlass.n
 KIND = "windlass.kind"
 # The data folder of a well-known server.
 DATA = "windlass.data"
+# The service's database in the cluster's PostgreSQL.
+POSTGRESQL = "windlass.postgresql"
 # The component backups sets this label while it restores the stack.
 PAUSED = "windlass.paused"
 # The service is stopped for the task `move`.
@@ -87,6 +89,8 @@ def build(service: Service, image: str, node_name: str, context: Context) -> Jso
         "EndpointSpec": {"Mode": "dnsrr", "Ports": ports},
         "UpdateConfig": {"Parallelism": 1, "Order": "stop-first", "FailureAction": "pause", "Monitor": 5 * SECOND},
     }
+    if service.postgresql:
+        spec["Labels"][POSTGRESQL] = service.postgresql
     if spec["Mode"].get("Replicated", {}).get("Replicas", 2) > 1:
         spec["UpdateConfig"]["Delay"] = 3 * SECOND
     return spec
@@ -125,6 +129,14 @@ def command_of(spec: Json) -> str:
 
 def environment_of(spec: Json) -> dict[str, str]:
     return dict(entry.partition("=")[::2] for entry in container_of(spec).get("Env", []))
+
+
+def database_engine(spec: Json, db_hosts: dict[str, str]) -> str:
+    """Of its `x-database`, if it has one."""
+    if POSTGRESQL in spec["Labels"]:
+        return "postgresql"
+    hosts = container_of(spec).get("Hosts", [])
+    return "mariadb" if any(f"{address} db" in hosts for address in db_hosts.values()) else ""
 
 
 def stopped(spec: Json) -> Json:

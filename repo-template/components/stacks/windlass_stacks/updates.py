@@ -6,6 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from . import (
+    database_guard,
     docker,
     handover,
     helpers,
@@ -33,6 +34,8 @@ from .update_plan import Method, Update
 
 # A repeated `windlass rebuild` rolls before it continues its restore.
 REBUILDING = Path("/var/lib/windlass-rebuild")
+# PostgreSQL sends nothing first, but answers this with one byte.
+SSL_REQUEST = bytes.fromhex("0000000804d2162f")
 
 
 def plan(service: Service, node_name: str = "") -> Update:
@@ -93,17 +96,19 @@ def pull_elsewhere(due: list[Update]) -> None:
 
 
 def _require_database(service: Service) -> None:
-    """The proxy accepts every connection, but only a member of Galera greets."""
+    """The proxy accepts every connection, but only a usable server answers."""
+    port, request, server = (5432, SSL_REQUEST, "PostgreSQL") if service.postgresql else (3306, b"", "Galera")
     deadline = time.monotonic() + 15
     while True:
         try:
-            with socket.create_connection((node()["db_hosts"][service.writer], 3306), timeout=5) as connection:
+            with socket.create_connection((node()["db_hosts"][service.writer], port), timeout=5) as connection:
+                connection.sendall(request)
                 if connection.recv(1):
                     return
         except OSError:
             pass
         if time.monotonic() > deadline:
-            raise RetryLater(f"{service.stack}: no member of Galera is ready for its database")
+            raise RetryLater(f"{service.stack}: no member of {server} is ready for its database")
         time.sleep(1)
 
 
@@ -114,6 +119,7 @@ def strays(stacks: list[Stack]) -> list[Json]:
 def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:
     service = update.service
     require_unpaused(service.stack)
+    database_guard.before_start(update, stacks)
     move_guard.before_start(update)
     for stray in strays(stacks):
         if volume_plan.are_rivals(stray["Spec"], update.wanted):

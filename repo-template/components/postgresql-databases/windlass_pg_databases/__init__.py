@@ -1,0 +1,1 @@
+"""Makes PostgreSQL's databases and users match the files in /etc/windlass/databases/postgresql."""
