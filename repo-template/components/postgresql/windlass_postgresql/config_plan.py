@@ -82,7 +82,8 @@ def local_settings(config: Config, disk_size: int) -> dict[str, str]:
         # Commits wait this long for a synchronous standby that has gone silent.
         "wal_sender_timeout": "15s",
         "wal_receiver_timeout": "20s",
-        "wal_retrieve_retry_interval": "2s",
+        # After a failover, commits wait until a standby has attached, and its first attempt comes too early.
+        "wal_retrieve_retry_interval": "500ms",
         # Sessions of a dead node would hold their locks for two hours.
         "tcp_keepalives_idle": "10",
         "tcp_keepalives_interval": "5",

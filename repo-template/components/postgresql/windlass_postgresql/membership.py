@@ -85,8 +85,8 @@ def start() -> None:
         # Not in other steps, because a member that was away may have an old release.
         settings.publish()
     start_units()
-    if step == "start" and servers.find_primary() is None:
-        # The election may need members that are started after this one.
+    if step == "start" and (servers.find_primary() is None or servers.local_role() is Role.BLOCKED):
+        # It may need members that are started after this one.
         return
     if not becomes_active():
         if step != "start":
