@@ -10,6 +10,7 @@ from . import (
     addresses,
     consent,
     crashes,
+    database_move,
     deploy,
     docker,
     drain,
@@ -52,6 +53,10 @@ def _parser() -> argparse.ArgumentParser:
     of_stack["logs"].add_argument("--failed", action="store_true", help="the last failed start or job")
     of_stack["exec"].add_argument("words", nargs=argparse.REMAINDER)
     of_stack["job"].add_argument("--timer", action="store_true")
+    for verb in ("database-plan", "database-input", "database-step"):
+        subparser = verbs.add_parser(verb)
+        for name in ("stack", "--source", "--replace"):
+            subparser.add_argument(name)
     return parser
 
 
@@ -81,6 +86,10 @@ def _run(arguments: argparse.Namespace) -> int:
             move.plan(arguments.stack)
         case "move-input" | "move-step":
             move.step(is_input=arguments.verb == "move-input")
+        case "database-plan":
+            database_move.plan(arguments.stack, may_replace=arguments.replace == "true")
+        case "database-input" | "database-step":
+            database_move.step(arguments.stack, arguments.source, is_input=arguments.verb == "database-input")
         case "moved":
             manual.moved(arguments.stack)
         case "stop":
@@ -122,7 +131,7 @@ def main(words: list[str]) -> int:
             if words[0] in STEPS:
                 progress.journal(line)
         # To a task, 75 means that another node should try.
-        return 1 if words[0] in ("restart", "stop", "move-step", "moved", "job") else error.status
+        return 1 if words[0] in ("restart", "stop", "move-step", "database-step", "moved", "job") else error.status
     except OSError as error:
         print(f"error: {error}", file=sys.stderr)
         return 1

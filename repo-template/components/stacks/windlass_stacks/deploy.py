@@ -10,6 +10,7 @@ from typing import assert_never
 from . import (
     builds,
     consent,
+    database_guard,
     docker,
     drain,
     guard,
@@ -87,7 +88,8 @@ def _admit(due: list[tuple[Stack, Update]], stacks: list[Stack]) -> None:
         # The image of another node's stack is examined in that node's turn. Returning to a kept image needs no registry.
         if not stack.home and not images.was_deployed(update.service, releases=None):
             image_facts.fetch(update.wanted, update.node_name)
-    guard.check([update for _, update in due], [move for stack in stacks for move in volumes.moves(stack)])
+    replaced, moves = [update for _, update in due], [move for stack in stacks for move in volumes.moves(stack)]
+    guard.check(replaced, [*database_guard.review(stacks, replaced), *moves])
 
 
 def switch(stacks: list[Stack]) -> None:

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use tokio::sync::mpsc;
 use windlass_adapters::node::{Nodes, TaskCall};
 use windlass_engine::members::Machines;
-use windlass_model::ids::{ClusterName, NodeName};
+use windlass_model::ids::{ClusterName, ComponentName, NodeName};
 use windlass_model::model::Model;
 use windlass_model::release::{ReleaseTask, TaskStage};
 use windlass_report::report::escape::clean_lines;
@@ -51,6 +51,8 @@ struct TaskStep {
     value: String,
     nodes: Vec<NodeName>,
     on_each: bool,
+    /// It runs this component's task of the same name, by default on any node that has it.
+    component: Option<ComponentName>,
     /// Both steps run `input.run`, and each reads the other's output.
     peer: Option<Box<Self>>,
     /// It repeats the roll, and runs nothing on a node.
@@ -226,13 +228,18 @@ impl PlannedRun<'_> {
         nodes: &[NodeName],
     ) -> Result<Vec<TaskCall<'_>>> {
         let catalog = self.reread.as_ref().unwrap_or(self.catalog);
+        let wanted = match &step.component {
+            Some(component) => namesake(catalog, component, &self.task.name)?,
+            None => self.task,
+        };
+        let is_anywhere = step.component.is_some() && nodes.is_empty();
         let mut found = match stage {
-            Some(stage) => catalog.stage(self.task, stage),
+            Some(stage) => catalog.stage(wanted, stage),
             None => Vec::from_iter(&catalog.tasks),
         };
         // An earlier release of the task would ignore the step, and do its whole work.
         found.retain(|NodeTask { node, task, .. }| {
-            task.id() == self.task.id() && task.has_plan && nodes.contains(node)
+            task.id() == wanted.id() && task.has_plan && (is_anywhere || nodes.contains(node))
         });
         ensure!(
             !found.is_empty(),
@@ -246,4 +253,14 @@ impl PlannedRun<'_> {
         }
         Ok(calls)
     }
+}
+
+fn namesake<'a>(
+    catalog: &'a TaskCatalog,
+    component: &ComponentName,
+    name: &str,
+) -> Result<&'a ReleaseTask> {
+    let mut tasks = catalog.tasks.iter().map(|found| &found.task);
+    let task = tasks.find(|task| task.component == *component && task.name == name);
+    task.with_context(|| format!("no reachable node has the task `{name}` of {component}"))
 }

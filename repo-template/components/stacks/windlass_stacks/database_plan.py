@@ -1,0 +1,145 @@
+"""Decides when a stack may leave its own PostgreSQL for the cluster's, and the steps of the task `move-database`. No I/O."""
+
+import json
+import re
+from dataclasses import dataclass, replace
+from enum import StrEnum, auto
+
+from .definitions import Stack
+from .docker import Json
+from .errors import StepError
+from .move_plan import State
+from .refusals import Refusal
+from .spec import DATA, KIND, POSTGRESQL, container_of, environment_of
+from .storage_plan import name_of, written
+
+DATA_FOLDER = re.compile(r"/(var/lib/(postgresql|pgsql)|bitnami/postgresql|home/postgres)(/|$)")
+
+
+@dataclass(frozen=True)
+class DatabaseMove:
+    stack: str
+    server: str
+    database: str
+    state: State = State.WANTED
+    # The run of the task that last stopped the stack. From then on the database may hold a copy that nothing has used.
+    run: str = ""
+
+    @property
+    def key(self) -> str:
+        return f"database {self.stack} {self.server} {self.database}"
+
+
+class Verb(StrEnum):
+    TRY_SCHEMA = auto()
+    FREEZE = auto()
+    SEND = auto()
+    SETTLE = auto()
+    CHECK_USE = auto()
+    START = auto()
+
+
+def database_of(stack: Stack) -> str:
+    return next((service.postgresql for service in stack.services), "")
+
+
+def is_server(spec: Json) -> bool:
+    """By its specification, because its definition is gone."""
+    data = spec["Labels"].get(DATA, "")
+    is_named = "postg" in container_of(spec)["Image"] or data == environment_of(spec).get("PGDATA")
+    has_folder = bool(data and is_named) or any(map(DATA_FOLDER.match, (data, *written(spec))))
+    return has_folder and spec["Labels"].get(KIND) not in ("job", "scheduled")
+
+
+def _is_stale(stack: Stack, known: DatabaseMove) -> bool:
+    has_server = any(service.name == known.server or service.engine == "postgres" for service in stack.services)
+    return known.state is State.USED and not database_of(stack) and has_server
+
+
+def stale(stack: Stack, known: DatabaseMove | None) -> list[Refusal]:
+    if not known or not _is_stale(stack, known):
+        return []
+    problem = f"{known.server} would start without what was written to the cluster's database {known.database} since the move"
+    return [Refusal((stack.name,), f"stale {known.key} {known.run}", problem, "Keep `x-database`")]
+
+
+def review(stack: Stack, deployed: list[Json], known: DatabaseMove | None) -> tuple[list[Refusal], DatabaseMove | None]:
+    """Returns the refusals, and the record to keep. `deployed` also has the services under the stack's former name."""
+    used = known if known and known.state is State.USED else None
+    if not database_of(stack):
+        return stale(stack, known), used
+    defined = {(stack.name, service.name) for service in stack.services}
+    servers = {name_of(spec): spec for spec in deployed if is_server(spec)}
+    removed, refusals, record = servers.keys() - defined, [], used
+    for name, spec in sorted(servers.items()):
+        move = DatabaseMove(*name, database_of(stack))
+        move = known if known and known.key == move.key else move
+        if name in defined:
+            # The two have been running side by side.
+            if POSTGRESQL in spec["Labels"]:
+                continue
+            remedy = f"To move the data, remove {move.server} in the same commit"
+        elif move.state in (State.COPIED, State.USED):
+            record = move
+            continue
+        elif len(removed) == 1 and move.stack == stack.name and not used:
+            record, remedy = move, f"To move the data: `windlass run stacks move-database {stack.name}`"
+        else:
+            remedy = "Load a dump first: `windlass help moving-in`"
+        refusals.append(Refusal((stack.name,), move.key, f"the database {move.database} lacks the data of {move.server}", remedy))
+    return refusals, record
+
+
+def after_start(stack: Stack, known: DatabaseMove) -> DatabaseMove | None:
+    """The record once any service of the stack starts."""
+    has_server = any(service.name == known.server for service in stack.services)
+    if known.state is State.USED:
+        return None if has_server or _is_stale(stack, known) else known
+    if has_server or not database_of(stack):
+        return replace(known, state=State.WANTED)
+    if known.state is not State.COPIED:
+        raise StepError(f"{stack.name} cannot use {known.database} before `windlass run stacks move-database` has filled it")
+    return replace(known, state=State.USED)
+
+
+def choose(wanted: str, has_tables: dict[str, bool]) -> str:
+    """One of the container's databases."""
+    filled = sorted(name for name in has_tables if has_tables[name])
+    if wanted in filled:
+        return wanted
+    if not filled:
+        raise StepError("the container has no tables, so there is nothing to move. `windlass run stacks accept STACK` goes ahead")
+    if wanted or len(filled) > 1:
+        raise StepError(f"the container has tables in the databases {', '.join(filled)}. Choose one with `from=NAME`")
+    return filled[0]
+
+
+def steps(move: DatabaseMove, stack: Stack, here: str, may_replace: bool) -> Json:
+    """In the form of `input.plan`. `stack` is the release that still has the server."""
+
+    def step(verb: Verb, nodes: list[str], service: str = "") -> Json:
+        return {"value": json.dumps({"verb": verb, "service": service}), "nodes": nodes, "on_each": verb is Verb.START}
+
+    def copy(verb: Verb) -> Json:
+        order = {"database": move.database, "is_trial": verb is Verb.TRY_SCHEMA, "may_replace": may_replace or bool(move.run)}
+        return step(verb, server.nodes) | {"peer": {"component": "databases", "value": json.dumps(order)}}
+
+    if move.state is State.USED:
+        return {"groups": [{"run": [{"retry": True}]}]}
+    (server,) = stack.select(move.server)
+    others = [service for service in stack.services if service is not server and service.kind != "job"]
+    starts = [step(Verb.START, service.nodes, service.name) for service in (server, *others)]
+    stopped = "Services may still be stopped. Repeat this command, or see `windlass help moving-in`."
+    group = {
+        # An interrupted run may have stopped the server.
+        "prepare": [starts[0], copy(Verb.TRY_SCHEMA)],
+        "run": [
+            step(Verb.FREEZE, [here]),
+            copy(Verb.SEND),
+            step(Verb.SETTLE, [here]),
+            {"retry": True},
+            step(Verb.CHECK_USE, [here]),
+        ],
+        "recover": [start | {"on_failure": stopped} for start in starts],
+    }
+    return {"groups": [group]}

@@ -1,0 +1,66 @@
+"""How dumps are split and adapted. `dump_loads.py` loads them into real servers."""
+
+import sys
+from pathlib import Path
+
+from stacks_fixture import Tables
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "repo-template/components/databases"))
+
+from windlass_load import mariadb_plan, postgresql_plan
+from windlass_load.load_plan import Failure
+from windlass_load.statements import Script
+
+SIZES = (1, 2, 7, 255, 300, 1 << 20)
+
+
+def script(text: bytes, size: int = 1 << 20) -> Script:
+    return Script(text[start : start + size] for start in range(0, len(text), size))
+
+
+class Splitting(Tables):
+    def test_mariadb_wherever_chunks_end(self) -> None:
+        texts = [b"DO '" + b"\\';" * 400 + b"'", b"DO " + b"('a;','\\\\'),\n" * 300, b"DO `';`, \"\\\";\" -- ';\n/* '; */ 1--1"]
+        for size in SIZES:
+            found = script(b";\n".join(texts * 2) + b";\nDELIMITER $$\nDO 'a'; END$$\nDO 'b'$$", size).mariadb()
+            self.assertEqual([text for _, text in found], [*texts, *texts, b"DO 'a'; END", b"DO 'b'"])
+
+    def test_postgresql_wherever_chunks_end(self) -> None:
+        texts = [b"SELECT E'''\\';', '\\', \"';\";", b"SELECT $a$" + b"$$;" * 200 + b"$a$, b$c$;", b"\\connect a"]
+        for size in SIZES:
+            self.assertEqual([text for _, text in script(b"\n".join(texts * 2), size).postgresql()], texts * 2)
+            for rows in (b"", b"\n", b"\\\\.\n" * 300):
+                dump = script(b"COPY t FROM stdin;\n" + rows + b"\\.\nSELECT 1;", size)
+                next(statements := dump.postgresql())
+                self.assertEqual((b"".join(dump.rows()), *statements), (rows, (rows.count(b"\n") + 3, b"SELECT 1;")))
+
+
+class Adapting(Tables):
+    def test_mariadb(self) -> None:
+        def decide(text: bytes) -> bytes:
+            steps = mariadb_plan.steps(script(text + b";\n-- Dump completed").mariadb(), "")
+            return b"".join(step.text.removeprefix(mariadb_plan.NOT_STRICT) for step in steps)
+
+        body = b"CREATE PROCEDURE p() UPDATE t SET definer = 1"
+        rows = [
+            ("an engine", b"CREATE TABLE `ENGINE=Aria` () ENGINE=Aria", b"CREATE TABLE `ENGINE=Aria` () ENGINE=InnoDB"),
+            ("a definer", b"/*!50003 CREATE*/ /*!50017 DEFINER=`a`@`%`*/ TRIGGER", b"/*!50003 CREATE*/ /*!50017 */ TRIGGER"),
+            ("a column of that name", body, body),
+            ("replication", b"SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1'; SET @@SESSION.SQL_LOG_BIN= 0", b""),
+            ("one transaction for a table", b"SET @OLD_AUTOCOMMIT=@@AUTOCOMMIT, @@AUTOCOMMIT=0; START TRANSACTION", b""),
+            ("accounts", b"USE `mysql`; INSERT INTO user VALUES (1)", b""),
+        ]
+        self.check(decide, rows)
+
+    def test_one_database_of_several(self) -> None:
+        part = b"\\connect N\n-- PostgreSQL database dump\nALTER DATABASE N SET x = 'N';\nCREATE TABLE N ();\n"
+        parts = (part.replace(b"N", name) + b"-- PostgreSQL database dump complete\n" for name in (b"a", b"b"))
+        cut = b"-- PostgreSQL database cluster dump\n" + b"".join(parts)
+        whole = cut + b"-- PostgreSQL database cluster dump complete"
+
+        def texts(dump: bytes, source: str) -> list[bytes]:
+            return [step.text for step in postgresql_plan.steps(script(dump).postgresql(), source)]
+
+        self.assertEqual(texts(whole, "b"), [b"CREATE TABLE b ();", b"SET x = 'b';"])
+        for dump, source in ((whole, ""), (whole, "c"), (cut, "a")):
+            self.assertRaises(Failure, texts, dump, source)
