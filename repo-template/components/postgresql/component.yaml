@@ -179,7 +179,7 @@ watch:
     advice: windlass run postgresql status
     command: /usr/local/sbin/windlass-postgresql watch-lag
   - label: PostgreSQL has room on its disk
-    impact: The member stops when the disk is full. Absent standbys will need a new copy.
+    impact: When the disk is full, a standby takes over or writes fail. Absent standbys will need a new copy.
     advice: windlass run postgresql status
     command: /usr/local/sbin/windlass-postgresql watch-disk
   - label: automatic failover is on

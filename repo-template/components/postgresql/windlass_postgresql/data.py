@@ -2,11 +2,10 @@
 
 import shutil
 import subprocess
-from contextlib import suppress
 from pathlib import Path
 
 from . import api, node, servers
-from .config_plan import COPY, DATA, HOME, MIB, slot_name
+from .config_plan import COPY, DATA, HOME, MIB
 from .member_plan import disk_reserve
 from .node import Failure
 from .progress import Progress, transferred
@@ -60,7 +59,6 @@ def copy_from(primary: Primary, may_erase_first: bool) -> None:
     node.run("systemctl", "stop", node.UNIT)
     prepare()
     make_room(size, may_erase_first)
-    renew_lost_slot(primary, slot_name(name))
     node.report(f"copying {size // MIB} MiB from {primary.name}")
     try:
         base_backup(programs, primary)
@@ -82,17 +80,6 @@ def make_room(size: int, may_erase: bool) -> None:
     if missing() > 0:
         hint = f"; `windlass resync postgresql {node.config().name}` erases the old data first" if node.data_folder() else ""
         raise Failure(f"a copy of the primary needs {missing() // MIB + 1} MiB more room in {HOME}{hint}")
-
-
-def renew_lost_slot(primary: Primary, slot: str) -> None:
-    """A slot that has exceeded its limit may never keep log again."""
-    # Patroni may be the first to create it again.
-    with suppress(Failure):
-        servers.query(
-            primary.address,
-            f"""SELECT pg_drop_replication_slot(slot_name), pg_create_physical_replication_slot(slot_name, true)
-                FROM pg_replication_slots WHERE slot_name = '{slot}' AND wal_status = 'lost'""",
-        )
 
 
 def base_backup(programs: Path, primary: Primary) -> None:

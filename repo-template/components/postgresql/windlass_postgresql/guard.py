@@ -8,8 +8,8 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-from . import api, node, servers, settings
-from .config_plan import DATA, HANDING_OVER, MIB, PRIMARY_PORT
+from . import api, node, servers, settings, switchover
+from .config_plan import DATA, HANDING_OVER, MIB, PRIMARY_PORT, slot_name
 from .member_plan import disk_reserve
 from .node import Failure
 
@@ -31,6 +31,7 @@ class Guard:
         self.is_primary = False
         self.misses = 0
         self.next_probe = 0.0
+        self.has_left_full_disk = False
 
     def serve_port(self) -> None:
         if not self.is_primary:
@@ -107,6 +108,27 @@ class Guard:
             print(f"the disk is nearly full, so no log is kept for {', '.join(released.split())}", flush=True)
             servers.query(servers.LOCAL, "CHECKPOINT", timeout=600)
 
+    def leave_full_disk(self) -> None:
+        """Patroni keeps a primary whose writes fail. Only once for each shortage, because the other disks may be as full."""
+        total, free = node.disk()
+        if free >= disk_reserve(total):
+            self.has_left_full_disk = False
+        elif self.is_primary and free < disk_reserve(total) // 8 and not self.has_left_full_disk:
+            print("the disk is full, so a standby is to take over", flush=True)
+            self.has_left_full_disk = True
+            switchover.switchover()
+
+
+def renew_lost_slots() -> None:
+    """In newer versions, a slot that has exceeded its limit never keeps log again."""
+    slots = [slot_name(member) for member in node.members()]
+    if len(slots) > 1 and servers.observe():
+        servers.query(
+            servers.LOCAL,
+            f"""SELECT pg_drop_replication_slot(slot_name), pg_create_physical_replication_slot(slot_name, true)
+                FROM pg_replication_slots WHERE slot_name = ANY (ARRAY{slots}) AND wal_status = 'lost' AND NOT active""",
+        )
+
 
 def move_etcd_leader(standbys: list[str]) -> None:
     """A new etcd leader renews all leases, so losing both leaders at once would delay the failover."""
@@ -138,6 +160,14 @@ def repeat(job: Callable[[], None], seconds: float) -> None:
 
 def main() -> None:
     guard = Guard()
-    for job in ((guard.probe_patroni, 0.25), (guard.reload_certificates, 1), (guard.tend_etcd, 5), (guard.release_log, 5)):
+    jobs = [
+        (guard.probe_patroni, 0.25),
+        (guard.reload_certificates, 1),
+        (guard.tend_etcd, 5),
+        (guard.release_log, 5),
+        (guard.leave_full_disk, 2),
+        (renew_lost_slots, 30),
+    ]
+    for job in jobs:
         threading.Thread(target=repeat, args=job, daemon=True).start()
     repeat(guard.serve_port, 0.25)

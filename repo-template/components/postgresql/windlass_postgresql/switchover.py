@@ -2,6 +2,7 @@
 
 import os
 import time
+from contextlib import suppress
 
 from . import api, node, servers
 from .config_plan import HANDING_OVER
@@ -49,8 +50,9 @@ def hand_over(primary: Primary, target: str) -> None:
         takes_writes = found and role_of(servers.observe(found.address), holds_lock=True) is Role.PRIMARY
         return found if takes_writes and found != primary else None
 
-    # Writes go on during this checkpoint, which shortens the one at shutdown.
-    servers.query(primary.address, "CHECKPOINT", timeout=300)
+    # Writes go on during this checkpoint, which shortens the one at shutdown. It fails on a full disk.
+    with suppress(Failure):
+        servers.query(primary.address, "CHECKPOINT", timeout=300)
     chosen = node.poll(20, candidate)
     if chosen is None:
         raise Failure(f"{target or 'the standby'} has not caught up, so {primary.name} stays the primary")
