@@ -3,6 +3,7 @@
 pub mod fixture;
 mod galera;
 mod nat;
+mod postgresql;
 mod rebuild;
 mod stacks;
 mod store;

@@ -6,6 +6,8 @@ after: [backups]
 vars:
   path: /srv/backups
   pull_at: "*:1/15"
+  logs_at: "*:*:30"
+  base_every: 7d
   drill_at: "05:05"
   keep: { last: 96, daily: 14, weekly: 8, monthly: 6 }
   reserve: 2G
@@ -18,6 +20,8 @@ vars:
 var_types:
   path: { description: The folder of the snapshots. Its file system must support hard links., type: text, pattern: '(/[A-Za-z0-9_][A-Za-z0-9_.-]*)+/?' }
   pull_at: { description: "When snapshots are pulled, as in systemd's `OnCalendar`.", type: text }
+  logs_at: { description: When the logs of the PostgreSQL cluster are pulled., type: text }
+  base_every: { description: The longest time between two base backups of the PostgreSQL cluster., type: duration, unit: s, min: 1h }
   drill_at: { description: When the newest snapshots are restored as a test., type: text }
   keep:
     description: How many of the newest snapshots stay, and for how many days, weeks and months the last one does.
@@ -61,6 +65,11 @@ watch:
     command: windlass-backups losses
     impact: Earlier snapshots are kept until you accept the change.
     advice: windlass run backup-store list
+  - label: PostgreSQL's logs have no recent gap
+    when: &postgresql '[n for n in nodes if "postgresql" in n.roles]'
+    command: windlass-backups gaps
+    impact: No time in the gap can be restored. A new base backup covers later times.
+    advice: windlass run backup-store list
 
 tasks:
   pull:
@@ -68,6 +77,11 @@ tasks:
     at: "{{ vars.pull_at }}"
     args: { name: { type: text, example: "galera/*" } }
     run: windlass-backups pull ${name:+"$name"}
+  pull-logs:
+    description: Pull the logs of the PostgreSQL cluster, and a base backup if one is due.
+    when: *postgresql
+    at: "{{ vars.logs_at }}"
+    run: windlass-backups pull-logs
   drill:
     description: Test the newest snapshots by restoring them. Live data is not touched.
     at: "{{ vars.drill_at }}"

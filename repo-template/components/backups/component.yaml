@@ -1,8 +1,8 @@
 name: backups
 description: Dumps databases, lets the store read them and the volumes, and restores them. `windlass help backups` says how to begin.
-on: { roles: [galera, swarm, backup, backup-store] }
+on: { roles: [galera, postgresql, swarm, backup, backup-store] }
 after: [base, sshd]
-wants: [galera]
+wants: [galera, postgresql]
 # A stack that waits for its image must not hold up the first backup.
 precedes: [stacks]
 
@@ -21,7 +21,7 @@ var_types:
   logs_at: { description: When the binary log is closed and set aside for the store., type: text }
   checksums_at: { description: When the checksums for the drill are recorded; between the dump and the drill., type: text }
   postgres_at: { description: "When the PostgreSQL, MariaDB and MySQL servers of stacks are dumped.", type: text }
-  keep: { description: How long a Galera node keeps a dump and its logs after the next dump., type: duration, unit: s, min: 1h }
+  keep: { description: "How long a node keeps PostgreSQL's logs, and Galera's dump and logs after the next dump.", type: duration, unit: s, min: 1h }
   reserve: { description: The disk space that dumps and restores leave free on a node., type: size, unit: B, min: 1M }
   folders:
     description: Further folders to back up, by name.
@@ -30,12 +30,13 @@ var_types:
     map: { type: text, pattern: '/[^/].*', example: /var/mail }
   exclude:
     description: Data sets that are not backed up. `*` matches any text.
-    list: { type: text, pattern: '(galera|postgres|mariadb|mysql|volume|folder)/.+', example: volume/shop_cache }
+    list: { type: text, pattern: '(galera|postgresql|postgres|mariadb|mysql|volume|folder)/.+', example: volume/shop_cache }
 
 # Only the keys of stores are installed and accepted. No other node is given a store's key.
 secrets: [{ name: backups, make: ssh, each: node }]
 
 offers:
+  database_engines: [{ engine: mariadb }, { engine: postgresql }]
   binary_logs: [{ when: &galera '"galera" in node.roles', purpose: backups }]
   backup_folders: [{ each: folder in vars.folders, name: "{{ folder.key }}", path: "{{ folder.value }}" }]
   backup_exclusions: [{ each: pattern in vars.exclude, pattern: "{{ pattern }}" }]
@@ -101,6 +102,17 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/targets.py, source: windlass_backups/targets.py }
   - { path: /usr/local/lib/windlass/windlass_backups/units.py, source: windlass_backups/units.py }
   - { path: /usr/local/lib/windlass/windlass_backups/volumes.py, source: windlass_backups/volumes.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/wal_database.py, source: windlass_backups/wal_database.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/wal_member.py, source: windlass_backups/wal_member.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/wal_plan.py, source: windlass_backups/wal_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/wal_programs.py, source: windlass_backups/wal_programs.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/wal_pull.py, source: windlass_backups/wal_pull.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/wal_restore.py, source: windlass_backups/wal_restore.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/wal_scratch.py, source: windlass_backups/wal_scratch.py }
+  - when: &postgresql '"postgresql" in node.roles'
+    path: /usr/local/lib/windlass/archive-wal
+    template: archive-wal.tera
+    mode: "0755"
   - { path: /etc/windlass/backups/restore.json, template: restore.json.tera }
   - { path: /etc/windlass/backups/node.json, template: node.json.tera }
   - { path: /etc/systemd/system/windlass-backups-dump.service, source: windlass-backups-dump.service, when: *galera }
@@ -149,8 +161,23 @@ apply:
       {%- else -%}
       rm -f /etc/systemd/system/mariadb.service.wants/windlass-backups-dump.service
       {%- endif %}
+  - label: turn PostgreSQL's archive on or off
+    when: /etc/windlass/backups/node.json
+    run: windlass-backups trim-archive
+
+watch:
+  - label: PostgreSQL's logs are archived
+    when: *postgresql
+    command: windlass-backups check-archive
+    impact: New data may be missing from the backups.
 
 tasks:
+  trim-archive:
+    description: Delete PostgreSQL's oldest archived logs from this node.
+    when: *postgresql
+    at: "*:3/5"
+    on_each: true
+    run: windlass-backups trim-archive
   dump:
     description: Dump all databases of Galera.
     when: *galera
@@ -179,14 +206,14 @@ tasks:
     description: Restore a stack, a table, a database, a volume or a folder. It shows what it will replace, and keeps that.
     args:
       what:
-        description: stack/NAME, DATABASE, DATABASE.TABLE, or a name from `windlass run backup-store list`.
+        description: stack/NAME, DATABASE, DATABASE.TABLE, postgresql/DATABASE, or a name from `windlass run backup-store list`.
         type: text
         pattern: '[^./-](.*[^./])?'
         example: shop.orders
         required: true
       until: &until { description: "A time in UTC, `latest`, `before-loss` or `dump`.", type: text, example: "2026-03-01 14:30:00" }
       from: { description: Use only backups of this node., type: text, example: vps2 }
-    # Only a stack's parts are restored in steps.
+    # Only a stack's parts and PostgreSQL's databases are restored in steps.
     input:
       when: *store
       plan: exec windlass-backups plan "$what" "$until" "$from"

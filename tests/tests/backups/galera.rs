@@ -232,9 +232,13 @@ fn awkward_tables_return_on_every_member_that_has_room() -> Result<()> {
 #[test]
 #[ignore = "lab: needs root"]
 fn awkward_cases_pass_with_real_servers() -> Result<()> {
+    unittest("galera_restores")
+}
+
+pub(super) fn unittest(module: &str) -> Result<()> {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/components");
     let mut unittest = Command::new("/usr/bin/python3");
-    unittest.args(["-B", "-m", "unittest", "--buffer", "galera_restores"]);
+    unittest.args(["-B", "-m", "unittest", "--buffer", module]);
     Said::of(unittest.current_dir(folder))?
         .ended(0)
         .hides("Ran 0 tests");

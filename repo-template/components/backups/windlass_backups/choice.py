@@ -1,6 +1,6 @@
 """Decides which snapshot, and which dump in it, serves a restore. Reads no file."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from .chains import Chain
 from .store import Loss, Snapshot
@@ -24,7 +24,7 @@ class Request:
 
     def accepts_series(self, name: str) -> bool:
         galera = f"galera/{self.node}" if self.node else "galera"
-        prefix = galera if self.target.kind is Kind.TABLES else self.target.name
+        prefix = {Kind.TABLES: galera, Kind.DATABASE: "postgresql"}.get(self.target.kind, self.target.name)
         return f"{name}/".startswith(f"{prefix}/")
 
     def accepts_node(self, node: str) -> bool:
@@ -42,7 +42,7 @@ class History:
 
 @dataclass(frozen=True)
 class Point:
-    """Something to restore from. Only a chain spans more than a moment."""
+    """Something to restore from. Only logs span more than a moment."""
 
     snapshot: Snapshot
     below: str
@@ -51,10 +51,12 @@ class Point:
     chain: Chain | None = None
     # A log is missing after `end`, so no pull can extend it.
     has_gap: bool = False
+    # Of the PostgreSQL cluster.
+    has_wal: bool = False
 
     def covers(self, time: int) -> bool:
         """Logs must reach the time. Other data stands for all later times."""
-        return self.start <= time and (time <= self.end or not self.chain)
+        return self.start <= time and (time <= self.end or not (self.chain or self.has_wal))
 
     def as_of(self, limit: int | None) -> int:
         return min(limit or self.end, self.end)
@@ -78,6 +80,21 @@ def dump_point(snapshot: Snapshot, name: str) -> Point:
     """For a database in a container, with the same bound."""
     time = min(parse_time(name), snapshot.time)
     return Point(snapshot, f"./{name}", time, time)
+
+
+def wal_point(snapshot: Snapshot, start: int, end: int) -> Point:
+    """With the same bound."""
+    return Point(snapshot, ".", min(start, end, snapshot.time), min(end, snapshot.time), has_wal=True)
+
+
+def first_received(points: list[Point]) -> list[Point]:
+    """Gives each second to the first snapshot that covered it, so that neither a failover nor an intruder rewrites it."""
+    found: list[Point] = []
+    for point in points:
+        reached = found[-1].end if found else 0
+        if point.end >= reached:
+            found.append(replace(point, start=max(point.start, reached)))
+    return found
 
 
 class Refusal:
@@ -127,6 +144,14 @@ class LogsEndEarlier(Refusal):
 
 
 @dataclass(frozen=True)
+class NotYetCovered(Refusal):
+    end: int
+
+    def __str__(self) -> str:
+        return f"the logs end at {moment(self.end)}; name an earlier time, or `latest`"
+
+
+@dataclass(frozen=True)
 class LogsHaveGap(Refusal):
     start: int
     # The next dump, if the store has one.
@@ -170,6 +195,8 @@ def choose_point(request: Request, points: list[Point]) -> Point | Refusal:
         return newest
     if request.target.kind is Kind.TABLES and request.limit > newest.end:
         return LogsHaveGap(newest.end, None) if newest.has_gap else LogsEndEarlier(newest.end)
+    if newest.has_wal and request.limit > newest.end:
+        return NotYetCovered(newest.end)
     if not (covering := [point for point in points if point.covers(request.limit)]):
         if ends := [point.end for point in points if point.end < request.limit]:
             return LogsHaveGap(max(ends), min((point.start for point in points if point.start > request.limit), default=None))

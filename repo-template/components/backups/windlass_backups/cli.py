@@ -20,8 +20,10 @@ from . import (
     serve,
     servers,
     steps,
+    wal_member,
+    wal_scratch,
 )
-from .errors import EXPECTED, Failure, NotHere, printable
+from .errors import EXPECTED, Failure, NotHere, Unreplayable, printable
 from .retry import despite_upgrades
 from .system import read_json, settings
 
@@ -32,6 +34,11 @@ def _dump_servers() -> None:
 
 def _with_galera(step: Callable[[], None]) -> None:
     despite_upgrades(lambda: galera_backup.unless_stopped(step))
+
+
+def _pull_logs() -> None:
+    if datasets.has_kind("postgresql"):
+        dispatch.pull_all(datasets.POSTGRESQL)
 
 
 def _check() -> None:
@@ -46,6 +53,8 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "logs": lambda: _with_galera(galera_backup.logs),
     "checksums": lambda: _with_galera(galera_backup.checksums),
     "dump-postgres": lambda: despite_upgrades(_dump_servers),
+    "trim-archive": wal_member.trim,
+    "check-archive": wal_member.check,
     "serve": serve.serve,
     "prepare": restore.prepare,
     "apply": restore.apply,
@@ -57,14 +66,17 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "rebuild-step": steps.of_rebuild,
     "resume": steps.resume,
     "pull": lambda pattern="": despite_upgrades(lambda: dispatch.pull_all(pattern)),
+    "pull-logs": lambda: despite_upgrades(_pull_logs),
     "pull-one": dispatch.pull_one,
     "drill": lambda: despite_upgrades(drill.drill),
     "extract": recovery.extract,
     "scratch": lambda: scratch.main(read_json(scratch.WORK / "request.json")),
+    "scratch-postgresql": lambda: wal_scratch.main(read_json(scratch.WORK / "request.json")),
     "list": reports.show,
     "accept": reports.accept,
     "age": reports.age,
     "losses": reports.check_losses,
+    "gaps": reports.check_gaps,
     "copy": lambda: despite_upgrades(offsite.copy),
     "fetch": offsite.fetch,
     "restic": lambda *words: offsite.restic(list(words)),
@@ -89,4 +101,4 @@ def main(words: list[str]) -> int:
         return 75
     except EXPECTED as error:
         print(f"error: {printable(error)}", file=sys.stderr)
-        return 1
+        return error.STATUS if isinstance(error, Unreplayable) else 1

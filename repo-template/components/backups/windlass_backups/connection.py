@@ -24,6 +24,8 @@ SSH_OPTIONS = (
     "ServerAliveInterval=20",
     "User=windlass-backup",
 )
+# The exit statuses of a node that is not ready, and of SSH itself. A new or replaced node refuses the key at first.
+UNAVAILABLE = (75, 255)
 LONGEST_MESSAGE = 4096
 PIECES_PER_WRITE = 32
 EXIT_SECONDS = 3

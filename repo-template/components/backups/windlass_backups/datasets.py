@@ -12,7 +12,8 @@ from .errors import EXPECTED, Failure, printable
 from .system import Json, settings
 
 ENGINES = ("postgres", "mariadb", "mysql")
-KINDS = ("galera", *ENGINES, "volume", "folder")
+KINDS = ("galera", "postgresql", *ENGINES, "volume", "folder")
+POSTGRESQL = "postgresql/cluster"
 # As in `windlass check`.
 SYSTEM_PATH = re.compile(
     r"/$|/(dev|proc|sys|run|var/run|tmp|lib/modules|var/lib/docker|etc/localtime|etc/timezone)(/|$)|/.*[.]sock$"
@@ -144,10 +145,15 @@ def is_excluded(name: str) -> bool:
     return any(fnmatchcase(name, entry["pattern"]) for entry in settings()["excluded"])
 
 
+def postgresql_members() -> list[str]:
+    return list(settings().get("postgresql", []))
+
+
 @cache
 def restorable() -> list[Dataset]:
     """Also the volumes of dumped servers, which are copied while their dumps fail, and were before they were dumped."""
     found = [*(Dataset(f"galera/{node}", [node]) for node in settings()["galera"]), *_of_stacks()]
+    found += [Dataset(POSTGRESQL, postgresql_members())] if postgresql_members() else []
     found += [Dataset(f"folder/{it['node']}_{it['name']}", [it["node"]], it["path"]) for it in settings()["folders"]]
     found = [dataset for dataset in found if not is_excluded(dataset.name)]
     seen: dict[str, Dataset] = {}
@@ -159,6 +165,10 @@ def restorable() -> list[Dataset]:
 
 def defined() -> list[Dataset]:
     return [dataset for dataset in restorable() if "." not in dataset.databases]
+
+
+def has_kind(kind: str) -> bool:
+    return any(dataset.kind == kind for dataset in defined())
 
 
 def find(name: str) -> Dataset:
@@ -174,7 +184,7 @@ def volume_of(server: Dataset) -> Dataset:
 
 
 def stacks() -> dict[str, str]:
-    """With the Galera database of each, or an empty text."""
+    """With the `x-database` of each, or an empty text."""
     return dict(settings().get("stacks", {}))
 
 

@@ -13,7 +13,8 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass
 from fnmatch import fnmatchcase
 
-from . import datasets, pull, store
+from . import datasets, pull, store, wal_pull
+from .connection import UNAVAILABLE
 from .datasets import Dataset
 from .errors import EXPECTED, Failure, ProcessFailure, printable
 from .system import PROGRAM, lock, read_json, run, runtime_file, save_json
@@ -23,8 +24,6 @@ PARALLEL = 4
 SLOW_SECONDS = 20
 TIMER = "windlass-task-backup-store.pull.timer"
 TIMER_POLL_SECONDS = 5
-# The exit statuses of a node that is not ready, and of SSH itself. A new or replaced node refuses the key at first.
-UNAVAILABLE = (75, 255)
 
 Children = dict[str, "subprocess.Popen[bytes]"]
 
@@ -42,7 +41,7 @@ def pull_one(name: str) -> None:
     # Version 0.3.0 holds the first lock for all data sets, and may still be running.
     with lock("pull", fcntl.LOCK_SH), lock(f"pull.{name}"):
         try:
-            outcome = Outcome(pull.pull(datasets.find(name)))
+            outcome = Outcome(wal_pull.pull_cluster() if name == datasets.POSTGRESQL else pull.pull(datasets.find(name)))
         except EXPECTED as error:
             is_unavailable = isinstance(error, ProcessFailure) and error.status in UNAVAILABLE
             outcome = Outcome(printable(error), has_failed=True, is_unavailable=is_unavailable)

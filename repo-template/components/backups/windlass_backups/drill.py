@@ -4,7 +4,7 @@ from contextlib import ExitStack
 
 from . import datasets, dumps, live_files, sandbox
 from .datasets import Dataset
-from .errors import Failure
+from .errors import Failure, ProcessFailure, Unreplayable
 from .recovery import points, verify
 from .store import Series, Snapshot
 from .system import holding, reading, save_json
@@ -19,6 +19,17 @@ def _drill(dataset: Dataset) -> str:
                 raise Failure("there is no snapshot yet")
             held.enter_context(holding(snapshots[-1].path))
         return _test(dataset, series, snapshots[-1])
+
+
+def _replay(series: Series, snapshot: Snapshot) -> str:
+    try:
+        with sandbox.replayed(snapshot, {}) as (_, result):
+            return result
+    except ProcessFailure as failure:
+        # All later logs would be useless too, so the next pull requests a base backup.
+        if failure.status == Unreplayable.STATUS:
+            (series.path / "damaged").touch()
+        raise
 
 
 def _test(dataset: Dataset, series: Series, snapshot: Snapshot) -> str:
@@ -41,6 +52,8 @@ def _test(dataset: Dataset, series: Series, snapshot: Snapshot) -> str:
         # Later logs are replayed too, but there is nothing to compare their result with.
         verified = min(verified, chain.checksums_time())
         result, uncompared = sandbox.drill(chain)
+    if found[-1].has_wal:
+        result = _replay(series, snapshot)
     record = {"snapshot": snapshot.time, "data": verified, "unsafe": unsafe, "uncompared": uncompared}
     save_json(series.path / "drill.json", record)
     return f"as of {moment(verified)}, {result}"

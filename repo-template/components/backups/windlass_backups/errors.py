@@ -25,6 +25,12 @@ class HalfReplaced(Failure):
     """A restore has failed and could not be undone, so applications must not start."""
 
 
+class Unreplayable(Failure):
+    """The sandbox reports it through this exit status."""
+
+    STATUS = 65
+
+
 class ProcessFailure(Failure):
     def __init__(self, message: str, status: int) -> None:
         super().__init__(message)

@@ -5,9 +5,9 @@ import math
 import sys
 from dataclasses import dataclass, replace
 
-from . import choice, datasets, recovery, restore_plan, sandbox, stream
-from .choice import History, NoLoss, Point, Request
-from .errors import Failure, printable
+from . import choice, datasets, recovery, restore_plan, sandbox, stream, wal_pull
+from .choice import Choice, History, NoLoss, Point, Refusal, Request
+from .errors import EXPECTED, Failure, printable
 from .restore_plan import Part
 from .system import Json, read_json, reading, settings
 from .targets import Keyword, Kind, Target, parse_until
@@ -22,14 +22,23 @@ def tell(line: str) -> None:
     print(printable(line), file=sys.stderr)
 
 
+def defined_in_postgresql() -> dict[str, Target]:
+    """By the names of their definitions."""
+    return {key: Target.of_postgresql(name) for key, name in settings("restore").get("postgresql", {}).items()}
+
+
 def parts_of(stack: str) -> list[Target]:
     database = datasets.stacks()[stack]
-    has_galera = any(dataset.kind == "galera" for dataset in datasets.defined())
-    tables = [Target.of_database(database)] if database and has_galera else []
+    if database in defined_in_postgresql():
+        tables = [defined_in_postgresql()[database]] if datasets.has_kind("postgresql") else []
+    else:
+        tables = [Target.of_database(database)] if database and datasets.has_kind("galera") else []
     return [*tables, *(Target(dataset.name) for dataset in datasets.of_stack(stack))]
 
 
 def nodes_of(target: Target) -> list[str]:
+    if target.kind is Kind.DATABASE:
+        return datasets.postgresql_members()
     return list(settings()["galera"] if target.kind is Kind.TABLES else datasets.find(target.name).nodes)
 
 
@@ -49,6 +58,10 @@ class Search:
     @property
     def limit(self) -> int | None:
         return None if isinstance(self.until, Keyword) else self.until
+
+    def refuse_dump(self) -> None:
+        if self.until is Keyword.DUMP:
+            raise Failure("`dump` is for a single database of Galera; name a time instead")
 
     def _request(self, target: Target) -> Request:
         return Request(target, self.until, self.node if target.kind is Kind.TABLES else "")
@@ -123,6 +136,11 @@ def galera_databases(points: list[Point], limit: int | None) -> list[str]:
     return sandbox.databases(point.chain, limit)
 
 
+def postgresql_databases(points: list[Point], limit: int | None) -> list[str]:
+    point = max(points, key=lambda point: (point.as_of(limit), point.snapshot.time), default=None)
+    return sandbox.postgresql_databases(point.snapshot, limit) if point else []
+
+
 def _was_database(target: Target, search: Search) -> bool:
     """The checksums also know a database that has been dropped since."""
     points = search.points(target)
@@ -149,10 +167,54 @@ def _stack_named(target: Target, search: Search) -> str | None:
     return name
 
 
+def _postgresql_named(target: Target) -> Target | None:
+    """A bare name means a database of PostgreSQL only if Git defines it so."""
+    if target.kind is not Kind.TABLES or target.database in settings("restore")["databases"]:
+        return target if target.kind is Kind.DATABASE else None
+    defined = defined_in_postgresql()
+    found = (defined | {database.database: database for database in defined.values()}).get(target.database)
+    if found and target.table:
+        raise Failure(f"PostgreSQL is restored by whole databases; name {target.database} alone")
+    if found and target.name in datasets.stacks():
+        tell(f"This restores only the database. For the whole stack: windlass run backups restore stack/{target.name}")
+    return found
+
+
+def _catch_up(targets: list[Target], search: Search) -> None:
+    """Only for a time: without one, the newest logs would bring the damage with them."""
+    if search.limit and any(target.kind is Kind.DATABASE for target in targets) and wal_pull.is_behind(search.limit):
+        tell("Pulling PostgreSQL's newest logs.")
+        try:
+            wal_pull.catch_up()
+        except EXPECTED as error:
+            tell(f"They cannot be pulled: {error}")
+
+
+def _while_stopped(parts: list[Part], stacks: list[str], again: str = "") -> list[Json]:
+    managers = settings("restore")["managers"]
+    if stacks:
+        tell(f"Stopped while the data is replaced: {', '.join(stacks)}.")
+    start = [*restore_plan.resuming(stacks, managers), *restore_plan.awaiting(stacks, managers)]
+    return restore_plan.together(parts, stacks, managers, start, again)
+
+
+def _of_postgresql(target: Target, search: Search) -> list[Json]:
+    search.refuse_dump()
+    if not nodes_of(target):
+        raise Failure("no node has the role postgresql. A server in a container is named postgres/STACK_SERVICE")
+    _catch_up([target], search)
+    request = Request(target, search.until, search.node)
+    point = choice.choose_point(request, recovery.candidates(request, recovery.histories(request)))
+    if isinstance(point, Refusal):
+        raise Failure(str(point))
+    part = Part(target, nodes_of(target), Choice(point, point.as_of(search.limit), search.limit))
+    return _while_stopped([part], _users([target]))
+
+
 def _of_stack(stack: str, search: Search) -> list[Json]:
-    targets, managers = parts_of(stack), settings("restore")["managers"]
-    if search.until is Keyword.DUMP:
-        raise Failure("`dump` is for a single database of Galera; name a time instead")
+    targets = parts_of(stack)
+    search.refuse_dump()
+    _catch_up(targets, search)
     if search.until is Keyword.BEFORE_LOSS and not any(map(search.has_loss, targets)):
         raise Failure(str(NoLoss(Target(f"stack/{stack}"))))
     backups = search.backups(targets)
@@ -166,18 +228,18 @@ def _of_stack(stack: str, search: Search) -> list[Json]:
         tell(f"The stack {stack} returns to these moments:")
     if not (parts := search.matched(backups)):
         raise Failure(f"the stack {stack} has no data that is backed up")
-    stacks = _users(targets)
-    tell(f"Stopped while the data is replaced: {', '.join(stacks)}.")
-    start = [*restore_plan.resuming(stacks, managers), *restore_plan.awaiting(stacks, managers)]
     # With a time, because newer backups may have the half-restored data.
     time = moment(max(part.choice.time for part in parts))
     again = f'\nTo restore all: windlass run backups restore stack/{stack} "{time}"'
-    return restore_plan.together(parts, stacks, managers, start, again)
+    return _while_stopped(parts, _users(targets), again)
 
 
 def plan(what: str, until: str, node: str) -> None:
     target, search = Target(what), Search(parse_until(until), node)
     with reading("store"):
+        if database := _postgresql_named(target):
+            print(json.dumps({"groups": _of_postgresql(database, search)}))
+            return
         if stack := _stack_named(target, search):
             print(json.dumps({"groups": _of_stack(stack, search)}))
             return

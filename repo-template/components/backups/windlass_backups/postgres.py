@@ -48,7 +48,7 @@ WHERE name IN ('shared_preload_libraries', 'max_locks_per_transaction', 'cron.da
 """
 
 
-def _tables(lines: str) -> Json:
+def parse_checksums(lines: str) -> Json:
     return {name: rest for name, *rest in map(json.loads, lines.splitlines())}
 
 
@@ -105,7 +105,7 @@ pg_ctl -w -t 86400 -D "$PWD/data" -l log -o "-k $PWD -c config_file=$PWD/server.
         return dict(json.loads(self.sql(f"SELECT json_object_agg(datname, pg_database_size(oid)) FROM {source}") or "{}"))
 
     def rows(self, database: str) -> list[int]:
-        return [rows for rows, _ in _tables(self.sql(CHECKSUMS, database)).values()]
+        return [rows for rows, _ in parse_checksums(self.sql(CHECKSUMS, database)).values()]
 
     def _dump_database(self, name: str, archive: Path, attempt: int) -> Json:
         """The dump and the checksums see the same snapshot."""
@@ -122,7 +122,7 @@ pg_ctl -w -t 86400 -D "$PWD/data" -l log -o "-k $PWD -c config_file=$PWD/server.
             save(archive, output(*self.command("pg_dump", *options, database=name)), settings()["reserve"])
             given.write(CHECKSUMS.encode())
             given.close()
-            return {"name": name, "time": taken, "tables": _tables(printed.read().decode())}
+            return {"name": name, "time": taken, "tables": parse_checksums(printed.read().decode())}
 
     def dump(self, folder: Path, access: Access) -> Json:
         sizes = self.databases()
@@ -141,7 +141,7 @@ pg_ctl -w -t 86400 -D "$PWD/data" -l log -o "-k $PWD -c config_file=$PWD/server.
             done = subprocess.run(command, stdin=file, capture_output=True, check=False)
         if done.returncode:
             raise Failure(last_line(done.stderr))
-        compare(database["name"], database["tables"], _tables(self.sql(CHECKSUMS, database["name"])))
+        compare(database["name"], database["tables"], parse_checksums(self.sql(CHECKSUMS, database["name"])))
 
     def replace(self, dump: Path, prefix: str) -> list[str]:
         roles = self.sql("SELECT quote_ident(rolname) FROM pg_roles").splitlines()

@@ -22,10 +22,10 @@ from .units import counted, moment, size, stamp
 ANSWER_SECONDS = 30
 
 
-def room(node: str) -> int | None:
-    """A Galera member's free space, unless it is unreachable or runs version 0.3.0."""
+def room(node: str, kind: str = "galera") -> int | None:
+    """A member's free space, unless it is unreachable or runs version 0.3.0."""
     with suppress(*EXPECTED), connect(node, ANSWER_SECONDS) as connection:
-        connection.send([json.dumps({"ask": "room"}), "\n"], is_last=True)
+        connection.send([json.dumps({"ask": "room", "kind": kind}), "\n"], is_last=True)
         # One read, so that no node can hold up a restore by answering slowly.
         return int(json.loads(connection.read(100) or b"")["room"])
     return None
@@ -87,13 +87,18 @@ def _data_size(dataset: Dataset, files: Path, total: int) -> int:
     return total
 
 
-def _fetch(dataset: Dataset, node: str) -> str:
-    series, reserve = Series(dataset.name), settings("store")["reserve"]
-    newest, damaged = series.snapshots()[-1:], series.path / "damaged"
+def await_unused_name(series: Series) -> None:
+    newest = series.snapshots()[-1:]
     if newest and newest[0].time >= int(time.time()):
         time.sleep(1)
         if newest[0].time >= int(time.time()):
             raise Failure(f"the snapshot {newest[0].path} is ahead of this machine's clock")
+
+
+def _fetch(dataset: Dataset, node: str) -> str:
+    series, reserve = Series(dataset.name), settings("store")["reserve"]
+    newest, damaged = series.snapshots()[-1:], series.path / "damaged"
+    await_unused_name(series)
     previous = newest[0].path if newest and not damaged.exists() else None
     max_entries = settings("store").get("max_entries", store.MAX_ENTRIES)
     with _resumable(series, reserve) as folder:

@@ -13,12 +13,13 @@ from .planner import Search, nodes_of, parts_of, tell
 from .restore_plan import Step, Verb
 from .store import Series
 from .system import ETC, STATE, Json, read_json, reading, save_json, settings
-from .targets import Keyword, Target, parse_until
+from .targets import Target, parse_until
 
 # For each part that is back, when its machine was found empty.
 PROGRESS = STATE / "rebuilt.json"
 FETCHED = STATE / "fetched-for-rebuild"
 ANY_DATABASE = Target("*")
+ANY_OF_POSTGRESQL = Target.of_postgresql("*")
 
 
 @dataclass(frozen=True)
@@ -106,7 +107,11 @@ def _folders(rebuild: Rebuild, search: Search) -> list[Json]:
 def _everything(rebuild: Rebuild, search: Search) -> list[Json]:
     points = search.points(ANY_DATABASE) if rebuild.due([ANY_DATABASE]) else []
     databases = [Target.of_database(name) for name in planner.galera_databases(points, search.limit)]
-    absent = {*map(Target.of_database, settings("restore")["databases"])} - {*databases}
+    points = search.points(ANY_OF_POSTGRESQL) if rebuild.due([ANY_OF_POSTGRESQL]) else []
+    databases += map(Target.of_postgresql, planner.postgresql_databases(points, search.limit))
+    absent = {*map(Target.of_database, settings("restore")["databases"]), *planner.defined_in_postgresql().values()} - {
+        *databases
+    }
     of_stacks = {stack: rebuild.due(parts_of(stack)) for stack in datasets.stacks()}
     others = [*databases, *(Target(dataset.name) for dataset in rebuild.datasets() if dataset.kind == "folder")]
     groups = []
@@ -142,8 +147,7 @@ def _finishing(rebuild: Rebuild, _: Search) -> list[Json]:
 def plan(phase: str, until: str, *lost: str) -> None:
     rebuild = Rebuild.parse(lost)
     search = Search(parse_until(until), before=min(rebuild.lost.values()))
-    if search.until is Keyword.DUMP:
-        raise Failure("`dump` is for a single database of Galera; name a time instead")
+    search.refuse_dump()
     _require_backups(rebuild, search)
     phases = {"plan": _preview, "early": _folders, "late": _everything, "finish": _finishing}
     with reading("store"):

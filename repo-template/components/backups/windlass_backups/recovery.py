@@ -19,6 +19,8 @@ from .units import moment
 def points(snapshot: Snapshot) -> list[Point]:
     if snapshot.kind == "galera":
         return [choice.chain_point(snapshot, chain, chain.end(), chain.has_gap()) for chain in chains(snapshot.files)]
+    if snapshot.kind == "postgresql":
+        return [choice.wal_point(snapshot, snapshot.facts["base"]["time"], snapshot.facts["mark"]["time"])]
     if snapshot.kind in ENGINES:
         return [choice.dump_point(snapshot, dump.name) for dump in dumps.dumps(snapshot.files)]
     return [Point(snapshot, ".", snapshot.time, snapshot.time)]
@@ -44,7 +46,8 @@ def _all_points(request: Request, found: list[History]) -> list[Point]:
     snapshots = choice.choose_snapshots(request, found)
     if isinstance(snapshots, Refusal):
         raise Failure(str(snapshots))
-    return [point for snapshot in snapshots if request.accepts_node(snapshot.facts["node"]) for point in points(snapshot)]
+    usable = [point for snapshot in snapshots if request.accepts_node(snapshot.facts["node"]) for point in points(snapshot)]
+    return choice.first_received(usable) if request.target.kind is Kind.DATABASE else usable
 
 
 def verify(snapshot: Snapshot, below: str = ".") -> None:
@@ -59,6 +62,12 @@ def verify(snapshot: Snapshot, below: str = ".") -> None:
 
 def _send(what: str, point: Point, stop: int | None, dump_only: bool = False) -> None:
     header = {"node": point.snapshot.facts["node"], "time": point.start if dump_only else point.as_of(stop)}
+    if point.has_wal:
+        print(f"Replaying PostgreSQL's logs until {moment(point.as_of(stop))} in a scratch server.", file=sys.stderr)
+        verify(point.snapshot)
+        with sandbox.replayed(point.snapshot, {"database": Target(what).database, "until": stop}) as (folder, _):
+            stream.send(sys.stdout.buffer, header, stream.walk(folder))
+        return
     if not point.chain:
         stream.send(sys.stdout.buffer, header, stream.stored(point.snapshot.path, point.below))
         return

@@ -4,11 +4,14 @@ import time
 from fnmatch import fnmatchcase
 
 from . import datasets, dispatch, dumps, live_files, store
+from .choice import LogsHaveGap
 from .errors import Failure, printable
 from .recovery import points
 from .store import Series
 from .system import STATE, reading, save_json, settings
 from .units import counted, moment, size
+
+GAP_ALERT_SECONDS = 3600
 
 
 def _spans(series: Series) -> list[list[int]]:
@@ -50,12 +53,16 @@ def show(pattern: str) -> None:
                 print(f"    {printable(live_files.warning(unsafe))}")
             if snapshots and snapshots[-1].kind in datasets.ENGINES and (problem := dumps.problem(snapshots[-1].files)):
                 print(f"    {printable(problem)}")
+            if gap := series.record("gap"):
+                print(f"    The last gap in its logs: {moment(gap['start'])} to {moment(gap['end'])}")
             for loss in series.losses():
                 print(f"    It {loss}.")
 
 
 def accept(pattern: str) -> None:
     for series in _matching(pattern):
+        if gap := series.record("gap"):
+            save_json(series.path / "gap.json", gap | {"healed": 0})
         if losses := series.losses():
             save_json(series.path / "accepted.json", {"snapshot": losses[-1].after.time})
             print(f"{series.name}: earlier snapshots expire as usual again")
@@ -63,8 +70,8 @@ def accept(pattern: str) -> None:
 
 def _newest(series: Series) -> int | None:
     for snapshot in series.snapshots()[-1:]:
-        # The dumps of PostgreSQL have a schedule of their own, so the drill's limit covers them.
-        if series.name.startswith("galera/"):
+        # The dumps of containers have a schedule of their own, so the drill's limit covers them.
+        if series.name.startswith(("galera/", "postgresql/")):
             return max((point.end for point in points(snapshot)), default=None)
         return snapshot.time
     return None
@@ -98,6 +105,12 @@ def age(of: str) -> int:
     remarks = [f"{what} for {', '.join(names)}" for what, names in remarkable.items() if names]
     print(min(filter(None, times.values()), default="never"), *(["; ".join(remarks)] if remarks else []), sep=": ")
     return int(bool(late))
+
+
+def check_gaps() -> None:
+    """A gap may be healed between two health checks, so its alert lasts longer."""
+    if (gap := Series(datasets.POSTGRESQL).record("gap")) and gap["healed"] > time.time() - GAP_ALERT_SECONDS:
+        raise Failure(str(LogsHaveGap(gap["start"], gap["end"])))
 
 
 def check_losses() -> None:

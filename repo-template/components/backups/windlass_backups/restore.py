@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from . import datasets, galera_restore, servers, stream, survivors, volumes
+from . import datasets, galera_restore, servers, stream, survivors, volumes, wal_restore
 from .errors import Failure, NotHere, printable
 from .system import PROGRAM, STATE, Json, lock, read_json, remove, run, save_json, settings
 from .targets import Kind, Target
@@ -33,7 +33,10 @@ def has_received(what: str, run_id: str) -> bool:
 def _discard(record: Path) -> None:
     if record.exists():
         pending = read_json(record)
-        if "what" in pending and (target := Target(pending["what"])).kind is Kind.TABLES:
+        target = Target(pending["what"]) if "what" in pending else None
+        if target and target.kind is Kind.DATABASE:
+            wal_restore.discard(target)
+        if target and target.kind is Kind.TABLES:
             galera_restore.discard(target, Path(pending["folder"], "files"))
         remove(Path(pending["folder"]))
         record.unlink()
@@ -64,6 +67,9 @@ def _staging_folder(target: Target) -> Path:
     if target.kind in (Kind.TABLES, Kind.GALERA_NODE):
         galera_restore.require_member(target)
         return _record(target).with_suffix("")
+    if target.kind is Kind.DATABASE:
+        wal_restore.require_member()
+        return _record(target).with_suffix("")
     dataset = datasets.find(target.name)
     if not dataset.is_here:
         raise NotHere(f"{target.name} is on {', '.join(dataset.nodes)}")
@@ -76,6 +82,8 @@ def _staging_folder(target: Target) -> Path:
 def _describe(target: Target, folder: Path) -> list[str]:
     if target.kind is Kind.TABLES:
         return galera_restore.describe(target, folder / "files")
+    if target.kind is Kind.DATABASE:
+        return wal_restore.describe(target, folder / "files")
     if target.kind is Kind.DUMP:
         return servers.describe(datasets.find(target.name), folder / "files")
     return volumes.describe(datasets.find(target.name), folder)
@@ -114,6 +122,8 @@ def stage(what: str, run_id: str) -> None:
             return
         if target.kind is Kind.TABLES:
             galera_restore.stage(target, folder / "files")
+        elif target.kind is Kind.DATABASE:
+            wal_restore.stage(target, folder / "files")
         elif target.kind is Kind.DUMP:
             # Its server must still answer, and have room now that all parts have arrived.
             _describe(target, folder)
@@ -132,6 +142,8 @@ def swap(what: str, run_id: str) -> None:
         try:
             if target.kind is Kind.TABLES:
                 kept = galera_restore.apply(target, folder / "files")
+            elif target.kind is Kind.DATABASE:
+                kept = wal_restore.apply(target)
             elif target.kind is Kind.DUMP:
                 kept = servers.apply(datasets.find(what), folder / "files")
             else:

@@ -80,7 +80,7 @@ def resuming(stacks: list[str], managers: list[str]) -> list[Json]:
 def together(parts: list[Part], stacks: list[str], managers: list[str], afterwards: list[Json], again: str = "") -> list[Json]:
     """The groups that replace all parts while the stacks are stopped, and then delete what was received."""
     # Loading a dump is the likeliest swap to fail, and undoes itself. It also needs its server, which a volume may stop.
-    parts = sorted(parts, key=lambda part: (Kind.DUMP, Kind.TABLES, Kind.FILES).index(part.target.kind))
+    parts = sorted(parts, key=lambda part: (Kind.DUMP, Kind.DATABASE, Kind.TABLES, Kind.FILES).index(part.target.kind))
     names = [part.target.name for part in parts]
     untouched = f"Nothing was changed in {', '.join(names)}."
     run = [Step(Verb.STAGE, [part.target.name]).on(part.nodes, untouched) for part in parts]

@@ -4,14 +4,16 @@ import json
 import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 
-from . import pull, store
+from . import datasets, pull, store
 from .chains import Chain
-from .errors import Failure, last_line
+from .errors import Failure, ProcessFailure, last_line
 from .scratch import BACKUP, WORK
+from .store import Snapshot
 from .system import CHUNK, PROGRAM, Json, Watchdog, lock, read_json, require_room, settings, workspace
+from .wal_programs import LOCALES
 
 UNIT = "windlass-backups-scratch"
 PROPERTIES = (
@@ -38,20 +40,19 @@ def _stop() -> None:
 
 
 @contextmanager
-def restored(chain: Chain, request: Json) -> Iterator[tuple[Path, str]]:
+def _run(verb: str, backup: Path, request: Json) -> Iterator[tuple[Path, str]]:
     """The folder with the exported files, and the last line. By then no process of the sandbox is left."""
     with lock("scratch"):
         _stop()
-        if "what" in request:
-            # Every member gets the rows, and only the store can query them all.
-            request = request | {"room": {node: pull.room(node) for node in settings()["galera"]}}
         with workspace(store.root() / ".scratch") as folder, (folder / "log").open("w+b") as log:
-            work = folder / "work"
-            work.mkdir()
-            work.chmod(0o777)
-            properties = [*PROPERTIES, f"BindPaths={work}:{WORK}", f"BindReadOnlyPaths={chain.path}:{BACKUP / chain.path.name}"]
+            work, locales = folder / "work", folder / "locales"
+            for writable in (work, locales):
+                writable.mkdir()
+                writable.chmod(0o777)
+            properties = [*PROPERTIES, f"BindPaths={work}:{WORK}", f"BindReadOnlyPaths={backup}:{BACKUP / backup.name}"]
+            properties += [f"BindPaths={locales}:{LOCALES}"] if "archive" in request else []
             command = ["systemd-run", "--quiet", "--pipe", "--wait", "--collect", f"--unit={UNIT}"]
-            command += [*(f"--property={it}" for it in properties), PROGRAM, "scratch"]
+            command += [*(f"--property={it}" for it in properties), PROGRAM, verb]
             (work / "request.json").write_text(json.dumps(request))
             (work / "request.json").chmod(0o444)
             try:
@@ -61,8 +62,22 @@ def restored(chain: Chain, request: Json) -> Iterator[tuple[Path, str]]:
             log.seek(0)
             line = last_line(log.read(CHUNK))
             if status:
-                raise Failure(line if log.tell() else f"the scratch server was stopped; see `journalctl -u {UNIT}`")
+                raise ProcessFailure(
+                    line if log.tell() else f"the scratch server was stopped; see `journalctl -u {UNIT}`", status
+                )
             yield work / "out", line
+
+
+def restored(chain: Chain, request: Json) -> AbstractContextManager[tuple[Path, str]]:
+    # Every member gets the rows, and only the store can query them all.
+    room = {node: pull.room(node) for node in settings()["galera"] if "what" in request}
+    return _run("scratch", chain.path, request | {"room": room})
+
+
+def replayed(snapshot: Snapshot, request: Json) -> AbstractContextManager[tuple[Path, str]]:
+    """The same for the PostgreSQL cluster."""
+    room = {node: pull.room(node, "postgresql") for node in datasets.postgresql_members() if "database" in request}
+    return _run("scratch-postgresql", snapshot.files, request | {"archive": snapshot.facts, "room": room})
 
 
 def _activity() -> list[str]:
@@ -103,4 +118,11 @@ def drill(chain: Chain) -> tuple[str, list[str]]:
 def databases(chain: Chain, until: int | None) -> list[str]:
     """The applications' databases at that time."""
     with restored(chain, {"list": True, "until": until}) as (out, _):
+        return _names(out)
+
+
+def postgresql_databases(snapshot: Snapshot, until: int | None) -> list[str]:
+    if until is None or until >= snapshot.facts["mark"]["time"]:
+        return sorted(map(str, snapshot.facts["mark"]["databases"]))
+    with replayed(snapshot, {"list": True, "until": until}) as (out, _):
         return _names(out)

@@ -36,10 +36,14 @@ def _node_defaults(replay: Replay) -> list[str]:
     return [f"--loose-{name}={settings[name]}" for name in DEFAULTS if name in settings]
 
 
-def _start(replay: Replay) -> None:
+def require_isolation() -> None:
     # systemd skips PrivateNetwork where the kernel refuses it.
     if len(Path("/proc/net/route").read_text().splitlines()) > 1:
         raise Failure("the scratch server cannot be cut off from the network on this machine")
+
+
+def _start(replay: Replay) -> None:
+    require_isolation()
     lower_case, page_size = int(replay.facts["lower_case"]), int(replay.facts.get("settings", {}).get("innodb_page_size", 16384))
     options = ["--no-defaults", f"--datadir={WORK}/data", f"--lower-case-table-names={lower_case}"]
     options += [f"--innodb-page-size={page_size}", "--innodb-log-file-size=32M"]

@@ -8,10 +8,10 @@ import threading
 import time
 from collections.abc import Iterator
 
-from . import datasets, dumps, galera_backup, inventory, spool, sqlite, stream, volumes
+from . import datasets, dumps, galera_backup, inventory, spool, sqlite, stream, volumes, wal_member
 from .datasets import Dataset
 from .errors import Failure
-from .system import settings
+from .system import Json, settings
 
 CLEANUP_SECONDS = 10
 
@@ -48,15 +48,26 @@ def _end_with_connection() -> None:
     os._exit(1)
 
 
+def _serve_postgresql(request: Json) -> None:
+    if "ask" in request:
+        print(json.dumps(wal_member.answer(request)))
+    else:
+        missing = inventory.subtract(wal_member.items(request), inventory.read(sys.stdin.buffer))
+        stream.send(sys.stdout.buffer, {"inventory": True}, missing)
+
+
 def serve() -> None:
     threading.Thread(target=_end_with_connection, daemon=True).start()
     request = json.loads(sys.stdin.buffer.readline())
     if request.get("ask") == "room":
-        print(json.dumps({"room": galera_backup.room()}))
+        print(json.dumps({"room": wal_member.room() if request.get("kind") == "postgresql" else galera_backup.room()}))
         return
     dataset = datasets.find(request["dataset"])
     if not dataset.is_here:
         raise Failure(f"{dataset.name} is not on this node")
+    if dataset.kind == "postgresql":
+        _serve_postgresql(request)
+        return
 
     def missing() -> Iterator[stream.Item]:
         # The store sends its inventory only after it has read the header.

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from . import stream
 from .chains import chains
-from .datasets import KINDS
+from .datasets import KINDS, POSTGRESQL
 from .errors import Failure
 from .system import STATE, Json, empty_trash, expire, read_json, remove, save_json, settings, trash, unused
 from .units import STAMP, moment, parse_time, size
@@ -128,6 +128,11 @@ def find_losses(measurements: list[Measurement]) -> list[Loss]:
     return found
 
 
+def _ends_of_bases(snapshots: list[Snapshot]) -> list[int]:
+    """Only the last snapshot of each base backup has the logs up to the next."""
+    return [before.time for before, after in pairwise(snapshots) if before.facts["base"] != after.facts["base"]]
+
+
 @dataclass(frozen=True)
 class Series:
     name: str
@@ -172,6 +177,9 @@ class Series:
         for period in periods:
             newest = {time.strftime(PERIODS[period], time.gmtime(snapshot.time)): snapshot.time for snapshot in snapshots}
             kept.update(sorted(newest.values(), reverse=True)[: settings("store")["keep"][period]])
+            if period == "daily" and self.name == POSTGRESQL:
+                days = sorted(newest, reverse=True)[: settings("store")["keep"][period]]
+                kept.update(end for end in _ends_of_bases(snapshots) if time.strftime(PERIODS[period], time.gmtime(end)) in days)
         kept.update(snapshot.time for loss in losses for snapshot in (loss.before, loss.after))
         held = losses[0].after.time if losses else 0
         return [snapshot.path for snapshot in snapshots if snapshot.time > held and snapshot.time not in kept]

@@ -127,6 +127,11 @@ def _entry(path: str, kind: str, info: os.stat_result) -> Json:
     return dict(zip(FIELDS, values, strict=True))
 
 
+def generated(path: str, content: Iterable[bytes]) -> Item:
+    """A file that is on no disk."""
+    return {key: kind() for key, kind in FIELDS.items()} | {"path": path, "type": "file", "mode": 0o600}, content
+
+
 def _attributes(handle: int) -> Json:
     with suppress(OSError):
         names = [name for name in os.listxattr(handle) if name.startswith(KEPT_ATTRIBUTES)]
@@ -301,6 +306,19 @@ def receive(
                 count, total = count + 1, total + path.stat().st_size
             lines.write(_line(entry))
     return count, total
+
+
+def assemble(folder: Path, entries: Iterable[tuple[Path, Json]]) -> None:
+    """Links what `receive` has left in other folders, as if it had all been received here."""
+    with gzip.open(folder / MANIFEST, "wb", compresslevel=1) as lines:
+        for source, entry in sorted(entries, key=lambda pair: position(pair[1]["path"])):
+            name = f"files/{entry['path']}"
+            if entry["type"] == "folder":
+                (folder / name).mkdir()
+                (folder / name).chmod(0o755)
+            elif entry["type"] == "file":
+                os.link(f"{source}/{name}", f"{folder}/{name}")
+            lines.write(_line(entry))
 
 
 def narrow(folder: Path, below: str) -> None:

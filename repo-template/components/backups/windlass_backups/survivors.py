@@ -1,6 +1,6 @@
 """Recognises data that a rebuild must not replace: its disk has outlived the system, or it was restored already."""
 
-from . import datasets, volumes
+from . import datasets, volumes, wal_restore
 from .errors import Failure
 from .mariadb import GALERA, text
 from .system import STATE, Json, read_json, run, save_json, settings
@@ -29,6 +29,8 @@ def has_data(target: Target, backed_up: int, files_in_backup: int) -> bool:
     """Whatever is older than its backup was not created on the rebuilt machine."""
     if target.name in _restored():
         return True
+    if target.kind is Kind.DATABASE:
+        return wal_restore.has_survived(target, backed_up)
     if target.kind is Kind.TABLES:
         where = f"table_schema = {text(target.database)} AND create_time < FROM_UNIXTIME({int(backed_up)})"
         return bool(GALERA.select("table_name", f"information_schema.tables WHERE {where} LIMIT 1"))

@@ -47,10 +47,10 @@ def settings(name: str = "node") -> Json:
     return read_json(ETC / f"{name}.json")
 
 
-def run(*command: str | Path, given: bytes = b"") -> str:
+def run(*command: str | Path, given: bytes = b"", name: str = "") -> str:
     done = subprocess.run(command, input=given, capture_output=True, check=False)
     if done.returncode:
-        raise Failure(f"{command[0]} failed: {last_line(done.stderr)}")
+        raise Failure(f"{name or command[0]} failed: {last_line(done.stderr)}")
     return done.stdout.decode(errors="replace").rstrip("\n")
 
 

@@ -15,6 +15,8 @@ class Kind(Enum):
     TABLES = auto()
     # The data set `galera/NODE`, which cannot be restored as a whole.
     GALERA_NODE = auto()
+    # A database of the PostgreSQL cluster.
+    DATABASE = auto()
     # A database server in a container.
     DUMP = auto()
     FILES = auto()
@@ -23,6 +25,7 @@ class Kind(Enum):
 
 PREFIXES = {
     "galera": Kind.GALERA_NODE,
+    "postgresql": Kind.DATABASE,
     "postgres": Kind.DUMP,
     "mariadb": Kind.DUMP,
     "mysql": Kind.DUMP,
@@ -38,13 +41,17 @@ def _unquoted(name: str) -> str:
 
 @dataclass(frozen=True)
 class Target:
-    """DATABASE, DATABASE.TABLE, stack/NAME, or the name of a data set. Backticks quote a name as in SQL."""
+    """DATABASE, DATABASE.TABLE, postgresql/DATABASE, stack/NAME, or the name of a data set. Backticks quote as in SQL."""
 
     name: str
 
     @staticmethod
     def of_database(name: str) -> "Target":
         return Target(name if re.fullmatch(r"[\w-]+", name) else "`" + name.replace("`", "``") + "`")
+
+    @staticmethod
+    def of_postgresql(database: str) -> "Target":
+        return Target(f"postgresql/{database}")
 
     @property
     def kind(self) -> Kind:
@@ -58,6 +65,8 @@ class Target:
 
     @property
     def database(self) -> str:
+        if self.kind is Kind.DATABASE:
+            return self.name.partition("/")[2]
         return _unquoted(self.name[: self._database_end])
 
     @property

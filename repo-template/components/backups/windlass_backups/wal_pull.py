@@ -1,0 +1,199 @@
+"""Pulls the PostgreSQL cluster. Only the store knows which logs it has, so it finds the gaps and requests the base backups.
+
+A snapshot links the files of the one before, and a member can only add the logs that were requested.
+"""
+
+import io
+import json
+import re
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import asdict
+from pathlib import Path
+from typing import IO
+
+from . import datasets, inventory, pull, store, stream
+from . import wal_plan as plan
+from .connection import UNAVAILABLE, connect
+from .datasets import POSTGRESQL
+from .errors import DiskFull, Failure, ProcessFailure
+from .store import Series, Snapshot
+from .system import Json, lock, publish, remove, require_room, save_json, settings, workspace
+from .units import moment, size, stamp
+from .wal_plan import Archive, Base, Due, Mark
+
+SERIES = Series(POSTGRESQL)
+# For an older copy of the component backup-store.
+BASE_EVERY = 7 * 24 * 3600
+REASONS = {
+    Due.FIRST: "the cluster had none",
+    Due.GAP: "the logs have a gap",
+    Due.DAMAGE: "the last is damaged",
+    Due.PROGRAMS: "PostgreSQL's programs have changed",
+    Due.AGE: "the last is older than `base_every`",
+    Due.LOGS: "the logs have outgrown the last",
+}
+
+# Entries of manifests by their paths, each with the folder that has it.
+Files = dict[str, tuple[Path, Json]]
+
+
+@contextmanager
+def _request(node: str, request: Json, partial: Path | None = None) -> Iterator[tuple[Json, IO[bytes]]]:
+    with connect(node, store.stall_seconds()) as connection, io.BufferedReader(connection) as source:
+        connection.send([json.dumps(request | {"dataset": POSTGRESQL}), "\n"], is_last=False)
+        connection.send(inventory.write(None, partial) if partial else [], is_last=True)
+        while not (answer := stream.read_line(source)):
+            pass
+        yield answer, source
+        # This waits for the node's exit status.
+        if source.read(1):
+            raise Failure("the sender's data is malformed")
+
+
+def _newest() -> Snapshot | None:
+    return next(reversed(SERIES.snapshots()), None)
+
+
+def _stored() -> Archive | None:
+    return Archive.parse(newest.facts) if (newest := _newest()) else None
+
+
+def _members(first: str) -> list[str]:
+    return sorted(datasets.find(POSTGRESQL).nodes, key=lambda node: node != first)
+
+
+def _mark(*, may_repeat: bool = True) -> tuple[str, Mark]:
+    """With the primary's name."""
+    facts = newest.facts if (newest := _newest()) else {}
+    last, label = facts.get("mark") if may_repeat else None, facts.get("base", {}).get("label", "")
+    failures = []
+    for node in _members(facts.get("node", "")):
+        try:
+            with _request(node, {"ask": "mark", "last": last, "stored_label": label}) as (answer, _):
+                return node, Mark.parse(answer)
+        except ProcessFailure as failure:
+            failures.append(failure)
+    outage = ProcessFailure(f"no primary is reachable: {'; '.join(map(str, failures))}", UNAVAILABLE[0])
+    raise next((failure for failure in failures if failure.status not in UNAVAILABLE), outage)
+
+
+def _files(folder: Path) -> Files:
+    return {entry["path"]: (folder, entry) for entry in stream.manifest(folder)}
+
+
+def _receive(node: str, request: Json, partial: Path) -> Files:
+    folder = SERIES.unfinished / "received" / str(time.monotonic_ns())
+    folder.mkdir(parents=True)
+    with _request(node, request, partial) as (_, source):
+        stream.receive(source, folder, settings("store")["reserve"], partial=partial, max_entries=plan.MOST_LOGS)
+    return _files(folder)
+
+
+def _receive_base(primary: str, base: Base, system: str) -> Files:
+    if not re.fullmatch(plan.LABEL, base.label):
+        raise Failure("the sender's data is malformed")
+    if not (partial := SERIES.partial / "base" / base.label).exists():
+        remove(partial.parent)
+        require_room(store.root(), settings("store")["reserve"] + base.size)
+    return _receive(primary, {"system": system, "label": base.label}, partial)
+
+
+def _receive_logs(primary: str, system: str, missing: list[str]) -> Files:
+    """From the first member that has the first of them."""
+    wanted = {*missing}
+    for node in _members(primary):
+        try:
+            received = _receive(node, {"system": system, "logs": missing}, SERIES.partial / "logs")
+        except ProcessFailure:
+            if node == primary:
+                raise
+            continue
+        if logs := {path: file for path, file in received.items() if plan.log_name(path) in wanted}:
+            folders = {"." if above == Path() else f"./{above}" for path in logs for above in Path(path).parents}
+            return logs | {path: received[path] for path in folders}
+    return {}
+
+
+def _snapshot(primary: str, base: Base, mark: Mark, previous: Snapshot | None) -> bool:
+    """Returns false if the logs do not reach the mark."""
+    if not (needed := plan.needed_logs(base, mark)):
+        return False
+    require_room(store.root(), settings("store")["reserve"])
+    with workspace(SERIES.unfinished) as folder:
+        files = _files(previous.path) if previous else _receive_base(primary, base, mark.system)
+        present, log_bytes = {*map(plan.log_name, files)}, previous.facts["log_bytes"] if previous else 0
+        while missing := [name for name in needed if name not in present]:
+            if not (logs := _receive_logs(primary, mark.system, missing)):
+                return False
+            present.update(map(plan.log_name, logs))
+            log_bytes += sum(
+                (source / "files" / path).stat().st_size for path, (source, _) in logs.items() if plan.log_name(path)
+            )
+            files = logs | files
+        stream.assemble(folder, files.values())
+        remove(folder / "received")
+        facts = {"node": primary, "origin": mark.system, "size": mark.data_size}
+        save_json(folder / "snapshot.json", facts | asdict(Archive(base, mark, log_bytes)))
+        pull.await_unused_name(SERIES)
+        publish(folder, stamp(time.time()))
+    remove(SERIES.partial / "logs" if previous else SERIES.partial)
+    return True
+
+
+def _extend(primary: str, mark: Mark) -> None:
+    if (stored := _stored()) and plan.continues(stored.mark, mark):
+        try:
+            _snapshot(primary, stored.base, mark, _newest())
+        except FileNotFoundError:
+            (SERIES.path / "damaged").touch()
+
+
+def _renew(primary: str, mark: Mark, after: int) -> Base:
+    with _request(primary, {"ask": "base", "mark": asdict(mark), "after": after}) as (answer, _):
+        base = Base.parse(answer)
+    node, mark = _mark(may_repeat=False)
+    # So that the old base backup covers every second up to the new one.
+    _extend(node, mark)
+    old = _stored()
+    if not _snapshot(primary, base, mark, None):
+        raise Failure("the logs of the new base backup were not archived; see `windlass status`")
+    (SERIES.path / "damaged").unlink(missing_ok=True)
+    if old and old.mark.system == mark.system and old.mark.time < (end := min(base.time, int(time.time()))):
+        save_json(SERIES.path / "gap.json", {"start": old.mark.time, "end": end, "healed": time.time()})
+    return base
+
+
+def _pull() -> str:
+    primary, mark = _mark()
+    _extend(primary, mark)
+    stored, is_damaged = _stored(), (SERIES.path / "damaged").exists()
+    if not (due := plan.base_due(stored, mark, is_damaged, settings("store").get("base_every", BASE_EVERY))):
+        return f"logs until {moment(mark.time)}, from {primary}"
+    try:
+        base = _renew(primary, mark, stored.base.time if stored else 0)
+    except ProcessFailure as error:
+        raise ProcessFailure(f"a base backup is due, because {REASONS[due]}, but {error}", error.status) from error
+    return f"a base backup of {size(base.size)} from {primary}, because {REASONS[due]}"
+
+
+def pull_cluster() -> str:
+    try:
+        return _pull()
+    except DiskFull:
+        SERIES.discard_unfinished()
+        raise
+    finally:
+        SERIES.apply_retention()
+
+
+def is_behind(until: int) -> bool:
+    stored = _stored()
+    return bool(stored and stored.mark.time < until)
+
+
+def catch_up() -> None:
+    """Only the logs, because a restore is waiting."""
+    with lock(f"pull.{POSTGRESQL}"):
+        _extend(*_mark())

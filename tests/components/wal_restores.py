@@ -1,0 +1,132 @@
+"""Backups of the PostgreSQL cluster with real servers and pgBackRest, without machines."""
+
+import json
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+from wal_fixture import Member, Store, eventually
+
+ORDERS = "SELECT string_agg(id::text, ' ' ORDER BY id) FROM orders"
+AWKWARD = """
+CREATE EXTENSION pg_trgm; CREATE EXTENSION pageinspect;
+CREATE TABLE "odd ""name" (t text COLLATE "de-x-icu", f float8); INSERT INTO "odd ""name" VALUES (E'ä\\n', 0.1);
+CREATE INDEX ON "odd ""name" USING gin (t gin_trgm_ops); SELECT lo_from_bytea(77, 'large');
+CREATE ROLE "a reader"; GRANT SELECT ON orders TO "a reader"; CREATE POLICY own ON orders TO "a reader" USING (id > 0);
+ALTER DATABASE shop SET search_path = public, "x y"; REVOKE CONNECT ON DATABASE shop FROM PUBLIC;
+CREATE DATABASE "by=hand's" TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'sv';
+"""
+
+
+def next_second() -> str:
+    """Everything so far was committed before it, and nothing that follows."""
+    time.sleep(1.01 - time.time() % 1)
+    return time.strftime("%F %T", time.gmtime(time.time()))
+
+
+class Cluster(unittest.TestCase):
+    def setUp(self) -> None:
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        root.chmod(0o755)
+        self.a, self.b, self.store = Member(root / "a"), Member(root / "b"), Store(root / "store")
+        for member in (self.a, self.b):
+            self.addCleanup(member.stop)
+        self.a.start()
+        self.a.sql("CREATE ROLE shop; CREATE DATABASE shop OWNER shop", "postgres")
+        self.a.sql("SET ROLE shop; CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1)")
+        # The server has run without backups until now.
+        self.a.close_log()
+        self.assertIn("the cluster had none", self.pull())
+
+    def pull(self) -> str:
+        return self.store.ok("./program pull")
+
+    def orders_at(self, until: str, member: Member) -> str:
+        return member.sql(ORDERS, self.store.stage(member, "shop", until))
+
+    def test_a_dropped_table_and_a_dropped_database_return(self) -> None:
+        self.a.sql(f"{AWKWARD} INSERT INTO orders VALUES (2)")
+        schema = "pg_dump --create {0} | grep -v restrict | sed s/{0}/shop/g"
+        expected = self.a.ok(schema.format("shop"))
+        before = next_second()
+        self.a.sql('INSERT INTO orders VALUES (3); DROP TABLE orders; DROP ROLE "a reader"')
+        self.assertEqual(self.a.ok(schema.format(self.store.stage(self.a, "shop", before))), expected)
+        self.assertIn("restored 2 databases with 1 table and 1 row", self.store.ok("./program drill"))
+
+        self.a.sql("CREATE TABLE orders AS SELECT 4 AS id", "by=hand's")
+        before = next_second()
+        self.a.sql('DROP DATABASE "by=hand\'s"')
+        staged = self.store.stage(self.a, "postgresql/by=hand's", before)
+        self.assertEqual(self.a.sql(f"{ORDERS}; SELECT 'a' < 'B'", staged), "4\nt")
+
+        for words, message in (
+            ("shop.orders ''", "whole databases"),
+            ("shop 2099-01-01", "the logs end at"),
+            ("shop 2020-01-01", "no backup covers"),
+        ):
+            self.assertIn(message, self.store.fails(f"./program plan {words} ''"))
+
+    def test_a_failover_leaves_no_gap(self) -> None:
+        self.b.ok("./program trim-archive")
+        self.b.start(self.a)
+        self.pull()
+        self.a.sql("INSERT INTO orders VALUES (2)")
+        self.a.close_log()
+        before = next_second()
+        self.a.sql("INSERT INTO orders VALUES (3)")
+        eventually(lambda: self.b.sql(ORDERS) == "1 2 3")
+        self.a.stop()
+        self.a.script("program", "exit 255")
+        self.assertIn("no primary is reachable", self.store.fails("./program pull"))
+        self.b.sql("SELECT pg_promote(); INSERT INTO orders VALUES (4)")
+        self.assertRegex(self.pull(), "logs until .* from b")
+        self.assertEqual(self.orders_at(before, self.b), "1 2")
+
+        self.store.configure("store", base_every=0, keep={"last": 1, "daily": 2, "weekly": 0, "monthly": 0})
+        self.assertIn("older than", self.pull())
+        self.assertEqual(self.store.ok("./program gaps; ./program list '*'").count(" to "), 1)
+        self.assertEqual(self.orders_at(before, self.b), "1 2")
+        self.assertEqual(self.orders_at("", self.b), "1 2 3 4")
+
+    def test_a_full_disk_makes_a_gap_that_is_reported_and_healed(self) -> None:
+        self.a.set_reserve(1 << 60)
+        self.a.sql("INSERT INTO orders VALUES (2)")
+        self.a.close_log()
+        within = next_second()
+        self.assertIn("logs are discarded", self.a.fails("./program check-archive"))
+        self.assertRegex(self.store.fails("./program pull"), "the logs have a gap.*the disk is full")
+        self.a.set_reserve(0)
+        self.a.ok("rm run/*base-failure")
+        self.assertIn("because the logs have a gap", self.pull())
+        self.assertIn("have a gap from", self.store.fails("./program gaps"))
+        self.assertIn("have a gap from", self.store.fails(f"./program plan shop '{within}' ''"))
+        self.store.ok("./program accept '*'; ./program gaps")
+
+        self.store.ok(f"truncate --size=-1 {self.store.snapshots()[-1]}/files/archive/*/*/*/*")
+        self.assertIn("damaged", self.store.fails("./program drill"))
+        self.assertIn("the last is damaged", self.pull())
+        self.assertEqual(self.orders_at("", self.a), "1 2")
+
+    def test_the_store_keeps_what_a_member_loses(self) -> None:
+        self.a.sql("ALTER SYSTEM SET autovacuum = off; SELECT pg_reload_conf(); INSERT INTO orders VALUES (2)")
+        self.pull()
+        self.assertEqual([*self.a.folder.glob("archive/*/backup/windlass/*F")], [])
+        self.a.configure("node", keep=0)
+        self.a.ok("./program trim-archive")
+        self.a.configure("node", keep=3600)
+        idle = next_second()
+        self.pull()
+        self.assertEqual([*self.a.folder.glob("archive/**/*.zst")], [])
+
+        self.a.stop()
+        lost = int(time.time())
+        self.a.start()
+        self.pull()
+        self.assertIn("started anew", self.store.fails("./program plan shop '' ''"))
+        groups = json.loads(self.store.ok(f"./program plan-rebuild late '' a={lost} b={lost}"))["groups"]
+        self.assertIn("postgresql/shop", groups[0]["prepare"][0]["value"])
+
+        self.store.configure("offsite", repository=f"{self.store.root}/offsite", prune=False)
+        self.store.ok("echo test >etc/offsite.password; ./program copy; rm -r store/postgresql/*; ./program fetch latest")
+        self.assertEqual(self.orders_at(idle, self.a), "1 2")
