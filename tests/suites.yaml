@@ -1198,6 +1198,28 @@ suites:
       - tests/components/mariadb_fixture.py
       - tests/tests/backups
 
+  - name: dump-loads
+    image: core
+    needs: [mariadb, postgresql]
+    tests:
+      - "windlass-tests::e2e components::dumps_load_"
+    inputs:
+      - repo-template/components/databases/windlass_load/
+      - repo-template/components/stacks/windlass_stacks/database_source.py
+      - tests/components/dump
+      - tests/components/mariadb_fixture.py
+
+  - name: backups-postgresql
+    image: stack
+    needs: [postgresql]
+    tests:
+      - "windlass-tests::e2e backups::postgresql::"
+    inputs:
+      - repo-template/components/backup
+      - tests/components/backup_machine.py
+      - tests/components/wal_
+      - tests/tests/backups
+
   - name: backups-rebuild
     image: stack
     tests:
@@ -1339,6 +1361,44 @@ suites:
       - repo-template/components/galera/
       - tests/tests/members/database
       - tests/tests/members/fixture.rs
+
+  - name: etcd
+    image: stack
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e members::etcd::"
+    inputs: [repo-template/components/etcd/, tests/tests/members/etcd.rs]
+
+  - name: postgresql-lifecycle
+    image: stack
+    debian_13: true
+    tests:
+      - "windlass-tests::e2e members::postgresql::lifecycle"
+    inputs:
+      - repo-template/components/etcd/
+      - repo-template/components/postgresql
+      - tests/lab/postgresql/client.sh
+      - tests/tests/members/etcd.rs
+      - tests/tests/members/lifecycle.rs
+      - tests/tests/members/postgresql.rs
+
+  - name: postgresql-members
+    image: core
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e members::postgresql::changes_"
+    inputs:
+      - repo-template/components/etcd/
+      - repo-template/components/postgresql
+      - tests/lab/postgresql/
+      - tests/tests/members/postgresql.rs
+
+  - name: postgresql-patroni
+    image: core
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e members::postgresql::patroni_"
+    inputs: [repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
 
   - name: postgresql-site
     image: stack

@@ -12,10 +12,10 @@ cluster.yaml:
     registry: { vars: { mirror: { enabled: true } } }
     wireguard: { vars: { network: wireguard } }
 nodes/vps1.yaml:
-  roles: [wireguard]
+  roles: [wireguard, postgresql]
   addresses: { wireguard: 10.99.0.1 }
 nodes/behind-a-jump.yaml:
-  roles: [wireguard, vpn-server, dns-secondary]
+  roles: [wireguard, vpn-server, dns-secondary, postgresql]
   addresses: { mesh: 10.83.0.4, home: 10.84.4.1, wireguard: 10.99.0.4 }
   ssh: { network: mesh, jump: vps1, host_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f] }
   vars: { openvpn: { via: mesh } }

@@ -4,6 +4,7 @@
 mod club;
 mod consul;
 mod databases;
+mod etcd;
 mod fetched;
 pub mod fixture;
 mod galera;
@@ -13,6 +14,7 @@ mod incidents;
 mod lifecycle;
 mod on_call;
 mod operations;
+mod postgresql;
 mod rabbitmq;
 mod registry;
 mod restarts;

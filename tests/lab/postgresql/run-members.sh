@@ -1,0 +1,19 @@
+#!/bin/bash
+# run-members.sh LAB PROGRAM LAB-PROGRAM STEPS: plays steps on three machines that have none of the packages.
+set -euo pipefail
+LAB=$1
+SCRIPTS=$(dirname "$(readlink -f "$0")")
+for root in "/run/windlass-lab/$LAB"/nodes/*/root; do
+    "$SCRIPTS/../packages.sh" "$root" etcd-client etcd-server patroni pgbackrest postgresql python3-etcd python3-psycopg2 \
+        socat wireguard-go wireguard-tools
+done
+# shellcheck source=tests/lab/postgresql/functions.sh
+. "$SCRIPTS/functions.sh"
+
+mkdir -p "$OWNER"/{bin,cluster}
+ln -sf "$(readlink -f "$2")" "$OWNER/bin/windlass"
+ln -sf "$(readlink -f "$3")" "$OWNER/bin/lab"
+touch "$DIR/host"
+mount --bind /proc/self/ns/net "$DIR/host"
+
+exec "$SCRIPTS/desk.sh" "$LAB" "play scenarios steps $4" </dev/null

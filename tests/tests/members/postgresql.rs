@@ -1,0 +1,82 @@
+//! PostgreSQL and its etcd on three nodes without Docker, used through the proxy.
+
+use std::fs;
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+use windlass_tests::cluster::program;
+use windlass_tests::lab::{Disk, Lab, LabSpec, Node};
+
+use super::etcd::with_role;
+use super::fixture::{THREE, status_says};
+use super::lifecycle::{self, Setting, System};
+
+const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/lab/postgresql");
+
+/// Each write goes to both systems, and each change restarts both.
+const BOTH: System = System {
+    component: "postgresql",
+    unit: "windlass-patroni",
+    prepare: "sh /root/client.sh prepare",
+    write: "sh /root/client.sh write $1",
+    read: "sh /root/client.sh read",
+    catches_up: lifecycle::PROMPTLY,
+    setting: Setting {
+        file: "cluster.yaml",
+        line: "  etcd: { vars: { heartbeat_ms: {} } }\n  \
+               postgresql: { vars: { settings: { max_files_per_process: {} } } }\n",
+        values: ["300", "310", "320"],
+        in_effect: "sh /root/client.sh setting",
+    },
+};
+
+fn provision(node: &Node) -> Result<()> {
+    let client = node.root().join("root/client.sh");
+    fs::copy(format!("{SCRIPTS}/client.sh"), client)?;
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn lifecycle() -> Result<()> {
+    let (mut lab, cluster) = with_role("postgresql")?;
+    let settings = BOTH.setting.line.replace("{}", BOTH.setting.values[0]);
+    let components = format!("components:\n{settings}");
+    let definition = fs::read_to_string(cluster.checkout().join("cluster.yaml"))?;
+    cluster.write("cluster.yaml", &(definition + &components))?;
+    let database = "engine: postgresql\npassword: notes_db\n";
+    cluster.write("databases/notes.yaml", database)?;
+    cluster.says(&["secret", "make"])?.ended(0);
+    lifecycle::run_provisioned(&mut lab, &cluster, &BOTH, provision)?;
+    status_says(&cluster, "etcd is up on vps1, vps2 and vps3.").map(drop)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn changes_of_members_keep_the_data() -> Result<()> {
+    play("members:{one_node,grown,secret_renewed,one_survivor,shrunk}")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn patroni_recovers_and_switches_over() -> Result<()> {
+    play(
+        "members:{one_node,grown} patroni:{patroni_killed,patroni_hung,primary_stopped,\
+         primary_rebooted,switched_over,settings_changed,standby_far_behind}",
+    )
+}
+
+fn play(steps: &str) -> Result<()> {
+    let lab = Lab::boot(&LabSpec {
+        disk: Disk::Host,
+        ..LabSpec::only(&THREE)
+    })?;
+    let status = Command::new(format!("{SCRIPTS}/run-members.sh"))
+        .arg(lab.number().to_string())
+        .arg(program()?)
+        .arg(env!("CARGO_BIN_EXE_lab"))
+        .arg(steps)
+        .status()?;
+    ensure!(status.success(), "a step failed: {status}");
+    Ok(())
+}
