@@ -2,7 +2,7 @@ name: db-proxy
 description: Two addresses on each node that forward its containers to a healthy Galera member, or to PostgreSQL's primary. `windlass help databases` explains them.
 on: { roles: [swarm, galera, postgresql] }
 after: [base, firewall]
-wants: [galera]
+wants: [galera, postgresql]
 
 vars:
   network: mesh

@@ -50,7 +50,7 @@ pub(crate) struct AppAddArgs {
     /// A path that responds with status 200 while the application is healthy.
     #[arg(long, value_name = "PATH")]
     health: Option<String>,
-    /// Create a database (default: mariadb), and pass it in DATABASE_URL.
+    /// Create a database (default: mariadb), and pass it in DATABASE_URL. `postgres` is a container in the stack; `postgres-cluster` can fail over.
     #[arg(long, value_name = "KIND", num_args = 0..=1, default_missing_value = "mariadb")]
     database: Option<DatabaseChoice>,
     /// Also pass the database's password in this variable.
@@ -91,6 +91,8 @@ enum DatabaseChoice {
     Mariadb,
     #[value(alias = "postgresql")]
     Postgres,
+    #[value(alias = "postgresql-cluster")]
+    PostgresCluster,
 }
 
 #[derive(Debug, Args)]
@@ -163,6 +165,7 @@ fn addition(output: &Output, args: AppAddArgs) -> Result<AppAddition> {
         database: args.database.map(|choice| match choice {
             DatabaseChoice::Mariadb => AppDatabase::MariaDb,
             DatabaseChoice::Postgres => AppDatabase::Postgres,
+            DatabaseChoice::PostgresCluster => AppDatabase::PostgresCluster,
         }),
         source: args.source,
         name: args.name,

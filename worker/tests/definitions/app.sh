@@ -73,6 +73,52 @@ source_example() {
     has sites/www.yaml '[www.example.org]'
 }
 
+in_postgresql() {
+    rm -r cluster/components/galera
+    commit cluster
+    add django:1 --name shop --port 80 --database postgres-cluster
+}
+
+# invalid TEXT FILE LINE...: the check names the file and says this.
+invalid() {
+    printf '%s\n' "${@:3}" 'password: shop_db' >"cluster/databases/${2%:*}"
+    : >last
+    if windlass check; then false; fi
+    said "$1"
+    said "databases/$2"
+    rm "cluster/databases/${2%:*}"
+}
+
+source_in_postgresql() {
+    in_postgresql
+    compose 'x-database: shop' 'postgresql://shop:${shop_db}@db/shop'
+    has databases/shop.yaml 'engine: postgresql'
+    has nodes/vps1.yaml 'swarm, postgresql]'
+    [ ! -e cluster/components/galera ]
+    cp cluster/databases/{shop,wiki}.yaml
+    commit cluster
+    refused 'give --database postgres-cluster' windlass app add wiki:1 --host wiki.example.org --port 80 --database
+    windlass app add blog:1 --host blog.example.org --port 80 --database
+    has nodes/vps1.yaml 'postgresql, galera]'
+}
+
+source_in_postgresql_with_mistakes() {
+    local engine='engine: postgresql'
+    in_postgresql
+    invalid 'Only MariaDB' a.yaml:2 "$engine" 'writer: local'
+    invalid 'needs `engine: postgresql`' a.yaml:1 'extensions: [citext]'
+    invalid 'reserve' a.yaml:2 "$engine" 'users: [{ name: pg_monitor, password: shop_db }]'
+    invalid 'reserved' postgres.yaml "$engine"
+    invalid 'is defined in' a.yaml "$engine" 'name: shop'
+    invalid 'no node runs Galera' a.yaml
+    sed -i /database_engines/d cluster/components/{stacks,container-firewall}/component.yaml
+    invalid 'component update stacks container-firewall' shop.yaml "$engine"
+    sed -i 's/, postgresql//' cluster/nodes/vps1.yaml
+    invalid 'to the `roles`' shop.yaml:1 "$engine"
+    echo '{ "additionalProperties": false, "properties": { "password": {} } }' >cluster/components/databases/kinds/databases.json
+    invalid 'component update databases' shop.yaml:1 "$engine"
+}
+
 source_private_image() {
     printf 'A=hunter3\nB=x$A\nTZ=UTC\n' >settings
     MAIL='hunter$1 "#' REGISTRY_PASSWORD=hunter2 add ghcr.io/acme/shop:1.10 --port 80 --registry-user ci --secret MAIL --generate SECRET_KEY \

@@ -23,6 +23,8 @@ pub(super) struct KindSchema {
     validator: Validator,
     schema: Value,
     names_secrets: bool,
+    /// The component that brings it, if `windlass component update` knows its origin.
+    copy: Option<String>,
 }
 
 impl KindSchema {
@@ -55,10 +57,19 @@ impl KindSchema {
             .with_pattern_options(PatternOptions::regex())
             .build(&schema)
             .map_err(|error| broken(format!("the schema cannot be used: {error}"), 0, 0))?;
+        let component = path
+            .strip_prefix("components/")
+            .and_then(|rest| rest.split('/').next());
+        let copy = component.filter(|name| {
+            snapshot
+                .file(&format!("components/{name}/.origin"))
+                .is_some()
+        });
         Ok(Self {
             validator,
             schema,
             names_secrets,
+            copy: copy.map(str::to_owned),
         })
     }
 
@@ -73,7 +84,7 @@ impl KindSchema {
         if !validator.is_valid(&value) {
             read_kindly(validator, schema, &mut value, &written);
         }
-        let mut findings = violations(validator, schema, &value, &written);
+        let mut findings = violations(validator, schema, &value, &written, self.copy.as_deref());
         if self.names_secrets {
             for secret in secrets(validator, &value, &written) {
                 match secret {

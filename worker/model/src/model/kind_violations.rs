@@ -17,22 +17,29 @@ pub(super) const REFERS_TO: &str = "refers_to";
 const MOST_VIOLATIONS: usize = 20;
 const LONGEST_TEXT: usize = 300;
 
+/// `copy`: the component that brings the schema, if it is a copy of one of ours.
 pub(super) fn violations(
     validator: &Validator,
     schema: &Value,
     value: &Value,
     written: &WrittenValues<'_>,
+    copy: Option<&str>,
 ) -> Vec<Finding> {
     let mut seen = BTreeSet::new();
     validator
         .iter_errors(value)
-        .map(|error| finding(schema, &error, written))
+        .map(|error| finding(schema, &error, written, copy))
         .filter(|finding| seen.insert((finding.at.clone(), finding.message.clone())))
         .take(MOST_VIOLATIONS)
         .collect()
 }
 
-fn finding(schema: &Value, error: &ValidationError<'_>, written: &WrittenValues<'_>) -> Finding {
+fn finding(
+    schema: &Value,
+    error: &ValidationError<'_>,
+    written: &WrittenValues<'_>,
+    copy: Option<&str>,
+) -> Finding {
     let mut pointer = error.instance_path().as_str().to_owned();
     let (above, _) = error
         .schema_path()
@@ -44,11 +51,15 @@ fn finding(schema: &Value, error: &ValidationError<'_>, written: &WrittenValues<
     let message = match error.kind() {
         ValidationErrorKind::Enum { .. } if rules[REFERS_TO].is_string() => {
             let (message, advice) = unknown_name(rules, error.instance());
-            hint = Some(advice);
+            // With `const`, another name is no remedy.
+            hint = hint.filter(|_| !rules["const"].is_null()).or(Some(advice));
             message
         }
         ValidationErrorKind::FalseSchema => forbidden(&pointer),
         ValidationErrorKind::Not { schema } if refuses_all(schema) => forbidden(&pointer),
+        ValidationErrorKind::Not { .. } if hint.is_some() && error.instance().is_string() => {
+            format!("{} is not allowed here", error.instance())
+        }
         ValidationErrorKind::Pattern { .. } if hint.is_some() => {
             format!("{} does not have the right form", error.instance())
         }
@@ -60,7 +71,7 @@ fn finding(schema: &Value, error: &ValidationError<'_>, written: &WrittenValues<
             let key = unexpected.first().map_or("", String::as_str);
             let known = rules["properties"].as_object().into_iter().flatten();
             let known: Vec<&str> = known.map(|(key, _)| key.as_str()).collect();
-            hint = (!known.is_empty()).then(|| yaml::did_you_mean(key, &known));
+            hint = (!known.is_empty()).then(|| unknown_key_hint(key, &known, copy));
             pointer = WrittenValues::below(&pointer, key);
             error.to_string()
         }
@@ -70,6 +81,14 @@ fn finding(schema: &Value, error: &ValidationError<'_>, written: &WrittenValues<
     Finding {
         hint,
         ..finding.at(written.place(&pointer))
+    }
+}
+
+fn unknown_key_hint(key: &str, known: &[&str], copy: Option<&str>) -> String {
+    let hint = yaml::did_you_mean(key, known);
+    match copy.filter(|_| yaml::nearest(key, known.iter().copied()).is_none()) {
+        Some(name) => format!("{hint}. For a newer key, run `windlass component update {name}`"),
+        None => hint,
     }
 }
 

@@ -13,13 +13,13 @@ use super::compose_file::{ComposeFile, list, literal};
 use super::draft::StackDraft;
 use super::folder::{is_credential, read_text};
 use super::image::{self, BuildStage};
-use super::options::AppAddition;
+use super::options::{AppAddition, AppDatabase};
 use super::source::{AppSource, file_name, folder_of, label};
 use super::{import, paths, placement, ports, site, wiring};
 use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::setup::change::{RepoChange, roll_step};
-use crate::setup::yaml_edit::scalar;
+use crate::setup::yaml_edit::{self, scalar};
 use crate::setup::{dns_records, git};
 
 pub fn run(session: &Checkout, files: &BuiltInFiles, args: &AppAddition) -> Result<()> {
@@ -49,24 +49,12 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &AppAddition) -> Resu
     site::write(&mut draft, &mut change, &before, port)?;
     write_registry(&mut draft, &mut change, &before, &compose)?;
 
-    let (mut components, mut roles) = (vec!["stacks".to_owned()], vec!["swarm"]);
-    if write_database(&draft, &mut change, &compose) {
-        components.push("databases".to_owned());
-        roles.push("galera");
-    }
-    draft.notes.extend(placement::add_components(
-        session,
-        files,
-        &mut change,
-        components,
-    )?);
-    for role in roles {
-        draft.notes.extend(placement::give_role(
-            &mut change,
-            &before,
-            role,
-            args.node.as_ref(),
-        )?);
+    let server = write_database(&draft, &mut change, &compose);
+    let added = placement::add_components(session, files, &mut change, components(server))?;
+    draft.notes.extend(added);
+    for role in [Some("swarm"), server].into_iter().flatten() {
+        let given = placement::give_role(&mut change, &before, role, args.node.as_ref())?;
+        draft.notes.extend(given);
     }
     write_stack(&mut draft, &mut change, &before, &compose)?;
     let warnings = warnings(session, &change, &folder)?;
@@ -83,6 +71,16 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &AppAddition) -> Resu
     }
     report(session, &draft, &before, &after);
     Ok(())
+}
+
+/// For a stack whose database is on the nodes with the role `server`.
+fn components(server: Option<&str>) -> Vec<String> {
+    let names: &[&str] = match server {
+        None => &["stacks"],
+        Some("postgresql") => &["stacks", "postgresql-databases"],
+        Some(_) => &["stacks", "galera", "databases"],
+    };
+    names.iter().map(|&name| name.to_owned()).collect()
 }
 
 fn compose_file(draft: &mut StackDraft<'_>, source: AppSource) -> Result<ComposeFile> {
@@ -153,24 +151,36 @@ fn refuse_unmarked_env_file(draft: &StackDraft<'_>, dir: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Returns whether the stack has a database in Galera.
-fn write_database(draft: &StackDraft<'_>, change: &mut RepoChange, compose: &ComposeFile) -> bool {
+/// Returns the role of the server that has the stack's `x-database`.
+fn write_database(
+    draft: &StackDraft<'_>,
+    change: &mut RepoChange,
+    compose: &ComposeFile,
+) -> Option<&'static str> {
     let name = compose.field(&compose.tree, "x-database");
-    let Some(name) = name.as_deref().and_then(label) else {
-        return false;
-    };
+    let name = name.as_deref().and_then(label)?;
     let file = format!("databases/{name}.yaml");
     let secret = match draft.args.database {
         Some(_) => draft.secrets.name_for("db"),
         None => format!("{name}_db").replace('-', "_"),
     };
     if !change.has(&file) {
+        let engine = match draft.args.database {
+            Some(AppDatabase::PostgresCluster) => "engine: postgresql\n",
+            _ => "",
+        };
         change.put(
             &file,
-            format!("password: {secret}   # the name of a secret\n"),
+            format!("{engine}password: {secret}   # the name of a secret\n"),
         );
     }
-    true
+    let engine = yaml_edit::get(&change.text(&file).ok()?, &["engine"]);
+    let is_postgresql = engine.is_some_and(|engine| engine == "postgresql");
+    Some(if is_postgresql {
+        "postgresql"
+    } else {
+        "galera"
+    })
 }
 
 fn write_registry(

@@ -52,21 +52,29 @@ impl<'a> StackDraft<'a> {
             exposed: BTreeMap::new(),
             notes: Vec::new(),
         };
-        draft.set_database(change);
+        draft.set_database(change)?;
         draft.set_variables();
         draft.read_env_file()?;
         Ok(draft)
     }
 
-    fn set_database(&mut self, change: &RepoChange) {
+    fn set_database(&mut self, change: &RepoChange) -> Result<()> {
         let Some(kind) = self.args.database else {
-            return;
+            return Ok(());
         };
         let (mut name, mut secret) = (self.name.clone(), self.secrets.name_for("db"));
         if kind == AppDatabase::Postgres {
             self.generated.push(secret.clone());
         } else if let Ok(text) = change.text(&format!("databases/{name}.yaml")) {
             let field = |key| Some(yaml_edit::get(&text, &[key])?.as_str()?.to_owned());
+            let (defined, option) = match field("engine").as_deref() {
+                Some("postgresql") => (AppDatabase::PostgresCluster, "postgres-cluster"),
+                _ => (AppDatabase::MariaDb, "mariadb"),
+            };
+            ensure!(
+                kind == defined,
+                "databases/{name}.yaml has another engine: give --database {option}, or another --name"
+            );
             (name, secret) = (
                 field("name").unwrap_or(name),
                 field("password").unwrap_or(secret),
@@ -76,10 +84,10 @@ impl<'a> StackDraft<'a> {
                 [&name],
             ));
         }
-        let scheme = if kind == AppDatabase::Postgres {
-            "postgresql"
-        } else {
+        let scheme = if kind == AppDatabase::MariaDb {
             "mysql"
+        } else {
+            "postgresql"
         };
         let url = format!("{scheme}://{name}:${{{secret}}}@db/{name}");
         self.settings.insert("DATABASE_URL".to_owned(), url);
@@ -88,6 +96,7 @@ impl<'a> StackDraft<'a> {
                 .insert(variable.clone(), format!("${{{secret}}}"));
         }
         self.secrets.existing.insert(secret);
+        Ok(())
     }
 
     fn set_variables(&mut self) {

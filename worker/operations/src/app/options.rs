@@ -12,6 +12,8 @@ pub enum AppDatabase {
     MariaDb,
     /// A service of the stack.
     Postgres,
+    /// In the cluster's PostgreSQL.
+    PostgresCluster,
 }
 
 pub struct AppAddition {

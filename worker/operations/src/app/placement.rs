@@ -127,7 +127,12 @@ fn private_network(change: &mut RepoChange, model: &Model, role: &str) -> Result
         );
         return Ok(None);
     };
-    let components = [Some(role), (role == "galera").then_some("db-proxy")];
+    let companion = match role {
+        "galera" => Some("db-proxy"),
+        "postgresql" => Some("etcd"),
+        _ => None,
+    };
+    let components = [Some(role), companion];
     for component in components.into_iter().flatten().filter(|_| network != MESH) {
         let path = ["components", component, "vars", "network"];
         change.edit(CLUSTER, |text| {

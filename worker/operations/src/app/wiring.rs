@@ -116,7 +116,7 @@ pub(super) fn connect(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> 
             compose.path
         );
         match kind {
-            AppDatabase::MariaDb => {
+            AppDatabase::MariaDb | AppDatabase::PostgresCluster => {
                 compose.edit(|text| yaml_edit::set(text, &["x-database"], &scalar(&draft.name)))?
             }
             AppDatabase::Postgres => add_postgres(draft, compose)?,

@@ -55,6 +55,22 @@ fn a_change_that_harms_data_is_named_with_the_edit_that_avoids_it() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+#[test]
+fn a_changed_engine_is_named_at_its_line() {
+    let base = cluster(&["vps1"], "swarm, galera, postgresql");
+    let [implied, mariadb, postgresql] =
+        ["", "engine: mariadb", "engine: postgresql"].map(|line| {
+            base.clone()
+                .with(&[("databases/one.yaml", &format!("password: one\n{line}\n"))])
+        });
+    assert_eq!(warnings(&implied, &mariadb), "");
+    assert_names(
+        &warnings(&implied, &postgresql),
+        &["databases/one.yaml:2", "stays in mariadb"],
+    );
+    assert_names(&warnings(&postgresql, &implied), &["`engine: postgresql`"]);
+}
+
 const UPLOADS: &str = "services: { web: { image: 'wiki:1', volumes: ['a:/a', './uploads:/srv'] } }\nvolumes: { a: {} }\n";
 
 #[test]

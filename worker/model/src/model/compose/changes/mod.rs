@@ -11,6 +11,7 @@ use storage::{Medium, database, medium, place_of};
 use view::{Deployed, StackView, services, stacks};
 
 mod dead_ports;
+mod engines;
 mod first_start;
 mod storage;
 mod storage_text;
@@ -46,6 +47,10 @@ pub fn stack_changes(
     });
     let of_forwards = dead_ports::findings(after, &old, &new);
     of_stacks
+        .chain(
+            engines::findings(before, after)
+                .map(|(file, finding)| finding.at(locate(snapshot, file, &["engine"]))),
+        )
         .chain(of_services)
         .chain(of_forwards)
         .take(MOST_FINDINGS)
