@@ -28,6 +28,7 @@ mod machines;
 mod members;
 mod onboarding;
 mod owner_page;
+mod postgresql;
 mod queue;
 mod real_kernel;
 mod real_kernel_gre;

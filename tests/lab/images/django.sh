@@ -1,13 +1,13 @@
 #!/bin/bash
 # Builds the root file system of an image with the site in django/, for `docker import`, and prints the path of the tar.
-# Python and the MariaDB driver are Debian 12's, the rest is from PyPI. django/notes/release.py lists the releases.
+# Python and the database drivers are Debian 12's, the rest is from PyPI. django/notes/release.py lists the releases.
 set -euo pipefail
 # shellcheck source=tests/lab/images/recipe.sh
 . "$(dirname "$(readlink -f "$0")")/recipe.sh"
 
 mapfile -t sources < <(cd "$here" && find django -type f ! -name '*.pyc' | LC_ALL=C sort)
 begin django "${sources[@]}"
-unpack python3,python3-mysqldb
+unpack python3,python3-mysqldb,python3-psycopg2
 rm -rf "$unpacked"/usr/lib/python3.11/{config-*,sitecustomize.py,lib2to3,pydoc_data,test,distutils} \
     "$unpacked"/usr/lib/python3.11/lib-dynload/_{curses,dbm,sqlite3,test}* "$unpacked"/usr/lib/python3.11/lib-dynload/nis.*
 take /usr/bin/python3 /usr/lib/python3.11 /usr/lib/python3/dist-packages

@@ -1,13 +1,6 @@
 # shellcheck shell=bash
 # What a machine has before Windlass meets it.
 
-# own_service NODE NAME COMMAND: a service that the repository does not manage.
-own_service() {
-    printf '[Service]\nExecStart=%s\nRestart=always\n[Install]\nWantedBy=multi-user.target\n' "$3" \
-        >"$(root_of "$1")/etc/systemd/system/$2.service"
-    on "$1" "systemctl --quiet enable --now $2"
-}
-
 prepare_machine() {
     on "$1" sh <"$STACK/../gre-stand-in.sh"
     echo "nameserver $WORLD" >"$(root_of "$1")/etc/resolv.conf"

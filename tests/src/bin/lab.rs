@@ -70,6 +70,8 @@ enum Verb {
     Stop { node: String },
     /// Boot a node that was killed or stopped.
     Start { node: String },
+    /// Replace a node with an empty machine that has a new host key.
+    Reinstall { node: String },
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -121,6 +123,7 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
         Verb::Kill { node } => on_node(number, &node, |node| node.kill())?,
         Verb::Stop { node } => on_node(number, &node, |node| node.stop())?,
         Verb::Start { node } => on_node(number, &node, |node| node.start())?,
+        Verb::Reinstall { node } => attach(number)?.reinstall(&node)?,
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -5,14 +5,15 @@ from urllib.parse import unquote, urlsplit
 
 SECRET_KEY = os.environ["SECRET_KEY"]
 ALLOWED_HOSTS = os.environ["ALLOWED_HOSTS"].split(",")
-REDIS_URL = os.environ["REDIS_URL"]
+# Without it, notes are only stored.
+REDIS_URL = os.environ.get("REDIS_URL")
 
 _database = urlsplit(os.environ["DATABASE_URL"])
 DATABASES = {
     "default": {
-        "ENGINE": "django.db.backends.mysql",
+        "ENGINE": "django.db.backends." + ("mysql" if _database.scheme == "mysql" else "postgresql"),
         "HOST": _database.hostname,
-        "PORT": _database.port or 3306,
+        "PORT": _database.port or "",
         "NAME": _database.path.removeprefix("/"),
         "USER": _database.username,
         "PASSWORD": unquote(_database.password or ""),
@@ -28,7 +29,7 @@ MEDIA_URL = "/media/"
 TIME_ZONE = "UTC"
 
 SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
-SECURE_SSL_REDIRECT = True
+SECURE_SSL_REDIRECT = "PLAIN_HTTP" not in os.environ
 SECURE_REDIRECT_EXEMPT = ["^health$"]
 
 LOGGING = {

@@ -2,6 +2,7 @@
 
 import time
 
+from django.conf import settings
 from django.db import connection
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from django.urls import path
@@ -16,7 +17,8 @@ def home(_request: HttpRequest) -> HttpResponse:
 
 def health(_request: HttpRequest) -> HttpResponse:
     connection.ensure_connection()
-    jobs.queue().connection.ping()
+    if settings.REDIS_URL:
+        jobs.queue().connection.ping()
     return HttpResponse("ok")
 
 
@@ -24,7 +26,8 @@ def notes(request: HttpRequest) -> HttpResponse:
     if request.method != "POST":
         return JsonResponse(list(Note.objects.order_by("id").values()), safe=False)
     note = Note.objects.create(text=request.POST["text"])
-    jobs.queue().enqueue(jobs.process, note.id)
+    if settings.REDIS_URL:
+        jobs.queue().enqueue(jobs.process, note.id)
     return HttpResponse(str(note.id), status=201)
 
 

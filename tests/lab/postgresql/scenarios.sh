@@ -1,0 +1,23 @@
+# shellcheck shell=bash
+# The steps of each test, as FILE:FUNCTION. WINDLASS_CASES selects some of them, with commas.
+
+steps() {
+    local step cases=${WINDLASS_CASES:-}
+    trap 'diagnose >&2' EXIT
+    for step; do
+        if [[ -z $cases || ,$cases, == *",${step#*:},"* ]]; then play "${step%:*}" "${step#*:}"; fi
+    done
+    trap - EXIT
+    progress passed
+}
+
+three_nodes() {
+    steps site:{defined,first_push,grow} status:{status_shown,stopped_member_alerts_once} databases:password_rotated \
+        faults:{strangers_refused,memory_within_budget,primary_killed,primary_frozen,primary_partitioned,power_cut} \
+        restores:dropped_table
+}
+
+one_node() {
+    steps site:{defined,first_push} databases:{users_and_removal,rotation_rolled_back} \
+        moving:{container_moved,dumps_loaded} databases:engine_change_refused restores:{dead_store,rebuilt}
+}
