@@ -99,10 +99,10 @@ class Store(Node):
         self.script("sandbox", f"set -e{SANDBOX}")
         self.script("bin/systemd-run", f'exec unshare --mount --net --ipc {root}/sandbox "$@"')
 
-    def stage(self, member: Member, what: str, until: str) -> str:
+    def stage(self, member: Member, what: str, until: str, meanwhile: str = "true") -> str:
         """Takes a restore up to its swap, and returns the name of the new database."""
         group = json.loads(self.ok(f"./program plan {shlex.quote(what)} '{until}' ''"))["groups"][0]
         receive, stage = (shlex.quote(group[key][0]["value"]) for key in ("prepare", "run"))
-        self.ok(f"./program send {receive} >sent")
+        self.ok(f"{meanwhile}; ./program send {receive} >sent")
         member.ok(f"./program discard 1; ./program step {receive} 1 <{self.root}/sent; ./program step {stage} 1")
         return member.sql("SELECT datname FROM pg_database WHERE datname ~ '^windlass_restore_'", "postgres")

@@ -81,9 +81,11 @@ class Cluster(unittest.TestCase):
         self.assertIn("no primary is reachable", self.store.fails("./program pull"))
         self.b.sql("SELECT pg_promote(); INSERT INTO orders VALUES (4)")
         self.assertRegex(self.pull(), "logs until .* from b")
-        self.assertEqual(self.orders_at(before, self.b), "1 2")
+        # The planned snapshot expires before it is read.
+        self.store.configure("store", keep={"last": 1, "daily": 2, "weekly": 0, "monthly": 0})
+        self.assertEqual(self.b.sql(ORDERS, self.store.stage(self.b, "shop", before, meanwhile="./program pull")), "1 2")
 
-        self.store.configure("store", base_every=0, keep={"last": 1, "daily": 2, "weekly": 0, "monthly": 0})
+        self.store.configure("store", base_every=0)
         self.assertIn("older than", self.pull())
         self.assertEqual(self.store.ok("./program gaps; ./program list '*'").count(" to "), 1)
         self.assertEqual(self.orders_at(before, self.b), "1 2")

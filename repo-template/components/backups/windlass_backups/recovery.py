@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from . import choice, dumps, sandbox, store, stream
 from .chains import chains
 from .choice import History, Point, Refusal, Request
-from .datasets import ENGINES
+from .datasets import ENGINES, POSTGRESQL
 from .errors import EXPECTED, Failure
 from .restore_plan import Step
 from .store import Snapshot
@@ -100,6 +100,10 @@ def extract_planned(step: Step) -> None:
     snapshot = Snapshot(store.root() / step.snapshot)
     with ExitStack() as held:
         with reading("store"):
+            # One of PostgreSQL's snapshots expires every minute, but the next has its logs too.
+            if snapshot.kind == "postgresql" and step.stop and not snapshot.path.exists():
+                later = (other for other in store.Series(POSTGRESQL).snapshots() if other.time > snapshot.time)
+                snapshot = next((other for other in later if points(other)[0].covers(step.stop)), snapshot)
             if not snapshot.path.exists():
                 raise Failure(f"the snapshot {step.snapshot} has expired meanwhile")
             held.enter_context(holding(snapshot.path))

@@ -41,14 +41,17 @@ def _emulator(machine: str) -> list[str]:
 
 def install(packed: Path, machine: str, root: Path) -> None:
     """Only for the sandbox, whose folder of locales is empty. Each program gets the node's loader and libraries."""
-    commands = root / "commands"
-    commands.mkdir(parents=True)
+    root.mkdir()
     run("tar", "--extract", f"--file={packed}", f"--directory={root}")
     for locale in (root / LOCALES.relative_to("/")).iterdir():
         shutil.move(locale, LOCALES)
     folders = ":".join(sorted({str(library.parent) for library in root.rglob("lib*.so*")}))
     loader = [*_emulator(machine), str(min(root.rglob("ld*.so.*"))), "--library-path", folders]
-    for program in root.glob("usr/**/bin/*"):
-        (commands / program.name).write_text(f'#!/bin/sh\nexec {shlex.join([*loader, str(program)])} "$@"\n')
-        (commands / program.name).chmod(0o700)
-    os.environ.update(PATH=f"{commands}:{os.environ['PATH']}", OPENSSL_CONF=os.devnull, LC_ALL="C")
+    programs = sorted(root.glob("usr/**/bin/*"))
+    # In their places, because pg_dumpall runs the pg_dump beside it.
+    for program in programs:
+        command = [*loader, "--argv0", str(program), str(program.rename(program.with_suffix(".real")))]
+        program.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
+        program.chmod(0o700)
+    path = ":".join([*{str(program.parent) for program in programs}, os.environ["PATH"]])
+    os.environ.update(PATH=path, OPENSSL_CONF=os.devnull, LC_ALL="C")

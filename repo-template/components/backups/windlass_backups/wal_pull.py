@@ -17,7 +17,7 @@ from . import datasets, inventory, pull, store, stream
 from . import wal_plan as plan
 from .connection import UNAVAILABLE, connect
 from .datasets import POSTGRESQL
-from .errors import DiskFull, Failure, ProcessFailure
+from .errors import EXPECTED, DiskFull, Failure, ProcessFailure, Stalled
 from .store import Series, Snapshot
 from .system import Json, lock, publish, remove, require_room, save_json, settings, workspace
 from .units import moment, size, stamp
@@ -75,6 +75,8 @@ def _mark(*, may_repeat: bool = True) -> tuple[str, Mark]:
                 return node, Mark.parse(answer)
         except ProcessFailure as failure:
             failures.append(failure)
+        except Stalled as stall:
+            failures.append(ProcessFailure(f"{node} {stall}", UNAVAILABLE[0]))
     outage = ProcessFailure(f"no primary is reachable: {'; '.join(map(str, failures))}", UNAVAILABLE[0])
     raise next((failure for failure in failures if failure.status not in UNAVAILABLE), outage)
 
@@ -106,7 +108,7 @@ def _receive_logs(primary: str, system: str, missing: list[str]) -> Files:
     for node in _members(primary):
         try:
             received = _receive(node, {"system": system, "logs": missing}, SERIES.partial / "logs")
-        except ProcessFailure:
+        except (ProcessFailure, Stalled):
             if node == primary:
                 raise
             continue
@@ -148,6 +150,10 @@ def _extend(primary: str, mark: Mark) -> None:
             _snapshot(primary, stored.base, mark, _newest())
         except FileNotFoundError:
             (SERIES.path / "damaged").touch()
+        except EXPECTED:
+            # Its manifest may be what is damaged.
+            if not (SERIES.path / "damaged").exists():
+                raise
 
 
 def _renew(primary: str, mark: Mark, after: int) -> Base:
