@@ -35,7 +35,7 @@ def _emulator(machine: str) -> list[str]:
     if machine == os.uname().machine:
         return []
     if not (found := shutil.which(f"qemu-{machine}")):
-        raise Failure(f"the backup is from another processor ({machine}); install the package qemu-user on the store")
+        raise Failure(f"the backup is from another processor ({machine}); the store needs Debian 13's package qemu-user")
     return [found]
 
 

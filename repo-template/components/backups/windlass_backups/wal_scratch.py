@@ -65,7 +65,8 @@ def _replayed(archive: Archive, target: str) -> Iterator[None]:
         try:
             while not _is_ready():
                 if server.poll() is not None:
-                    causes = re.findall(r"(?:ERROR|FATAL|PANIC): +(.*)", _log()) or _log().splitlines()[-1:]
+                    causes = re.findall(r"(?:ERROR|FATAL|PANIC): +(.*)", _log())
+                    causes = causes or [f"the server ended with status {server.returncode}", *_log().splitlines()[-1:]]
                     raise Unreplayable(f"the logs cannot be replayed: {'; '.join(causes[:2])}")
                 time.sleep(0.1)
             yield
