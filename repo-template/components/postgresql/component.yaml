@@ -134,6 +134,7 @@ takeover:
   - { label: existing PostgreSQL server, run: sh other-clusters.sh }
 
 members:
+  elected_by: etcd
   state: /usr/local/sbin/windlass-postgresql state
   bootstrap:
     - &port
@@ -170,9 +171,11 @@ apply:
 
 watch:
   - value: postgresql role
+    summary: true
     alert: false
     command: /usr/local/sbin/windlass-postgresql watch-role
   - value: postgresql lag
+    summary: true
     unit: bytes
     when: members | length > 1
     impact: This standby is over five minutes behind, so a failover to it would be slow.

@@ -19,7 +19,7 @@ pub(crate) struct DrillArgs {
     /// The node to isolate.
     #[arg(required_unless_present = "plan")]
     node: Option<NodeName>,
-    /// List the single points of failure in the definitions, and connect to no node.
+    /// List the single points of failure in the definitions, and change nothing.
     #[arg(long, conflicts_with_all = ["duration", "yes"])]
     plan: bool,
     /// How long the node is isolated, from 20s to 10m.
@@ -53,6 +53,16 @@ pub(super) async fn run(session: &Session<'_>, args: &DrillArgs) -> Result<Exit>
         output.result(&points, || {
             SinglePoint::text(&points, only, &output.layout())
         })?;
+        if !output.is_json() {
+            let values = Box::pin(drill::current_values(session, &model, &components)).await?;
+            let lines: String = values
+                .iter()
+                .map(|text| output.layout().paragraph(text))
+                .collect();
+            if !lines.is_empty() {
+                output.text(&format!("\n{lines}"));
+            }
+        }
         return Ok(Exit::Done);
     };
     let report = Box::pin(drill::run(

@@ -34,6 +34,41 @@ fn fewer_than_three_members_survive_no_failure() {
 }
 
 #[test]
+fn an_elected_service_counts_the_majority_of_its_elector() {
+    let three = ["vps1", "vps2", "vps3"];
+    let cases: [(&str, usize, &str, &[&str]); 6] = [
+        ("vps1", 1, "club", &["warning WL250…mine…only member"]),
+        ("vps1", 3, "club", &["warning WL250…mine…only member"]),
+        (
+            "vps1, vps2",
+            2,
+            "club",
+            &["warning WL250…cannot fail over…both vps1 and vps2…club to three"],
+        ),
+        ("vps1, vps2", 3, "club", &[]),
+        (
+            "vps1, vps2",
+            3,
+            "clib",
+            &["error…component.yaml:5…not in `after`"],
+        ),
+        (
+            "vps1, vps2",
+            3,
+            "base",
+            &["error…component.yaml:5…no majority of its own"],
+        ),
+    ];
+    for (nodes, voters, elector, expected) in cases {
+        let mine = format!(
+            "name: mine\non: {{ nodes: [{nodes}] }}\nafter: [base, club]\nunits: [mined]\nmembers: {{ state: echo none, elected_by: {elector} }}\napply: [{{ restart: mined }}]\n"
+        );
+        let repository = with_members(&three[..voters]).with(&[(MINE, &mine)]);
+        assert_lines(&lines(&repository.render().1), expected, &mine);
+    }
+}
+
+#[test]
 fn only_its_component_interrupts_a_member() {
     let warned = ["warning WL251 components/mine/component.yaml:3 …clubd…club"];
     let cases: [(&str, &[&str]); 6] = [

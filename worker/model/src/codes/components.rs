@@ -64,7 +64,7 @@ super::codes! {
     BROKEN_ORIGIN = "WL243", "a component's .origin cannot be read",
         "`components/NAME/.origin` records the files that a copy began with, as the base for `windlass component update`. Restore it from Git. If you delete it, the update looks for the base in Git's history. No node depends on this file.";
     FEW_MEMBERS = "WL250", "a clustered service that survives no failure",
-        "A component with `members` serves while more than half of them are up. Of two, whichever fails takes the majority with it, so the service is down twice as often as on one machine. Three members survive one failure, five survive two.";
+        "A component with `members` serves while more than half of them are up. Of two, whichever fails takes the majority with it, so the service is down twice as often as on one machine. Three members survive one failure, five survive two. With `members.elected_by`, the majority is that of the electing component, and two members suffice.";
     MEMBER_INTERRUPTED = "WL251", "an action that interrupts another component's clustered service",
         "A roll restarts a member only while a majority stays up without it, and waits until it has rejoined. This protects only the actions of the component with `members`. Another component that restarts or stops the unit may take the whole service down. Put its files into the clustered component, or use that component's variables.";
     UNREACHABLE_PATH = "WL260", "no request can reach a site's path",

@@ -144,6 +144,7 @@ fn watch_entries_keep_their_stored_bytes() {
         advice: Some("uptime".to_owned()),
         quiet: false,
         link: true,
+        summary: false,
     };
     for (application, options, stored) in [
         (None, WatchOptions::default(), "true"),

@@ -31,6 +31,9 @@ pub struct WatchOptions {
     /// `alert: false`.
     pub quiet: bool,
     pub link: bool,
+    // Left out if false, so that releases without it keep their digests.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub summary: bool,
 }
 
 impl WatchOptions {

@@ -12,13 +12,15 @@ use anyhow::Result;
 use jiff::Timestamp;
 use tokio::sync::Mutex;
 use windlass_adapters::node::{SshTarget, SshTargetExt as _};
+use windlass_engine::members::Machines;
 use windlass_engine::plan::rolling_task::TurnConditions;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
-use windlass_render::component::Components;
-use windlass_report::health::HealthTopology;
+use windlass_render::component::{Components, FolderExt as _};
 use windlass_report::health::drill::{DrillReport, SinglePoint};
-use windlass_service::health::HealthCheck;
+use windlass_report::health::{HealthTopology, value_summaries};
+use windlass_report::report::message::Text;
+use windlass_service::health::{HealthCheck, query_nodes};
 use windlass_service::members::Wanted;
 use windlass_service::overview::latest;
 use windlass_service::roll::Probes;
@@ -28,6 +30,41 @@ use super::checkout::Checkout;
 use super::held::rolled_model;
 use super::task::cancel_on_signals;
 use procedure::{DrillConsole, DrillProcedure};
+
+/// What the definitions cannot tell, such as which member is the primary. It connects to the nodes
+/// only if a component has such a value.
+pub async fn current_values(
+    session: &Checkout,
+    model: &Model,
+    components: &Components,
+) -> Result<Vec<Text>> {
+    let reporting: Vec<&str> = components
+        .iter()
+        .filter(|folder| folder.has_summary() && !folder.nodes(model).is_empty())
+        .map(|folder| folder.name().as_str())
+        .collect();
+    if reporting.is_empty() {
+        return Ok(Vec::new());
+    }
+    let (nodes, prober) = (session.nodes(model)?, &session.prober()?);
+    let observed = session.observe(&nodes, model).await;
+    let probes = Probes {
+        nodes: &*nodes,
+        prober,
+    };
+    let (_, readings) = query_nodes(&probes, &Machines::from_model(model), &observed).await;
+    let mut lines = value_summaries(&readings, Timestamp::now());
+    if lines.is_empty() {
+        lines.push(
+            format!(
+                "No node reports the current state of {}.",
+                reporting.join(" or ")
+            )
+            .into(),
+        );
+    }
+    Ok(lines)
+}
 
 pub async fn run(
     session: &Checkout,

@@ -31,10 +31,17 @@ const NOT_SUGGESTED: [&str; 15] = [
     "vpn-server",
     "home-dns",
     "gre",
-    "registry",
+    "etcd",
     WORKER_ROLE,
 ];
-const WITH_QUORUM: [&str; 5] = ["swarm", "galera", "consul", "gluster", "rabbitmq"];
+const WITH_QUORUM: [&str; 6] = [
+    "swarm",
+    "galera",
+    "postgresql",
+    "consul",
+    "gluster",
+    "rabbitmq",
+];
 
 pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
     let mut change = RepoChange::open(session)?;

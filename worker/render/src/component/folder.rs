@@ -119,6 +119,19 @@ impl Folder {
         self.definition.needs_looks() || tasks.any(|task| task.at.is_some() || task.turn)
     }
 
+    /// `members.elected_by`.
+    pub fn elector(&self) -> Option<&At<ComponentName>> {
+        self.keys.of_members()?.elected_by.as_ref()
+    }
+
+    /// Whether an entry of `watch` has `summary`.
+    pub fn has_summary(&self) -> bool {
+        self.tasks
+            .watch
+            .values()
+            .any(|keys| keys.summary == Some(true))
+    }
+
     pub fn has_rolling_tasks(&self) -> bool {
         self.tasks.entries.values().any(|task| task.turn)
     }

@@ -78,6 +78,8 @@ extra_keys! {
         /// Lets `bootstrap` overlap in the same way, if no node has data yet.
         #[schemars(default, transform = description_first)]
         pub(crate) parallel_bootstrap: bool,
+        /// The clustered service in `after` that elects this one's primary. Warnings and drills then count that service's majority.
+        pub(crate) elected_by: Option<At<ComponentName>>,
     }
 }
 

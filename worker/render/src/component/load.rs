@@ -84,6 +84,7 @@ pub fn load(snapshot: &Snapshot) -> (Components, Findings) {
     }
     let ordered = order::ordered(folders, findings.has_errors(), &mut findings);
     findings.extend(validate::secrets_agree(&ordered));
+    findings.extend(validate::electors(&ordered));
     let names = ordered.iter().map(|folder| folder.name().clone()).collect();
     let lists = ordered
         .iter()

@@ -151,6 +151,26 @@ pub(super) fn secrets_agree(folders: &[Arc<Folder>]) -> Findings {
     findings
 }
 
+/// A name in `after` that does not exist has its own finding.
+pub(super) fn electors(folders: &[Arc<Folder>]) -> Findings {
+    let findings = folders.iter().filter_map(|folder| {
+        let name = folder.elector()?;
+        let elector = folders.iter().find(|other| *other.name() == name.value);
+        let problem = if !folder.definition.after.contains(name) {
+            "is not in `after`"
+        } else if elector?.definition.members.is_none() || elector?.elector().is_some() {
+            "has no majority of its own"
+        } else {
+            return None;
+        };
+        let finding = Finding::error(codes::BAD_COMPONENT_VALUE, format!("`{name}` {problem}"))
+            .at(folder.place(name))
+            .in_component(folder.name());
+        Some(finding.hint("name a component of `after` that has `members` without `elected_by`"))
+    });
+    findings.collect()
+}
+
 struct View<'a> {
     folder: &'a Folder,
     findings: Findings,

@@ -23,6 +23,9 @@ extra_keys! {
         /// With `value`: the unit. `boolean` is 0 or 1; `timestamp` is Unix time, shown as an age.
         /// Default: `count`.
         pub(crate) unit: Option<ValueUnit> => not_null,
+        /// With `value`: also shows it in the short `windlass status`, in `drill --plan` and in the
+        /// component's alerts. Notifications then quote it, even if it is text.
+        pub(crate) summary: Option<bool> => not_null,
         /// With `command`: a sentence (template) for the alert about the effect of a failure.
         impact: Option<At<String>> => not_null,
         /// With `command`: the command (template) that the alert suggests. Default: showing the log of
@@ -79,6 +82,11 @@ impl WatchKeys {
                 "unit",
                 "needs `value`",
                 "name the value; systemd units belong in `units`",
+            ),
+            _ if self.summary.is_some() && self.value.is_none() => (
+                "summary",
+                "needs `value`",
+                "name the value, or remove the key",
             ),
             _ if self.link == Some(true) && !is_over_nodes => (
                 "link",

@@ -212,6 +212,7 @@ impl<'a> Gates<'a> {
             advice: texts.remove("advice"),
             quiet: keys.alert == Some(false),
             link: keys.link == Some(true),
+            summary: keys.summary == Some(true),
         };
         Ok(WatchView {
             application,

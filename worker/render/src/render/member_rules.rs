@@ -17,7 +17,7 @@ pub(super) fn at_risk(inputs: &Inputs<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     let folders = inputs.components.iter();
     for clustered in folders.filter(|folder| folder.definition.members.is_some()) {
-        findings.extend(too_few(inputs.model, clustered));
+        findings.extend(too_few(inputs, clustered));
         for other in inputs.components.iter() {
             let mut members = clustered.members(inputs.model);
             if other.name() != clustered.name()
@@ -30,9 +30,24 @@ pub(super) fn at_risk(inputs: &Inputs<'_>) -> Vec<Finding> {
     findings
 }
 
-fn too_few(model: &Model, folder: &Folder) -> Option<Finding> {
-    let name = folder.name();
+fn too_few(inputs: &Inputs<'_>, folder: &Folder) -> Option<Finding> {
+    let (model, name) = (inputs.model, folder.name());
+    // One warning is enough, about the service that applications use.
+    let elects_another = inputs.components.iter().any(|other| {
+        other
+            .elector()
+            .is_some_and(|elector| elector.value == *name)
+            && other.members(model).next().is_some()
+    });
+    if elects_another {
+        return None;
+    }
     let members: Vec<_> = folder.members(model).collect();
+    if let (Some(elector), [_, .., (_, last)]) = (folder.elector(), members.as_slice()) {
+        let elector = inputs.components.get(elector.as_str())?;
+        return too_few_voters(model, folder, elector)
+            .map(|finding| finding.at(membership(model, folder, last)));
+    }
     let (message, node) = match members.as_slice() {
         // With a single machine nobody expects more.
         [(only, node)] if model.nodes.len() > 1 => (
@@ -50,6 +65,27 @@ fn too_few(model: &Model, folder: &Folder) -> Option<Finding> {
     let finding = Finding::warning(codes::FEW_MEMBERS, message).at(membership(model, folder, node));
     let hint = format!("give {name} to three nodes or more: then one may fail");
     Some(finding.in_component(name).hint(hint))
+}
+
+fn too_few_voters(model: &Model, folder: &Folder, elector: &Folder) -> Option<Finding> {
+    let (name, voters) = (folder.name(), elector.nodes(model));
+    let elector = elector.name();
+    let need = match voters.as_slice() {
+        [] => "is on no node".to_owned(),
+        [only] => format!("runs only on {only}"),
+        [first, second] => format!("needs both {first} and {second}"),
+        _ => return None,
+    };
+    let message = format!(
+        "{name} keeps a copy of its data, but cannot fail over: {elector} elects its primary, and {need}"
+    );
+    let hint =
+        format!("give {elector} to three nodes: then one may fail. The third does not need {name}");
+    Some(
+        Finding::warning(codes::FEW_MEMBERS, message)
+            .in_component(name)
+            .hint(hint),
+    )
 }
 
 /// The line that makes the node a member.

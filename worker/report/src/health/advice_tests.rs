@@ -25,7 +25,7 @@ use crate::report::site_health::SiteAnswer;
 use crate::report::status::{ClusterFacts, RolledBy};
 use crate::report::terminal::Layout;
 
-fn standing(name: &str) -> Standing {
+pub(super) fn standing(name: &str) -> Standing {
     Standing {
         component: name.parse().unwrap(),
         machines: Vec::new(),
@@ -40,7 +40,7 @@ fn standing(name: &str) -> Standing {
 }
 
 /// vps1 has the components in this order, and has deferred those without members.
-fn facts(standings: Vec<Standing>) -> HealthFacts {
+pub(super) fn facts(standings: Vec<Standing>) -> HealthFacts {
     let held = standings
         .iter()
         .map(|it| component(it.component.as_str(), &[]));
@@ -169,7 +169,7 @@ fn the_only_member_is_started_with_a_command() {
     }
 }
 
-fn subjects(facts: &HealthFacts) -> Vec<String> {
+pub(super) fn subjects(facts: &HealthFacts) -> Vec<String> {
     let alerts = HealthReport::of(facts).into_alerts();
     alerts.into_iter().map(|alert| alert.key.subject).collect()
 }
@@ -249,7 +249,7 @@ fn a_home_lab_that_reaches_no_public_node_may_be_offline_itself() {
     }
 }
 
-fn member(name: &str, is_in: bool) -> MachineStanding {
+pub(super) fn member(name: &str, is_in: bool) -> MachineStanding {
     MachineStanding {
         node: node(name),
         is_in,
@@ -257,7 +257,7 @@ fn member(name: &str, is_in: bool) -> MachineStanding {
     }
 }
 
-fn only_alert(facts: &HealthFacts) -> Alert {
+pub(super) fn only_alert(facts: &HealthFacts) -> Alert {
     let mut alerts = HealthReport::of(facts).into_alerts();
     assert_eq!(alerts.len(), 1, "{alerts:?}");
     alerts.remove(0)
@@ -304,7 +304,7 @@ fn only_a_new_member_that_nothing_holds_up_is_progress() {
     }
 }
 
-fn application(name: &str, on: &str, exit: i32, line: &str) -> WatchReading {
+pub(super) fn application(name: &str, on: &str, exit: i32, line: &str) -> WatchReading {
     let view = WatchView {
         application: Some(name.to_owned()),
         ..WatchView::default()

@@ -7,12 +7,14 @@ use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::{DefinedExt as _, DefinedNodeExt as _};
 use windlass_model::reason::ProbeFailure;
 
+use super::databases;
 use super::facts::HealthFacts;
 use super::item::HealthItem::{
     self, Disk, Link, Node, Service, Site, Turn, Unit, Vitals, Watch, Zone,
 };
 use super::sites::{SiteStatus, servers, split_url};
 use super::state::HealthState;
+use super::watch::WatchReading;
 use super::zones::ZoneStatus;
 
 /// Components could depend on each other in ways that make a circle of causes.
@@ -96,25 +98,14 @@ impl<'a> FaultGraph<'a> {
             Unit(node, unit) => {
                 let first = self.unit(node, |component| *component == unit.component);
                 self.machine(node)
-                    .or_else(|| self.service(&unit.component, node))
+                    .or_else(|| self.service(&unit.component, node, |_| true))
                     .or_else(|| first.filter(|first| first.id() != fault.id()))
             }
             Link(link) => link.peer.iter().chain([&link.node]).find_map(|end| {
                 self.unit(end, |component| *component == link.component)
                     .or_else(|| self.find(|it| matches!(it, Turn(node) if node == end)))
             }),
-            Watch(reading) => {
-                let (node, component) = (&reading.node, &reading.component);
-                self.machine(node)
-                    .or_else(|| self.service(component, node))
-                    .or_else(|| {
-                        self.unit(node, |other| {
-                            self.facts.topology.relies_on(component, other)
-                        })
-                    })
-                    .or_else(|| self.network(node))
-                    .or_else(|| self.network_of_members(component))
-            }
+            Watch(reading) => self.cause_of_watch(reading),
             Service(standing) => self.cause_of_service(standing),
             Zone(zone) => on_all(&zone.failing(), |node| {
                 self.machine(node)
@@ -131,6 +122,28 @@ impl<'a> FaultGraph<'a> {
             }),
             Site(site) => self.cause_of_site(site),
         }
+    }
+
+    fn cause_of_watch(&self, reading: &WatchReading) -> Cause<'a> {
+        let (node, component) = (&reading.node, &reading.component);
+        let topology = &self.facts.topology;
+        let application = reading.application.as_ref();
+        let database =
+            application.and_then(|(name, _)| databases::service_of(&topology.model, name));
+        // The component of all stacks follows every database service, but a stack uses only one.
+        let is_used = |other: &ComponentName| {
+            !databases::is_service(other.as_str())
+                || database.is_none_or(|used| used == other.as_str())
+        };
+        self.machine(node)
+            .or_else(|| self.service(component, node, is_used))
+            .or_else(|| {
+                self.unit(node, |other| {
+                    is_used(other) && topology.relies_on(component, other)
+                })
+            })
+            .or_else(|| self.network(node))
+            .or_else(|| self.network_of_members(component))
     }
 
     /// A fault of the whole machine.
@@ -186,10 +199,18 @@ impl<'a> FaultGraph<'a> {
     }
 
     /// The clustered service that the component is, or one that it lacks on this node.
-    fn service(&self, component: &ComponentName, node: &NodeName) -> Cause<'a> {
-        self.find(|fault| {
-            matches!(fault, Service(standing) if self.lacks(component, node, standing)
-                || (standing.component == *component && !standing.machines.is_empty()))
+    fn service(
+        &self,
+        component: &ComponentName,
+        node: &NodeName,
+        is_used: impl Fn(&ComponentName) -> bool,
+    ) -> Cause<'a> {
+        self.find(|fault| match fault {
+            Service(standing) if standing.component == *component => !standing.machines.is_empty(),
+            Service(standing) => {
+                is_used(&standing.component) && self.lacks(component, node, standing)
+            }
+            _ => false,
         })
     }
 
@@ -232,7 +253,7 @@ impl<'a> FaultGraph<'a> {
                 })
             });
         }
-        let backend = self.backend(site);
+        let backend = self.backend(site).or_else(|| self.database(site));
         let causes = site.failing().into_iter().map(|(edge, seen)| {
             let at_edge = self
                 .machine(edge)
@@ -247,6 +268,17 @@ impl<'a> FaultGraph<'a> {
         });
         let causes: Vec<_> = causes.collect::<Option<_>>()?;
         backend.or_else(|| causes.first().copied())
+    }
+
+    /// The outage of the site's database, which its containers' health checks may not notice.
+    fn database(&self, status: &SiteStatus) -> Cause<'a> {
+        let model = &self.facts.topology.model;
+        let site = model.sites.get(status.site.as_ref()?)?;
+        let service = databases::service_of(model, site.further().stack.as_deref()?)?;
+        self.find(|fault| match fault {
+            Service(standing) => standing.component.as_str() == service && standing.is_down(),
+            _ => false,
+        })
     }
 
     /// Why none of the site's instances serves.

@@ -15,6 +15,7 @@ use super::item::HealthItem::{
 use super::sentences::{self, SharedFault};
 use super::sites::SiteStatus;
 use super::state::HealthState;
+use super::summary::value_summaries;
 use super::watch::WatchReading;
 use crate::report::alert::{Alert, AlertKey, AlertKind};
 use crate::report::members;
@@ -211,6 +212,7 @@ impl<'a> Group<'a> {
         if let more @ 1.. = (others.len() + effects.len()).saturating_sub(MOST_NAMED) {
             message.about.push(format!("And {more} more.").into());
         }
+        message.about.extend(self.summaries(facts));
         if !facts.sites.is_empty() && facts.sites.iter().all(|it| it.state == HealthState::Up) {
             message.about.push("All sites are up.".into());
         }
@@ -239,6 +241,24 @@ impl<'a> Group<'a> {
             nodes,
             recoveries,
         })
+    }
+
+    /// Of the components that have a fault here.
+    fn summaries(&self, facts: &HealthFacts) -> Vec<Text> {
+        let affected: BTreeSet<_> = self
+            .faults()
+            .filter_map(|fault| match fault {
+                Service(standing) => Some(&standing.component),
+                Unit(_, unit) => Some(&unit.component),
+                Link(reading) | Watch(reading) => Some(&reading.component),
+                _ => None,
+            })
+            .collect();
+        let readings = facts
+            .watches
+            .iter()
+            .filter(|reading| affected.contains(&reading.component));
+        value_summaries(readings, facts.now.timestamp())
     }
 
     fn progress(&self, facts: &HealthFacts) -> Option<Message> {

@@ -2,6 +2,7 @@
 
 use super::facts::HealthFacts;
 use super::grid::HealthGrid;
+use super::summary::value_summaries;
 use crate::report::applications::ApplicationTable;
 use crate::report::members;
 use crate::report::message::Text;
@@ -50,6 +51,15 @@ impl StatusTables<'_> {
         let mut blocks = vec![layout.table(head, &rows)];
         if !self.applications.is_empty() {
             blocks.push(self.application_table(layout));
+        }
+        let summaries = value_summaries(&self.health.watches, self.health.now.timestamp());
+        if !summaries.is_empty() {
+            blocks.push(
+                summaries
+                    .iter()
+                    .map(|text| layout.paragraph(text))
+                    .collect(),
+            );
         }
         let warnings = self.grid.warnings();
         if warnings.rows().next().is_some() {

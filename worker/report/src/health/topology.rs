@@ -25,6 +25,8 @@ pub struct HealthTopology {
     pub published: PublishedHosts,
     /// Of the components that have something to monitor.
     pub(super) placement: BTreeMap<ComponentName, Vec<NodeName>>,
+    /// Clustered services that need the majority of another, and none of their own.
+    pub(super) elected: BTreeSet<ComponentName>,
     /// Pairs of a component and one that it depends on.
     dependencies: BTreeSet<(ComponentName, ComponentName)>,
 }
@@ -60,6 +62,11 @@ impl HealthTopology {
             model,
             logins,
             placement,
+            elected: components
+                .iter()
+                .filter(|folder| folder.elector().is_some())
+                .map(|folder| folder.name().clone())
+                .collect(),
             dependencies,
         }
     }

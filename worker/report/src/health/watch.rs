@@ -31,7 +31,7 @@ pub struct WatchReading {
     pub(super) state: HealthState,
     /// A command's output, which no notification quotes.
     pub(super) seen: String,
-    value: String,
+    pub(super) value: String,
     pub(super) remark: String,
 }
 

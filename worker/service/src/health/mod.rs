@@ -10,5 +10,6 @@ mod visitor_prober;
 mod visitors;
 
 pub use check::HealthCheck;
+pub use nodes::query as query_nodes;
 pub use visitor_prober::VisitorProber;
 pub use visitors::probe as probe_visitors;

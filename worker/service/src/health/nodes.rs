@@ -23,7 +23,7 @@ const VITALS_SECONDS: u32 = 20;
 
 type Vitals = Result<NodeVitals, String>;
 
-pub(super) async fn query(
+pub async fn query(
     probes: &Probes<'_, Nodes, NetProber>,
     machines: &Machines,
     observed: &Observed,

@@ -11,10 +11,11 @@ use windlass_model::model::{
     Defined, DefinedExt as _, DefinedForwardExt as _, DefinedNodeExt as _, Model, Site, Zone,
     edge_networks, zone_of,
 };
-use windlass_render::component::{Components, FolderExt as _};
+use windlass_render::component::{Components, Folder, FolderExt as _};
 
 use super::floating;
 use super::subject::DrillSubject;
+use crate::health::databases;
 use crate::report::message::Text;
 use crate::report::terminal::Layout;
 
@@ -22,7 +23,6 @@ use crate::report::terminal::Layout;
 const INTERCONNECT: &str = "interconnect";
 const VPN_SERVER: &str = "vpn-server";
 const SWARM: &str = "swarm";
-const DATABASE: &str = "galera";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -53,7 +53,10 @@ impl SinglePoint {
         let loss = NodeLoss::new(model, node);
         let mut found = Vec::new();
         for (name, site) in &model.sites {
-            found.push((DrillSubject::Site(name.to_string()), loss.site(site)));
+            found.push((
+                DrillSubject::Site(name.to_string()),
+                loss.site(site, components),
+            ));
         }
         for (name, zone) in &model.zones {
             found.push((
@@ -75,19 +78,11 @@ impl SinglePoint {
         for (name, stack) in stacks(model) {
             found.push((
                 DrillSubject::Application(name.to_owned()),
-                loss.stack(stack),
+                loss.stack((name, stack), components),
             ));
         }
         for folder in components.iter() {
-            let is_clustered = folder.definition.members.is_some();
-            let nodes = folder.nodes(model);
-            let nodes = Vec::from_iter(&nodes);
-            let reason = if is_clustered && loss.breaks_quorum(&nodes) {
-                Some(SoleDependency::Quorum)
-            } else {
-                loss.takes(&nodes)
-                    .filter(|_| is_clustered || !folder.is_on_all(model))
-            };
+            let reason = loss.service(folder, components);
             found.push((DrillSubject::Service(folder.name().to_string()), reason));
         }
         for (name, other) in model.in_order().filter(|(name, _)| *name != node) {
@@ -222,12 +217,33 @@ impl<'a> NodeLoss<'a> {
         (are_lost && !nodes.is_empty()).then_some(SoleDependency::Tunnel)
     }
 
-    fn site(&self, site: &Defined<Site>) -> Option<SoleDependency> {
+    fn service(&self, folder: &Folder, components: &Components) -> Option<SoleDependency> {
+        let nodes = folder.nodes(self.model);
+        let lost = self.takes(&Vec::from_iter(&nodes));
+        if folder.definition.members.is_none() || nodes.is_empty() {
+            return lost.filter(|_| !folder.is_on_all(self.model));
+        }
+        let elector = folder
+            .elector()
+            .and_then(|name| components.get(name.as_str()));
+        match elector {
+            Some(elector) => lost.or_else(|| {
+                let voters = elector.nodes(self.model);
+                let voters = Vec::from_iter(&voters);
+                let cannot_elect = self.breaks_quorum(&voters) || self.takes(&voters).is_some();
+                cannot_elect.then_some(SoleDependency::Quorum)
+            }),
+            None if self.breaks_quorum(&Vec::from_iter(&nodes)) => Some(SoleDependency::Quorum),
+            None => lost,
+        }
+    }
+
+    fn site(&self, site: &Defined<Site>, components: &Components) -> Option<SoleDependency> {
         let model = self.model;
         let stack = stacks(model).find(|(name, _)| site.further().stack.as_deref() == Some(*name));
         let edges = with_role(model, model.cluster.edge.role.as_str());
         self.takes(&model.instances(site))
-            .or_else(|| self.stack(stack?.1))
+            .or_else(|| self.stack(stack?, components))
             .or_else(|| self.takes(&edges).and(Some(SoleDependency::Edge)))
             .or_else(|| {
                 site.names()
@@ -245,7 +261,11 @@ impl<'a> NodeLoss<'a> {
     }
 
     /// A stack needs each service that runs all the time, and its database.
-    fn stack(&self, stack: &Value) -> Option<SoleDependency> {
+    fn stack(
+        &self,
+        (name, stack): (&str, &Value),
+        components: &Components,
+    ) -> Option<SoleDependency> {
         let pinned = stack["services"]
             .as_object()?
             .values()
@@ -254,10 +274,11 @@ impl<'a> NodeLoss<'a> {
                 let nodes: Vec<NodeName> = serde_json::from_value(service["nodes"].clone()).ok()?;
                 self.takes(&Vec::from_iter(&nodes))
             });
-        let members = with_role(self.model, DATABASE);
-        let loses_database = stack["database"].is_string()
-            && (self.takes(&members).is_some() || self.breaks_quorum(&members));
-        pinned.or_else(|| loses_database.then_some(SoleDependency::Database))
+        pinned.or_else(|| {
+            let database = components.get(databases::service_of(self.model, name)?)?;
+            self.service(database, components)
+                .and(Some(SoleDependency::Database))
+        })
     }
 }
 

@@ -29,7 +29,9 @@ impl DrillRefusal {
     /// `rolled`: what the nodes run. The policy is the checkout's, as its changes leave no trace there.
     pub fn all(facts: &HealthFacts, rolled: &Model, node: &NodeName) -> Vec<Self> {
         let model = &*facts.topology.model;
-        let mut all = Self::of_quorum(rolled, &model.cluster.policy, &facts.standings, node);
+        let mut voting = facts.standings.clone();
+        voting.retain(|service| !facts.topology.elected.contains(&service.component));
+        let mut all = Self::of_quorum(rolled, &model.cluster.policy, &voting, node);
         if model.nodes.get(node).is_some_and(|it| it.is_retired())
             || facts
                 .observed

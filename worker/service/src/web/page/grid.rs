@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use windlass_model::ids::NodeName;
 use windlass_report::health::{
-    AvailabilitySlot, GridCell, HealthState, SiteStatus, rounded_duration,
+    AvailabilitySlot, GridCell, HealthState, SiteStatus, rounded_duration, value_summaries,
 };
 use windlass_report::report::applications::{ApplicationHealth, ApplicationState};
 use windlass_report::report::escape::clean;
@@ -49,6 +49,17 @@ pub(super) fn groups(view: &PageView, nodes: &[&NodeName]) -> Vec<Value> {
             json!({ "title": title, "rows": Vec::from_iter(rows) })
         });
     groups.collect()
+}
+
+/// Empty unless the last health check is current.
+pub(super) fn summaries(view: &PageView) -> Vec<Text> {
+    let known = view.known();
+    match &known.details.health {
+        Some(health) if known.fresh_nodes().is_some() && !health.is_stale(&known.now) => {
+            value_summaries(&health.facts.watches, known.now.timestamp())
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// The worst first. Nodes on which an application is in the same state share a line.

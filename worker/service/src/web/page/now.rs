@@ -147,6 +147,11 @@ fn main(view: &PageView, hold: Option<String>, warnings: &[String]) -> anyhow::R
         }
         _ => {}
     }
+    if first.mark == StateMark::Ok {
+        for summary in grid::summaries(view) {
+            top.add(&sentence(&summary));
+        }
+    }
     add_deeds(view, &mut top, hold);
     let is_back = first.alert.is_none() && !known.is_busy() && known.taken_back().is_some();
     if is_back {
