@@ -4,6 +4,7 @@ mod fixture;
 mod load;
 mod mirror;
 mod packages;
+mod postgresql;
 mod release;
 mod schedule;
 mod turns;

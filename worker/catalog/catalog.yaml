@@ -30,6 +30,7 @@ needs:
   consul-dns: [consul]
   databases: [db-proxy]
   dnssec: [bind-primary]
+  postgresql: [postgresql-databases]
 
 # `update` of one of these also updates the others that the repository has.
 together:
@@ -303,3 +304,8 @@ fixes:
     kind: other
     problem: health checks between idle nodes use much of a small server's traffic allowance
     action: If you have set haproxy's `check_interval`, set `standby_interval` too.
+  - id: upgrades-postgresql
+    components: [upgrades]
+    after: "0.3.0"
+    kind: other
+    problem: upgrades neither stop the component postgresql first, nor protect its major version and sort orders

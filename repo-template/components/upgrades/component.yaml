@@ -7,7 +7,7 @@ vars:
   at: Sun 04:00
   reboot: true
   overdue: 14d
-  stop_first: [haproxy.service, docker.socket, docker.service, mariadb.service]
+  stop_first: [haproxy.service, docker.socket, docker.service, windlass-patroni.service, windlass-etcd.service, mariadb.service]
 
 var_types:
   at:
@@ -23,6 +23,7 @@ var_types:
 files:
   - { path: /usr/local/sbin/windlass-upgrade, source: windlass-upgrade, mode: "0755" }
   - { path: /usr/local/lib/windlass-upgrade/pending.sh, source: pending.sh }
+  - { path: /usr/local/lib/windlass-upgrade/postgresql.sh, source: postgresql.sh }
   - { path: /usr/local/lib/windlass-upgrade/release.sh, source: release.sh }
   - { path: /usr/local/lib/windlass-upgrade/services.sh, source: services.sh }
   - path: /etc/windlass/upgrades.conf
@@ -94,6 +95,7 @@ tasks:
     description: Upgrades from Debian 12 to Debian 13, one node at a time.
     args:
       to: { choice: [trixie], required: true, description: The code name of the new release. }
+      will_reindex: { type: boolean, default: false, description: Accepts that the sort order of PostgreSQL databases may change. }
     run: windlass-upgrade release bookworm "$to"
     turn: true
     confirm: A release upgrade cannot be undone. Read `windlass help node-upgrades` and verify your backups first.

@@ -24,6 +24,7 @@ switch_sources() { # FROM TO
     local files
     files=$(find /etc/apt/sources.list* -xtype f \( -name '*.list' -o -name '*.sources' \))
     tar -chPf "$state/sources.tar" --files-from=- <<<"$files"
+    save_old_sources "$1" <<<"$files"
     xargs -r -d '\n' sed -i --follow-symlinks -E \
         "/^\\s*(deb|Suites:)/I { :next; s/(\\s)$1(\\s|-|\$)/\\1$2\\2/; t next }" <<<"$files"
 }
@@ -36,6 +37,7 @@ download_release() {
     grep -q '^Inst base-files ' <<<"$plan" || { echo "apt's sources do not offer the new release" && return 1; }
     lost=$(awk '$1 == "Remv" { print $2 }' <<<"$plan" | with_running_service | xargs)
     [ -z "$lost" ] || { echo "the upgrade would remove running services: $lost" && return 1; }
+    sort_orders_stay "$plan" || return
     apt_get --download-only full-upgrade "$@"
 }
 
@@ -78,6 +80,7 @@ upgrade_release() { # FROM TO
     stop_services
     apt_get full-upgrade "${further[@]}"
     if grep -qsx mariadb.service "$state/stopped"; then upgrade_mariadb; fi
+    keep_postgresql_updated "$1"
     apt-get clean || true
     rm "$unfinished"
     request_reboot "upgraded to $(codename)"

@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # part of windlass-upgrade
 # Takes the node's services down and up in an order that fails no request. apt would restart them in any order, and a
-# shutdown stops them together with the mesh. Docker and MariaDB drain themselves when they stop.
+# shutdown stops them together with the mesh. Docker and MariaDB drain themselves when they stop, and PostgreSQL
+# switches over.
 
 # Clients try another edge when they are refused, but not when a connection that the kernel has accepted is reset.
 refuse_visitors() { # -I or -D

@@ -103,7 +103,7 @@ pub fn until(what: &str, condition: impl FnMut() -> bool) -> Result<()> {
 pub fn explained(lab: &Lab, result: Result<()>) -> Result<()> {
     if result.is_err() {
         let script = "hostname; cd /var/lib/windlass/rolling/run; tail -n 50 phase log; systemctl list-jobs; \
-                      journalctl -n 40 -u 'windlass*' -u haproxy; journalctl -n 60 -u mariadb; true";
+                      journalctl -n 100 -u 'windlass*' -u haproxy; journalctl -n 60 -u mariadb; true";
         for node in lab.nodes() {
             println!("{}", node.sh(script).unwrap_or_default());
         }

@@ -16,7 +16,8 @@ use super::mirror::Mirror;
 const VERSIONS: &str =
     ". /etc/os-release; echo $VERSION_ID $(mariadb -NBe 'SELECT VERSION()' | cut -d . -f 1,2)";
 
-fn galera(lab: &Lab) -> Result<Cluster> {
+/// Each node gets its role. `components` is the value of that key in cluster.yaml.
+pub(super) fn meshed(lab: &Lab, roles: [&str; 3], components: &str) -> Result<Cluster> {
     let mut cluster = bare(
         lab,
         &[
@@ -38,13 +39,10 @@ fn galera(lab: &Lab) -> Result<Cluster> {
     ] {
         cluster.replace("cluster.yaml", from, to)?;
     }
-    cluster.append(
-        "cluster.yaml",
-        "components: { galera: { vars: { memory: 32M } } }\n",
-    )?;
-    for (host, name) in (1..).zip(THREE) {
+    cluster.append("cluster.yaml", &format!("components: {components}\n"))?;
+    for ((host, name), role) in (1..).zip(THREE).zip(roles) {
         let file = format!("nodes/{name}.yaml");
-        cluster.replace(&file, "roles: [", "roles: [wireguard, galera, ")?;
+        cluster.replace(&file, "roles: [", &format!("roles: [wireguard, {role}, "))?;
         cluster.replace(
             &file,
             "addresses: { ",
@@ -52,6 +50,11 @@ fn galera(lab: &Lab) -> Result<Cluster> {
         )?;
     }
     add_upgrades(&cluster)?;
+    Ok(cluster)
+}
+
+fn galera(lab: &Lab) -> Result<Cluster> {
+    let cluster = meshed(lab, ["galera"; 3], "{ galera: { vars: { memory: 32M } } }")?;
     says(&cluster, "component add db-proxy", 0, &[])?;
     says(&cluster, "secret make", 0, &[])?;
     roll(&cluster)?;
