@@ -36,7 +36,7 @@ var_types:
 secrets: [{ name: backups, make: ssh, each: node }]
 
 offers:
-  database_engines: [{ engine: mariadb }, { engine: postgresql }]
+  supported_engines: [{ engine: mariadb }, { engine: postgresql }]
   binary_logs: [{ when: &galera '"galera" in node.roles', purpose: backups }]
   backup_folders: [{ each: folder in vars.folders, name: "{{ folder.key }}", path: "{{ folder.value }}" }]
   backup_exclusions: [{ each: pattern in vars.exclude, pattern: "{{ pattern }}" }]
