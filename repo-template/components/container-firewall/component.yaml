@@ -20,7 +20,7 @@ var_types:
     list: network
 
 offers:
-  database_engines: [{ engine: mariadb }, { engine: postgresql }]
+  supported_engines: [{ engine: mariadb }, { engine: postgresql }]
   shows:
     - what: container firewall
       value: (closes the nodes' ports, other stacks' published ports, private networks and the metadata service to containers)

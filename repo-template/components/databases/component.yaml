@@ -16,7 +16,7 @@ var_types:
 secrets: [databases.*]
 
 offers:
-  database_engines: [{ engine: mariadb }]
+  supported_engines: [{ engine: mariadb }]
   shows:
     - each: database in definitions.databases
       when: &in_galera '"galera" in node.roles and database.value.engine | default(value="mariadb") == "mariadb"'

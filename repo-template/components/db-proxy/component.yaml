@@ -24,7 +24,7 @@ offers:
     - { writer: one, address: 198.19.33.1 }
     - { writer: local, address: 198.19.33.2 }
   postgresql_hosts: [{ address: 198.19.33.1 }]
-  database_engines: [{ engine: mariadb }, { engine: postgresql }]
+  supported_engines: [{ engine: mariadb }, { engine: postgresql }]
 
 packages: [haproxy, iproute2, iptables, python3, socat]
 units: [windlass-db-proxy, windlass-db-health]

@@ -16,7 +16,7 @@ var_types:
 secrets: [databases.*]
 
 offers:
-  database_engines: [{ engine: postgresql }]
+  supported_engines: [{ engine: postgresql }]
   shows:
     - each: database in definitions.databases
       when: &in_postgresql database.value.engine | default(value="") == "postgresql"

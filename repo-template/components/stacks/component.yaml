@@ -41,7 +41,7 @@ var_types:
 secrets: [stacks.*, registries.password, offers.registries.secret]
 
 offers:
-  database_engines: [{ engine: mariadb }, { engine: postgresql }]
+  supported_engines: [{ engine: mariadb }, { engine: postgresql }]
   ports:
     # Nodes copy built images from each other, and ask how much memory is available.
     - { when: nodes | length > 1, port: 2378 }

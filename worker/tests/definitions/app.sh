@@ -111,12 +111,13 @@ source_in_postgresql_with_mistakes() {
     invalid 'reserved' postgres.yaml "$engine"
     invalid 'is defined in' a.yaml "$engine" 'name: shop'
     invalid 'no node runs Galera' a.yaml
-    sed -i /database_engines/d cluster/components/{stacks,container-firewall}/component.yaml
+    sed -i /supported_engines/d cluster/components/{stacks,container-firewall}/component.yaml
     invalid 'component update stacks container-firewall' shop.yaml "$engine"
     sed -i 's/, postgresql//' cluster/nodes/vps1.yaml
     invalid 'to the `roles`' shop.yaml:1 "$engine"
     echo '{ "additionalProperties": false, "properties": { "password": {} } }' >cluster/components/databases/kinds/databases.json
     invalid 'component update databases' shop.yaml:1 "$engine"
+    commit cluster
 }
 
 source_private_image() {
