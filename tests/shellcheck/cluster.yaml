@@ -1,7 +1,7 @@
 # Added to the files of the example `stack`, so that every branch of the embedded shell is rendered.
 cluster.yaml:
   networks: { wireguard: 10.99.0.0/24 }
-  order: [behind-a-jump]
+  order: [behind-a-jump, without-galera]
   components:
     backup-offsite: { vars: { repository: /mnt/offsite } }
     bind-primary: { vars: { listen: [192.168.50.21] } }
@@ -14,8 +14,13 @@ cluster.yaml:
 nodes/vps1.yaml:
   roles: [wireguard, postgresql]
   addresses: { wireguard: 10.99.0.1 }
+nodes/without-galera.yaml:
+  roles: [tinc, postgresql]
+  addresses: { public: 192.0.2.15, mesh: 10.83.0.5 }
+  ssh: { network: public, host_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4g] }
+databases/notes.yaml: { engine: postgresql, password: notes_db }
 nodes/behind-a-jump.yaml:
-  roles: [wireguard, vpn-server, dns-secondary, postgresql]
+  roles: [wireguard, vpn-server, dns-secondary]
   addresses: { mesh: 10.83.0.4, home: 10.84.4.1, wireguard: 10.99.0.4 }
   ssh: { network: mesh, jump: vps1, host_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f] }
   vars: { openvpn: { via: mesh } }

@@ -169,6 +169,7 @@ fn a_role_that_nothing_uses_gets_a_warning() {
         "galera",
         "databases",
         "db-proxy",
+        "postgresql-databases",
         "stacks",
         "backups",
         "backup-store",
