@@ -74,13 +74,16 @@ def create(name: str, value: str) -> None:
     store({name: value}, [{"key": encode(PREFIX + name), "target": "CREATE", "create_revision": 0}])
 
 
+def unchanged(name: str, value: str) -> Json:
+    return {"key": encode(PREFIX + name), "target": "VALUE", "value": encode(value)}
+
+
 def change_config(change: Callable[[Json], Json]) -> None:
     def attempt() -> bool:
         with suppress(NotYet):
             if text := keys().get("config"):
                 changed = change(json.loads(text))
-                unchanged = {"key": encode(PREFIX + "config"), "target": "VALUE", "value": encode(text)}
-                return changed == json.loads(text) or store({"config": json.dumps(changed)}, [unchanged])
+                return changed == json.loads(text) or store({"config": json.dumps(changed)}, [unchanged("config", text)])
         return False
 
     if not node.poll(30, attempt):

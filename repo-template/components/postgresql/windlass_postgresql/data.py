@@ -63,6 +63,7 @@ def copy_from(primary: Primary, may_erase_first: bool) -> None:
     try:
         base_backup(programs, primary)
         discard()
+        node.LAST_NAME.unlink(missing_ok=True)
         node.write(node.IDENTITY, identity)
         UNFINISHED.rename(COPY)
         node.run("sync", HOME)

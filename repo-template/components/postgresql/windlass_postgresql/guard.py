@@ -9,7 +9,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from . import api, node, servers, settings, switchover
-from .config_plan import DATA, HANDING_OVER, MIB, PRIMARY_PORT, slot_name
+from .config_plan import DATA, HANDING_OVER, MIB, PRIMARY_PORT, roster, slot_name, with_roster
 from .member_plan import disk_reserve
 from .node import Failure
 
@@ -92,6 +92,9 @@ class Guard:
             # etcd was rebuilt under a running primary, which has every commit.
             api.create("sync", json.dumps({"leader": self.config.name}))
             api.create("id", node.identity())
+        # Windlass cannot forget a node that was renamed, or whose file was deleted.
+        if gone := roster(json.loads(found.get("config", "{}"))) - set(api.addresses(found)):
+            api.change_config(lambda shared: with_roster(shared, roster(shared) - gone))
         move_etcd_leader(api.synchronous(found))
 
     def release_log(self) -> None:

@@ -120,7 +120,21 @@ def start_units() -> None:
         settings.reload()
     else:
         node.run("systemctl", "stop", node.UNIT)
+        follow_rename()
         node.run("systemctl", "restart", node.GUARD, node.UNIT)
+
+
+def follow_rename() -> None:
+    """If no standby has taken over, Patroni would wait for the primary to return under its former name."""
+    name = node.config().name
+    former = node.LAST_NAME.read_text() if node.LAST_NAME.exists() else None
+    if former == name:
+        return
+    # A name that another member has taken since says nothing about this data.
+    sync = api.keys().get("sync") if former and former not in node.config().members else None
+    if sync and json.loads(sync).get("leader") == former:
+        api.store({"sync": json.dumps(json.loads(sync) | {"leader": name}), "failsafe": None}, [api.unchanged("sync", sync)])
+    node.write(node.LAST_NAME, name)
 
 
 def becomes_active() -> bool:

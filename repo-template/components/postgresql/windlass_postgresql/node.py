@@ -18,6 +18,7 @@ T = TypeVar("T")
 ETC = Path("/etc/windlass/postgresql")
 VERSIONS = Path("/usr/lib/postgresql")
 IDENTITY = HOME / "id"
+LAST_NAME = HOME / "name"
 UNIT = "windlass-patroni.service"
 GUARD = "windlass-postgresql-guard.service"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "TZ": "UTC"}

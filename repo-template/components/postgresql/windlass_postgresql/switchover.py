@@ -15,7 +15,8 @@ def before_stop() -> None:
     # systemd sets MAINPID only while Patroni lives.
     config = node.config()
     if "MAINPID" in os.environ and servers.is_primary(config.listen) and replicating(servers.LOCAL):
-        hand_over(Primary(config.name, config.listen), "")
+        # After a rename, Patroni still runs under the former name.
+        hand_over(Primary(api.keys().get("leader", config.name), config.listen), "")
 
 
 def replicating(host: str) -> list[str]:
@@ -57,7 +58,7 @@ def hand_over(primary: Primary, target: str) -> None:
     if chosen is None:
         raise Failure(f"{target or 'the standby'} has not caught up, so {primary.name} stays the primary")
     try:
-        if primary.name == node.config().name:
+        if primary.address == node.config().listen:
             # New connections then wait in the proxies, instead of meeting a server that shuts down.
             node.write(HANDING_OVER, "")
             time.sleep(2)
