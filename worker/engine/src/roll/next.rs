@@ -331,12 +331,8 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
         };
         (name, gate, purpose)
     });
-    // A closed port's probe waits for silence, which is not worth repeating at once.
-    let have_just_held = act == TurnAction::Soak && at_least == 0 && turn.undrain.is_empty();
-    let is_repeated = |gate: &Gate| {
-        have_just_held && gate.needs.is_empty() && matches!(gate.probe, Probe::Closed { .. })
-    };
-    let gates = own.chain(others).filter(|(_, gate, _)| !is_repeated(gate));
+    let gates = own.chain(others);
+    let gates = gates.filter(|(_, gate, _)| !repeats_silence(gate, turn, act, at_least));
     let gates = gates.filter(|(node, gate, _)| counts(gate) && !state.is_excused(node, gate));
     Hold {
         node: turn.node.clone(),
@@ -350,6 +346,20 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
             .collect(),
         at_least,
     }
+}
+
+/// A closed port's probe waits for silence, which is not worth repeating while nothing has changed.
+fn repeats_silence(gate: &Gate, turn: &Turn, act: TurnAction, at_least: u32) -> bool {
+    let is_closed = |probe: &Probe| matches!(probe, Probe::Closed { .. });
+    if act == TurnAction::Before && !gate.before {
+        // Another node's closed port does not show whether this node can be spared.
+        return match ProbeView::of(&gate.probe) {
+            ProbeView::From { probe, .. } => is_closed(&probe),
+            _ => is_closed(&gate.probe),
+        };
+    }
+    let has_just_held = act == TurnAction::Soak && at_least == 0 && turn.undrain.is_empty();
+    has_just_held && gate.needs.is_empty() && is_closed(&gate.probe)
 }
 
 fn gates_elsewhere<'a>(

@@ -10,6 +10,10 @@ use windlass_model::backoff;
 /// Between two probes of a gate: short at first, because most hold at once.
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
 const LAST_PAUSE: Duration = Duration::from_secs(1);
+/// After the soak, a gate that has held pauses so many times as long as its probe took. On busy
+/// nodes that leaves the processor to the gates that the turn still waits for.
+const REST_FACTOR: u32 = 4;
+const LONGEST_REST: Duration = Duration::from_secs(5);
 /// So that the probe which completes a hold does not end just before it.
 const MARGIN: Duration = Duration::from_millis(20);
 /// A command that hangs must not keep the others from running.
@@ -25,16 +29,23 @@ pub(super) struct GatePace {
     expects_silence: bool,
     pause: Duration,
     passing_since: Option<Instant>,
+    rests_from: Option<Instant>,
 }
 
 impl GatePace {
-    pub(super) fn new(queue: Option<NodeQueue>, hold: Duration, expects_silence: bool) -> Self {
+    pub(super) fn new(
+        queue: Option<NodeQueue>,
+        hold: Duration,
+        rests_after: Option<Duration>,
+        expects_silence: bool,
+    ) -> Self {
         Self {
             queue,
             hold,
             expects_silence,
             pause: FIRST_PAUSE,
             passing_since: None,
+            rests_from: rests_after.map(|time| Instant::now() + time),
         }
     }
 
@@ -61,6 +72,11 @@ impl GatePace {
         if passed && !has_held && until_last < pause + silence {
             pause = until_last;
         }
+        let may_rest = self.rests_from.is_some_and(|at| at <= Instant::now());
+        // Silence costs nothing, and a soak of no length does not probe it again.
+        if has_held && may_rest && !self.expects_silence {
+            pause = (took * REST_FACTOR).clamp(LAST_PAUSE, LONGEST_REST);
+        }
         sleep(pause).await;
         self.pause = backoff::doubled(self.pause, 1, LAST_PAUSE);
         let queue = self.queue.clone().filter(|_| has_held)?;
@@ -76,7 +92,8 @@ mod tests {
     async fn only_a_gate_that_has_held_waits_for_other_commands() {
         let queue = NodeQueue::default();
         let hanging = queue.lock().await;
-        let mut pace = GatePace::new(Some(Arc::clone(&queue)), Duration::from_millis(500), false);
+        let hold = Duration::from_millis(500);
+        let mut pace = GatePace::new(Some(Arc::clone(&queue)), hold, None, false);
         let mut waited = Vec::new();
         for passed in [true, true, true, false, true] {
             let began = Instant::now();
@@ -89,10 +106,30 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn a_slow_gate_rests_only_once_it_has_held_and_soaked() {
+        for (case, hold, soak, expects_silence, passed, took, wanted) in [
+            ("quick", 0, 0, false, true, 10, 1000),
+            ("slow", 0, 0, false, true, 700, 2800),
+            ("very slow", 0, 0, false, true, 9000, 5000),
+            ("failing", 0, 0, false, false, 700, 200),
+            ("not held yet", 2, 0, false, true, 700, 200),
+            ("soaking", 0, 10, false, true, 700, 200),
+            ("closed port", 0, 0, true, true, 1000, 200),
+        ] {
+            let [hold, soak] = [hold, soak].map(Duration::from_secs);
+            let mut pace = GatePace::new(None, hold, Some(soak), expects_silence);
+            let began = Instant::now();
+            pace.wait(passed, Duration::from_millis(took)).await;
+            assert_eq!(began.elapsed().as_millis(), wanted, "{case}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn a_probe_ends_when_the_hold_does() {
         let hold = Duration::from_secs(10);
         for took in [Duration::ZERO, Duration::from_secs(1)] {
-            let (mut pace, began) = (GatePace::new(None, hold, !took.is_zero()), Instant::now());
+            let mut pace = GatePace::new(None, hold, Some(hold), !took.is_zero());
+            let began = Instant::now();
             sleep(took).await;
             while began.elapsed() < hold {
                 pace.wait(true, took).await;

@@ -4,13 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Duration, timeout};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::roll::gate_evaluator::{GateEvaluator, GateVerdict};
-use windlass_engine::roll::{Hold, HoldPurpose, RollEvent};
-use windlass_model::gate::{Gate, Probe, ProbeResult};
+use windlass_engine::roll::{Hold, HoldPurpose, RollEvent, TurnAction};
+use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::{CommandEnd, ProbeFailure};
 use windlass_model::stored::ProbeView;
@@ -33,11 +34,19 @@ const LOG_LINES: usize = 20;
 const MAX_LOG_LINES: usize = 60;
 const LOG_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// One probe of a group, with the index of each gate.
+struct GroupResults {
+    began: Timestamp,
+    ended: Timestamp,
+    results: Vec<(usize, ProbeResult)>,
+}
+
 impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
     pub(super) async fn watch_gates(self: &Arc<Self>, hold: Hold) -> RollEvent {
         self.drop_old_logins(&hold).await;
-        let (sender, mut results) = mpsc::channel(PROBES_AT_ONCE);
-        let probes = Arc::new(Semaphore::new(PROBES_AT_ONCE));
+        let (sender, mut receiver) = mpsc::unbounded_channel();
+        // Waiting for a port's silence loads no node, so it must not hold up the other probes.
+        let [working, silent] = [(); 2].map(|()| Arc::new(Semaphore::new(PROBES_AT_ONCE)));
         let mut loops = JoinSet::new();
         let gates = hold
             .gates
@@ -45,27 +54,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             .map(|watched| (&watched.node, &watched.gate));
         let mut queues: BTreeMap<NodeName, NodeQueue> = BTreeMap::new();
         for group in GateGroup::all(gates) {
-            let mut pace = pace_of(&group, &hold, queues.entry(group.node.clone()).or_default());
-            let (me, probes, sender) = (Arc::clone(self), Arc::clone(&probes), sender.clone());
-            loops.spawn(async move {
-                let mut place = None;
-                loop {
-                    let Ok(turn) = probes.acquire().await else {
-                        return;
-                    };
-                    let began = me.clock.now();
-                    let results = me.probes().probe_group(&group).await;
-                    let took = me.clock.now().duration_since(began).unsigned_abs();
-                    drop((turn, place));
-                    let passed = results.iter().all(|(_, result)| result.ok);
-                    for (index, result) in results {
-                        if sender.send((index, result, began)).await.is_err() {
-                            return;
-                        }
-                    }
-                    place = pace.wait(passed, took).await;
-                }
-            });
+            let pace = pace_of(&group, &hold, queues.entry(group.node.clone()).or_default());
+            let permits = match group.expects_silence() {
+                true => Arc::clone(&silent),
+                false => Arc::clone(&working),
+            };
+            loops.spawn(Arc::clone(self).keep_probing(group, pace, permits, sender.clone()));
         }
         let mut evaluator = GateEvaluator::new(hold, self.clock.now());
         loop {
@@ -79,10 +73,45 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                     return self.gate_failed(&evaluator, index, seen).await;
                 }
             }
-            if let Ok(Some((index, result, began))) = timeout(TICK, results.recv()).await {
-                evaluator.note(index, &result, began, self.clock.now());
+            // All that have arrived, because each verdict goes through every gate.
+            let mut arrived = Vec::new();
+            let receiving = receiver.recv_many(&mut arrived, usize::MAX);
+            if timeout(TICK, receiving).await.is_ok() {
+                for probed in arrived {
+                    for (index, result) in &probed.results {
+                        evaluator.note(*index, result, probed.began, probed.ended);
+                    }
+                }
                 self.notify_observer(&evaluator);
             }
+        }
+    }
+
+    async fn keep_probing(
+        self: Arc<Self>,
+        group: GateGroup,
+        mut pace: GatePace,
+        permits: Arc<Semaphore>,
+        sender: mpsc::UnboundedSender<GroupResults>,
+    ) {
+        let mut place = None;
+        loop {
+            let permit = permits.acquire().await;
+            let began = self.clock.now();
+            let results = self.probes().probe_group(&group).await;
+            let ended = self.clock.now();
+            drop((permit, place));
+            let passed = results.iter().all(|(_, result)| result.ok);
+            let probed = GroupResults {
+                began,
+                ended,
+                results,
+            };
+            if sender.send(probed).is_err() {
+                return;
+            }
+            let took = ended.duration_since(began).unsigned_abs();
+            place = pace.wait(passed, took).await;
         }
     }
 
@@ -215,22 +244,22 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
 }
 
 fn pace_of(group: &GateGroup, hold: &Hold, queue: &NodeQueue) -> GatePace {
-    let single = group.single().and_then(|(index, _)| hold.gates.get(index));
-    let command = single.filter(|watched| {
-        matches!(
-            ProbeView::of(&watched.gate.probe),
-            ProbeView::Command { .. }
-        )
-    });
-    let seconds = match single.map(|watched| &watched.purpose) {
-        Some(HoldPurpose::Must { hold, .. }) => *hold,
-        Some(HoldPurpose::Keep { .. }) => 0,
-        None => hold.at_least,
+    let is_command = group
+        .single()
+        .is_some_and(|(_, gate)| matches!(ProbeView::of(&gate.probe), ProbeView::Command { .. }));
+    let must_hold = |index: usize| match hold.gates.get(index)?.purpose {
+        HoldPurpose::Must { hold, .. } => Some(hold),
+        HoldPurpose::Keep { .. } => None,
     };
-    let queue = command.map(|_| Arc::clone(queue));
-    let expects_silence =
-        single.is_some_and(|watched| matches!(watched.gate.probe, Probe::Closed { .. }));
-    GatePace::new(queue, Duration::from_secs(seconds.into()), expects_silence)
+    let longest = group.indexes().into_iter().filter_map(must_hold).max();
+    // A member is taken out on the strength of these results, so they must be fresh.
+    let admits_turn = hold.act == TurnAction::Before && longest.is_some();
+    GatePace::new(
+        is_command.then(|| Arc::clone(queue)),
+        Duration::from_secs(longest.unwrap_or(0).into()),
+        (!admits_turn).then(|| Duration::from_secs(hold.at_least.into())),
+        group.expects_silence(),
+    )
 }
 
 fn last_line(output: &str) -> &str {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::{InstanceBatch, PortProbe};
-use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::stored::{InstanceProbe, ProbeView};
 
@@ -68,6 +68,20 @@ impl GateGroup {
             GroupedProbes::Single(index, gate) => Some((*index, gate)),
             GroupedProbes::Instances(_) | GroupedProbes::Ports(_) => None,
         }
+    }
+
+    pub(super) fn indexes(&self) -> Vec<usize> {
+        match &self.probes {
+            GroupedProbes::Instances(all) => all.iter().map(|(index, _)| *index).collect(),
+            GroupedProbes::Ports(all) => all.iter().map(|(index, _)| *index).collect(),
+            GroupedProbes::Single(index, _) => vec![*index],
+        }
+    }
+
+    /// Whether the worker itself probes a port that must be closed.
+    pub(super) fn expects_silence(&self) -> bool {
+        self.single()
+            .is_some_and(|(_, gate)| matches!(gate.probe, Probe::Closed { .. }))
     }
 
     /// `indexes` names at least one of its gates.

@@ -10,7 +10,7 @@ use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::regression::{RollBaseline, RollBaselineExt as _};
 use windlass_engine::roll::{RollEvent, Survey};
-use windlass_model::gate::{Gate, Probe, ProbeResult};
+use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
 use windlass_model::stored::ProbeView;
@@ -65,10 +65,9 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         group: &GateGroup,
         silence: Option<Duration>,
     ) -> Vec<(usize, ProbeResult)> {
-        let expects_silence = group
-            .single()
-            .is_some_and(|(_, gate)| matches!(gate.probe, Probe::Closed { .. }));
-        let limit = silence.filter(|_| expects_silence).unwrap_or(TIME_LIMIT);
+        let limit = silence
+            .filter(|_| group.expects_silence())
+            .unwrap_or(TIME_LIMIT);
         let first = timeout(limit, self.probe_all(group)).await;
         let (mut passed, failed): (Vec<_>, Vec<_>) = first
             .unwrap_or_default()

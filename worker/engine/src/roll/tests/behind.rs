@@ -130,6 +130,29 @@ fn a_gate_counts_from_the_turn_of_its_origin_and_is_reported_if_that_is_skipped(
 }
 
 #[test]
+fn closed_ports_elsewhere_delay_no_turn_but_count_in_it() {
+    let mut admission = closed_from("a", "10.0.0.1:23");
+    (admission.label, admission.before) = ("admission".to_owned(), true);
+    let mut fixture = fixture(&[]);
+    fixture.jumps.clear();
+    let mut plan = fixture.plan();
+    let earlier = vec![gate("up", "x"), closed_from("a", "10.0.0.1:22")];
+    plan.turns.get_mut(&node("a")).unwrap().gates = earlier;
+    plan.turns.get_mut(&node("b")).unwrap().gates = vec![admission];
+    let labels = |roll: &Roll| {
+        let gates = roll.hold().gates.into_iter();
+        Vec::from_iter(gates.map(|watched| watched.gate.label))
+    };
+    let mut roll = staged(plan);
+    roll.turn_until("a", TurnAction::Confirm);
+    roll.act("a", TurnAction::Confirm);
+    assert_eq!(labels(&roll), ["admission", "up"]);
+    roll.act("b", TurnAction::Before);
+    roll.turn_until("b", TurnAction::Gates);
+    assert_eq!(labels(&roll), ["admission", "up", "closed"]);
+}
+
+#[test]
 fn no_policy_keeps_a_release_whose_gate_still_awaits_its_origin() {
     let mut fixture = fixture(&[closed_from("d", "10.0.0.1:22")]);
     fixture.policy.on_failure = OnFailure::Stop;
