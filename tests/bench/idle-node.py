@@ -14,6 +14,7 @@ import subprocess
 import sys
 import time
 from collections import Counter
+from contextlib import suppress
 from pathlib import Path
 
 # Until the checks that follow a roll have ended.
@@ -43,7 +44,8 @@ class Machine:
         self.name, self.seconds = name, seconds
         unified = Path("/sys/fs/cgroup/unified")
         self.cgroup = (unified if unified.exists() else unified.parent) / f"windlass-lab-{lab}-{name}"
-        self.init = next(self.cgroup.rglob("init.scope/cgroup.procs")).read_text().split()[0]
+        self.root = next(self.cgroup.rglob("init.scope")).parent
+        self.init = (self.root / "init.scope/cgroup.procs").read_text().split()[0]
         command = ["nsenter", f"--net=/proc/{self.init}/ns/net", sys.executable, __file__, "--capture", str(seconds)]
         self.capture = subprocess.Popen(command, stdout=subprocess.PIPE)
         self.bytes_before, self.times_before = self.traffic(), self.times()
@@ -55,15 +57,21 @@ class Machine:
 
     def times(self) -> Counter[str]:
         """In microseconds."""
-        names = ("system.slice", "system.slice/*.service", "init.scope", "user.slice")
-        groups = {group.name: group for name in names for group in self.cgroup.rglob(name)} | {"total": self.cgroup}
-        return Counter({name: int((group / "cpu.stat").read_text().split()[1]) for name, group in groups.items()})
+        names = ("system.slice", "system.slice/*.service", "system.slice/docker-*.scope", "init.scope", "user.slice")
+        groups = {group.name: group for name in names for group in self.root.glob(name)} | {"total": self.cgroup}
+        times: Counter[str] = Counter()
+        for name, group in groups.items():
+            # A timer's unit may have just ended.
+            with suppress(OSError):
+                times[name] = int((group / "cpu.stat").read_text().split()[1])
+        return times
 
     def result(self) -> dict[str, object]:
         ports = Counter(json.loads(self.capture.communicate()[0]))
         traffic, times = self.traffic() - self.bytes_before, self.times() - self.times_before
         # A timer's unit has a cgroup only while it runs.
-        times["ended units"] = times.pop("system.slice") - sum(used for name, used in times.items() if name.endswith(".service"))
+        running = sum(used for name, used in times.items() if name.endswith(".service") or name.startswith("docker-"))
+        times["ended units"] = times.pop("system.slice") - running
         checks = {name for name in times if name.startswith("windlass-")} - DATA_PATHS
         checks |= {"ssh.service", "user.slice", "ended units"}
         for unit, amounts in (("kB", ports), ("ms", times)):

@@ -86,8 +86,6 @@ pub fn idle_cluster(platform: &Platform, window: Duration) -> Result<Vec<IdleNod
         .arg(platform.lab.number().to_string())
         .arg(window.as_secs().to_string())
         .args(VPSS)
-        .env("BENCH_CHECKOUT", platform.cluster.checkout())
-        .env("BENCH_WORKER_URL", platform.worker.url())
         .stderr(Stdio::inherit())
         .output()?;
     ensure!(output.status.success(), "idle-node.py: {}", output.status);

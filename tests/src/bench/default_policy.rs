@@ -10,7 +10,7 @@ use super::cluster::NO_SOAK;
 use super::nodes;
 use super::numbers::Spread;
 use super::rounds::{first_roll, run};
-use super::tool::{Scenario, Tool, recipes};
+use super::tool::{Scenario, Tool, recipes, roll_steps};
 use super::workspace::Workspace;
 use crate::lab::Lab;
 
@@ -20,7 +20,7 @@ const SOAK_SECONDS: f64 = 10.0;
 pub struct DefaultPolicy {
     pub time: Spread,
     pub without_soaks: Spread,
-    /// The difference, rounded to whole soaks.
+    /// The turns of the last roll that waited for a whole soak.
     pub soaks: f64,
 }
 
@@ -47,8 +47,13 @@ pub fn default_policy(
     };
     let without_soaks = measure("plain", NO_SOAK)?;
     let time = measure("default", &starter_policy()?)?;
+    let steps = roll_steps(&work.dir().join("state/rolls.db"))?;
+    let soaks = steps
+        .lines()
+        .filter_map(|line| line.split_once(" soak ")?.1.parse::<f64>().ok())
+        .filter(|seconds| *seconds >= SOAK_SECONDS);
     Ok(DefaultPolicy {
-        soaks: ((time.median - without_soaks.median) / 1000.0 / SOAK_SECONDS).round(),
+        soaks: soaks.count() as f64,
         time,
         without_soaks,
     })

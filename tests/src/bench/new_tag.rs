@@ -7,6 +7,7 @@ use anyhow::{Context, Result, ensure};
 use serde::Serialize;
 
 use super::numbers::{Spread, millis, shown};
+use super::tool::roll_steps;
 use crate::applications::{Platform, VPSS};
 
 const CREATE: &str = "docker service create --quiet --name bare --with-registry-auth --mode global \
@@ -62,6 +63,8 @@ pub fn new_tag(platform: &Platform, rounds: usize) -> Result<NewTag> {
         ours.push(our_time);
         bare.push(bare_time);
     }
+    let steps = roll_steps(&platform.cluster.dir().join("state/windlass.db"))?;
+    eprintln!("bench: seconds for each step of the last tag:\n{steps}");
     manager.sh("docker service rm bare")?;
     let (windlass, docker) = Spread::of(&ours)
         .zip(Spread::of(&bare))

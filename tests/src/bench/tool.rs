@@ -4,10 +4,12 @@
 use std::path::Path;
 use std::process::Command;
 
+use anyhow::{Result, ensure};
 use clap::ValueEnum;
 use serde::Serialize;
 
 use super::workspace::Workspace;
+use crate::cluster::Said;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
@@ -129,6 +131,13 @@ fn floor(scenario: Scenario, work: &Workspace) -> Command {
         .env("BENCH_VERSION", work.version())
         .env("BENCH_PORT", Tool::Floor.port().to_string());
     command
+}
+
+/// A line `NODE STEP SECONDS` for each step of the last roll in this database.
+pub(super) fn roll_steps(database: &Path) -> Result<String> {
+    let said = Said::of(Command::new(recipes().join("steps.py")).arg(database))?;
+    ensure!(said.code == Some(0) && !said.out.is_empty(), "{said}");
+    Ok(said.out)
 }
 
 fn windlass(scenario: Scenario, work: &Workspace) -> Command {
