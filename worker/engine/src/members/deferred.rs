@@ -215,7 +215,7 @@ impl<'a> DeferredStep<'a> {
         let file = shell::mark_file(&self.job.component, self.mark);
         let note = Command {
             component: self.job.component.clone(),
-            label: "note that gates fail".to_owned(),
+            label: "check the gates".to_owned(),
             run: format!("printf '%s\\n' {HAS_RUN} {} >{file}\n", excused.join(" ")),
             timeout: STATE_SECONDS,
         };

@@ -164,7 +164,7 @@ impl<'a> System<'a> {
             self.name
         );
         let risk = match after {
-            1 | 2 => "with fewer than three members, one crash stops the service. ",
+            1 | 2 => "with fewer than three members or witnesses, one crash stops the service. ",
             _ => "",
         };
         let hint = format!(
