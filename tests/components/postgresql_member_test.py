@@ -10,7 +10,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/comp
 
 from windlass_postgresql import config_plan
 from windlass_postgresql.config_plan import MIB, Config
-from windlass_postgresql.member_plan import Role, Server, next_lag_mark, next_restart, rank, role_of
+from windlass_postgresql.member_plan import Role, Server, may_lead, next_lag_mark, next_restart, rank, role_of
 from windlass_postgresql.progress import Progress
 
 CONFIG = Config("a", "10.8.0.1", "10.8.0.1", "1G", {}, {"a": "10.8.0.1"}, ["10.8.0.2"], "4G", 900, {})
@@ -56,6 +56,18 @@ class Members(unittest.TestCase):
             (replace(STANDBY, streaming=False), False, Role.DETACHED),
         ]:
             self.assertEqual(role_of(server, holds_lock), role)
+
+    def test_who_may_write_the_lock(self):
+        sync = {"sync": '{"leader": "b", "sync_standby": "c"}'}
+        for keys, allowed in [
+            ({}, "abc"),
+            (sync | {"leader": "b"}, "b"),
+            (sync, "bc"),
+            ({"sync": '{"leader": "b", "sync_standby": null}'}, "b"),
+            (sync | {"failover": '{"member": "a"}'}, "abc"),
+            (sync | {"failover": '{"member": "a", "leader": "b"}'}, "bc"),
+        ]:
+            self.assertEqual("".join(name for name in "abc" if may_lead(name, keys)), allowed, keys)
 
     def test_a_later_timeline_outranks_a_longer_log(self):
         ranks = [rank(2, "0/FFFFFFF0"), rank(2, "0/FFFFFFF8"), rank(2, "FFFF/0"), rank(3, "0/28")]

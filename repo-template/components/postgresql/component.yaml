@@ -108,6 +108,7 @@ files:
     content: |
       #!/bin/sh
       exec setpriv --reuid postgres --regid postgres --groups etcd --reset-env patronictl -c /run/windlass-patroni/patroni.yml "$@"
+  - { path: /usr/local/lib/windlass/windlass-patroni, source: windlass-patroni, mode: "0755" }
   - { path: /usr/local/sbin/windlass-postgresql, source: windlass-postgresql, mode: "0755" }
   - { path: /usr/local/lib/windlass/windlass_postgresql/__init__.py, source: windlass_postgresql/__init__.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/api.py, source: windlass_postgresql/api.py }

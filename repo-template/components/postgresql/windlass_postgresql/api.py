@@ -61,20 +61,24 @@ def keys(only_local: bool = False) -> dict[str, str]:
     return {b64decode(pair["key"]).decode().removeprefix(PREFIX): b64decode(pair.get("value", "")).decode() for pair in found}
 
 
-def store(values: dict[str, str | None], conditions: list[Json]) -> bool:
+def store(values: dict[str, str | None], conditions: list[Json], lease: str = "0") -> bool:
     """One transaction. `None` deletes a key."""
     steps = []
     for name, value in values.items():
         key = {"key": encode(PREFIX + name)}
-        steps.append({"request_delete_range": key} if value is None else {"request_put": key | {"value": encode(value)}})
+        steps.append(
+            {"request_delete_range": key} if value is None else {"request_put": key | {"value": encode(value), "lease": lease}}
+        )
     return bool(etcd("kv/txn", {"compare": conditions, "success": steps}).get("succeeded"))
 
 
 def create(name: str, value: str) -> None:
-    store({name: value}, [{"key": encode(PREFIX + name), "target": "CREATE", "create_revision": 0}])
+    store({name: value}, [unchanged(name, None)])
 
 
-def unchanged(name: str, value: str) -> Json:
+def unchanged(name: str, value: str | None) -> Json:
+    if value is None:
+        return {"key": encode(PREFIX + name), "target": "CREATE", "create_revision": 0}
     return {"key": encode(PREFIX + name), "target": "VALUE", "value": encode(value)}
 
 

@@ -1,5 +1,6 @@
 """What a member's observations mean, and what follows from them."""
 
+import json
 from dataclasses import dataclass
 from enum import Enum
 
@@ -42,6 +43,16 @@ def role_of(server: Server | None, holds_lock: bool) -> Role:
     if not holds_lock:
         return Role.UNCONFIRMED
     return Role.BLOCKED if server.needs_standby and not server.synchronous else Role.PRIMARY
+
+
+def may_lead(name: str, keys: dict[str, str]) -> bool:
+    """A vacant lock is for the members that have every commit, or for the candidate of `patronictl failover`."""
+    if "leader" in keys:
+        return keys["leader"] == name
+    sync, failover = (json.loads(keys.get(key) or "{}") for key in ("sync", "failover"))
+    if not sync.get("leader") or (failover.get("member") == name and not failover.get("leader")):
+        return True
+    return name in [sync["leader"], *(sync.get("sync_standby") or "").split(",")]
 
 
 def rank(timeline: int, lsn: str) -> int:

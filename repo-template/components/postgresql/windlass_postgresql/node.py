@@ -8,6 +8,7 @@ import tempfile
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import fields
 from pathlib import Path
 from typing import TypeVar
 
@@ -33,7 +34,9 @@ class NotYet(Failure):
 
 
 def config() -> Config:
-    return Config(**json.loads((ETC / "server.json").read_text()), **json.loads((ETC / "live.json").read_text()))
+    values = json.loads((ETC / "server.json").read_text()) | json.loads((ETC / "live.json").read_text())
+    # A running Patroni may meet the files of a newer release.
+    return Config(**{field.name: values[field.name] for field in fields(Config)})
 
 
 def as_postgres() -> Json:

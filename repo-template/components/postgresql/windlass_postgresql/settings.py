@@ -19,7 +19,7 @@ def digest(*files: str | Path) -> str:
 
 
 def restart_digest() -> str:
-    return digest(node.ETC / "server.json", f"/etc/systemd/system/{node.UNIT}")
+    return digest(node.ETC / "server.json", f"/etc/systemd/system/{node.UNIT}", "/usr/local/lib/windlass/windlass-patroni")
 
 
 def needs_restart() -> bool:
