@@ -8,7 +8,6 @@ use windlass_model::yaml::At;
 
 use super::fixtures::{PlanFixture, bundle, component, gate, member, node, release, says, state};
 use super::{Plan, Turn};
-use crate::observed::DueMark;
 use crate::plan::KnownGatesExt as _;
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
@@ -261,31 +260,6 @@ fn a_node_whose_member_is_down_is_skipped_unless_the_turn_may_repair_it() {
     for steps in [&turn(&plan, "a").forward, &turn(&plan, "a").backward] {
         assert!(labels(steps).contains(&"after the last turn: app is applied"));
         assert!(!labels(steps).contains(&"reload app"));
-    }
-}
-
-#[test]
-fn a_component_that_is_still_deferred_judges_only_a_roll_that_runs_it() {
-    let app = ReleaseComponent {
-        needs: vec!["db".parse().unwrap()],
-        ..component("app", &[])
-    };
-    // The gate is on a, and needs b.
-    for (deferred_on, changed, counts) in [
-        (None, "db", true),
-        (Some("a"), "db", false),
-        (Some("b"), "db", false),
-        (Some("a"), "other", true),
-    ] {
-        let mut fixture = changing(["in"; 3], &app, &[changed]);
-        if let Some(name) = deferred_on {
-            let marks = fixture.state(name).components.entry(app.name.clone());
-            marks.or_default().due.insert(DueMark::Apply);
-        }
-        let plan = fixture.plan();
-        let mut gates = turn(&plan, "a").gates.iter();
-        let found = gates.any(|gate| gate.component == app.name);
-        assert_eq!(found, counts, "{deferred_on:?} {changed}");
     }
 }
 

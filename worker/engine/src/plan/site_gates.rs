@@ -50,7 +50,6 @@ struct SiteGates<'a> {
 
 pub(super) fn fit(input: &Input<'_>, context: &PlanningContext, plan: &mut Plan) {
     let gates = SiteGates::new(input, context, plan);
-    gates.drop_pending_gates(plan);
     gates.fit_edges(plan);
     gates.add_local_probes(plan);
     gates.add_probes_from_edges(plan);
@@ -177,24 +176,6 @@ impl<'a> SiteGates<'a> {
     fn is_pending(&self, site: &ServedSite<'_>, node: &NodeName) -> bool {
         let listener = self.listeners.get(&(node, site.port));
         listener.is_some_and(|name| self.pending.contains(&(node, *name)))
-    }
-
-    /// A component cannot pass its gates before its deferred actions, which are judged by them.
-    /// A member that only awaits a restart serves meanwhile, and keeps its gates.
-    fn drop_pending_gates(&self, plan: &mut Plan) {
-        let is_pending = |node: &NodeName, name: &ComponentName| {
-            let state = self.input.observed.state(node);
-            let held = state.and_then(|state| state.component(name));
-            held.is_some_and(|held| held.members.is_none()) && self.pending.contains(&(node, name))
-        };
-        let turns = plan.turns.iter_mut();
-        let turns = turns.map(|(node, turn)| (node, &mut turn.gates));
-        for (node, gates) in turns.chain(&mut plan.unchanged) {
-            gates.retain(|gate| {
-                let mut nodes = gate.needs.iter().chain([node]);
-                !nodes.any(|node| is_pending(node, &gate.component))
-            });
-        }
     }
 
     fn had_gate(&self, edge: &NodeName, gate: &Gate) -> bool {

@@ -26,18 +26,28 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Longer than two probes over the network. A gate without a result by then counts as if it had
 /// held.
 const TIME_LIMIT: Duration = Duration::from_secs(15);
-const COMMAND_SECONDS: u32 = 5;
+/// A command is slowest when it fails, and on a small node that is being staged meanwhile.
+const COMMAND_SECONDS: u32 = 30;
+
+fn time_limit(group: &GateGroup) -> Duration {
+    match group.single().map(|(_, gate)| ProbeView::of(&gate.probe)) {
+        Some(ProbeView::Command { .. }) => {
+            TIME_LIMIT + Duration::from_secs(COMMAND_SECONDS.into()) * 2
+        }
+        _ => TIME_LIMIT,
+    }
+}
 
 impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
     pub(super) async fn survey(self: &Arc<Self>, survey: Survey) -> RollEvent {
-        let end = Instant::now() + TIME_LIMIT;
+        let start = Instant::now();
         let probes = Arc::new(Semaphore::new(PROBES_AT_ONCE));
         let baseline = RollBaseline::of(&self.plan).filter(|_| survey.is_first);
         let silence = baseline.and_then(|baseline| baseline.silence_limit());
         let mut tasks = JoinSet::new();
         for group in GateGroup::all(survey.gates.iter().map(|(node, gate)| (node, gate))) {
             let (me, probes) = (Arc::clone(self), Arc::clone(&probes));
-            tasks.spawn(timeout_at(end, async move {
+            tasks.spawn(timeout_at(start + time_limit(&group), async move {
                 let _turn = probes.acquire().await;
                 me.probe_twice(&group, silence).await
             }));
@@ -67,7 +77,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
     ) -> Vec<(usize, ProbeResult)> {
         let limit = silence
             .filter(|_| group.expects_silence())
-            .unwrap_or(TIME_LIMIT);
+            .unwrap_or_else(|| time_limit(group));
         let first = timeout(limit, self.probe_all(group)).await;
         let (mut passed, failed): (Vec<_>, Vec<_>) = first
             .unwrap_or_default()

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use windlass_engine::observed::AttemptPhase;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{OnFailure, OnNewerCommit};
+use windlass_model::gate::Probe;
 
 use super::fixture::{RollFixture, node};
 use super::node::Fault;
@@ -50,6 +51,25 @@ async fn a_failed_gate_takes_every_node_back_and_brings_the_log() {
     );
     let log = world.fleet.log();
     assert_eq!(log[log.len() - 2..], ["rollback b", "rollback a"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_command_that_failed_before_the_roll_does_not_count() {
+    for (is_known, expected) in [(true, "rolled out"), (false, "rolled back")] {
+        let world = RollFixture::new(None);
+        let mut plan = world.plan();
+        let gate = &mut plan.turns.get_mut(&node("a")).unwrap().gates[0];
+        gate.probe = Probe::Command {
+            run: "! sleep 20".into(),
+            timeout: 30,
+        };
+        if is_known {
+            plan.known
+                .gates
+                .insert(node("a"), [gate.label.clone()].into());
+        }
+        assert_eq!(world.roll_plan(plan).await.unwrap().word(), expected);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -288,6 +288,12 @@ impl RollFixture {
             .await
     }
 
+    pub(super) async fn roll_plan(&self, plan: Plan) -> Result<Outcome, RollError> {
+        self.driver()
+            .drive(&self.permit(), plan, Self::bundle(), "worker")
+            .await
+    }
+
     /// Kills the worker after this many writes to its journal.
     pub(super) fn die_after(&self, writes: usize) {
         self.left.store(writes, Ordering::SeqCst);

@@ -356,7 +356,17 @@ impl NodeWriter for Fleet {
         .await
     }
 
-    async fn run(&self, _: &NodeName, _: &str, _: u32) -> Result<(Option<i32>, String), NodeError> {
-        Ok((Some(0), String::new()))
+    async fn run(
+        &self,
+        _: &NodeName,
+        script: &str,
+        limit: u32,
+    ) -> Result<(Option<i32>, String), NodeError> {
+        let Some(seconds) = script.strip_prefix("! sleep ") else {
+            return Ok((Some(0), String::new()));
+        };
+        let seconds: u32 = seconds.parse().unwrap();
+        sleep(Duration::from_secs(seconds.min(limit).into())).await;
+        Ok(((seconds < limit).then_some(1), String::new()))
     }
 }
