@@ -8,6 +8,7 @@ import gzip
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -173,6 +174,30 @@ class PostgreSQL(Loads):
 
     def test_an_interrupted_load_can_be_repeated(self) -> None:
         self.survives_interruptions(self.dump())
+
+    def test_a_lost_primary_ends_the_load(self) -> None:
+        process, rows = self.start("load", "wiki", "", ""), b"row\n" * 500000
+        process.stdin.write(b"-- PostgreSQL database dump\nCREATE TABLE public.t (a text); COPY public.t FROM stdin;\n" + rows)
+        self.new.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datid > 0 AND pid != pg_backend_pid()")
+        self.assertEqual(self.ends(process, rows, 1, "primary was lost. wiki is unchanged").splitlines()[2:], [])
+        self.loads(self.dump(), self.ROWS, replace="")
+
+    def test_a_load_waits_for_a_slow_standby(self) -> None:
+        logs = self.enterContext(tempfile.TemporaryDirectory())
+        standby = self.enterContext(subprocess.Popen([*self.new.enter, "pg_receivewal", "--synchronous", "-D", logs]))
+        self.addCleanup(standby.kill)
+        lag = "SELECT pg_current_wal_lsn() - flush_lsn FROM pg_stat_replication WHERE state = 'streaming'"
+        wait_until(lambda: self.new.sql(lag))
+        standby.send_signal(signal.SIGSTOP)
+        rows = b"INSERT INTO public.t SELECT repeat('x', 1000) FROM generate_series(1, 1000);\n" * 100
+        dump = b"-- PostgreSQL database dump\nCREATE TABLE public.t (a text);" + rows + b"-- PostgreSQL database dump complete"
+        process = self.start("load", "wiki", "", "")
+        process.stdin.write(dump)
+        process.stdin.flush()
+        self.assertIn(b"MB read", process.stdout.readline())
+        self.assertLess(int(self.new.sql(lag)), 60 << 20)
+        standby.send_signal(signal.SIGCONT)
+        self.ends(process, b"", 0, "100,000 rows")
 
     def test_a_move_compares_rows_sequences_and_large_objects(self) -> None:
         dump, expectation, before = b"1\n" + self.dump("--create"), self.source.expectation().encode(), self.state()

@@ -23,6 +23,7 @@ SECONDS_BETWEEN_REPORTS = 15
 class Engine(Protocol):
     NAME: str
     database: str
+    staging: str
     folder: Path
 
     def filled(self) -> list[str]: ...
@@ -57,9 +58,10 @@ def _discarding(engine: Engine) -> Iterator[None]:
         yield
     except BaseException as error:
         finish_regardless()
-        # If the server is down, the next load catches up.
-        with suppress(Failure):
+        try:
             engine.discard()
+        except Failure:
+            tell(f"The unfinished copy stays in the database {engine.staging}, until the next load drops it.")
         if isinstance(error, Failure):
             raise Failure(f"{error}. {engine.database} is unchanged") from error
         raise
@@ -96,7 +98,7 @@ def _watched_load(engine: Engine, source: str) -> list[int]:
         require_room(engine)
         if time.monotonic() > reported + SECONDS_BETWEEN_REPORTS:
             reported = time.monotonic()
-            tell(f"{dump.received >> 20:,} MB read" if dump.received else "waiting for the dump on standard input")
+            tell(f"{dump.received / (1 << 20):,.1f} MB read" if dump.received else "waiting for the dump on standard input")
     return result.result()
 
 

@@ -3,11 +3,12 @@
 import json
 import secrets
 import sys
-from collections.abc import Iterator
+import time
+from collections.abc import Iterable, Iterator
 from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, TypeVar
 
 import psycopg2  # type: ignore[import-untyped]
 
@@ -19,6 +20,8 @@ from .statements import Script
 
 INSUFFICIENT_PRIVILEGE = "42501"
 TABLES = f"SELECT oid::regclass::text FROM pg_class WHERE relkind = 'r' AND relpersistence != 't' AND {USER_OBJECT} ORDER BY 1"
+LAGGING = "SELECT 1 FROM pg_stat_replication WHERE state = 'streaming' AND pg_current_wal_lsn() - flush_lsn > 16 << 20"
+Item = TypeVar("Item")
 
 
 class PostgreSQL:
@@ -73,11 +76,11 @@ class PostgreSQL:
 
     def load(self, chunks: Iterator[bytes], source: str) -> list[int]:
         """Returns the number of rows in each table."""
-        script, expected = Script(chunks), None
+        script, expected = Script(_paced(chunks)), None
         with self._log_in() as session:
             # The swap's commit waits for all of it.
             session.run("SET synchronous_commit = off")
-            for step in postgresql_plan.steps(script.postgresql(), source):
+            for step in _paced(postgresql_plan.steps(script.postgresql(), source)):
                 if step.action is Action.EXPECT:
                     expected = json.loads(step.text)
                 else:
@@ -106,6 +109,7 @@ class PostgreSQL:
                 case Action.RUN:
                     session.cursor.execute(step.text)
         except psycopg2.Error as error:
+            session.require_open()
             is_denied, problem = error.pgcode == INSUFFICIENT_PRIVILEGE, f"line {step.line} of the dump: {complaint(error)}"
             if is_denied and (step.action is Action.CONFIGURE or step.text.startswith(b"COMMENT ")):
                 print(f"warning: left out {problem}", file=sys.stderr)
@@ -138,6 +142,18 @@ class PostgreSQL:
 
     def swap(self) -> list[str]:
         return postgresql_swap.swap(self._admin, self.database, self.staging)
+
+
+def _paced(items: Iterable[Item]) -> Iterator[Item]:
+    """Waits for the standbys. All other commits would queue behind their backlog, and in the end they would lose their slots."""
+    with closing(Session("postgres")) as session:
+        checked = 0.0
+        for item in items:
+            if time.monotonic() > checked + 0.05:
+                while session.run(LAGGING):
+                    time.sleep(0.1)
+                checked = time.monotonic()
+            yield item
 
 
 def _copy(session: Session, statement: bytes, rows: Iterator[bytes]) -> None:

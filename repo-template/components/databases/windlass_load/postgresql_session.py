@@ -1,5 +1,7 @@
 """A connection to the primary, through the library that Patroni brings."""
 
+import sys
+from types import TracebackType
 from typing import Any
 
 import psycopg2  # type: ignore[import-untyped]
@@ -13,6 +15,15 @@ OPTIONS = (
 )
 # Lower numbers belong to PostgreSQL itself.
 USER_OBJECT = "oid >= 16384 AND oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')"
+
+
+def _print_exception(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
+    """If the server ends a session during COPY, psycopg2 prints an internal error before it raises the real one."""
+    if not (kind is SystemError and isinstance(error.__cause__, psycopg2.Error)):
+        sys.__excepthook__(kind, error, trace)
+
+
+sys.excepthook = _print_exception
 
 
 def identifier(name: str) -> str:
@@ -40,10 +51,15 @@ class Session:
     def close(self) -> None:
         self.connection.close()
 
+    def require_open(self) -> None:
+        if self.connection.closed:
+            raise Failure("the connection to the primary was lost")
+
     def run(self, statement: str, *values: object) -> list[Any]:
         """Returns the first column."""
         try:
             self.cursor.execute(statement, values or None)
         except psycopg2.Error as error:
+            self.require_open()
             raise Failure(complaint(error)) from error
         return [row[0] for row in self.cursor] if self.cursor.description else []
