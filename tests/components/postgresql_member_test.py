@@ -10,7 +10,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/comp
 
 from windlass_postgresql import config_plan
 from windlass_postgresql.config_plan import MIB, Config
-from windlass_postgresql.member_plan import Role, Server, may_lead, next_lag_mark, next_restart, rank, role_of
+from windlass_postgresql.member_plan import Role, Server, log_for_absent_standby, may_lead, next_lag_mark, next_restart, rank, role_of
 from windlass_postgresql.progress import Progress
 
 CONFIG = Config("a", "10.8.0.1", "10.8.0.1", "1G", {}, {"a": "10.8.0.1"}, ["10.8.0.2"], "4G", 900, {})
@@ -37,8 +37,8 @@ class Configuration(unittest.TestCase):
         self.assertEqual(config_plan.with_settings(raised, CONFIG), config_plan.with_settings({}, CONFIG))
 
     def test_kept_log_fits_the_disk(self):
-        for disk, kept in [(500, "64MB"), (20_000, "2000MB"), (500_000, "4096MB")]:
-            self.assertEqual(config_plan.local_settings(CONFIG, disk * MIB)["max_slot_wal_keep_size"], kept)
+        for disk, free, kept in [(500, 400, 64), (20_000, 9000, 2000), (500_000, 9000, 4096), (500_000, 900, 64)]:
+            self.assertEqual(log_for_absent_standby(4096 * MIB, disk * MIB, free * MIB), kept * MIB)
 
     def test_only_booleans_become_words(self):
         self.assertEqual(config_plan.as_text({"a": True, "b": 1, "c": 0}), {"a": "on", "b": "1", "c": "0"})

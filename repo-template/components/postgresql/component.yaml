@@ -190,6 +190,10 @@ watch:
     when: members | length > 1
     impact: Patroni is paused, so no standby would replace the primary. `windlass-patronictl resume` on a member ends the pause.
     command: '! grep -qs ''"pause": true'' /var/lib/postgresql/windlass/data/patroni.dynamic.json'
+  - label: node upgrades protect PostgreSQL
+    impact: The component upgrades is too old to switch over before it installs packages, or to check a Debian upgrade.
+    advice: windlass component update upgrades
+    command: "[ ! -e /usr/local/sbin/windlass-upgrade ] || [ -e /usr/local/lib/windlass-upgrade/postgresql.sh ]"
 
 tasks:
   status:

@@ -81,6 +81,7 @@ standby_far_behind() {
     node=$(members | grep -vx "$(primary)" | tail -n 1)
     stop_unit "$node"
     sql notes "DO 'BEGIN FOR i IN 1..40 LOOP INSERT INTO notes_note VALUES (''missed''); PERFORM pg_switch_wal(); END LOOP; END'"
+    eventually 60 on "$(primary)" 'journalctl --unit windlass-postgresql-guard | grep -q "log that was kept"'
     sql notes CHECKPOINT
     start_unit "$node"
     eventually 60 on "$node" 'journalctl --unit windlass-patroni | grep -q "has already been removed"'

@@ -77,7 +77,8 @@ def local_settings(config: Config, disk_size: int) -> dict[str, str]:
         "archive_mode": "always",
         "archive_command": f"test ! -x {ARCHIVER} || {ARCHIVER} %p",
         "max_wal_size": f"{min(1024, tenth)}MB",
-        "max_slot_wal_keep_size": f"{min(mebibytes(config.standby_log), tenth)}MB",
+        # For standbys that fall behind a bulk write. The guard keeps less for those that are absent.
+        "max_slot_wal_keep_size": f"{3 * tenth}MB",
         "wal_compression": "lz4",
         # Commits wait this long for a synchronous standby that has gone silent.
         "wal_sender_timeout": "15s",

@@ -9,8 +9,8 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from . import api, node, servers, settings, switchover
-from .config_plan import DATA, HANDING_OVER, MIB, PRIMARY_PORT, roster, slot_name, with_roster
-from .member_plan import disk_reserve
+from .config_plan import DATA, HANDING_OVER, MIB, PRIMARY_PORT, mebibytes, roster, slot_name, with_roster
+from .member_plan import disk_reserve, log_for_absent_standby
 from .node import Failure
 
 
@@ -98,17 +98,16 @@ class Guard:
         move_etcd_leader(api.synchronous(found))
 
     def release_log(self) -> None:
-        """On a nearly full disk, writes matter more than sparing an absent standby a new copy."""
-        total, free = node.disk()
-        if not self.is_primary or free >= disk_reserve(total):
+        if not self.is_primary or len(node.members()) < 2:
             return
+        limit = log_for_absent_standby(mebibytes(node.config().standby_log) * MIB, *node.disk())
         released = servers.query(
             servers.LOCAL,
             f"""SELECT (pg_replication_slot_advance(slot_name, pg_current_wal_flush_lsn())).slot_name FROM pg_replication_slots
-                WHERE slot_type = 'physical' AND NOT active AND pg_current_wal_lsn() - restart_lsn > {64 * MIB}""",
+                WHERE slot_type = 'physical' AND NOT active AND pg_current_wal_lsn() - restart_lsn > {limit}""",
         )
         if released:
-            print(f"the disk is nearly full, so no log is kept for {', '.join(released.split())}", flush=True)
+            print(f"dropping over {limit // MIB} MiB of log that was kept for {', '.join(released.split())}", flush=True)
             servers.query(servers.LOCAL, "CHECKPOINT", timeout=600)
 
     def leave_full_disk(self) -> None:
@@ -163,14 +162,16 @@ def repeat(job: Callable[[], None], seconds: float) -> None:
 
 def main() -> None:
     guard = Guard()
+    with suppress(OSError):
+        settings.GUARD_STARTED_WITH.write_text(settings.guard_digest())
     jobs = [
         (guard.probe_patroni, 0.25),
         (guard.reload_certificates, 1),
         (guard.tend_etcd, 5),
-        (guard.release_log, 5),
+        (guard.release_log, 10),
         (guard.leave_full_disk, 2),
         (renew_lost_slots, 30),
     ]
     for job in jobs:
         threading.Thread(target=repeat, args=job, daemon=True).start()
-    repeat(guard.serve_port, 0.25)
+    repeat(guard.serve_port, 0.1)

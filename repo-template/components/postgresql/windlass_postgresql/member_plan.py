@@ -93,3 +93,8 @@ def next_lag_mark(mark: LagMark | None, primary: int, replayed: int, now: float)
 
 def disk_reserve(disk_size: int) -> int:
     return min(1024 * MIB, disk_size // 10)
+
+
+def log_for_absent_standby(desired: int, disk_size: int, free: int) -> int:
+    """On a nearly full disk, writes matter more than sparing the standby a new copy."""
+    return max(64 * MIB, 0 if free < disk_reserve(disk_size) else min(desired, disk_size // 10))

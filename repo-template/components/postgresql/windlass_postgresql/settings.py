@@ -12,6 +12,7 @@ from .member_plan import Server, next_restart
 from .node import Failure, NotYet
 
 STARTED_WITH = RUNTIME / "started-with"
+GUARD_STARTED_WITH = Path("/run/windlass-postgresql.guard")
 
 
 def digest(*files: str | Path) -> str:
@@ -20,6 +21,10 @@ def digest(*files: str | Path) -> str:
 
 def restart_digest() -> str:
     return digest(node.ETC / "server.json", f"/etc/systemd/system/{node.UNIT}", "/usr/local/lib/windlass/windlass-patroni")
+
+
+def guard_digest() -> str:
+    return digest(f"/etc/systemd/system/{node.GUARD}", *sorted(Path(__file__).parent.glob("*.py")))
 
 
 def needs_restart() -> bool:
@@ -73,7 +78,9 @@ def reload() -> None:
     load_units()
     listen = node.config().listen
     was_primary = servers.is_primary(listen)
-    node.run("systemctl", "restart", node.GUARD)
+    # On a busy primary, a restart can take long enough for the proxies to close their connections.
+    is_current = GUARD_STARTED_WITH.exists() and GUARD_STARTED_WITH.read_text() == guard_digest()
+    node.run("systemctl", "start" if is_current else "restart", node.GUARD)
     if was_primary:
         node.poll(10, lambda: servers.is_primary(listen))
     if not node.is_running():
