@@ -97,7 +97,7 @@ refused() { contains "$1" on vps2 "! $2"; }
 # Each refusal has a counterpart that succeeds, so a dead service does not pass.
 strangers_refused() {
     local address port url tls=/etc/windlass/etcd
-    local curl="curl -fsS --max-time 10 --tls-max 1.2 --cacert $tls/ca.crt"
+    local curl="curl -fsS --max-time 10 --http1.1 --tls-max 1.2 --cacert $tls/ca.crt"
     address=$(mesh vps1)
     on vps2 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=windlass-member \
         -keyout /run/other.key -out /run/other.crt 2>/dev/null'

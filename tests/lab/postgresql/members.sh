@@ -36,9 +36,12 @@ one_node() {
     git config --global user.email you@example.org
     windlass init --domain example.org --node "root@$(public vps1)" --no-https --accept-host-key
     windlass component add postgresql
-    sed -i 's/^roles: \[/&postgresql, /' nodes/vps1.yaml
+    sed -i '/^roles:/s/web/postgresql/' nodes/vps1.yaml
+    rm -rf sites
     sed -i 's/min_healthy_time: 10s/min_healthy_time: 1s/' cluster.yaml
     install -D -m 644 /dev/stdin databases/notes.yaml <<<'{ engine: postgresql, password: notes_db }'
+    cp nodes/vps1.yaml ../vps1-in-mesh.yaml
+    sed -i 's/, wireguard//; s/, mesh: [0-9.]*//' nodes/vps1.yaml
     deploy 'Add PostgreSQL'
     windlass run databases sql notes -- -c "CREATE TABLE notes_note AS SELECT 'old ' || generate_series(1, 100000) AS text"
     lab stop vps1
@@ -60,13 +63,16 @@ keeping_data() {
 grown() {
     local node
     start_writers
+    contains 127.0.0.1 mesh vps1
+    cp ../vps1-in-mesh.yaml nodes/vps1.yaml
+    git commit --quiet --all --message 'Add a mesh'
     for node in vps2 vps3; do windlass node add "root@$(public $node)" --same-roles --accept-host-key; done
     keeping_data 'Grow to three nodes'
     etcd_has vps1 vps2 vps3
 }
 
 secret_renewed() {
-    local url with_old='curl -fsSk --tls-max 1.2 --cert /root/node.crt --key /root/node.key'
+    local url with_old='curl -fsSk --http1.1 --tls-max 1.2 --cert /root/node.crt --key /root/node.key'
     on vps2 'cp /etc/windlass/etcd/node.* /root'
     for _ in 1 2; do
         on vps2 "$with_old -o /dev/null https://$(mesh vps1):2379/version"
@@ -106,4 +112,14 @@ shrunk() {
     sed -Ei '/^roles:/s/(etcd|postgresql), |, (etcd|postgresql)//' "nodes/$first.yaml" "nodes/$(primary).yaml"
     keeping_data 'Shrink to one node'
     etcd_has "$(members)"
+}
+
+renamed() {
+    local machine file
+    machine=$(members)
+    for file in $(git ls-files nodes secrets keys | grep -w "$machine"); do git mv "$file" "${file/$machine/renamed}"; done
+    sed -i "s/\b$machine\b/renamed/g" cluster.yaml
+    deploy 'Rename the only member'
+    contains ', renamed, ' on "$machine" 'windlass-etcdctl member list'
+    eventually 30 contains 'DELETE 100000' on "$machine" "psql '$(login "$machine")' -c \"DELETE FROM notes_note WHERE text LIKE 'old %'\""
 }
