@@ -16,7 +16,8 @@ from backup_machine import LAUNCHER, TODAY, Machine
 BIN = max(Path("/usr/lib/postgresql").glob("*/bin"))
 AS_POSTGRES = "setpriv --reuid=postgres --regid=postgres --init-groups --pdeathsig=QUIT"
 PATHS = """
-from windlass_backups import wal_member
+from windlass_backups import wal_database, wal_member, wal_pull
+wal_database.CHUNKS_BETWEEN_WAITS, wal_pull.LOGS_SECONDS = 1, 3
 wal_member.ARCHIVE, wal_member.DATA, wal_member.SOCKETS = root / "pg/archive", root / "pg/data", root / "pg"
 """
 # In place of systemd's sandbox. Its user has no name either, and it hides this machine's PostgreSQL and pgBackRest.

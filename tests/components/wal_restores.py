@@ -1,9 +1,11 @@
 """Backups of the PostgreSQL cluster with real servers and pgBackRest, without machines."""
 
+import fcntl
 import json
 import tempfile
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from wal_fixture import Member, Store, eventually
@@ -86,7 +88,15 @@ class Cluster(unittest.TestCase):
         self.assertEqual(self.b.sql(ORDERS, self.store.stage(self.b, "shop", before, meanwhile="./program pull")), "1 2")
 
         self.store.configure("store", base_every=0)
-        self.assertIn("older than", self.pull())
+        # Neither the logs nor a restore wait for a slow base backup.
+        with ThreadPoolExecutor() as pool, (self.b.root / "run/windlass-backups.base").open() as delay:
+            fcntl.flock(delay, fcntl.LOCK_EX)
+            pulled = pool.submit(self.pull)
+            eventually((self.store.series / ".base").exists)
+            newest = self.store.snapshots()[-1]
+            eventually(lambda: self.store.snapshots()[-1] > newest)
+            self.store.ok(f"timeout 60 ./program plan shop '{next_second()}' ''")
+        self.assertIn("older than", pulled.result())
         self.assertEqual(self.store.ok("./program gaps; ./program list '*'").count(" to "), 1)
         self.assertEqual(self.orders_at(before, self.b), "1 2")
         self.assertEqual(self.orders_at("", self.b), "1 2 3 4")

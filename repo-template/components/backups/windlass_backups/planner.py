@@ -185,7 +185,7 @@ def _catch_up(targets: list[Target], search: Search) -> None:
     if search.limit and any(target.kind is Kind.DATABASE for target in targets) and wal_pull.is_behind(search.limit):
         tell("Pulling PostgreSQL's newest logs.")
         try:
-            wal_pull.catch_up()
+            wal_pull.pull_logs()
         except EXPECTED as error:
             tell(f"They cannot be pulled: {error}")
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from .engine import compare
 from .postgres import CHECKSUMS, PSQL, parse_checksums
 from .postgres_plan import missing_roles
-from .system import Json, read_json, run, save_json
+from .system import Json, chunks, process, read_json, run, save_json
 from .wal_plan import APPLICATION_DATABASES
 
 DUMP, FACTS, ROLES = "database.dump", "database.json", "roles.sql"
@@ -37,6 +37,9 @@ SELECT DISTINCT refobjid::regrole FROM pg_shdepend, pg_database d
 WHERE datname = current_database() AND refclassid = 'pg_authid'::regclass AND (dbid = d.oid OR (dbid = 0 AND objid = d.oid))
 UNION SELECT setrole FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase WHERE datname = current_database()
 """
+# Its commit returns when the synchronous standby has all earlier logs.
+AWAIT_STANDBY = "SET synchronous_commit = on; SELECT pg_logical_emit_message(true, 'windlass', '')"
+CHUNKS_BETWEEN_WAITS = 8
 ALL_ROLES = "SELECT oid::regrole FROM pg_roles"
 
 
@@ -77,13 +80,22 @@ class Server:
         save_json(folder / FACTS, facts)
         return facts
 
+    def _restore(self, dump: Path, name: str) -> None:
+        """At the standby's pace, because every application's commits would wait behind a backlog."""
+        command = ("pg_restore", "--exit-on-error", "--no-tablespaces", "--no-subscriptions", _dbname(name))
+        with dump.open("rb") as file, process(*self.prefix, "env", SESSION, *command, name="pg_restore") as (given, _):
+            for count, chunk in enumerate(chunks(file), 1):
+                given.write(chunk)
+                if count % CHUNKS_BETWEEN_WAITS == 0:
+                    self.sql(AWAIT_STANDBY)
+
     def load(self, folder: Path, name: str) -> None:
         facts, roles = read_json(folder / FACTS), missing_roles((folder / ROLES).read_text(), self.sql(ALL_ROLES).splitlines())
         # A role may have been a member of one that is gone.
         self.sql("\n".join([r"\set ON_ERROR_STOP off", *roles]))
         create = f'CREATE DATABASE :"name" TEMPLATE template0 {facts["options"]}; REVOKE ALL ON DATABASE :"name" FROM PUBLIC'
         self.sql(create, name=name)
-        self._run("pg_restore", "--exit-on-error", "--no-tablespaces", "--no-subscriptions", _dbname(name), folder / DUMP)
+        self._restore(folder / DUMP, name)
         compare(facts["name"], facts["tables"], parse_checksums(self.sql(CHECKSUMS, name)))
         self.sql("SET search_path = pg_catalog, public; ANALYZE", name)
         self.sql(facts["statements"], name=name)

@@ -6,9 +6,10 @@ A snapshot links the files of the one before, and a member can only add the logs
 import io
 import json
 import re
+import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import IO
@@ -26,6 +27,7 @@ from .wal_plan import Archive, Base, Due, Mark
 SERIES = Series(POSTGRESQL)
 # For an older copy of the component backup-store.
 BASE_EVERY = 7 * 24 * 3600
+LOGS_SECONDS = 60
 REASONS = {
     Due.FIRST: "the cluster had none",
     Due.GAP: "the logs have a gap",
@@ -85,97 +87,146 @@ def _files(folder: Path) -> Files:
     return {entry["path"]: (folder, entry) for entry in stream.manifest(folder)}
 
 
-def _receive(node: str, request: Json, partial: Path) -> Files:
-    folder = SERIES.unfinished / "received" / str(time.monotonic_ns())
-    folder.mkdir(parents=True)
+def _receive(node: str, request: Json, folder: Path, partial: Path) -> Files:
+    folder.mkdir(parents=True, exist_ok=True)
     with _request(node, request, partial) as (_, source):
         stream.receive(source, folder, settings("store")["reserve"], partial=partial, max_entries=plan.MOST_LOGS)
     return _files(folder)
 
 
-def _receive_base(primary: str, base: Base, system: str) -> Files:
+def _receive_base(primary: str, base: Base, system: str, folder: Path) -> Files:
     if not re.fullmatch(plan.LABEL, base.label):
         raise Failure("the sender's data is malformed")
     if not (partial := SERIES.partial / "base" / base.label).exists():
         remove(partial.parent)
         require_room(store.root(), settings("store")["reserve"] + base.size)
-    return _receive(primary, {"system": system, "label": base.label}, partial)
+    return _receive(primary, {"system": system, "label": base.label}, folder, partial)
+
+
+def _only_logs(files: Files, names: list[str]) -> Files:
+    """With their folders."""
+    wanted = {*names}
+    logs = [path for path in files if plan.log_name(path) in wanted]
+    folders = {"." if above == Path() else f"./{above}" for path in logs for above in Path(path).parents}
+    return {path: files[path] for path in (*logs, *folders)}
 
 
 def _receive_logs(primary: str, system: str, missing: list[str]) -> Files:
     """From the first member that has the first of them."""
-    wanted = {*missing}
     for node in _members(primary):
+        folder = SERIES.unfinished / "received" / f"{node}-{len(missing)}"
         try:
-            received = _receive(node, {"system": system, "logs": missing}, SERIES.partial / "logs")
+            received = _receive(node, {"system": system, "logs": missing}, folder, SERIES.partial / "logs")
         except (ProcessFailure, Stalled):
             if node == primary:
                 raise
             continue
-        if logs := {path: file for path, file in received.items() if plan.log_name(path) in wanted}:
-            folders = {"." if above == Path() else f"./{above}" for path in logs for above in Path(path).parents}
-            return logs | {path: received[path] for path in folders}
+        if logs := _only_logs(received, missing):
+            return logs
     return {}
 
 
-def _snapshot(primary: str, base: Base, mark: Mark, previous: Snapshot | None) -> bool:
-    """Returns false if the logs do not reach the mark."""
+def _snapshot(primary: str, base: Base, mark: Mark, files: Files) -> bool:
+    """Adds the missing logs to the files. Returns false if they do not reach the mark."""
     if not (needed := plan.needed_logs(base, mark)):
         return False
     require_room(store.root(), settings("store")["reserve"])
     with workspace(SERIES.unfinished) as folder:
-        files = _files(previous.path) if previous else _receive_base(primary, base, mark.system)
-        present, log_bytes = {*map(plan.log_name, files)}, previous.facts["log_bytes"] if previous else 0
+        present = {plan.log_name(path): path for path in files}
         while missing := [name for name in needed if name not in present]:
             if not (logs := _receive_logs(primary, mark.system, missing)):
                 return False
-            present.update(map(plan.log_name, logs))
-            log_bytes += sum(
-                (source / "files" / path).stat().st_size for path, (source, _) in logs.items() if plan.log_name(path)
-            )
+            present |= {plan.log_name(path): path for path in logs}
             files = logs | files
         stream.assemble(folder, files.values())
         remove(folder / "received")
+        log_bytes = sum((folder / "files" / present[name]).stat().st_size for name in needed)
         facts = {"node": primary, "origin": mark.system, "size": mark.data_size}
         save_json(folder / "snapshot.json", facts | asdict(Archive(base, mark, log_bytes)))
         pull.await_unused_name(SERIES)
         publish(folder, stamp(time.time()))
-    remove(SERIES.partial / "logs" if previous else SERIES.partial)
+    remove(SERIES.partial / "logs")
     return True
 
 
-def _extend(primary: str, mark: Mark) -> None:
+def _is_damaged() -> bool:
+    return (SERIES.path / "damaged").exists()
+
+
+def _stored_files() -> Files:
+    return _files(SERIES.snapshots()[-1].path)
+
+
+def _extend(primary: str, mark: Mark) -> Archive | None:
+    """Returns what is stored afterwards."""
     if (stored := _stored()) and plan.continues(stored.mark, mark):
         try:
-            _snapshot(primary, stored.base, mark, _newest())
+            _snapshot(primary, stored.base, mark, _stored_files())
         except FileNotFoundError:
             (SERIES.path / "damaged").touch()
         except EXPECTED:
             # Its manifest may be what is damaged.
-            if not (SERIES.path / "damaged").exists():
+            if not _is_damaged():
                 raise
+    return _stored()
 
 
-def _renew(primary: str, mark: Mark, after: int) -> Base:
-    with _request(primary, {"ask": "base", "mark": asdict(mark), "after": after}) as (answer, _):
-        base = Base.parse(answer)
-    node, mark = _mark(may_repeat=False)
+def pull_logs() -> tuple[str, Mark, Archive | None]:
+    """With a lock of its own, so that it never waits for a base backup."""
+    with lock("wal"):
+        primary, mark = _mark()
+        return primary, mark, _extend(primary, mark)
+
+
+@contextmanager
+def _pulling_logs() -> Iterator[None]:
+    """A base backup can take hours, and the timer starts no second pull."""
+    has_ended = threading.Event()
+
+    def repeat() -> None:
+        while not has_ended.wait(LOGS_SECONDS):
+            # `max_age` reports a lasting failure.
+            with suppress(*EXPECTED):
+                pull_logs()
+                SERIES.apply_retention()
+
+    thread = threading.Thread(target=repeat, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        has_ended.set()
+    thread.join()
+
+
+def _switch_to(base: Base, system: str, files: Files) -> None:
+    primary, mark = _mark(may_repeat=False)
     # So that the old base backup covers every second up to the new one.
-    _extend(node, mark)
-    old = _stored()
-    if not _snapshot(primary, base, mark, None):
+    old = _extend(primary, mark)
+    if old and plan.continues(old.mark, mark) and not _is_damaged():
+        files = files | _only_logs(_stored_files(), plan.needed_logs(base, mark) or [])
+    if mark.system != system or not _snapshot(primary, base, mark, files):
         raise Failure("the logs of the new base backup were not archived; see `windlass status`")
+    remove(SERIES.partial)
     (SERIES.path / "damaged").unlink(missing_ok=True)
     if old and old.mark.system == mark.system and old.mark.time < (end := min(base.time, int(time.time()))):
         save_json(SERIES.path / "gap.json", {"start": old.mark.time, "end": end, "healed": time.time()})
+
+
+def _renew(primary: str, mark: Mark, after: int) -> Base:
+    with workspace(SERIES.path / ".base") as folder:
+        with _pulling_logs():
+            with _request(primary, {"ask": "base", "mark": asdict(mark), "after": after}) as (answer, _):
+                base = Base.parse(answer)
+            files = _receive_base(primary, base, mark.system, folder)
+        with lock("wal"):
+            _switch_to(base, mark.system, files)
     return base
 
 
 def _pull() -> str:
-    primary, mark = _mark()
-    _extend(primary, mark)
-    stored, is_damaged = _stored(), (SERIES.path / "damaged").exists()
-    if not (due := plan.base_due(stored, mark, is_damaged, settings("store").get("base_every", BASE_EVERY))):
+    primary, mark, stored = pull_logs()
+    if not (due := plan.base_due(stored, mark, _is_damaged(), settings("store").get("base_every", BASE_EVERY))):
         return f"logs until {moment(mark.time)}, from {primary}"
     try:
         base = _renew(primary, mark, stored.base.time if stored else 0)
@@ -188,7 +239,8 @@ def pull_cluster() -> str:
     try:
         return _pull()
     except DiskFull:
-        SERIES.discard_unfinished()
+        with lock("wal"):
+            SERIES.discard_unfinished()
         raise
     finally:
         SERIES.apply_retention()
@@ -197,9 +249,3 @@ def pull_cluster() -> str:
 def is_behind(until: int) -> bool:
     stored = _stored()
     return bool(stored and stored.mark.time < until)
-
-
-def catch_up() -> None:
-    """Only the logs, because a restore is waiting."""
-    with lock(f"pull.{POSTGRESQL}"):
-        _extend(*_mark())
