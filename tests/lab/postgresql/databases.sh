@@ -66,12 +66,14 @@ END
     contains kept1 sql sales 'TABLE orders'
 }
 
-# It needs Galera, which `dumps_loaded` has set up.
+# It needs the MariaDB database shop, which `dumps_loaded` has set up.
 engine_change_refused() {
     start_writers
     sed -i /^engine:/d databases/notes.yaml
-    sed -i s,postgresql://,mysql://, stacks/notes/compose.yaml
-    contains 'its data is in postgresql' failing deploy 'Change the engine'
+    contains 'its data stays in postgresql' failing deploy 'Change the engine'
+    git revert --no-edit HEAD
+    sed -i '/^x-database\|DATABASE_URL/{s/notes/shop/g; s/postgresql:/mysql:/}' stacks/notes/compose.yaml
+    contains 'its data is in postgresql' failing deploy 'Use a database of the other engine'
     git revert --no-edit HEAD
     deploy 'Keep the engine'
     stop_writers

@@ -64,13 +64,13 @@ is_settled() {
 
 settled() { eventually 400 is_settled; }
 
-# One for each member's edge. They end with this shell at the latest.
+# start_writers [NODE]: by default one for each member's edge. They end with this shell at the latest.
 start_writers() {
     local node edges=()
-    for node in $(members); do edges+=("$node=$(public "$node")"); done
+    for node in ${1:-$(members)}; do edges+=("$node=$(public "$node")"); done
     "$SCRIPTS/writers.py" "${edges[@]}" >"$WRITES" 3>&- &
     writers=$!
-    for node in $(members); do eventually 60 grep -q " $node 201 " "$WRITES"; done
+    for node in ${1:-$(members)}; do eventually 60 grep -q " $node 201 " "$WRITES"; done
 }
 
 stop_writers() {

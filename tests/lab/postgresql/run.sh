@@ -24,7 +24,12 @@ in_background hub "$SCRIPTS/../images/hub.py" "$HUB" 5000 hub.pem hub.key \
     django:1 "$django" '{"Cmd": ["gunicorn"], "User": "app", "WorkingDir": "/app", "Env": ["RELEASE=1", "PYTHONUNBUFFERED=1"]}' \
     postgres:15 "$postgres" '{"Cmd": ["/start"], "User": "postgres", "Volumes": {"/var/lib/postgresql/data": {}}}' \
     mariadb:10 "$mariadb" '{"Entrypoint": ["docker-entrypoint.sh"], "Cmd": ["mariadbd"], "Volumes": {"/var/lib/mysql": {}}}'
-for node in "$DIR"/nodes/vps*; do trust_hub "${node##*/}"; done
+for node in "$DIR"/nodes/vps*; do
+    trust_hub "${node##*/}"
+    # The machines share a few processors, and the checks that arrive by SSH would starve the site.
+    printf '[Service]\nNice=7\n' | install -D -m 644 /dev/stdin "$node/root/etc/systemd/system/ssh.service.d/priority.conf"
+    on "${node##*/}" 'systemctl daemon-reload && systemctl restart ssh'
+done
 
 install -D -m 755 "$SCRIPTS/../stack/alerts.py" "$(root_of store)/usr/local/bin/alerts"
 own_service store alerts /usr/local/bin/alerts

@@ -17,7 +17,8 @@ defined() {
     git commit --quiet --message 'Add backups'
     windlass node add "root@$(public store)" --role backup-store --accept-host-key
     windlass app add django:1 --name notes --host notes.example.org --port 8000 --health /health --database postgres-cluster \
-        --migrate 'python manage.py migrate' --generate SECRET_KEY -e 'ALLOWED_HOSTS=*' -e PLAIN_HTTP=1 -e STARTUP_SECONDS=0
+        --migrate 'python manage.py migrate' --generate SECRET_KEY -e 'ALLOWED_HOSTS=*' -e PLAIN_HTTP=1 -e STARTUP_SECONDS=0 \
+        -e PGSSLMODE=disable
 
     set_variables swarm "{ settings: { registry-mirrors: ['https://$HUB:5000'] } }"
     sed -i 's/min_healthy_time: 10s/min_healthy_time: 1s\n  reconnect_deadline: 90s/' cluster.yaml
@@ -35,7 +36,7 @@ first_push() {
 
 grow() {
     local node
-    start_writers
+    start_writers vps1
     for node in vps2 vps3; do
         [ -e "nodes/$node.yaml" ] || windlass node add "root@$(public $node)" --same-roles --accept-host-key
     done

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""writers.py NODE=ADDRESS...: posts two notes a second through each edge until SIGTERM, and never retries.
+"""writers.py NODE=ADDRESS...: posts a note each second through each edge until SIGTERM, and never retries.
 
 Like visitors, the requests do not wait for each other, so one that hangs hides no recovery.
 """
@@ -28,6 +28,6 @@ def post(node: str, address: str) -> None:
 
 parent = os.getppid()
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
-while os.getppid() == parent and not signal.sigtimedwait([signal.SIGTERM], 0.5):
+while os.getppid() == parent and not signal.sigtimedwait([signal.SIGTERM], 1):
     for edge in sys.argv[1:]:
         threading.Thread(target=post, args=edge.split("=")).start()

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use windlass_model::codes::{Code, components, definitions, plan as codes};
 use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::model::regressions::{OnRegression, RegressionId, RegressionKind};
-use windlass_model::model::{DefinedExt as _, Loaded, Model, held_address};
+use windlass_model::model::{DefinedExt as _, Loaded, Model, engine_changes, held_address};
 use windlass_render::component::Components;
 use windlass_render::render::{lame_delegations, variable_findings};
 
@@ -49,6 +49,7 @@ impl DefinitionChange<'_> {
             return;
         }
         let mut harms = self.new_warnings(old);
+        harms.extend(engine_changes(old, self.model).map(|(_, finding)| finding));
         let all = self.findings.iter().chain(plan.findings.iter());
         harms.extend(
             all.filter(|found| self.harms_node(old, found) || sets_unsafe_mode(plan, found))

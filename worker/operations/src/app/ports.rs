@@ -14,8 +14,10 @@ use super::placement::services;
 
 /// The components' own ports are below it.
 const FIRST: u16 = 9001;
-/// SSH, DNS, HAProxy, MariaDB, the registry and the greeting.
-const OF_NODES: [u16; 7] = [22, 53, 80, 443, 3306, 5000, 8081];
+/// SSH, DNS, HAProxy, etcd, MariaDB, the registry, PostgreSQL, Patroni and the greeting.
+const OF_NODES: [u16; 12] = [
+    22, 53, 80, 443, 2379, 2380, 3306, 5000, 5432, 8008, 8009, 8081,
+];
 const NOT_HTTP: [u16; 16] = [
     22, 25, 53, 143, 443, 465, 587, 993, 1025, 2222, 3306, 5432, 5672, 6379, 8443, 9229,
 ];

@@ -281,7 +281,7 @@ fn database(
         && (defined.is_none() || reader.snapshot.file(&file).is_none())
     {
         let first = if defined.is_none() {
-            "run `windlass component add databases`, and "
+            "run `windlass component add databases` with galera or postgresql, and "
         } else {
             ""
         };

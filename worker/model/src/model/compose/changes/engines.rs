@@ -3,11 +3,11 @@
 use serde_json::Value;
 
 use crate::codes::plan::STORAGE_LEFT;
-use crate::finding::Finding;
+use crate::finding::{Finding, Location};
 use crate::model::Model;
 
 /// Each with the file of its database.
-pub(super) fn findings<'a>(
+pub fn engine_changes<'a>(
     before: &'a Model,
     after: &'a Model,
 ) -> impl Iterator<Item = (&'a str, Finding)> {
@@ -19,7 +19,8 @@ pub(super) fn findings<'a>(
         let hint = format!(
             "to keep the data, write `engine: {old}`. The roll refuses to switch a stack without your consent"
         );
-        Some((&*database.file, Finding::warning(STORAGE_LEFT, message).hint(hint)))
+        let finding = Finding::warning(STORAGE_LEFT, message).hint(hint);
+        Some((&*database.file, finding.at(Location::file(&*database.file))))
     })
 }
 

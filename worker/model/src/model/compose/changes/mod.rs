@@ -7,6 +7,7 @@ use crate::finding::{Finding, Findings, Location};
 use crate::model::Model;
 use crate::snapshot::Snapshot;
 use crate::yaml::{Written, as_tree};
+pub use engines::engine_changes;
 use storage::{Medium, database, medium, place_of};
 use view::{Deployed, StackView, services, stacks};
 
@@ -48,7 +49,7 @@ pub fn stack_changes(
     let of_forwards = dead_ports::findings(after, &old, &new);
     of_stacks
         .chain(
-            engines::findings(before, after)
+            engine_changes(before, after)
                 .map(|(file, finding)| finding.at(locate(snapshot, file, &["engine"]))),
         )
         .chain(of_services)
