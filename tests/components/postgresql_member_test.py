@@ -10,7 +10,16 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/comp
 
 from windlass_postgresql import config_plan
 from windlass_postgresql.config_plan import MIB, Config
-from windlass_postgresql.member_plan import Role, Server, log_for_absent_standby, may_lead, next_lag_mark, next_restart, rank, role_of
+from windlass_postgresql.member_plan import (
+    Role,
+    Server,
+    log_for_absent_standby,
+    may_lead,
+    next_lag_mark,
+    next_restart,
+    rank,
+    role_of,
+)
 from windlass_postgresql.progress import Progress
 
 CONFIG = Config("a", "10.8.0.1", "10.8.0.1", "1G", {}, {"a": "10.8.0.1"}, ["10.8.0.2"], "4G", 900, {})
