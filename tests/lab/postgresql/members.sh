@@ -83,18 +83,23 @@ secret_renewed() {
     for url in "$(mesh vps1)":{2379/version,2380/version,8008/patroni}; do refused '(35)' "$with_old https://$url"; done
 }
 
+# The exit status is 1 while another service is still down.
+override() {
+    local component
+    for component in etcd postgresql; do windlass bootstrap $component "$1" --confirm $component || [ $? = 1 ]; done
+}
+
 one_survivor() {
     local survivor node
+    settled
     survivor=$(sql postgres "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'async'")
     for node in $(members | grep -vx "$survivor"); do lab kill "$node"; done
-    windlass bootstrap etcd "$survivor" --yes
-    windlass bootstrap postgresql "$survivor" --yes
+    override "$survivor"
     eventually 60 visit "$survivor"
     sql notes "INSERT INTO notes_note VALUES ('alone')"
     for node in $(members | grep -vx "$survivor"); do lab start "$node"; done
     # No second node has recorded the overrides.
-    windlass bootstrap etcd "$survivor" --yes
-    windlass bootstrap postgresql "$survivor" --yes
+    override "$survivor"
     settled
     etcd_has vps1 vps2 vps3
     contains alone sql notes "SELECT text FROM notes_note WHERE text = 'alone'"
