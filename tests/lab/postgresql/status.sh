@@ -21,14 +21,14 @@ status_shown() {
     eventually 60 names_roles windlass status
     contains 'synchronous standby' words_of windlass status --full
     words_of windlass status --format json | jq -e --arg primary "$(primary)" '.health.values |
-        .["postgresql role"][$primary].text == "primary" and (.["postgresql lag"] | length == 2 and (has($primary) | not))'
+        .["postgresql role"][$primary].text == "primary" and (.["postgresql lag"] | length == 2 and (has($primary) | not))' | grep -x true
     plan=$(windlass drill --plan)
     names_roles echo "$plan"
     [[ $plan != *'site notes'* ]] || fail "the site has a single point of failure: $plan"
 }
 
 # alerts_after LINE CHANGE
-alerts_after() { alerts | tail -n "+$(($1 + 1))" | jq -ec --arg change "$2" 'select(.change == $change)'; }
+alerts_after() { alerts | tail -n "+$(($1 + 1))" | jq -c --arg change "$2" 'select(.change == $change)' | grep .; }
 
 # The lag changes all the time under the writers.
 stopped_member_alerts_once() {
