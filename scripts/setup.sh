@@ -69,7 +69,7 @@ group secrets "to decrypt the secrets of a repository" age
 group lab "to boot the lab's machines" mmdebstrap systemd-container iproute2 nftables util-linux openssh-client
 group broker "to test against a message broker" rabbitmq-server
 group mariadb "to test backups against Galera" mariadb-server-core mariadb-client galera-4 tzdata
-group postgresql "to test against PostgreSQL" postgresql python3-psycopg2
+group postgresql "to test against PostgreSQL" postgresql pgbackrest restic python3-psycopg2
 group authority "to test against a certificate authority" pebble
 group outside "to look at the lab from outside" curl bind9-dnsutils socat openssl jq
 group delay "to delay the lab's network" python3
