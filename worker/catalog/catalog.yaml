@@ -28,7 +28,7 @@ examples:
 needs:
   backups: [backup-store]
   consul-dns: [consul]
-  databases: [db-proxy]
+  databases: [db-proxy, galera]
   dnssec: [bind-primary]
   postgresql: [postgresql-databases]
 

@@ -74,8 +74,6 @@ source_example() {
 }
 
 in_postgresql() {
-    rm -r cluster/components/galera
-    commit cluster
     add django:1 --name shop --port 80 --database postgres-cluster
 }
 
@@ -94,7 +92,6 @@ source_in_postgresql() {
     compose 'x-database: shop' 'postgresql://shop:${shop_db}@db/shop'
     has databases/shop.yaml 'engine: postgresql'
     has nodes/vps1.yaml 'swarm, postgresql]'
-    [ ! -e cluster/components/galera ]
     cp cluster/databases/{shop,wiki}.yaml
     commit cluster
     refused 'give --database postgres-cluster' windlass app add wiki:1 --host wiki.example.org --port 80 --database
