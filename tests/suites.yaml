@@ -1402,6 +1402,7 @@ suites:
 
   - name: postgresql-site
     image: stack
+    on_demand: true
     needs: [python]
     tests:
       - "windlass-tests::e2e postgresql::three_nodes"

@@ -199,7 +199,7 @@ fn with_galera() -> Result<Snapshot> {
     let mesh = "\nnetworks:\n  mesh: 10.8.0.0/24\n";
     let mut snapshot = replaced(starter()?, "cluster.yaml", "\nnetworks:\n", mesh)?;
     let is_added_later = |path: &str| {
-        ["backup", "databases/", "db-proxy/"]
+        ["backup", "databases/", "db-proxy/", "postgresql"]
             .iter()
             .any(|name| path.starts_with(&format!("components/{name}")))
     };

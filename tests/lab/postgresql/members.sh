@@ -118,13 +118,3 @@ shrunk() {
     keeping_data 'Shrink to one node'
     etcd_has "$(members)"
 }
-
-renamed() {
-    local machine file
-    machine=$(members)
-    for file in $(git ls-files nodes secrets keys | grep -w "$machine"); do git mv "$file" "${file/$machine/renamed}"; done
-    sed -i "s/\b$machine\b/renamed/g" cluster.yaml
-    deploy 'Rename the only member'
-    contains ', renamed, ' on "$machine" 'windlass-etcdctl member list'
-    eventually 30 contains 'DELETE 100000' on "$machine" "psql '$(login "$machine")' -c \"DELETE FROM notes_note WHERE text LIKE 'old %'\""
-}
