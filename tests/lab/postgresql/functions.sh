@@ -11,7 +11,8 @@ WRITES=$OWNER/writes.$$
 
 public() { jq -er --arg name "$1" '.[] | select(.name == $name).ip' "$DIR/lab.json"; }
 trust_hub() { cp "$OWNER/hub.pem" "$(root_of "$1")/etc/ssl/certs"; }
-progress() { printf '%4d s  %s\n' "$SECONDS" "$*"; }
+# The test runner shows output only after a failure.
+progress() { printf '%4d s  %s\n' "$SECONDS" "$*" | tee -a "$OWNER/progress.log"; }
 
 # lab VERB NODE
 lab() {
@@ -103,6 +104,8 @@ no_write_failed() { if grep -v ' 201 ' "$WRITES" >&2; then fail 'these requests 
 
 diagnose() {
     local node
+    cat /proc/loadavg
+    alerts || true
     windlass status || true
     on store 'journalctl -u windlass -o cat -n 40' || true
     for node in $(members); do

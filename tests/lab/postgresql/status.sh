@@ -30,13 +30,19 @@ status_shown() {
 # alerts_after LINE CHANGE
 alerts_after() { alerts | tail -n "+$(($1 + 1))" | jq -c --arg change "$2" 'select(.change == $change)' | grep .; }
 
+# The cluster counts as healthy some checks before the end of an alert is announced.
+all_resolved() {
+    healthy && alerts | jq -se 'map(select(.kind | test("^(roll|rolled-back|refused|)$") | not)) |
+        group_by([.kind, .subject]) | all(last.change == "resolved")'
+}
+
 # The lag changes all the time under the writers.
 stopped_member_alerts_once() {
     local node seen
-    eventually 300 healthy
-    node=$(primary)
-    seen=$({ alerts || true; } | wc -l)
     start_writers
+    eventually 300 all_resolved
+    node=$(primary)
+    seen=$(alerts | wc -l)
     on "$node" 'systemctl stop windlass-patroni'
     eventually 300 alerts_after "$seen" opened
     names_roles alerts_after "$seen" opened
