@@ -20,7 +20,7 @@ pub struct Milestone {
     pub reached: String,
 }
 
-/// The journals in `logs` show where the time went.
+/// The folder `first-push` in `logs` shows where the time went.
 pub fn first_push(logs: &Path) -> Result<Vec<Milestone>> {
     let script = fs::read_to_string(recipes().join("first-push.sh"))?;
     let stack = WholeStack::boot()?;
