@@ -120,6 +120,21 @@ strangers_refused() {
     done
 }
 
+# Port 8009 has no login, so only nodes may reach it, and it must send nothing.
+only_nodes_find_primary() {
+    local address node container tried=0
+    local connect='python3 -c "import socket, sys; print(socket.create_connection(sys.argv[1:], 4).recv(1))"'
+    address=$(mesh "$(primary)")
+    for node in $(members); do
+        contains "b''" on "$node" "$connect $address 8009"
+        for container in $(on "$node" 'docker ps --quiet --filter label=windlass.stack=notes'); do
+            contains 'in create_connection' on "$node" "! docker exec $container $connect $address 8009"
+            tried=$((tried + 1))
+        done
+    done
+    ((tried > 0)) || fail 'no container runs'
+}
+
 connects() { timeout 1 bash -c ": </dev/tcp/$1/$2" 2>/dev/null; }
 
 # Reads smaps and smaps_rollup. The lab's machines share their programs' pages, so PSS would count a third of these.

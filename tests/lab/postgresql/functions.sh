@@ -14,6 +14,15 @@ trust_hub() { cp "$OWNER/hub.pem" "$(root_of "$1")/etc/ssl/certs"; }
 # The test runner shows output only after a failure.
 progress() { printf '%4d s  %s\n' "$SECONDS" "$*" | tee -a "$OWNER/progress.log"; }
 
+# prepare_desk PROGRAM LAB-PROGRAM
+prepare_desk() {
+    mkdir -p "$OWNER"/{bin,cluster}
+    ln -sf "$(readlink -f "$1")" "$OWNER/bin/windlass"
+    ln -sf "$(readlink -f "$2")" "$OWNER/bin/lab"
+    touch "$DIR/host"
+    mount --bind /proc/self/ns/net "$DIR/host"
+}
+
 # lab VERB NODE
 lab() {
     nsenter --net="$DIR/host" "$OWNER/bin/lab" --lab "$LAB" "$@" 3>&- || return

@@ -10,10 +10,5 @@ done
 # shellcheck source=tests/lab/postgresql/functions.sh
 . "$SCRIPTS/functions.sh"
 
-mkdir -p "$OWNER"/{bin,cluster}
-ln -sf "$(readlink -f "$2")" "$OWNER/bin/windlass"
-ln -sf "$(readlink -f "$3")" "$OWNER/bin/lab"
-touch "$DIR/host"
-mount --bind /proc/self/ns/net "$DIR/host"
-
+prepare_desk "$2" "$3"
 exec "$SCRIPTS/desk.sh" "$LAB" "play scenarios steps $4" </dev/null

@@ -11,11 +11,7 @@ mariadb=$("$SCRIPTS/../images/mariadb.sh")
 # shellcheck source=tests/lab/postgresql/functions.sh
 . "$SCRIPTS/functions.sh"
 
-mkdir -p "$OWNER"/{bin,cluster}
-ln -sf "$(readlink -f "$3")" "$OWNER/bin/windlass"
-ln -sf "$(readlink -f "$4")" "$OWNER/bin/lab"
-touch "$DIR/host"
-mount --bind /proc/self/ns/net "$DIR/host"
+prepare_desk "$3" "$4"
 cd "$OWNER"
 
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=Hub -addext "subjectAltName=IP:$HUB" \

@@ -14,7 +14,7 @@ steps() {
 three_nodes() {
     steps site:{defined,first_push,grow} status:status_shown databases:password_rotated \
         faults:{strangers_refused,memory_within_budget,primary_killed,primary_frozen,primary_partitioned,power_cut} \
-        restores:dropped_table status:stopped_member_alerts_once
+        restores:dropped_table status:stopped_member_alerts_once faults:only_nodes_find_primary
 }
 
 one_node() {
