@@ -1,5 +1,6 @@
 //! The steps of the story, each with the claims that it must fulfil.
 
+mod application;
 mod site;
 mod trouble;
 

@@ -1,4 +1,4 @@
-//! The story from boot to the count of failed requests.
+//! The story from boot to an application's rollback.
 
 use std::time::Instant;
 
@@ -7,7 +7,7 @@ use anyhow::Context;
 use super::screen::Screen;
 use super::steps::Stage;
 use crate::broker::Broker;
-use crate::lab::{Lab, LabSpec};
+use crate::lab::{Disk, Lab, LabSpec};
 
 /// The queue of the worker's events.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,7 +21,11 @@ pub enum Queue {
 /// everything keeps running.
 pub fn play(queue: Queue, keep: bool) -> anyhow::Result<()> {
     let began = Instant::now();
-    let spec = LabSpec::default();
+    let spec = LabSpec {
+        // Room for Docker. Only what is written takes memory.
+        disk: Disk::Memory { mib: 4096 },
+        ..LabSpec::default()
+    };
     Lab::availability(&spec).context("the demo boots four machines, and this machine cannot")?;
     let mut screen = Screen::new();
 
@@ -79,5 +83,7 @@ fn play_steps(stage: &mut Stage<'_>, screen: &mut Screen) -> anyhow::Result<()> 
     stage.broken_site(screen)?;
     stage.locked_out(screen)?;
     stage.settle_events(screen)?;
-    stage.count_requests(screen)
+    stage.count_requests(screen)?;
+    stage.add_application(screen)?;
+    stage.release_application(screen)
 }

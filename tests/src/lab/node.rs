@@ -107,11 +107,13 @@ impl Node {
         self.lab
     }
 
-    /// A bare machine can install it, if its disk is one for images.
+    /// Other machines than those of the stack can install it, if its disk is one for images.
     pub(super) fn may_run_docker(&self) -> bool {
         matches!(
             (self.base, self.disk),
-            (Base::Stack, _) | (Base::Bare, Disk::Host)
+            (Base::Stack, _)
+                | (Base::Bare, Disk::Host)
+                | (Base::Core, Disk::Memory { mib: 4096.. })
         )
     }
 
