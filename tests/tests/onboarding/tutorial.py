@@ -15,6 +15,7 @@ from pathlib import Path
 PROJECT = Path(__file__).resolve().parents[3]
 GUIDE = (PROJECT / "docs/guide.md").read_text()
 SECTIONS = GUIDE.split("\n## ")
+LIVE_LOG = "terminal.log"
 # Dates, times, digests, durations and sizes differ from run to run.
 VARYING = re.compile(r"\d{4}-\d\d-\d\d|\d\d:\d\d(:\d\d)?|\b[0-9a-f]{7,}\b|\b[\d.]+ ?(s|min|[kKM]i?B)\b")
 
@@ -36,10 +37,11 @@ def with_example_addresses(text: str) -> str:
 
 
 def type_command(command: str, transcript: Path) -> None:
-    """Runs it in a terminal, and answers a prompt with yes."""
+    """Runs it in a terminal, and answers a prompt with yes. A failure is left for `compare` to report."""
     began = time.monotonic()
+    terminal = ["script", "--quiet", "--return", "--echo=never", "--flush", "--append", str(transcript.with_name(LIVE_LOG))]
     ended = subprocess.run(
-        ["script", "--quiet", "--return", "--echo=never", "--command", command, "/dev/null"],
+        ["timeout", "--foreground", "15m", *terminal, "--command", command],
         input="y\n",
         stdout=subprocess.PIPE,
         text=True,
@@ -48,10 +50,10 @@ def type_command(command: str, transcript: Path) -> None:
     )
     print(f"$ {command}\n{ended.stdout}", flush=True)
     seconds = round(time.monotonic() - began)
-    entry = {"command": command, "seconds": seconds, "output": with_example_addresses(ended.stdout)}
+    output = with_example_addresses(ended.stdout).replace("[y/N] ", "[y/N] y\n")
+    entry = {"command": command, "status": ended.returncode, "seconds": seconds, "output": output}
     with transcript.open("a") as file:
         print(json.dumps(entry), file=file)
-    ended.check_returncode()
     if command.startswith("cd "):
         os.chdir(command.removeprefix("cd "))
         with (Path.home() / ".profile").open("a") as profile:
@@ -62,27 +64,34 @@ def normalised(line: str) -> str:
     return " ".join(VARYING.sub("#", line).split())
 
 
-def missing_line(shown: list[str], output: str) -> str | None:
+def missing_lines(shown: list[str], output: str) -> list[str]:
     """A page may omit lines, and write … for part of a line, but must keep their order."""
-    remaining = map(normalised, output.splitlines())
+    remaining = [normalised(line) for line in output.splitlines()]
+    missing = []
     for line in shown:
+        if not line.strip("… "):
+            continue
         pattern = ".*".join(map(re.escape, normalised(line).split("…")))
-        if line.strip("… ") and not any(re.fullmatch(pattern, printed) for printed in remaining):
-            return line
-    return None
+        if matches := [index for index, printed in enumerate(remaining) if re.fullmatch(pattern, printed)]:
+            remaining = remaining[matches[0] + 1 :]
+        else:
+            missing.append(line)
+    return missing
 
 
 def compare(transcript: Path) -> None:
     entries = [json.loads(line) for line in transcript.read_text().splitlines()]
+    typed = commands(GUIDE)
     problems = []
-    for (command, shown), entry in zip(commands(GUIDE), entries, strict=True):
-        if command != entry["command"]:
-            problems.append(f"guide: `{command}` was not run")
-        elif line := missing_line(shown, entry["output"]):
-            problems.append(f"guide: `{command}` did not print: {line}")
+    if [command for command, _ in typed] != [entry["command"] for entry in entries]:
+        problems.append("guide: its commands are not those of the transcript")
+    for (command, shown), entry in zip(typed, entries, strict=False):
+        if entry["status"]:
+            problems.append(f"guide: `{entry['command']}` exited with {entry['status']}")
+        problems += [f"guide: `{command}` did not print: {line}" for line in missing_lines(shown, entry["output"])]
     for command, shown in commands((PROJECT / "README.md").read_text()):
-        if all(missing_line(shown, entry["output"]) for entry in entries if entry["command"] == command):
-            problems.append(f"README: no `{command}` of the guide printed its lines")
+        runs = [missing_lines(shown, entry["output"]) for entry in entries if entry["command"] == command]
+        problems += [f"README: `{command}` did not print: {line}" for line in min(runs, key=len, default=shown)]
     sys.exit("\n".join(problems) or None)
 
 
@@ -103,6 +112,7 @@ def main(results: Path, step: str) -> None:
     if step == "begin":
         results.mkdir(parents=True, exist_ok=True)
         transcript.write_text("")
+        (results / LIVE_LOG).write_text("")
         (Path.home() / ".gitconfig").write_text("[user]\nname = Owner\nemail = owner@example.org\n")
         print(*range(len(SECTIONS)))
     elif step == "screenshot":

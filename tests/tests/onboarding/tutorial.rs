@@ -37,11 +37,16 @@ fn its_commands_print_what_the_page_shows() -> Result<()> {
     let provider = Provider::start(&owner)?;
     let _services = prepare_worker(&owner, &provider)?;
 
-    let drive = |step: &str| owner.succeeds(&format!("python3 {DRIVER} {RESULTS} {step}"));
-    for section in drive("begin")?.out.split_whitespace() {
-        provider.enter(&drive(section)?.out)?;
+    let drive = |step: &str| owner.runs(&format!("python3 {DRIVER} {RESULTS} {step}"));
+    for section in drive("begin")?.ended(0).out.split_whitespace() {
+        provider.enter(&drive(section)?.ended(0).out)?;
     }
-    drive("screenshot")?;
-    drive("compare")?;
+    for node in owner.lab.nodes() {
+        let journal = node.sh("journalctl --no-pager")?;
+        fs::write(format!("{RESULTS}/{}.log", node.name()), journal)?;
+    }
+    let screenshot = drive("screenshot")?;
+    drive("compare")?.ended(0);
+    screenshot.ended(0);
     Ok(())
 }
