@@ -35,5 +35,7 @@ if [ "$(id -u)" = 0 ]; then
     if selects 'new-tag|idle-cluster|first-push'; then tests/lab/base/build.sh stack >/dev/null; fi
 fi
 scripts/cargo.sh build --release --package windlass --package windlass-tests --bin windlass --bin bench
+# Some parts would measure that program instead.
+unset WINDLASS_BIN
 exec "$target/release/bench" run --venv "$venv" --windlass "$target/release/windlass" \
     --logs "$target/bench-logs" --json "$target/bench.json" ${ONLY:+--only "$ONLY"} "$@"

@@ -42,8 +42,9 @@ pub fn applications(with_blog: bool) -> Result<Platform> {
     )?;
     platform.write_stack("shop", &compose("shop")?, "{ path: /health }")?;
     if with_blog {
-        // The whole home page, as by default. It redirects until WordPress is installed.
-        platform.write_stack("blog", &compose("blog")?, "{ path: /, status: [200, 302] }")?;
+        // As in the example `stack`. Checks of the home page would saturate two shared cores.
+        let health = "{ path: /wp-includes/images/blank.gif }";
+        platform.write_stack("blog", &compose("blog")?, health)?;
         cluster.write("databases/blog.yaml", "password: blog_db\n")?;
     }
     platform.rolled_out("Start the applications")?;

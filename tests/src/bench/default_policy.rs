@@ -48,6 +48,7 @@ pub fn default_policy(
     let without_soaks = measure("plain", NO_SOAK)?;
     let time = measure("default", &starter_policy()?)?;
     let steps = roll_steps(&work.dir().join("state/rolls.db"))?;
+    eprintln!("bench: seconds for each step under the default policy:\n{steps}");
     let soaks = steps
         .lines()
         .filter_map(|line| line.split_once(" soak ")?.1.parse::<f64>().ok())

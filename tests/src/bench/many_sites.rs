@@ -76,9 +76,10 @@ fn repository(lab: &Lab, sites: u16) -> Result<Cluster> {
     }
     // Three nodes that ask hundreds of applications every two seconds would be the load of three machines
     // on this one.
-    let haproxy = "components/haproxy/component.yaml";
-    cluster.replace(haproxy, "check_interval: 2s", "check_interval: 10m")?;
-    cluster.replace(haproxy, "standby_interval: 10s", "standby_interval: 10m")?;
+    cluster.append(
+        "cluster.yaml",
+        "components: { haproxy: { vars: { check_interval: 10m, standby_interval: 10m } } }\n",
+    )?;
     for folder in ["sites", "components/hello"] {
         fs::remove_dir_all(cluster.checkout().join(folder))?;
     }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use windlass_tests::applications::Platform;
 use windlass_tests::bench::{
     Machine, Report, RepositorySize, Tool, Workspace, aims, applications, check_time, compare,
     default_policy, first_push, hooks, idle, idle_cluster, imports, markdown, measure_here,
@@ -296,25 +297,27 @@ impl Sections<'_> {
     }
 
     fn with_applications(&mut self) {
-        let (run, mut platform) = (self.run, None);
-        let idle_minutes = run.rounds_of(Part::IdleCluster);
-        let tag_rounds = run.rounds_of(Part::NewTag);
-        self.section("the applications' lab", idle_minutes + tag_rounds, |_| {
-            platform = Some(applications(idle_minutes > 0)?);
+        let run = self.run;
+        let keep_log = |platform: &Platform, name: &str| {
+            let log = platform.worker.log().unwrap_or_default();
+            _ = write(&run.logs.join(name), &log);
+        };
+        // Each has its own lab, so that neither result depends on which parts are selected.
+        self.section("a new tag", run.rounds_of(Part::NewTag), |report| {
+            let platform = applications(false)?;
+            let measured = new_tag(&platform, run.tag_rounds);
+            keep_log(&platform, "new-tag.log");
+            report.new_tag = Some(measured?);
             Ok(())
         });
-        if let Some(platform) = platform {
-            self.section("a new tag", tag_rounds, |report| {
-                report.new_tag = Some(new_tag(&platform, run.tag_rounds)?);
-                Ok(())
-            });
-            self.section("the idle cluster", idle_minutes, |report| {
-                report.idle_cluster = idle_cluster(&platform, run.idle_window())?;
-                Ok(())
-            });
-            let log = platform.worker.log().unwrap_or_default();
-            _ = write(&run.logs.join("applications.log"), &log);
-        }
+        let idle_minutes = run.rounds_of(Part::IdleCluster);
+        self.section("the idle cluster", idle_minutes, |report| {
+            let platform = applications(true)?;
+            let measured = idle_cluster(&platform, run.idle_window());
+            keep_log(&platform, "idle-cluster.log");
+            report.idle_cluster = measured?;
+            Ok(())
+        });
         self.section("the first push", run.rounds_of(Part::FirstPush), |report| {
             report.first_push = first_push(&run.logs)?;
             Ok(())
