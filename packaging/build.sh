@@ -16,11 +16,6 @@ cargo() { scripts/cargo.sh "$@"; }
 # For programs that are built once. The tests keep their profile, or they would be compiled again.
 lean() { CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0 "$@"; }
 
-quick_start() {
-    say "running the README's quick start with $1"
-    WINDLASS_BIN=$1 scripts/suites.sh test --suite quick-start
-}
-
 earlier_program() {
     local source=$target/windlass-$earlier
     if [ ! -x "$source/windlass" ]; then
@@ -58,10 +53,10 @@ tests/package/run.sh "$work"/out/*.deb "$work/earlier.deb"
 # Outside of the checkout, so that nothing of it is within reach.
 outside=$(mktemp -d)
 trap 'rm -rf "$outside"' EXIT
-dpkg-deb --extract "$work"/out/*.deb "$outside/deb"
-quick_start "$outside/deb/usr/bin/windlass"
 lean tests/package/source.sh "$program" "$outside"
-quick_start "$outside/bin/windlass"
+say "running the README's quick start with the package's program"
+dpkg-deb --extract "$work"/out/*.deb "$outside/deb"
+WINDLASS_BIN=$outside/deb/usr/bin/windlass scripts/suites.sh test --suite quick-start
 
 rm -rf "$out"
 mv "$work/out" "$out"

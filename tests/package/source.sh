@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds the newest commit as those do who take no package, by `cargo install --git` and from the
 # archives of `cargo package`, and requires that these programs hold what the given one holds.
-#   source.sh PROGRAM FOLDER   works in FOLDER, outside of the checkout, and installs FOLDER/bin/windlass
+#   source.sh PROGRAM FOLDER   works in FOLDER, outside of the checkout
 set -euo pipefail
 program=$(realpath "$1") work=$(realpath "$2")
 cd "$(dirname "$0")/../.."
@@ -12,6 +12,9 @@ chown "${SUDO_USER:-$(id -un)}" "$work"
 # contents PROGRAM NAME
 contents() {
     "$1" init "$work/$2/starter" >/dev/null
+    # The rest of the example has new keys each time.
+    XDG_CONFIG_HOME=$work/config "$1" init "$work/$2-example" --example stack </dev/null >/dev/null
+    mv "$work/$2-example"/{components,stacks} "$work/$2"
     "$1" --quiet schema --out "$work/$2/schemas"
     "$1" --quiet man --out "$work/$2/man"
     "$1" help guide >"$work/$2/guide"
@@ -36,7 +39,9 @@ for manifest in worker/*/Cargo.toml; do
     unpack "$crate"
     patches+=(--config "patch.crates-io.$crate.path='$work/$crate-$version'")
 done
+# An archive lacks the workspace's profiles, and under others many dependencies would be compiled again.
+sed -n '/^\[profile\./,$p' Cargo.toml >"$work/profiles.toml"
 chown --recursive --reference "$work" "$work"
-scripts/cargo.sh build --quiet --manifest-path "$work/windlass-$version/Cargo.toml" "${patches[@]}"
+scripts/cargo.sh build --quiet --config "$work/profiles.toml" --manifest-path "$work/windlass-$version/Cargo.toml" "${patches[@]}"
 contents "$CARGO_TARGET_DIR/debug/windlass" unpacked
 diff --recursive "$work/packed" "$work/unpacked"

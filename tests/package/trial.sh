@@ -171,10 +171,12 @@ apt purge windlass
 [ -s /var/lib/windlass/journal ]
 
 step "an upgrade in the middle of a roll"
+# The earlier program must begin with nodes that today's has never seen.
+for node in 11 50; do on "$node" 'rm -r /var/lib/windlass /etc/note'; done
 apt install /srv/earlier.deb
 cp /srv/worker.yaml /etc/windlass/worker.yaml
-systemctl enable --now windlass
 push third
+systemctl enable --now windlass
 third=$(git rev-parse HEAD)
 soon 90 rolled_out third
 before=$(property MainPID)
