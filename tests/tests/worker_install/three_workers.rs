@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::Instant;
 
 use anyhow::{Context as _, Result};
-use windlass_tests::cluster::Said;
+use windlass_tests::cluster::{Said, program};
 use windlass_tests::lab::wait_until;
 
 use super::fixture::{Owner, PATIENCE};
@@ -16,9 +16,13 @@ const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
 fn a_push_deploys_after_the_loss_of_any_node() -> Result<()> {
     let owner = Owner::new(&NODES, &["base", "firewall", "netfilter", "wireguard"])?;
     let cluster = &owner.cluster;
-    owner.install(&[])?.ended(0);
+    let stripped = stripped_program(&owner)?;
+    let options = ["--program", stripped.as_str()];
+    owner.install(&options)?.ended(0);
     add_broker(&owner)?;
-    owner.install(&NODES)?.ended(0);
+    owner
+        .install(&[&options[..], &NODES[..]].concat())?
+        .ended(0);
     owner.commit_note("three")?;
     let mut git = Command::new("git");
     let push = Said::of(git.arg("push").current_dir(cluster.checkout()))?;
@@ -57,6 +61,13 @@ fn a_push_deploys_after_the_loss_of_any_node() -> Result<()> {
     let push = cluster.git(&["push"]);
     assert!(format!("{push:?}").contains("more than half"), "{push:?}");
     Ok(())
+}
+
+/// Most of a debug build is symbols, which each installation would hash and copy.
+fn stripped_program(owner: &Owner) -> Result<String> {
+    let path = owner.cluster.dir().join("stripped");
+    Said::of(Command::new("strip").arg("-o").arg(&path).arg(program()?))?.ended(0);
+    Ok(path.display().to_string())
 }
 
 fn add_broker(owner: &Owner) -> Result<()> {
