@@ -3,6 +3,9 @@
 import base64
 import io
 import json
+import socket
+import subprocess
+import sys
 import tarfile
 import tempfile
 from pathlib import Path
@@ -18,6 +21,32 @@ def plan(holders: list[str], targets: list[str], builders: list[str], processors
     """`processors` has a letter for each node, or `-` if it is down."""
     peers = [Peer(name, kind, {"shop": []} if name in holders else {}) for name, kind in zip(ALL, processors, strict=True)]
     return build_plan.steps("shop", targets, builders, [peer for peer in peers if peer.architecture != "-"])
+
+
+# Runs the launcher with a program that prints its input.
+LAUNCH = """
+import runpy, sys, types
+sys.modules["windlass_stacks.cli"] = types.SimpleNamespace(main=lambda _words: print("got", sys.stdin.read(), end=""))
+runpy.run_path(sys.argv.pop(1))
+"""
+
+
+class Server(Tables):
+    def test_only_a_request_starts_the_program(self) -> None:
+        def output(verb: str, sent: bytes) -> bytes:
+            launcher = Path(build_plan.__file__).parents[1] / "windlass-stacks"
+            client, server = socket.socketpair()
+            with client:
+                client.sendall(sent)
+            with server:
+                return subprocess.check_output([sys.executable, "-Bc", LAUNCH, launcher, verb], stdin=server, timeout=60)
+
+        rows = [
+            ("a probe of the port", "serve-images", b"", b""),
+            ("a request arrives whole", "serve-images", b"hello", b"got hello"),
+            ("another command", "check", b"", b"got "),
+        ]
+        self.check(output, rows)
 
 
 class Builds(Tables):
