@@ -122,6 +122,14 @@ class SwitchAndPrune(Tables):
         rows = [("switched", "new", "new", False), ("skipped", "old", "new", True), ("never deployed", None, "new", False)]
         self.check(roll_plan.runs_another_release, rows)
 
+    def test_which_nodes_download_ahead(self) -> None:
+        rows = [
+            ("a new tag", "new", {"vps1": "old", "vps2": "old"}, "vps1", ["vps2"]),
+            ("a new cluster", "new", {"vps1": None, "vps2": None}, "vps1", ["vps2"]),
+            ("a node that has switched", "new", {"vps1": "new", "vps2": None, "vps3": None}, "vps2", ["vps3"]),
+        ]
+        self.check(roll_plan.switching_later, rows)
+
     def test_last_to_roll_back(self) -> None:
         rows = [
             ("another node has the failed release", "bad", "good", ["bad", "bad", "good"], False),

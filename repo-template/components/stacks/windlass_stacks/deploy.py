@@ -42,10 +42,10 @@ LAST_TO_ROLL_BACK = Path("/run/windlass-stacks.last")
 
 def prepare(stacks: list[Stack]) -> None:
     """Everything that must be there before any instance changes."""
+    if not is_rollback():
+        prefetch.start(stacks, roll_plan.switching_later(_release(stacks), _recorded_releases(), node()["name"]))
     with _lenient_in_rollback():
         builds.provide(stacks)
-    if not is_rollback():
-        prefetch.start(stacks, [name for name in _nodes_behind(stacks) if name != node()["name"]])
     planned = _plan(stacks, stacks)
     by_name = {stack.name: stack for stack in stacks}
     paired = [(by_name[update.service.stack], update) for update in planned]
@@ -204,10 +204,14 @@ def _is_last_to_roll_back(stacks: list[Stack]) -> bool:
     return roll_plan.is_last_to_roll_back(failed, _release(stacks), releases)
 
 
-def _nodes_behind(stacks: list[Stack]) -> list[str]:
+def _recorded_releases() -> dict[str, str | None]:
+    """Of the members that are up."""
     ready = services.ready_nodes().values()
-    members = [name for name in node()["members"] if name in ready]
-    return [name for name in members if roll_plan.runs_another_release(records.get("node", name), _release(stacks))]
+    return {name: records.get("node", name) for name in node()["members"] if name in ready}
+
+
+def _nodes_behind(stacks: list[Stack]) -> list[str]:
+    return [name for name, found in _recorded_releases().items() if roll_plan.runs_another_release(found, _release(stacks))]
 
 
 def _forget_records(stacks: list[Stack]) -> None:

@@ -2,7 +2,7 @@
 
 from contextlib import suppress
 
-from . import docker, helpers, images, records, services
+from . import docker, helpers, images, jobs, records, services
 from .definitions import Stack, node
 from .docker import DockerError
 from .spec import container_of, on_node
@@ -29,7 +29,10 @@ def _start(node_name: str, image: str) -> None:
     }
     name = f"windlass-pull-{records.digest([node_name, image])}"
     spec = {"Name": name, "Labels": {helpers.LABEL: node_name, LABEL: node_name}, "TaskTemplate": template}
-    services.apply(spec | {"Mode": {"Replicated": {"Replicas": 1}}}, services.deployed(name))
+    existing = services.deployed(name)
+    # In a new cluster every node prepares, and an update would cancel the download.
+    if not existing or not jobs.is_running(existing):
+        services.apply(spec | {"Mode": {"Replicated": {"Replicas": 1}}}, existing)
 
 
 def finish() -> None:

@@ -150,6 +150,11 @@ def runs_another_release(recorded: str | None, release: str) -> bool:
     return recorded is not None and recorded != release
 
 
+def switching_later(release: str, recorded: dict[str, str | None], here: str) -> list[str]:
+    """The other nodes that have yet to switch to the release. A new node has recorded none."""
+    return [name for name, found in recorded.items() if found != release and name != here]
+
+
 def is_last_to_roll_back(failed: str | None, restored: str, releases_of_nodes: list[str]) -> bool:
     """`failed` is the release that this node has recorded."""
     return failed == restored or sum(release == failed for release in releases_of_nodes) <= 1
