@@ -1,6 +1,8 @@
 #!/bin/sh
 # member.sh bootstrap|join|forget ADDRESS, or drain|restart|reload|remove: the steps that change the pool or this brick.
 set -eu
+# Otherwise each `gluster` starts Python to detect geo-replication, which takes most of its time.
+export PYTHON=/bin/false
 brick=/srv/brick/shared
 config=/var/lib/glusterd
 # While it exists, state.sh reports no member, so an interrupted join is repeated.

@@ -2,6 +2,8 @@
 # What this machine ($1: its address) is in the pool. `in` does not mean healed: files that wait for a dead brick
 # would keep its replacement from joining.
 set -eu
+# Otherwise each `gluster` starts Python to detect geo-replication, which takes most of its time.
+export PYTHON=/bin/false
 address=${1:?}
 brick=/srv/brick/shared
 info=/var/lib/glusterd/vols/shared/info
