@@ -183,7 +183,8 @@ watch:
     impact: Writes to some tables reach no other member.
     advice: windlass status
     command: |
-      data=$(sh datadir.sh) && ! sh unreplicated.sh "$data" | grep .
+      found=$(sh unreplicated.sh || { data=$(sh datadir.sh) && sh unreplicated.sh "$data"; })
+      [ -z "$found" ] || { printf '%s\n' "$found"; exit 1; }
   - value: tables without a primary key
     alert: false
     command: |

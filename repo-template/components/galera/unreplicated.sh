@@ -1,7 +1,8 @@
 #!/bin/sh
-# Names the tables whose rows Galera does not replicate, and prints nothing if there are none. $1: the data directory.
+# Names the tables whose rows Galera does not replicate, and prints nothing if there are none.
+# $1: the data directory. Without it, the script fails if MariaDB does not respond.
 set -eu
-data=${1:?}
+data=${1:-}
 
 by_sql() {
     mariadb --connect-timeout=5 -NBe "
@@ -17,7 +18,9 @@ by_files() {
         sed -E '/^(mysql|sys|performance_schema)\//d; s/(#P#.*)?\.[A-Z]+$//; s,/,.,'
 }
 
-{ by_sql || by_files; } 2>/dev/null | sort -u | awk '
+tables=$({ by_sql || { [ -n "$data" ] && by_files; }; } 2>/dev/null)
+[ -n "$tables" ] || exit 0
+printf '%s\n' "$tables" | sort -u | awk '
     NR <= 10 { names = names (NR > 1 ? ", " : "") $0 }
     END {
         if (NR > 10) names = names " and " NR - 10 " more"

@@ -217,6 +217,13 @@ fn a_firewall_rule_that_is_not_whole_opens_nothing() {
 }
 
 #[test]
+fn galera_adds_no_keepalive_to_the_owners_timing() {
+    let vars = "settings: { wsrep_provider_options: evs.suspect_timeout=PT3S }";
+    let file = with("galera", vars).file("vps1", GALERA_CNF);
+    assert_has(&file, &[":4567; evs.suspect_timeout=PT3S\"\n"]);
+}
+
+#[test]
 fn galera_joins_provider_options_and_writes_flags() {
     let vars = "memory: 2 GB, settings: { wsrep-provider-options: '\"gcache.size=2G;gcs.fc_limit=64;\"', \
         skip-name-resolve: true, log_bin: true, slow_query_log: yes, long_query_time: 0.5, binlog_format: row }, \
@@ -228,7 +235,7 @@ fn galera_joins_provider_options_and_writes_flags() {
         &file,
         &[
             "innodb_buffer_pool_size = 2G\n",
-            "\"gmcast.listen_addr=tcp://10.8.0.1:4567; gcache.size=2G; gcs.fc_limit=64\"\n",
+            "\"gmcast.listen_addr=tcp://10.8.0.1:4567; gcache.size=2G; gcs.fc_limit=64; evs.keepalive_period=PT1.5S\"\n",
             "\nskip-name-resolve\nlog_bin\nslow_query_log = ON\nlong_query_time = 0.5\n",
         ],
     );
