@@ -17,8 +17,8 @@ from collections import Counter
 from contextlib import suppress
 from pathlib import Path
 
-# Until the checks that follow a roll have ended.
-SETTLE_SECONDS = 30
+# Until the checks that follow a roll have ended, and the repeats of those that failed.
+SETTLE_SECONDS = 60
 MONTH = 30 * 86400
 # These units of Windlass run another program's data path, and no check.
 DATA_PATHS = {"windlass-wireguard.service", "windlass-tinc.service", "windlass-shared.service"}
@@ -27,16 +27,19 @@ ETH_P_IP, ETH_P_ALL = 0x800, 3
 
 
 def capture(seconds: float) -> None:
-    """Runs in a machine's network namespace. Counts bytes by interface and port, without link headers."""
+    """Runs in a machine's network namespace. Counts bytes and packets by interface and port, without link headers."""
     sizes: Counter[str] = Counter()
+    packets: Counter[str] = Counter()
     with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ETH_P_ALL)) as tap:
         deadline = time.monotonic() + seconds
         while (left := deadline - time.monotonic()) > 0 and select.select([tap], [], [], left)[0]:
             packet, (interface, kind, *_) = tap.recvfrom(1 << 16)
             if kind == ETH_P_IP and packet[9] in PROTOCOLS and not interface.startswith(("lo", "veth", "docker")):
                 port = min(struct.unpack_from(">HH", packet, 4 * (packet[0] & 15)))
-                sizes[f"{interface} {port}/{PROTOCOLS[packet[9]]}"] += len(packet)
-    print(json.dumps(sizes))
+                name = f"{interface} {port}/{PROTOCOLS[packet[9]]}"
+                sizes[name] += len(packet)
+                packets[name] += 1
+    print(json.dumps([sizes, packets]))
 
 
 class Machine:
@@ -67,15 +70,16 @@ class Machine:
         return times
 
     def result(self) -> dict[str, object]:
-        ports = Counter(json.loads(self.capture.communicate()[0]))
+        sizes, packets = map(Counter[str], json.loads(self.capture.communicate()[0]))
         traffic, times = self.traffic() - self.bytes_before, self.times() - self.times_before
         # A timer's unit has a cgroup only while it runs.
         running = sum(used for name, used in times.items() if name.endswith(".service") or name.startswith("docker-"))
         times["ended units"] = times.pop("system.slice") - running
         checks = {name for name in times if name.startswith("windlass-")} - DATA_PATHS
         checks |= {"ssh.service", "user.slice", "ended units"}
-        for unit, amounts in (("kB", ports), ("ms", times)):
-            parts = (f"{name} {amount * 60 / self.seconds / 1000:.0f}" for name, amount in amounts.most_common(20))
+        # The mesh adds about 80 bytes to each packet, which is more than most heartbeats carry.
+        for unit, scale, amounts in (("kB", 1000, sizes), ("packets", 1, packets), ("ms", 1000, times)):
+            parts = (f"{name} {amount * 60 / self.seconds / scale:.0f}" for name, amount in amounts.most_common(20))
             print(f"{self.name}, {unit} a minute: {', '.join(parts)}", file=sys.stderr)
         return {
             "node": self.name,

@@ -11,12 +11,18 @@ use super::tool::recipes;
 use crate::applications::{Platform, VPSS};
 
 const MACHINES: [&str; 4] = ["vps1", "vps2", "vps3", "homelab"];
+/// As in the example `stack`.
+const STATIC_FILE: &str = "/wp-includes/images/blank.gif";
+const HOME_PAGE_WINDOW: Duration = Duration::from_secs(120);
 const INSTALL: &str = "weblog_title=Lab&user_name=owner&admin_password=correct-horse\
     &admin_password2=correct-horse&pw_weak=1&admin_email=owner@example.org";
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct IdleNode {
     pub node: String,
+    /// The path of the blog's health check.
+    #[serde(default)]
+    pub health_path: String,
     /// In and out.
     pub gb_per_month: f64,
     /// Of one core.
@@ -42,9 +48,8 @@ pub fn applications(with_blog: bool) -> Result<Platform> {
     )?;
     platform.write_stack("shop", &compose("shop")?, "{ path: /health }")?;
     if with_blog {
-        // As in the example `stack`. Checks of the home page would saturate two shared cores.
-        let health = "{ path: /wp-includes/images/blank.gif }";
-        platform.write_stack("blog", &compose("blog")?, health)?;
+        let health = format!("{{ path: {STATIC_FILE} }}");
+        platform.write_stack("blog", &compose("blog")?, &health)?;
         cluster.write("databases/blog.yaml", "password: blog_db\n")?;
     }
     platform.rolled_out("Start the applications")?;
@@ -82,7 +87,17 @@ fn install_blog(platform: &Platform) -> Result<()> {
     Ok(())
 }
 
-pub fn idle_cluster(platform: &Platform, window: Duration) -> Result<Vec<IdleNode>> {
+/// Measures twice: the edges check a static file of the blog, and then, as by default, its home page.
+pub fn idle_cluster(platform: &Platform, window: Duration, rows: &mut Vec<IdleNode>) -> Result<()> {
+    rows.extend(measure(platform, window, STATIC_FILE)?);
+    let cluster = &platform.cluster;
+    cluster.replace("sites/blog.yaml", STATIC_FILE, "/")?;
+    platform.rolled_out("Check the blog's home page")?;
+    rows.extend(measure(platform, window.min(HOME_PAGE_WINDOW), "/")?);
+    Ok(())
+}
+
+fn measure(platform: &Platform, window: Duration, health_path: &str) -> Result<Vec<IdleNode>> {
     let output = Command::new(recipes().join("idle-node.py"))
         .arg(platform.lab.number().to_string())
         .arg(window.as_secs().to_string())
@@ -95,5 +110,9 @@ pub fn idle_cluster(platform: &Platform, window: Duration) -> Result<Vec<IdleNod
         platform.fetch(edge, "shop", "/", &[])?;
         platform.fetch(edge, "blog", "/", &[])?;
     }
-    Ok(serde_json::from_slice(&output.stdout)?)
+    let mut nodes: Vec<IdleNode> = serde_json::from_slice(&output.stdout)?;
+    for node in &mut nodes {
+        health_path.clone_into(&mut node.health_path);
+    }
+    Ok(nodes)
 }

@@ -122,8 +122,12 @@ fn clusters(text: &mut String, report: &Report) {
     for idle in &report.idle_cluster {
         _ = writeln!(
             text,
-            "Idle {}: {:.0} GB a month; {:.1} % of a core, of which {:.1} % are Windlass' checks and timers.\n",
-            idle.node, idle.gb_per_month, idle.total_cpu_percent, idle.windlass_cpu_percent
+            "Idle {}, with the blog checked at `{}`: {:.0} GB a month; {:.1} % of a core, of which {:.1} % are Windlass' checks and timers.\n",
+            idle.node,
+            idle.health_path,
+            idle.gb_per_month,
+            idle.total_cpu_percent,
+            idle.windlass_cpu_percent
         );
     }
     for Milestone { seconds, reached } in &report.first_push {

@@ -313,10 +313,9 @@ impl Sections<'_> {
         let idle_minutes = run.rounds_of(Part::IdleCluster);
         self.section("the idle cluster", idle_minutes, |report| {
             let platform = applications(true)?;
-            let measured = idle_cluster(&platform, run.idle_window());
+            let measured = idle_cluster(&platform, run.idle_window(), &mut report.idle_cluster);
             keep_log(&platform, "idle-cluster.log");
-            report.idle_cluster = measured?;
-            Ok(())
+            measured
         });
         self.section("the first push", run.rounds_of(Part::FirstPush), |report| {
             report.first_push = first_push(&run.logs)?;
