@@ -30,8 +30,8 @@ release:
         firewall, galera, gluster, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
         registry-trust, sshd, stacks, swarm, tinc, windlass-worker, xinetd,
         ]
-    # The Django site on one PostgreSQL node: users, a moved container, dumps, a restore to a second and a rebuild.
-    - { suite: postgresql-data, components: [etcd, postgresql, postgresql-databases] }
+    # The Django site under write load: PostgreSQL grows to three nodes, loses its primary and all power, and gets a table back.
+    - { suite: postgresql-site, components: [etcd, postgresql, postgresql-databases] }
     # What earlier releases stored.
     - suite: stored-state
     - { suite: backups-store, components: [backup-offsite] }
