@@ -161,6 +161,12 @@ impl AlertTracker {
             && present().all(|it| it.is_open || it.diagnosis.delay != AlertDelay::None)
     }
 
+    /// Whether services are being set up, and there is no fault to confirm or to see recover.
+    pub fn is_only_converging(&self) -> bool {
+        let mut alerts = self.alerts.values();
+        !self.alerts.is_empty() && alerts.all(|it| !it.is_open && it.diagnosis.is_converging())
+    }
+
     /// Whether the site fails only because a deployment has not reached it yet.
     pub fn is_deploying(&self, site: &SiteStatus) -> bool {
         let mut tracked = self.alerts.values();
@@ -347,6 +353,18 @@ mod tests {
             found.diagnoses.push(other);
             tracker.advance(&found, Timestamp::UNIX_EPOCH, SignedDuration::from_mins(1));
             assert_eq!(tracker.only_awaits_members(), expected);
+        }
+    }
+
+    #[test]
+    fn a_fault_or_an_open_alert_is_more_than_converging() {
+        for (checks, expected) in [("", false), ("jj", true), ("jm", false), ("jjjj", false)] {
+            let (mut tracker, mut now) = (AlertTracker::default(), Timestamp::UNIX_EPOCH);
+            for check in checks.chars() {
+                now += SignedDuration::from_mins(10);
+                tracker.advance(&report(check), now, SignedDuration::from_mins(1));
+            }
+            assert_eq!(tracker.is_only_converging(), expected, "{checks}");
         }
     }
 

@@ -235,7 +235,11 @@ impl HealthMonitor {
                 details.health = Some(Arc::new(snapshot));
             });
         let tracker = &self.health.tracker;
-        Some(if is_unsure || tracker.is_unsettled() {
+        let has_step = self.surveys.progress(&reconciler.cluster).has_step;
+        Some(if has_step && tracker.is_only_converging() {
+            // The end of the steps asks for a check.
+            INTERVAL
+        } else if is_unsure || tracker.is_unsettled() {
             RECHECK_INTERVAL
         } else if tracker
             .alerts

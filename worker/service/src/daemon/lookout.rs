@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use jiff::{Timestamp, Zoned};
 use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep};
 use windlass_adapters::node::Nodes;
 use windlass_engine::members::policy::LONGEST_INTERVAL;
 use windlass_engine::members::{Machines, Standing};
@@ -26,6 +27,7 @@ use crate::roll::cluster_survey::SurveyCacheExt as _;
 
 /// Without clustered services, only another commit gives the task work.
 const IDLE_PAUSE: Duration = Duration::from_secs(60);
+const LOCK_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) struct Lookout {
     deployer: Arc<DeployHandler<SshFleet>>,
@@ -161,6 +163,20 @@ fn are_healthy(standings: &[Standing]) -> bool {
     !standings.is_empty() && standings.iter().all(Standing::is_well)
 }
 
+/// A due step or a member in its turn asks for a look every two seconds, which slows a roll down,
+/// although no step can begin before its end. Answers that must settle for a step stay watched.
+async fn wait_while_blocked(round: &Round, rolling: &Mutex<()>) {
+    let may_settle = round.standings.iter().any(|it| !it.next.is_empty());
+    if !round.is_busy || round.changed || may_settle {
+        return;
+    }
+    let end = Instant::now() + LONGEST_INTERVAL.unsigned_abs().saturating_sub(round.pause);
+    // Not `lock`: where turns are messages, it would succeed after each.
+    while rolling.try_lock().is_err() && Instant::now() < end {
+        sleep(LOCK_INTERVAL).await;
+    }
+}
+
 /// At a stop, a step that is under way goes on on its node.
 impl PeriodicTask for Lookout {
     const NAME: &'static str = "membership";
@@ -175,13 +191,15 @@ impl PeriodicTask for Lookout {
         let Some(round) = self.look().await? else {
             return Ok(IDLE_PAUSE);
         };
-        if round.changed {
-            // Turns may have waited for it.
+        if self.has_stepped && !round.changed {
+            // Turns may have waited for the steps. A drift check between two would slow them down.
             self.deployer.behind.notify_one();
         }
         self.publish(&round);
+        let has_met_roll = was_rolling || self.is_rolling();
+        wait_while_blocked(&round, &self.deployer.rolling).await;
         // A node in its turn is not queried, and would be logged as down. A check may outlast the roll.
-        if was_rolling || self.is_rolling() {
+        if has_met_roll {
             return Ok(round.pause);
         }
         for standing in round.standings.iter().filter(|it| !it.machines.is_empty()) {
@@ -227,5 +245,45 @@ impl Listener for Log<'_> {
                 Timestamp::now(),
             );
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_settling_answers_are_watched_closely_during_a_roll() {
+        for (case, is_busy, next, roll_millis, wanted) in [
+            ("short roll", true, None, 7_100, 7),
+            ("long roll", true, None, 200_000, 30),
+            ("calm", false, None, 7_100, 0),
+            ("settling", true, Some("vps1 bootstraps"), 7_100, 0),
+        ] {
+            let standing = Standing {
+                component: "galera".parse().unwrap(),
+                machines: Vec::new(),
+                founded: None,
+                choice: None,
+                wait: None,
+                since: None,
+                next: Vec::from_iter(next.map(str::to_owned)),
+                failed: Vec::new(),
+                watched: Vec::new(),
+            };
+            let round = Round {
+                standings: vec![standing],
+                is_busy,
+                ..Round::default()
+            };
+            let (rolling, began) = (Arc::new(Mutex::new(())), Instant::now());
+            let roll = Arc::clone(&rolling).lock_owned().await;
+            tokio::spawn(async move {
+                sleep(Duration::from_millis(roll_millis)).await;
+                drop(roll);
+            });
+            wait_while_blocked(&round, &rolling).await;
+            assert_eq!(began.elapsed().as_secs(), wanted, "{case}");
+        }
     }
 }
