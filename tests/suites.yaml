@@ -584,15 +584,6 @@ suites:
       - tests/tests/forwards/fixture.rs
       - tests/tests/forwards/gre.rs
 
-  # That the next release can be recorded for the suite below.
-  - name: stored-state-recording
-    image: stack
-    needs: [broker]
-    tests:
-      - "windlass-tests::e2e kept::applications::the_applications_of_a_release_"
-      - "windlass-tests::e2e kept::recorder::"
-    inputs: [repo-template/components/backup, repo-template/components/stacks/, tests/tests/kept, worker/adapters/src/store/]
-
   - name: stored-state
     image: stack
     needs: [broker]
