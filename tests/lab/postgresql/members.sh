@@ -118,3 +118,16 @@ shrunk() {
     keeping_data 'Shrink to one node'
     etcd_has "$(members)"
 }
+
+roll_fails() { ! deploy "$1"; }
+
+rename_refused() {
+    local member file
+    member=$(members)
+    for file in $(git ls-files nodes secrets keys | grep -w "$member"); do git mv "$file" "${file/$member/renamed}"; done
+    sed -i "s/\b$member\b/renamed/g" cluster.yaml
+    contains "$member cannot be renamed" roll_fails 'Rename the only member'
+    git revert --no-edit HEAD
+    start_writers
+    keeping_data 'Keep the name'
+}

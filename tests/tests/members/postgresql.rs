@@ -54,7 +54,7 @@ fn lifecycle() -> Result<()> {
 #[test]
 #[ignore = "lab: needs root"]
 fn changes_of_members_keep_the_data() -> Result<()> {
-    play("members:{one_node,grown,secret_renewed,one_survivor,shrunk}")
+    play("members:{one_node,grown,secret_renewed,one_survivor,shrunk,rename_refused}")
 }
 
 #[test]

@@ -14,7 +14,7 @@ use windlass_model::stored::{ProbeView, ScriptView};
 
 use super::input::Input;
 use super::{Skipped, Turn};
-use crate::members::{AnswerWord, MembersNote, StoredNote, Witnesses, shell};
+use crate::members::{Answer, AnswerWord, MembersNote, StoredNote, Witnesses, shell};
 use crate::observed::{DueMark, StateReply};
 
 type Turns = BTreeMap<NodeName, Turn>;
@@ -141,7 +141,36 @@ impl<'a> System<'a> {
     }
 
     pub(super) fn findings(&self) -> Option<Finding> {
-        self.refusal().or_else(|| self.removal())
+        let mut nodes = self.input.outline.order.iter();
+        let renaming = nodes.find_map(|node| self.renaming(node));
+        renaming
+            .or_else(|| self.refusal())
+            .or_else(|| self.removal())
+    }
+
+    /// Refuses to rename a member that the service lists by name, and not by address: its former
+    /// name would count as an absent member for ever.
+    fn renaming(&self, node: &NodeName) -> Option<Finding> {
+        let former = &self.input.observed.state(node)?.current.as_ref()?.node;
+        let order = &self.input.outline.order;
+        if order.contains(former) || self.held(node).is_none() {
+            return None;
+        }
+        let listed = |other: &NodeName| {
+            let said = self.reply(other)?.said.as_deref().ok()?;
+            Answer::parse(said, |member| Some(member.to_owned()))?.members
+        };
+        let mut lists = order.iter().filter_map(listed);
+        lists.any(|list| list.contains(former.as_str())).then(|| {
+            let name = self.name;
+            let message =
+                format!("{former} cannot be renamed to {node} while it is a member of {name}");
+            let hint = format!(
+                "restore the name {former}. To rename it, first move {name} to other nodes"
+            );
+            let finding = Finding::error(codes::FOREIGN, message).on(node);
+            finding.in_component(name).hint(hint)
+        })
     }
 
     /// Says which members the commit removes: that happens after the roll, in no node's turn.

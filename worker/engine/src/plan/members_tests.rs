@@ -1,6 +1,6 @@
 //! Turns of components with `members`, and actions with `once`.
 
-use windlass_model::codes::plan::{MEMBER_REMOVED, MEMBERS_LEAVE};
+use windlass_model::codes::plan::{FOREIGN, MEMBER_REMOVED, MEMBERS_LEAVE};
 use windlass_model::model::Wave;
 use windlass_model::release::{Apply, Command, Release, ReleaseComponent};
 use windlass_model::stored::ProbeView;
@@ -66,6 +66,23 @@ fn members_restart_one_at_a_time_while_the_others_are_in() {
     assert_eq!(labels(&own.backward), labels(&own.forward));
     let company: Vec<&str> = own.company.iter().map(|(node, _)| node.as_str()).collect();
     assert_eq!(company, ["a", "c"]);
+}
+
+#[test]
+fn a_member_that_is_listed_by_name_cannot_be_renamed() {
+    for (former, said, is_refused) in [
+        ("old", ["in members=old,b", "in members=old,b"], true),
+        ("old", ["out", "in members=old,b"], true),
+        ("old", ["out", "in members=older,b"], false),
+        ("old", ["in members=10.0.0.1", "in"], false),
+        ("a", ["in members=a,b", "in members=a,b"], false),
+    ] {
+        let mut fixture = fixture([Some(said[0]), Some(said[1]), None], |_| vec![member("db")]);
+        fixture.state("a").current = state(Some(&with(former, "old", vec![member("db")]))).current;
+        let plan = fixture.plan();
+        let found = plan.findings.iter().any(|finding| finding.code == FOREIGN);
+        assert_eq!(found, is_refused, "{former}: {said:?}");
+    }
 }
 
 #[test]
