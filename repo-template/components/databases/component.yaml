@@ -48,6 +48,22 @@ files:
   - path: /etc/windlass/databases/node.json
     when: *member
     template: node.json.tera
+  # Never written: it refuses each definition of a user that one engine has twice.
+  - each:
+      - engine in ["mariadb", "postgresql"]
+      # A single item, with all the engine's users as words, because expressions cannot flatten lists.
+      - >-
+        words in [(d.name or key) ~ " " ~ (([u.name for u in d.users] | join(sep=" ")) if d.users else "")
+        for key, d in definitions.databases if (d.engine or "mariadb") == engine] | join(sep=" ") | split(pat=",")
+      - >-
+        login in [name for name, same in [{"name": word} for word in words | split(pat=" ") if word] | group_by(attribute="name")
+        if same | length > 1]
+      - database in definitions.databases
+    when: >-
+      (database.value.engine or "mariadb") == engine and
+      (login == (database.value.name or database.key) or login in [u.name for u in database.value.users or []])
+    path: /etc/windlass/databases/duplicate
+    content: '{{ throw(message="the user with `name: " ~ login ~ "` is defined in several places: rename one") }}'
   - each: database in definitions.databases
     when: '"postgresql" in node.roles'
     path: /etc/windlass/databases/engines/{{ database.key }}

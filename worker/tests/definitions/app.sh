@@ -106,10 +106,11 @@ source_in_postgresql_with_mistakes() {
     invalid 'needs `engine: postgresql`' a.yaml:1 'extensions: [citext]'
     invalid 'reserve' a.yaml:2 "$engine" 'users: [{ name: pg_monitor, password: shop_db }]'
     invalid 'reserved' postgres.yaml "$engine"
-    invalid 'is defined in' a.yaml "$engine" 'name: shop'
+    invalid 'is defined in' a.yaml:2 "$engine" 'name: shop'
     invalid 'no node runs Galera' a.yaml
+    invalid 'no node runs Galera' a.yaml:1 'engine: mariadb'
     sed -i /supported_engines/d cluster/components/{stacks,container-firewall}/component.yaml
-    invalid 'component update stacks container-firewall' shop.yaml "$engine"
+    invalid 'component update stacks container-firewall' shop.yaml:1 "$engine"
     sed -i 's/, postgresql//' cluster/nodes/vps1.yaml
     invalid 'to the `roles`' shop.yaml:1 "$engine"
     echo '{ "additionalProperties": false, "properties": { "password": {} } }' >cluster/components/databases/kinds/databases.json

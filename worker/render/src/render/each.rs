@@ -9,7 +9,7 @@ use windlass_model::finding::{Finding, Location};
 use windlass_model::ids::Digest;
 use windlass_model::model::clauses::{Clause, clauses};
 use windlass_model::snapshot::Snapshot;
-use windlass_model::yaml::At;
+use windlass_model::yaml::{At, single_values};
 
 use super::context::{Scope, context_of};
 use super::engine::Engine;
@@ -49,7 +49,9 @@ impl Item<'_> {
         };
         let definition = Location::file(&**definition);
         if is_throw(snapshot, &at) {
-            finding.at(definition).related(at, "refused here")
+            let quoted = quoted_entry(snapshot, &definition.file, &finding.message);
+            let place = quoted.unwrap_or(definition);
+            finding.at(place).related(at, "refused here")
         } else if at.file == definition.file {
             finding
         } else {
@@ -61,6 +63,21 @@ impl Item<'_> {
         let mut values = self.values.iter();
         values.find_map(|(item, value)| (*item == name).then_some(value))
     }
+}
+
+/// The place in `file` of the first `key` or `key: value` that a template's message quotes.
+fn quoted_entry(snapshot: &Snapshot, file: &str, message: &str) -> Option<Location> {
+    let bytes = snapshot.file(file)?;
+    let values = single_values(file, bytes);
+    message.split('`').skip(1).step_by(2).find_map(|quoted| {
+        let (key, expected) = quoted.split_once(": ").unwrap_or((quoted, ""));
+        let found = values.iter().find(|value| {
+            let text = String::from_utf8_lossy(bytes.get(value.range.clone()).unwrap_or_default());
+            value.path.last().is_some_and(|last| last == key)
+                && (expected.is_empty() || text.trim_matches(['"', '\'']) == expected)
+        });
+        found.map(|value| value.at.clone())
+    })
 }
 
 fn is_throw(snapshot: &Snapshot, at: &Location) -> bool {

@@ -166,6 +166,23 @@ fn a_single_path_may_still_offer_a_port_twice() {
 }
 
 #[test]
+fn a_throw_points_at_the_entry_that_it_quotes() {
+    let app = ("apps/a.yaml", "size: 1\nusers:\n- name: b\n- name: 'c'\n");
+    let keys = "files: [{ each: app in definitions.apps, path: /etc/x, template: x.tera }]";
+    for (message, line) in [
+        ("`size` is wrong", 1),
+        ("`other` and `name: c` need `size`", 4),
+        ("write `name: d` or size", 0),
+    ] {
+        let throw = format!("{{{{ throw(message='{message}') }}}}");
+        let template = [("components/apps/x.tera", throw.as_str())];
+        let found = findings(&repository("{}", keys, &[app]).with(&template));
+        let expected = format!(" apps/a.yaml:{line} {message}");
+        assert!(found.contains(&expected), "{found}");
+    }
+}
+
+#[test]
 fn a_throw_refuses_the_definition() {
     let throw = "{% if app.key == \"shop\" %}{{ throw(message=\"no shops\") }}{% endif %}";
     let each = "each: app in definitions.apps, when: app.key == 'shop'";
