@@ -1,6 +1,7 @@
 //! Runs the tests in components' folders. Only the component under test is rendered, so that no
 //! other one can fail its test; certificates and secrets are always stand-ins.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rayon::prelude::*;
@@ -75,6 +76,15 @@ pub fn run_loaded(snapshot: &Snapshot, components: &Components) -> Findings {
 
 /// If all tests `have_passed` with the same `fixed_inputs`, only those run that read more.
 pub fn run_changed(snapshot: &Snapshot, components: &Components, have_passed: bool) -> Findings {
+    run_pending(snapshot, components, &|_| have_passed)
+}
+
+/// The same for each component that `has_passed` with the same `component_inputs`.
+pub fn run_pending(
+    snapshot: &Snapshot,
+    components: &Components,
+    has_passed: &(dyn Fn(&str) -> bool + Sync),
+) -> Findings {
     let files: Vec<(&String, &Arc<[u8]>)> = snapshot.entries.iter().filter_map(test_file).collect();
     let results: Vec<Findings> = files
         .par_chunk_by(|a, b| a.0.split('/').nth(1) == b.0.split('/').nth(1))
@@ -82,6 +92,7 @@ pub fn run_changed(snapshot: &Snapshot, components: &Components, have_passed: bo
             let mut cache = TestCache::default();
             let mut findings = Findings::default();
             for (file, bytes) in of_component {
+                let have_passed = file.split('/').nth(1).is_some_and(has_passed);
                 match yaml::parse::<TestCase>(file, bytes) {
                     Ok(case) if have_passed && case.given.definitions.is_some() => {}
                     Ok(case) => findings.extend(one(snapshot, components, file, &case, &mut cache)),
@@ -102,6 +113,30 @@ pub fn fixed_inputs(snapshot: &Snapshot) -> Digest {
         .filter(|path| path.starts_with("components/") || path.ends_with("/schema.json"))
         .flat_map(|path| [path.as_bytes(), snapshot.file(path).unwrap_or_default()]);
     Digest::of_parts(parts)
+}
+
+/// `fixed_inputs` for each component. Of the others, its tests read only definitions and kinds.
+pub fn component_inputs(snapshot: &Snapshot, components: &Components) -> BTreeMap<String, Digest> {
+    let digest = |is_read: &dyn Fn(&str) -> bool| {
+        let paths = snapshot.entries.keys().filter(|path| is_read(path));
+        Digest::of_parts(
+            paths.flat_map(|path| [path.as_bytes(), snapshot.file(path).unwrap_or_default()]),
+        )
+    };
+    let shared = digest(&|path| {
+        let is_definition = components.iter().any(|folder| folder.file == path);
+        is_definition || path.contains("/kinds/") || path.ends_with("/schema.json")
+    });
+    let mut inputs = BTreeMap::new();
+    for folder in components.iter() {
+        let prefix = format!("components/{}/", folder.name());
+        let own = digest(&|path| path.starts_with(&prefix));
+        inputs.insert(
+            folder.name().to_string(),
+            Digest::of(format!("{shared}{own}").as_bytes()),
+        );
+    }
+    inputs
 }
 
 /// What the tests of one component share.
@@ -544,5 +579,35 @@ expect:
         assert!(!fails(isolated, "README.md"));
         assert!(fails(isolated, "components/a/other.tera"));
         assert!(fails("{ node: vps1 }", "README.md"));
+    }
+
+    #[test]
+    fn a_template_repeats_only_the_tests_of_its_component() {
+        let mut before = Snapshot::of_texts("c", BASE);
+        let definition =
+            |name| format!("name: {name}\non: all\nfiles: [{{ path: /etc/{name}, content: a }}]\n");
+        put(&mut before, "components/a/component.yaml", &definition("a"));
+        put(
+            &mut before,
+            "components/ab/component.yaml",
+            &definition("ab"),
+        );
+        let failing =
+            "name: t\ngiven: { node: vps1, definitions: {} }\nexpect: [{ file: /etc/b }]\n";
+        put(&mut before, "components/a/tests/t.yaml", failing);
+        let components = component::load(&before).0;
+        for (changed, runs) in [
+            ("components/ab/x.tera", false),
+            ("components/a/x.tera", true),
+            ("components/ab/component.yaml", true),
+            ("components/ab/kinds/jobs.json", true),
+            ("definitions/jobs/schema.json", true),
+        ] {
+            let mut after = before.clone();
+            put(&mut after, changed, "{}");
+            let [old, new] = [&before, &after].map(|files| component_inputs(files, &components));
+            let found = run_pending(&after, &components, &|name| old[name] == new[name]);
+            assert_eq!(found.has_errors(), runs, "{changed}");
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! Loads, renders and checks a snapshot, for `check`, `diff`, `plan`, `roll` and the worker alike.
 //! Nothing here can reach a node.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
@@ -30,7 +31,7 @@ pub struct PipelineCache {
     checks: CheckCache,
     decrypted: DecryptedCache,
     /// The inputs with which all component tests last passed.
-    tested: Mutex<Option<Digest>>,
+    tested: Mutex<BTreeMap<String, Digest>>,
 }
 
 /// A snapshot with its findings, and what it renders to unless there are errors.
@@ -143,11 +144,13 @@ pub async fn check(
     let snapshot = Arc::clone(&prepared.snapshot);
     let components = Arc::clone(&rendered.components);
     let model = Arc::clone(&rendered.model);
-    let test_inputs = component_test_runner::fixed_inputs(&snapshot);
-    let have_passed = *cache.tested.lock() == Some(test_inputs);
+    let test_inputs = component_test_runner::component_inputs(&snapshot, &components);
+    let mut passed = cache.tested.lock().clone();
+    passed.retain(|name, inputs| test_inputs.get(name) == Some(&*inputs));
+    let has_passed = move |name: &str| passed.contains_key(name);
     let tested = tokio::task::spawn_blocking(move || {
         rayon::join(
-            || component_test_runner::run_changed(&snapshot, &components, have_passed),
+            || component_test_runner::run_pending(&snapshot, &components, &has_passed),
             || members::test_runner::run(&snapshot, &model, &components),
         )
     });
@@ -161,7 +164,7 @@ pub async fn check(
         Err(_) => return Err(Cancelled),
     };
     if of_files.is_empty() {
-        *cache.tested.lock() = Some(test_inputs);
+        *cache.tested.lock() = test_inputs;
     }
     prepared.findings.extend(of_files);
     prepared.findings.extend(of_steps);
