@@ -858,7 +858,7 @@ note_kernel() {
 }
 
 changed_settings() { # with their earlier values, in $scratch/settings; whether there are any
-	kernel_settings | awk -F : -v noted="$at/kernel" '
+	cut -d : -f 1 "$at/kernel" 2>/dev/null | xargs -r -d '\n' grep -sH -m 1 '' | awk -F : -v noted="$at/kernel" '
 		{ now[$1] = $0 }
 		END { while ((getline <noted) > 0) if ($1 in now && now[$1] != $0) print }
 	' >"$scratch/settings"

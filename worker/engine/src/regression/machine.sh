@@ -13,7 +13,7 @@ while [ -z "$worker" ] && [ "${pid:-0}" -gt 1 ]; do
 done
 worker=${worker#*=}
 echo "worker ${worker%% *}"
-{ [ -s /etc/windlass/ssh-key ] || pgrep -x windlass >/dev/null || echo no-worker; } &
+(set +f; [ -s /etc/windlass/ssh-key ] || grep -qsx windlass /proc/[0-9]*/comm || echo no-worker) &
 
 matches() { # matches WORDS PATTERNS
     for pattern in $2; do

@@ -52,7 +52,7 @@ pub async fn inspect<N: NodeWriter + 'static>(
         });
     }
     observed.found = tasks.join_all().await.into_iter().collect_map();
-    members(&**nodes, observed).await;
+    member_states(&**nodes, observed, true).await;
 }
 
 /// The fence of the roll that brought each node its release. Only components with `once` need it.
@@ -93,6 +93,10 @@ pub async fn releases<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed 
 
 /// Asks `members.state` of each component that has it, in the words of the node's confirmed release.
 pub async fn members<N: NodeWriter>(nodes: &N, observed: &mut Observed) {
+    member_states(nodes, observed, false).await;
+}
+
+async fn member_states<N: NodeWriter>(nodes: &N, observed: &mut Observed, is_for_plan: bool) {
     let asked = observed.nodes.iter_mut().map(async |(node, seen)| {
         let NodeObservation::State(state) = seen else {
             return;
@@ -103,8 +107,8 @@ pub async fn members<N: NodeWriter>(nodes: &N, observed: &mut Observed) {
         let held: Vec<_> = held
             .filter(|own| is_asked && own.members.is_some())
             .collect();
-        // Each further query at once costs an SSH session, which pays only while steps wait.
-        let is_awaited = state.components.values().any(|own| !own.due.is_empty());
+        // Each further query at once costs an SSH session, which pays only while a plan or steps wait.
+        let is_awaited = is_for_plan || state.components.values().any(|own| !own.due.is_empty());
         let mut replies = Vec::new();
         for some in held.chunks(if is_awaited { STATES_AT_ONCE } else { 1 }) {
             let mut queries = Vec::new();
