@@ -3,7 +3,7 @@
 //! probe can fail by chance.
 
 use jiff::Timestamp;
-use windlass_model::gate::{Probe, ProbeResult};
+use windlass_model::gate::ProbeResult;
 use windlass_model::stored::ProbeView;
 
 use super::step::{Hold, HoldPurpose};
@@ -78,9 +78,9 @@ impl GateEvaluator {
         if result.ok {
             // A silent port was closed during the whole probe; any other gate may hold only since
             // now.
-            let since = match watched.gate.probe {
-                Probe::Closed { .. } => began,
-                _ => now,
+            let since = match ProbeView::of(&watched.gate.probe).is_closed_port() {
+                true => began,
+                false => now,
             };
             let first = gate.good.map_or(since, |(first, _)| first);
             gate.good = Some((first, now));
@@ -182,6 +182,7 @@ fn seconds(from: Timestamp, to: Timestamp) -> i64 {
 #[cfg(test)]
 mod tests {
     use jiff::SignedDuration;
+    use windlass_model::gate::Probe;
 
     use super::*;
     use crate::plan::fixtures::{gate, node, now};
@@ -371,12 +372,19 @@ mod tests {
             "it may have come up just now"
         );
 
-        let mut silent = hold(must);
-        silent.gates[0].gate.probe = Probe::Closed {
+        let closed = Probe::Closed {
             connect: "127.0.0.1:1".parse().unwrap(),
         };
-        let mut silent = GateEvaluator::new(silent, at(0));
-        silent.note(0, &result, at(0), at(1));
-        assert_eq!(silent.verdict(at(1)), GateVerdict::Held);
+        let remote = ProbeView::From {
+            node: node("b"),
+            probe: closed.clone(),
+        };
+        for probe in [closed, remote.stored()] {
+            let mut silent = hold(must);
+            silent.gates[0].gate.probe = probe;
+            let mut silent = GateEvaluator::new(silent, at(0));
+            silent.note(0, &result, at(0), at(1));
+            assert_eq!(silent.verdict(at(1)), GateVerdict::Held);
+        }
     }
 }

@@ -323,16 +323,22 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
     let own = own.map(|gate| (&turn.node, gate, must(gate)));
     let own = own.chain(company.map(|(node, gate)| (node, gate, must(gate))));
     let is_last_soak = at_least > 0 && postponed.until.contains(&turn.node);
-    let others = gates_elsewhere(plan, state, turn).map(|(name, gate)| {
+    // Other nodes' commands have passed a moment ago, and a later soak repeats them.
+    let skips_commands = act == TurnAction::Soak && !soaks && turn.undrain.is_empty();
+    let others = gates_elsewhere(plan, state, turn).filter(|(_, gate)| {
+        let probe = ProbeView::of(&gate.probe);
+        !(skips_commands && matches!(probe, ProbeView::Command { .. } | ProbeView::Instance(_)))
+    });
+    let others = others.map(|(name, gate)| {
         let purpose = if is_last_soak && postponed.nodes.contains(name) {
             must(gate)
         } else {
-            purpose_elsewhere(state, gate, act, must(gate))
+            purpose_elsewhere(state, gate, turn, act, must(gate))
         };
         (name, gate, purpose)
     });
     let gates = own.chain(others);
-    let gates = gates.filter(|(_, gate, _)| !repeats_silence(gate, turn, act, at_least));
+    let gates = gates.filter(|(_, gate, _)| !is_left_to_soak(gate, turn, act));
     let gates = gates.filter(|(node, gate, _)| counts(gate) && !state.is_excused(node, gate));
     Hold {
         node: turn.node.clone(),
@@ -348,18 +354,17 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
     }
 }
 
-/// A closed port's probe waits for silence, which is not worth repeating while nothing has changed.
-fn repeats_silence(gate: &Gate, turn: &Turn, act: TurnAction, at_least: u32) -> bool {
-    let is_closed = |probe: &Probe| matches!(probe, Probe::Closed { .. });
-    if act == TurnAction::Before && !gate.before {
+/// A closed port's probe waits for silence. Where nothing depends on its result yet, it is left to
+/// the soak, which has to wait anyway.
+fn is_left_to_soak(gate: &Gate, turn: &Turn, act: TurnAction) -> bool {
+    let can_wait = match act {
         // Another node's closed port does not show whether this node can be spared.
-        return match ProbeView::of(&gate.probe) {
-            ProbeView::From { probe, .. } => is_closed(&probe),
-            _ => is_closed(&gate.probe),
-        };
-    }
-    let has_just_held = act == TurnAction::Soak && at_least == 0 && turn.undrain.is_empty();
-    has_just_held && gate.needs.is_empty() && is_closed(&gate.probe)
+        TurnAction::Before => !gate.before,
+        // The soak comes after the undrain, and ignores a gate's own times.
+        TurnAction::Gates => turn.undrain.is_empty() && gate.hold == 0 && gate.deadline.is_none(),
+        _ => false,
+    };
+    can_wait && ProbeView::of(&gate.probe).is_closed_port()
 }
 
 fn gates_elsewhere<'a>(
@@ -391,6 +396,7 @@ fn gates_elsewhere<'a>(
 fn purpose_elsewhere(
     state: &RollState,
     gate: &Gate,
+    turn: &Turn,
     act: TurnAction,
     must: HoldPurpose,
 ) -> HoldPurpose {
@@ -401,12 +407,16 @@ fn purpose_elsewhere(
         ProbeView::From { .. } | ProbeView::Instance(_) => true,
         ProbeView::Command { .. } | ProbeView::Login { .. } => false,
     };
+    let first_probed_in = match is_left_to_soak(gate, turn, TurnAction::Gates) {
+        true => TurnAction::Soak,
+        false => TurnAction::Gates,
+    };
     match must {
         // It could not hold before that node's turn.
         _ if gate.needs.iter().any(is_changing) => must,
         // Any turn may interrupt a site or a route for a while, such as a gateway's or a database's.
         HoldPurpose::Must { deadline, .. }
-            if crosses_nodes && !gate.needs.is_empty() && act == TurnAction::Gates =>
+            if crosses_nodes && !gate.needs.is_empty() && act == first_probed_in =>
         {
             HoldPurpose::Must { hold: 0, deadline }
         }

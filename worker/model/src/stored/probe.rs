@@ -50,6 +50,14 @@ impl<'a> ProbeView<'a> {
         }
     }
 
+    pub fn is_closed_port(&self) -> bool {
+        match self {
+            Self::Network(probe) => matches!(probe, Probe::Closed { .. }),
+            Self::From { probe, .. } => matches!(probe, Probe::Closed { .. }),
+            Self::Command { .. } | Self::Login { .. } | Self::Instance(_) => false,
+        }
+    }
+
     pub fn stored(self) -> Probe {
         let (run, timeout) = match self {
             Self::Network(probe) => return probe.clone(),

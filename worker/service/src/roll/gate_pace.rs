@@ -73,8 +73,7 @@ impl GatePace {
             pause = until_last;
         }
         let may_rest = self.rests_from.is_some_and(|at| at <= Instant::now());
-        // Silence costs nothing, and a soak of no length does not probe it again.
-        if has_held && may_rest && !self.expects_silence {
+        if has_held && may_rest {
             pause = (took * REST_FACTOR).clamp(LAST_PAUSE, LONGEST_REST);
         }
         sleep(pause).await;
@@ -107,17 +106,16 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_gate_rests_only_once_it_has_held_and_soaked() {
-        for (case, hold, soak, expects_silence, passed, took, wanted) in [
-            ("quick", 0, 0, false, true, 10, 1000),
-            ("slow", 0, 0, false, true, 700, 2800),
-            ("very slow", 0, 0, false, true, 9000, 5000),
-            ("failing", 0, 0, false, false, 700, 200),
-            ("not held yet", 2, 0, false, true, 700, 200),
-            ("soaking", 0, 10, false, true, 700, 200),
-            ("closed port", 0, 0, true, true, 1000, 200),
+        for (case, hold, soak, passed, took, wanted) in [
+            ("quick", 0, 0, true, 10, 1000),
+            ("slow", 0, 0, true, 700, 2800),
+            ("very slow", 0, 0, true, 9000, 5000),
+            ("failing", 0, 0, false, 700, 200),
+            ("not held yet", 2, 0, true, 700, 200),
+            ("soaking", 0, 10, true, 700, 200),
         ] {
             let [hold, soak] = [hold, soak].map(Duration::from_secs);
-            let mut pace = GatePace::new(None, hold, Some(soak), expects_silence);
+            let mut pace = GatePace::new(None, hold, Some(soak), false);
             let began = Instant::now();
             pace.wait(passed, Duration::from_millis(took)).await;
             assert_eq!(began.elapsed().as_millis(), wanted, "{case}");

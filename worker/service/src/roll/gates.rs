@@ -252,13 +252,18 @@ fn pace_of(group: &GateGroup, hold: &Hold, queue: &NodeQueue) -> GatePace {
         HoldPurpose::Keep { .. } => None,
     };
     let longest = group.indexes().into_iter().filter_map(must_hold).max();
+    let mut gates = group
+        .indexes()
+        .into_iter()
+        .filter_map(|index| hold.gates.get(index));
+    let expects_silence = gates.all(|watched| ProbeView::of(&watched.gate.probe).is_closed_port());
     // A member is taken out on the strength of these results, so they must be fresh.
     let admits_turn = hold.act == TurnAction::Before && longest.is_some();
     GatePace::new(
         is_command.then(|| Arc::clone(queue)),
         Duration::from_secs(longest.unwrap_or(0).into()),
         (!admits_turn).then(|| Duration::from_secs(hold.at_least.into())),
-        group.expects_silence(),
+        expects_silence,
     )
 }
 

@@ -153,6 +153,40 @@ fn closed_ports_elsewhere_delay_no_turn_but_count_in_it() {
 }
 
 #[test]
+fn a_closed_port_is_left_to_the_soak_unless_an_undrain_or_its_own_times_need_it() {
+    for (undrains, hold, deadline, early) in [
+        (false, 0, None, 0),
+        (true, 0, None, 1),
+        (false, 3, None, 1),
+        (false, 0, Some(3), 1),
+    ] {
+        let mut fixture = fixture(&[]);
+        fixture.jumps.clear();
+        let mut plan = fixture.plan();
+        plan.timing.min_healthy_time = 0;
+        let turn = plan.turns.get_mut(&node("a")).unwrap();
+        turn.gates = vec![Gate {
+            hold,
+            deadline,
+            ..closed_from("a", "10.0.0.1:22")
+        }];
+        turn.undrain = turn.forward.clone();
+        turn.undrain.retain(|_| undrains);
+        let mut roll = staged(plan);
+        roll.turn_until("a", TurnAction::Gates);
+        assert_eq!(roll.hold().gates.len(), early);
+        roll.act("a", TurnAction::Gates);
+        if undrains {
+            roll.act("a", TurnAction::Undrain);
+        }
+        assert_eq!(
+            (roll.hold().act, roll.hold().gates.len()),
+            (TurnAction::Soak, 1)
+        );
+    }
+}
+
+#[test]
 fn no_policy_keeps_a_release_whose_gate_still_awaits_its_origin() {
     let mut fixture = fixture(&[closed_from("d", "10.0.0.1:22")]);
     fixture.policy.on_failure = OnFailure::Stop;

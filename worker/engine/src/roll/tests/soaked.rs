@@ -1,5 +1,6 @@
 //! A soak that is postponed is made up for in the last turn.
 
+use windlass_model::gate::Probe;
 use windlass_model::stored::Extensible as _;
 
 use super::{Roll, plan};
@@ -39,4 +40,35 @@ fn a_node_soaks_in_its_own_turn_or_in_the_last() {
     };
     plan.set_extension(&postponed).unwrap();
     assert_eq!(soaks(&plan), [(0, Some(0)), (10, Some(10))]);
+}
+
+#[test]
+fn only_a_postponed_soak_leaves_out_the_commands_of_other_nodes() {
+    // The gate of c is no command, and always counts.
+    for (postponed, wanted) in [("a", [2, 2, 3, 3]), ("b", [2, 2, 3, 2])] {
+        let mut plan = plan();
+        for turn in plan.turns.values_mut() {
+            turn.undrain.clear();
+            turn.gates.truncate(1);
+            turn.gates[0].probe = Probe::Command {
+                run: "true".to_owned(),
+                timeout: 30,
+            };
+        }
+        let postponed = PostponedSoaks {
+            nodes: [node(postponed)].into(),
+            until: Vec::new(),
+        };
+        plan.set_extension(&postponed).unwrap();
+        let (mut roll, mut probed) = (Roll::new(plan), Vec::new());
+        while let Some(step) = roll.next().first()
+            && let Some((name, act)) = step.node().zip(step.act())
+        {
+            if let RollStep::Hold(hold) = step {
+                probed.push(hold.gates.len());
+            }
+            roll.act(name.as_str(), act);
+        }
+        assert_eq!(probed, wanted);
+    }
 }
