@@ -1478,7 +1478,11 @@ suites:
       - "windlass-tests::e2e onboarding::tutorial::"
     inputs:
       - README.md
+      - docs/backups.md
+      - docs/certificates.md
       - docs/guide.md
+      - docs/restore.md
+      - docs/secrets.md
       - tests/tests/onboarding
 
   - name: on-the-node

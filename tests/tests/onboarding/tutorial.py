@@ -1,4 +1,4 @@
-"""tutorial.py RESULTS STEP: follows docs/guide.md in the owner's shell.
+"""tutorial.py RESULTS STEP: follows docs/guide.md, and then some task pages, in the owner's shell.
 
 The steps are `begin`, which prints the sections' numbers, each of these numbers, `screenshot` and `compare`.
 `compare` needs no lab, so an edited page can be compared with the last transcript in RESULTS.
@@ -13,8 +13,8 @@ import time
 from pathlib import Path
 
 PROJECT = Path(__file__).resolve().parents[3]
-GUIDE = (PROJECT / "docs/guide.md").read_text()
-SECTIONS = GUIDE.split("\n## ")
+PAGES = {name: (PROJECT / f"docs/{name}.md").read_text() for name in ["guide", "certificates", "backups", "restore", "secrets"]}
+SECTIONS = [section for page in PAGES.values() for section in page.split("\n## ") if "```console" in section]
 LIVE_LOG = "terminal.log"
 # Dates, times, digests, durations and sizes differ from run to run.
 VARYING = re.compile(r"\d{4}-\d\d-\d\d|\d\d:\d\d(:\d\d)?|\b[0-9a-f]{7,}\b|\b[\d.]+ ?(s|min|[kKM]i?B)\b")
@@ -81,14 +81,14 @@ def missing_lines(shown: list[str], output: str) -> list[str]:
 
 def compare(transcript: Path) -> None:
     entries = [json.loads(line) for line in transcript.read_text().splitlines()]
-    typed = commands(GUIDE)
+    typed = [(name, command, shown) for name, page in PAGES.items() for command, shown in commands(page)]
     problems = []
-    if [command for command, _ in typed] != [entry["command"] for entry in entries]:
-        problems.append("guide: its commands are not those of the transcript")
-    for (command, shown), entry in zip(typed, entries, strict=False):
+    if [command for _, command, _ in typed] != [entry["command"] for entry in entries]:
+        problems.append("the pages' commands are not those of the transcript")
+    for (name, command, shown), entry in zip(typed, entries, strict=False):
         if entry["status"]:
-            problems.append(f"guide: `{entry['command']}` exited with {entry['status']}")
-        problems += [f"guide: `{command}` did not print: {line}" for line in missing_lines(shown, entry["output"])]
+            problems.append(f"{name}: `{entry['command']}` exited with {entry['status']}")
+        problems += [f"{name}: `{command}` did not print: {line}" for line in missing_lines(shown, entry["output"])]
     for command, shown in commands((PROJECT / "README.md").read_text()):
         runs = [missing_lines(shown, entry["output"]) for entry in entries if entry["command"] == command]
         problems += [f"README: `{command}` did not print: {line}" for line in min(runs, key=len, default=shown)]
