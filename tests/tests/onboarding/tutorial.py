@@ -16,8 +16,11 @@ PROJECT = Path(__file__).resolve().parents[3]
 PAGES = {name: (PROJECT / f"docs/{name}.md").read_text() for name in ["guide", "certificates", "backups", "restore", "secrets"]}
 SECTIONS = [section for page in PAGES.values() for section in page.split("\n## ") if "```console" in section]
 LIVE_LOG = "terminal.log"
-# Dates, times, digests, durations and sizes differ from run to run.
-VARYING = re.compile(r"\d{4}-\d\d-\d\d|\d\d:\d\d(:\d\d)?|\b[0-9a-f]{7,}\b|\b[\d.]+ ?(s|min|[kKM]i?B)\b")
+# Dates, times, digests, durations and sizes differ from run to run, and a scheduled backup adds files and snapshots.
+VARYING = re.compile(
+    r"\d{4}-\d\d-\d\d|((Mon|Tue|Wed|Thu|Fri|Sat|Sun) )?\d\d:\d\d(:\d\d)?"
+    r"|\b[0-9a-f]{7,}\b|\b[\d.]+ ?(s|min|days|files|snapshots|[kKM]i?B)\b"
+)
 
 
 def commands(page: str) -> list[tuple[str, list[str]]]:
