@@ -31,5 +31,5 @@ echo "lint: dependencies"
 cargo deny --log-level error check bans licenses sources
 echo "lint: clippy"
 cargo clippy --workspace --all-targets -- -D warnings
-echo "lint: without the default features, as the demo builds it"
+echo "lint: without the default features"
 cargo check -p windlass -p windlass-tests --no-default-features

@@ -3,10 +3,9 @@
 #   build.sh [OPTION OF CARGO...]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-features=()
+# Stacks are a kind of definition with a schema.
+features=(--features windlass/json-schema)
 if [ "${QUEUE:-}" = amqp ]; then features+=(--features windlass/rabbitmq); fi
-# Whoever goes on by hand may add kinds of their own.
-if [ "${KEEP:-}" = 1 ]; then features+=(--features windlass/json-schema); fi
 export LIBSSH2_SYS_USE_PKG_CONFIG=1
 exec scripts/cargo.sh build --profile demo -p windlass -p windlass-tests --bin windlass --bin demo \
     --config 'build.rustflags = ["-Cno-prepopulate-passes", "-Cforce-unwind-tables=no"]' \
