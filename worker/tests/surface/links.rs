@@ -20,17 +20,23 @@ fn pages(folders: &[&str]) -> Vec<PathBuf> {
         .collect()
 }
 
-/// The lines outside fenced code blocks.
+/// The lines outside fenced code blocks. An unclosed block fails, because it would hide links.
 fn prose(page: &Path) -> Vec<String> {
     let mut lines = Vec::new();
     let mut in_code = false;
-    for line in fs::read_to_string(page).unwrap().lines() {
-        if line.trim_start().starts_with("```") {
+    for (number, line) in (1..).zip(fs::read_to_string(page).unwrap().lines()) {
+        if let Some(language) = line.trim().strip_prefix("```") {
+            assert!(
+                !in_code || language.is_empty(),
+                "{}:{number}: a code block starts inside another",
+                page.display()
+            );
             in_code = !in_code;
         } else if !in_code {
             lines.push(line.to_owned());
         }
     }
+    assert!(!in_code, "{}: a code block is not closed", page.display());
     lines
 }
 
