@@ -196,6 +196,39 @@ fn a_new_site_is_judged_after_the_deferred_step_of_its_own_node() {
     assert_eq!(Vec::from_iter(counting), [("vps1", true)]);
 }
 
+/// The labels of the gates that judge vps1's deferred step with this mark, and the mark it writes.
+fn judge(repository: &Repository, mark: &str) -> (Vec<String>, String) {
+    let (held, machines) = (Held::of(repository), machines(repository));
+    let (node, name) = ("vps1".parse().unwrap(), "shop".parse().unwrap());
+    let look = ComponentLook::new(&name, (&machines, &held.observed), None, NOW);
+    let mut step = look.deferred(&node, &JobKind::Apply).unwrap();
+    step.restore(mark);
+    let root = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(root.path().join("components/shop")).unwrap();
+    let script = step.conclusion(false).commands.remove(0).run + &step.read_mark();
+    let output = std::process::Command::new("sh")
+        .args(["-euc", &script])
+        .env("WINDLASS_ROOT", root.path())
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let labels = step.gates().into_iter().map(|(_, gate)| gate.label.clone());
+    (labels.collect(), String::from_utf8(output.stdout).unwrap())
+}
+
+#[test]
+fn a_gate_that_a_later_roll_adds_judges_only_the_step_that_it_awaits() {
+    let (counted, mark) = judge(&shop(1), "");
+    let later = shop(1).with(&[SITE]);
+    let (all, _) = judge(&later, "");
+    let added = all.iter().find(|label| !counted.contains(label)).unwrap();
+    assert_eq!(judge(&later, &mark).0, counted);
+
+    let awaiting = format!("{mark}awaited {}\n", Digest::of(added.as_bytes()));
+    assert!(judge(&later, &awaiting).0.contains(added));
+    assert_eq!(judge(&later, "ran\n").0, all, "a mark of 0.3.0");
+}
+
 #[test]
 fn a_site_that_has_not_started_yet_does_not_fail_a_roll_that_changes_its_gate() {
     let before = shop(1).with(&[SITE]);

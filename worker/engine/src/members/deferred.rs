@@ -21,6 +21,9 @@ const HAS_RUN: &str = "ran";
 const HAS_FAILED: &str = "failed";
 /// Begins the lines of `read_mark` that name a gate which is never excused.
 const AWAITED: &str = "awaited ";
+/// Begins the line of a mark that lists the gates which counted when the step ran. Its digests are
+/// short, because the agent returns only 64 KiB. Marks of 0.3.0 lack it.
+const COUNTED: &str = "counted:";
 
 #[derive(Debug)]
 pub struct DeferredStep<'a> {
@@ -187,7 +190,20 @@ impl<'a> DeferredStep<'a> {
             .lines()
             .filter_map(|line| line.strip_prefix(AWAITED)?.parse().ok())
             .collect();
+        if let Some(counted) = mark.lines().find_map(|line| line.strip_prefix(COUNTED)) {
+            self.excuse_newer_gates(&counted.split(',').collect());
+        }
         has_run
+    }
+
+    /// The step cannot have broken a gate that a later roll added, as a first certificate does.
+    /// That gate may even wait for a component which waits for this step.
+    fn excuse_newer_gates(&mut self, counted: &BTreeSet<&str>) {
+        for (_, gate) in self.gates() {
+            if !counted.contains(key(&gate.label).short().as_str()) {
+                self.excuse(&gate.label);
+            }
+        }
     }
 
     /// Excuses a gate that fails before the first run. A component's own gates cannot pass before
@@ -209,14 +225,17 @@ impl<'a> DeferredStep<'a> {
             .collect()
     }
 
-    /// The job that ends it: removes the mark if the gates pass, else notes the excused ones in it.
+    /// The job that ends it: removes the mark if the gates pass, else notes in it which ones count.
     pub fn conclusion(&self, passed: bool) -> Job {
         let excused: Vec<String> = self.excused.iter().map(Digest::to_string).collect();
+        let gates = self.gates().into_iter();
+        let counted: Vec<String> = gates.map(|(_, gate)| key(&gate.label).short()).collect();
+        let (excused, counted) = (excused.join(" "), counted.join(","));
         let file = shell::mark_file(&self.job.component, self.mark);
         let note = Command {
             component: self.job.component.clone(),
             label: "check the gates".to_owned(),
-            run: format!("printf '%s\\n' {HAS_RUN} {} >{file}\n", excused.join(" ")),
+            run: format!("printf '%s\\n' {HAS_RUN} {excused} {COUNTED}{counted} >{file}\n"),
             timeout: STATE_SECONDS,
         };
         let command = if passed {
