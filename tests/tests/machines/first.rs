@@ -51,6 +51,7 @@ on: all
 after: [ring]
 precedes: [hello]
 apply: [{ run: 'echo "$(date +%s%N) data" >>/var/tmp/ran' }]
+gates: [{ command: test -e /run/loaded, hold: 0s, deadline: 2s }]
 "#;
 
 const DEFERRED: &str = r#"wants: [ring, data, absent]
@@ -177,6 +178,16 @@ fn one_push_takes_empty_machines_to_a_site_behind_a_clustered_service() -> Resul
     let on_all = |test: &str| lab.nodes().iter().all(|node| node.sh(test).is_ok());
     let is_rolled = || has_outcome(&worker, &head, "rolled-out");
     until(&worker, "the first roll did not succeed", is_rolled)?;
+
+    // This gate is newer than the step of `data`, and cannot pass before that step is done.
+    let has_run = || on_all("grep -qx ran /var/lib/windlass/components/data/due-apply");
+    until(&worker, "data was not applied", has_run)?;
+    cluster.replace("sites/www.yaml", "path: /health", "path: /")?;
+    let head = cluster.commit("Probe another path")?;
+    cluster.push()?;
+    let is_rolled = || has_outcome(&worker, &head, "rolled-out");
+    until(&worker, "the second roll did not succeed", is_rolled)?;
+    assert!(on_all("touch /run/loaded"));
 
     let marks = "/var/lib/windlass/components/hello";
     let waits = format!("grep -q missing {marks}/due-apply && test -s {marks}/awaited-gates");
