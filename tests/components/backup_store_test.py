@@ -157,6 +157,14 @@ class Retention(unittest.TestCase):
         save_json(self.series.path / "accepted.json", {"snapshot": START + 3 * DAY})
         self.assertEqual(self.pull(100, 0), [89, 98, 99, 100])
 
+    def test_the_snapshot_before_an_accepted_loss_expires_after_its_grace(self) -> None:
+        self.pull(0)
+        self.pull(1, 0)
+        end = self.series.accept(self.series.losses())
+        self.assertEqual([self.pull(day, 0) for day in range(2, 6)][-1], [0, 3, 4, 5])
+        with patch.object(store.time, "time", lambda: end):
+            self.assertEqual(self.pull(6, 0), [4, 5, 6])
+
     def test_shrinking_in_steps_and_a_new_machine_are_losses(self) -> None:
         for day, size in enumerate((8, 5, 3)):
             self.pull(day, size * MIB)

@@ -225,9 +225,9 @@ class Points(unittest.TestCase):
                 "galera/vps1 was started anew after 2026-01-01 00:00:01 UTC. Add `before-loss`",
             ),
             (NoLoss(SHOP), "no loss of shop; name a time, or `latest`"),
-            (NoBackup(WIKI), "no backup of postgres/wiki_db; see `windlass run backup-store list`"),
-            (LogsEndEarlier(START), "end at 2026-01-01 00:00:00 UTC. Run `windlass run backups logs`"),
-            (NotCovered(START), "no backup covers 2026-01-01 00:00:00 UTC; see `windlass run backup-store list`"),
+            (NoBackup(WIKI), "no backup of postgres/wiki_db; see `windlass backup list`"),
+            (LogsEndEarlier(START), "end at 2026-01-01 00:00:00 UTC. Name an earlier time"),
+            (NotCovered(START), "no backup covers 2026-01-01 00:00:00 UTC; see `windlass backup list`"),
         ):
             with self.subTest(type(refusal).__name__):
                 self.assertIn(expected, str(refusal))

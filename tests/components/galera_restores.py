@@ -1,6 +1,7 @@
 """Dump, logs, drill and restore with two real members of Galera. The suite `backups-tables` runs this file."""
 
 import json
+import re
 import subprocess
 import tempfile
 import time
@@ -11,7 +12,7 @@ from threading import Event, Thread
 from unittest.mock import patch
 
 from mariadb_fixture import COMPONENT, Backups, Member, wait_until
-from windlass_backups import galera_backup, galera_restore, galera_snapshot
+from windlass_backups import chains, divergence_plan, galera_backup, galera_restore, galera_snapshot, sandbox
 from windlass_backups.errors import DiskFull, Failure
 from windlass_backups.galera_plan import ZONE_TABLES
 from windlass_backups.galera_restore import Incomplete
@@ -107,6 +108,41 @@ class Restores(unittest.TestCase):
         finally:
             done.set()
             thread.join()
+
+    def on_both(self, step) -> dict:
+        """Runs it with each member's backups, and returns the results."""
+        (self.folder / "other").mkdir(exist_ok=True)
+        first = step(self.backups)
+        with ExitStack() as stack:
+            return {"vps1": first, "vps2": step(Backups(stack, self.folder / "other", self.other.server))}
+
+    def differences(self) -> list[str]:
+        def at_mark(backups: Backups):
+            backups.scratch(mark=mark)
+            return sandbox.at_mark(backups.folder / "work/out")
+
+        with self.writing("INSERT INTO visits VALUES ()", "UPDATE orders SET id = -id", "INSERT INTO hits VALUES (1)"):
+            self.on_both(lambda _: galera_backup.checksums())
+            self.on_both(lambda _: galera_backup.logs())
+        mark = divergence_plan.common_mark(self.on_both(lambda it: chains.chains(it.chain.parent)[-1].marks()).values())
+        return list(map(str, divergence_plan.compare(self.on_both(at_mark), [])))
+
+    def test_members_are_compared_under_load_and_the_advice_keeps_all_rows(self) -> None:
+        self.sql("CREATE TABLE visits (id SERIAL PRIMARY KEY)", "CREATE TABLE hits (n INT) ENGINE = MyISAM")
+        self.other.sql("SET wsrep_on = 0", "INSERT INTO shop.visits VALUES (1000000)")
+        self.sql("SET wsrep_on = 0", "CREATE TABLE lonely (id INT PRIMARY KEY) SELECT 5 AS id")
+        lonely, visits = self.differences()
+        self.assertEqual(lonely, "shop.lonely differs: 1 row on vps1, missing on vps2")
+        self.assertRegex(visits, r"^shop.visits differs: \d+ rows on vps1, \d+ rows on vps2$")
+
+        self.sql("CREATE TABLE IF NOT EXISTS lonely (id INT PRIMARY KEY)")
+        expected = self.sql("SELECT * FROM visits, lonely")
+        galera_backup.logs()
+        self.backups.restore("shop.lonely")
+        kept = re.search(r"windlass_replaced_\w+", self.backups.restore("shop.visits"))[0]
+        self.assertEqual(self.other.sql("SELECT * FROM shop.visits, shop.lonely"), expected)
+        self.assertEqual(self.other.sql(f"SELECT MAX(id) FROM {kept}.visits"), "1000000")
+        self.assertEqual(self.differences(), [])
 
     def test_an_awkward_schema_returns_on_every_member(self) -> None:
         self.create_awkward()

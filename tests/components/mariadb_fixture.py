@@ -83,7 +83,7 @@ class Backups:
 
     def __init__(self, stack: ExitStack, folder: Path, server: Server) -> None:
         self.folder = folder
-        settings = {"name": "vps1", "galera": ["vps1"], "reserve": 0, "keep": 3600}
+        settings = {"name": "vps1", "galera": ["vps1", "vps2"], "reserve": 0, "keep": 3600}
         shared = {"GALERA": server, "settings": lambda: settings, "patiently": lambda step: step()}
         node = {"FOLDER": folder / "spool", "_server_run": lambda: "1"}
         stack.enter_context(patch.object(system, "RUN", folder))

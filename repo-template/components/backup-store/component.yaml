@@ -54,22 +54,31 @@ watch:
     value: last backup
     unit: timestamp
     impact: Newer data would be lost with its nodes.
-    advice: windlass run backup-store pull
+    advice: windlass backup now
   - label: a recent backup was restored
     command: windlass-backups age restored
     value: last restored backup
     unit: timestamp
     impact: Newer backups are untested.
-    advice: windlass run backup-store drill
+    advice: windlass backup verify
   - label: no data set has lost data
     command: windlass-backups losses
     impact: Earlier snapshots are kept until you accept the change.
-    advice: windlass run backup-store list
+    advice: windlass backup list
   - label: PostgreSQL's logs have no recent gap
     when: &postgresql '[n for n in nodes if "postgresql" in n.roles]'
     command: windlass-backups gaps
     impact: No time in the gap can be restored. A new base backup covers later times.
-    advice: windlass run backup-store list
+    advice: windlass backup list
+  - label: Galera's members have the same rows
+    when: &replicated '[n for n in nodes if "galera" in n.roles] | length > 1'
+    command: windlass-backups check-members
+    impact: Changing a row that differs can evict a member. Do not resync it, because it may have the only copy.
+    advice: windlass run backup-store differences
+  - value: backups
+    summary: true
+    alert: false
+    command: windlass-backups summary
 
 tasks:
   pull:
@@ -90,10 +99,14 @@ tasks:
     description: List the data sets, or all times to which one can be restored.
     args: { name: { type: text, example: galera/vps1 } }
     run: windlass-backups list "$name"
+  differences:
+    description: Show the tables in which the drill found Galera's members to differ, and how to repair them.
+    when: *replicated
+    run: windlass-backups differences
   accept:
     description: Accept that a data set has shrunk or was started anew.
     args: { name: { type: text, example: "galera/*", required: true } }
-    confirm: The snapshots from before the change will expire as usual.
+    confirm: The last snapshot before the change stays for 90 days. Earlier ones will expire as usual.
     run: windlass-backups accept "$name"
 
 remove:

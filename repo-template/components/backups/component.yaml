@@ -53,6 +53,8 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/container.py, source: windlass_backups/container.py }
   - { path: /usr/local/lib/windlass/windlass_backups/datasets.py, source: windlass_backups/datasets.py }
   - { path: /usr/local/lib/windlass/windlass_backups/dispatch.py, source: windlass_backups/dispatch.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/divergence.py, source: windlass_backups/divergence.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/divergence_plan.py, source: windlass_backups/divergence_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/drill.py, source: windlass_backups/drill.py }
   - { path: /usr/local/lib/windlass/windlass_backups/dumps.py, source: windlass_backups/dumps.py }
   - { path: /usr/local/lib/windlass/windlass_backups/engine.py, source: windlass_backups/engine.py }
@@ -64,6 +66,7 @@ files:
   - { path: /usr/local/lib/windlass/windlass_backups/galera_damage.py, source: windlass_backups/galera_damage.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_drill.py, source: windlass_backups/galera_drill.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_export.py, source: windlass_backups/galera_export.py }
+  - { path: /usr/local/lib/windlass/windlass_backups/galera_marks.py, source: windlass_backups/galera_marks.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_plan.py, source: windlass_backups/galera_plan.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_replay.py, source: windlass_backups/galera_replay.py }
   - { path: /usr/local/lib/windlass/windlass_backups/galera_restore.py, source: windlass_backups/galera_restore.py }
@@ -206,7 +209,7 @@ tasks:
     description: Restore a stack, a table, a database, a volume or a folder. It shows what it will replace, and keeps that.
     args:
       what:
-        description: stack/NAME, DATABASE, DATABASE.TABLE, postgresql/DATABASE, or a name from `windlass run backup-store list`.
+        description: stack/NAME, DATABASE, DATABASE.TABLE, postgresql/DATABASE, or a name from `windlass backup list`.
         type: text
         pattern: '[^./-](.*[^./])?'
         example: shop.orders

@@ -1,6 +1,7 @@
 """A chain is a dump of MariaDB and the binary logs that follow it. Its files are written once.
 
-TIME-FIRSTLOG/   dump.sql.gz, dump.json, users.sql, zones.sql.gz, log-NUMBER-CLOSED.gz, checksums-NUMBER-TIME.json
+TIME-FIRSTLOG/   dump.sql.gz, dump.json, users.sql, zones.sql.gz, log-NUMBER-CLOSED.gz, checksums-NUMBER-TIME.json,
+                 and for some logs marks-NUMBER-CLOSED.json and rows-NUMBER-TIME.json
 
 The names alone say which times it can restore, so the store need not parse dumps or logs.
 """
@@ -108,6 +109,26 @@ class Chain:
     def checksums_time(self) -> int:
         path = self.checksums()
         return _time_of(path.name) if path else self.start
+
+    def marks(self) -> dict[str, tuple[int, int]]:
+        """The marks that follow the dump, each with the index of its log and the offset there."""
+        start = (0, int(read_json(self.path / "dump.json")["position"]))
+        found: dict[str, tuple[int, int]] = {}
+        for index, log in enumerate(self.logs()):
+            if (path := marks_file(log)).exists():
+                found |= {name: (index, int(offset)) for name, offset in read_json(path).items()}
+        return {name: position for name, position in found.items() if position > start}
+
+    def unreplicated_rows(self, time: int) -> tuple[int, dict[str, int]]:
+        """The count of the tables without InnoDB that is nearest to that time, and when it was taken."""
+        paths = [*self.path.glob("rows-*"), *self.path.glob("checksums-*")]
+        path = min(sorted(paths, reverse=True), key=lambda path: abs(_time_of(path.name) - time))
+        tables = read_json(path).get("other_tables", {})
+        return _time_of(path.name), {table: int(values[0]) for table, values in tables.items()}
+
+
+def marks_file(log: Path) -> Path:
+    return log.with_name(f"marks-{log.stem.removeprefix('log-')}.json")
 
 
 def chains(folder: Path) -> list[Chain]:

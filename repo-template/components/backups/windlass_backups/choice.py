@@ -9,6 +9,8 @@ from .units import moment, parse_time
 
 # Without a time, a part whose backups stopped earlier than this does not take the others back with it.
 LONGEST_REWIND = 24 * 3600
+# The members of Galera close their logs one after the other, so backups this many seconds apart are equally recent.
+SAME_ROUND = 60
 
 
 @dataclass(frozen=True)
@@ -53,6 +55,8 @@ class Point:
     has_gap: bool = False
     # Of the PostgreSQL cluster.
     has_wal: bool = False
+    # Higher for a member of Galera that applications use first.
+    precedence: int = 0
 
     def covers(self, time: int) -> bool:
         """Logs must reach the time. Other data stands for all later times."""
@@ -97,6 +101,19 @@ def first_received(points: list[Point]) -> list[Point]:
     return found
 
 
+def ranked(points: list[Point], members: list[str]) -> list[Point]:
+    """Applications write to the first member that is up. Only its backup has their MyISAM rows and enabled events."""
+    precedence = {member: len(members) - index for index, member in enumerate(members)}
+    return [replace(point, precedence=precedence.get(point.snapshot.path.parent.name, 0)) for point in points]
+
+
+def _freshest(points: list[Point]) -> Point:
+    """The writer's among the equally recent points. A member that missed the last pull may have missed writes too."""
+    end = max(point.end for point in points)
+    recent = [it for it in points if it.end == end or (it.end >= end - SAME_ROUND and it.snapshot.time >= end and not it.has_gap)]
+    return max(recent, key=lambda point: (point.precedence, point.end, point.snapshot.time, point.start))
+
+
 class Refusal:
     """Why no backup serves a request. Its text is the message for the operator."""
 
@@ -132,7 +149,7 @@ class NoBackup(Refusal):
     target: Target
 
     def __str__(self) -> str:
-        return f"the store has no backup of {self.target.name}; see `windlass run backup-store list`"
+        return f"the store has no backup of {self.target.name}; see `windlass backup list`"
 
 
 @dataclass(frozen=True)
@@ -140,7 +157,7 @@ class LogsEndEarlier(Refusal):
     end: int
 
     def __str__(self) -> str:
-        return f"the store's logs end at {moment(self.end)}. Run `windlass run backups logs` and `windlass run backup-store pull`"
+        return f"the store's logs end at {moment(self.end)}. Name an earlier time, or run `windlass backup now`"
 
 
 @dataclass(frozen=True)
@@ -167,7 +184,7 @@ class NotCovered(Refusal):
     time: int
 
     def __str__(self) -> str:
-        return f"no backup covers {moment(self.time)}; see `windlass run backup-store list`"
+        return f"no backup covers {moment(self.time)}; see `windlass backup list`"
 
 
 def choose_snapshots(request: Request, histories: list[History]) -> list[Snapshot] | Refusal:
@@ -187,12 +204,12 @@ def choose_snapshots(request: Request, histories: list[History]) -> list[Snapsho
 
 
 def choose_point(request: Request, points: list[Point]) -> Point | Refusal:
-    """For a time, the last dump before it, which leaves the fewest logs to replay."""
+    """For a time, the writer's last dump before it, which leaves the fewest logs to replay."""
     if not points:
         return NoBackup(request.target)
-    newest = max(points, key=lambda point: (point.end, point.snapshot.time, point.start))
     if request.limit is None:
-        return newest
+        return _freshest(points)
+    newest = max(points, key=lambda point: (point.end, point.snapshot.time, point.start))
     if request.target.kind is Kind.TABLES and request.limit > newest.end:
         return LogsHaveGap(newest.end, None) if newest.has_gap else LogsEndEarlier(newest.end)
     if newest.has_wal and request.limit > newest.end:
@@ -201,7 +218,7 @@ def choose_point(request: Request, points: list[Point]) -> Point | Refusal:
         if ends := [point.end for point in points if point.end < request.limit]:
             return LogsHaveGap(max(ends), min((point.start for point in points if point.start > request.limit), default=None))
         return NotCovered(request.limit)
-    return max(covering, key=lambda point: (point.start, point.snapshot.time))
+    return max(covering, key=lambda point: (point.precedence, point.start, point.snapshot.time))
 
 
 def _around(goal: int, parts: dict[Target, list[Point]], limit: int | None) -> dict[Target, Choice]:
@@ -210,7 +227,7 @@ def _around(goal: int, parts: dict[Target, list[Point]], limit: int | None) -> d
         return Choice(point, time, time if time < point.end or time == limit else None)
 
     def rank(choice: Choice) -> tuple[int, ...]:
-        return -abs(choice.time - goal), choice.point.start, choice.point.snapshot.time
+        return -abs(choice.time - goal), choice.point.precedence, choice.point.start, choice.point.snapshot.time
 
     return {part: max(map(nearest, points), key=rank) for part, points in parts.items()}
 
@@ -220,9 +237,13 @@ def _spread(choices: dict[Target, Choice]) -> int:
     return max(times, default=0) - min(times, default=0)
 
 
+def _reach(points: list[Point], limit: int | None) -> int:
+    return limit if limit and any(point.end >= limit for point in points) else _freshest(points).end
+
+
 def match(parts: dict[Target, list[Point]], limit: int | None) -> dict[Target, Choice]:
     """Brings all parts as close as possible to the last moment that each of them reaches. No point starts after `limit`."""
-    ends = {part: max(point.as_of(limit) for point in points) for part, points in parts.items()}
+    ends = {part: _reach(points, limit) for part, points in parts.items()}
     newest = max(ends.values(), default=0)
     recent = {part: points for part, points in parts.items() if limit is not None or ends[part] >= newest - LONGEST_REWIND}
     late = _around(min((ends[part] for part in recent), default=0), recent, limit)

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from . import (
     datasets,
     dispatch,
+    divergence,
     drill,
     galera_backup,
     offsite,
@@ -44,7 +45,8 @@ def _pull_logs() -> None:
 def _check() -> None:
     for dataset in datasets.defined():
         if not {*dataset.nodes} <= {*settings()["members"]}:
-            raise Failure(f"{dataset.name} is on a node without the component backups; add the node, or use `exclude`")
+            advice = "add the node, or use `exclude` if that data needs no backup"
+            raise Failure(f"{dataset.name} is on a node without the component backups; {advice}")
 
 
 COMMANDS: dict[str, Callable[..., int | None]] = {
@@ -77,6 +79,9 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "age": reports.age,
     "losses": reports.check_losses,
     "gaps": reports.check_gaps,
+    "summary": reports.summary,
+    "check-members": divergence.check,
+    "differences": divergence.advise,
     "copy": lambda: despite_upgrades(offsite.copy),
     "fetch": offsite.fetch,
     "restic": lambda *words: offsite.restic(list(words)),

@@ -159,7 +159,8 @@ def restorable() -> list[Dataset]:
     seen: dict[str, Dataset] = {}
     for dataset in found:
         if seen.setdefault(dataset.name, dataset) is not dataset:
-            raise Failure(f"{seen[dataset.name].source} and {dataset.source} would both be {dataset.name}; rename one")
+            advice = "give one another name, and move its files if that changes its path"
+            raise Failure(f"{seen[dataset.name].source} and {dataset.source} would both be {dataset.name}; {advice}")
     return found
 
 

@@ -110,7 +110,7 @@ def _discard_abandoned() -> None:
 def pull_all(pattern: str = "") -> None:
     chosen = [dataset for dataset in datasets.defined() if fnmatchcase(dataset.name, pattern or "*")]
     if pattern and not chosen:
-        raise Failure(f"no data set matches {pattern}; see `windlass run backup-store list`")
+        raise Failure(f"no data set matches {pattern}; see `windlass backup list`")
     _discard_abandoned()
     is_scheduled = "INVOCATION_ID" in os.environ
     children = _start([dataset.name for dataset in chosen], is_scheduled=is_scheduled)

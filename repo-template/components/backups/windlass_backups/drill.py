@@ -1,9 +1,11 @@
 """The restore drill: tests the newest snapshot of each data set on the store."""
 
 from contextlib import ExitStack
+from dataclasses import dataclass, field
 
-from . import datasets, dumps, live_files, sandbox
+from . import datasets, divergence, dumps, live_files, sandbox
 from .datasets import Dataset
+from .divergence_plan import Tables
 from .errors import Failure, ProcessFailure, Unreplayable
 from .recovery import points, verify
 from .store import Series, Snapshot
@@ -11,14 +13,22 @@ from .system import holding, reading, save_json
 from .units import moment
 
 
-def _drill(dataset: Dataset) -> str:
+@dataclass
+class Comparison:
+    """Collects the checksums of Galera's members at one mark."""
+
+    mark: str | None
+    tables_of: dict[str, Tables] = field(default_factory=dict)
+
+
+def _drill(dataset: Dataset, comparison: Comparison) -> str:
     series = Series(dataset.name)
     with ExitStack() as held:
         with reading("store"):
             if not (snapshots := series.snapshots()):
                 raise Failure("there is no snapshot yet")
             held.enter_context(holding(snapshots[-1].path))
-        return _test(dataset, series, snapshots[-1])
+        return _test(dataset, series, snapshots[-1], comparison)
 
 
 def _replay(series: Series, snapshot: Snapshot) -> str:
@@ -32,7 +42,7 @@ def _replay(series: Series, snapshot: Snapshot) -> str:
         raise
 
 
-def _test(dataset: Dataset, series: Series, snapshot: Snapshot) -> str:
+def _test(dataset: Dataset, series: Series, snapshot: Snapshot, comparison: Comparison) -> str:
     verify(snapshot)
     found, result = points(snapshot), "all files match their checksums"
     unsafe = live_files.databases(dataset, snapshot.path) if dataset.kind in ("volume", "folder") else []
@@ -51,7 +61,9 @@ def _test(dataset: Dataset, series: Series, snapshot: Snapshot) -> str:
     if chain := found[-1].chain:
         # Later logs are replayed too, but there is nothing to compare their result with.
         verified = min(verified, chain.checksums_time())
-        result, uncompared = sandbox.drill(chain)
+        result, uncompared, tables = sandbox.drill(chain, comparison.mark)
+        if tables is not None:
+            comparison.tables_of[dataset.nodes[0]] = tables
     if found[-1].has_wal:
         result = _replay(series, snapshot)
     record = {"snapshot": snapshot.time, "data": verified, "unsafe": unsafe, "uncompared": uncompared}
@@ -60,4 +72,9 @@ def _test(dataset: Dataset, series: Series, snapshot: Snapshot) -> str:
 
 
 def drill() -> None:
-    datasets.for_each(datasets.defined(), _drill)
+    comparison = Comparison(divergence.choose_mark())
+    try:
+        datasets.for_each(datasets.defined(), lambda dataset: _drill(dataset, comparison))
+    finally:
+        if len(divergence.members()) > 1:
+            divergence.record(comparison.tables_of)

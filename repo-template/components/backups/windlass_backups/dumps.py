@@ -34,6 +34,12 @@ def tested(folder: Path) -> list[Path]:
     return [path for path in dumps(folder) if (path / TESTED).exists()]
 
 
+def needed(folder: Path) -> list[Path]:
+    """The last tested dump, and the last scheduled one, which a manual dump must not delete before the store has it."""
+    scheduled = [path for path in dumps(folder) if not read_json(path / "dump.json").get("is_manual")]
+    return [*tested(folder)[-1:], *scheduled[-1:]]
+
+
 def origin(dataset: Dataset) -> str:
     """Empty before the first dump."""
     return "".join(read_json(path / "dump.json")["cluster"] for path in dumps(spool(dataset))[-1:])

@@ -8,12 +8,12 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from . import galera_snapshot, spool
-from .chains import DEFAULTS, RULES, Chain, chains, log_number
-from .errors import Failure, NotHere, printable
+from . import galera_marks, galera_snapshot, spool
+from .chains import DEFAULTS, RULES, Chain, chains, log_number, marks_file
+from .errors import EXPECTED, Failure, NotHere, printable
 from .galera_binlog import DECODER
-from .galera_checksums import INNODB
-from .mariadb import GALERA, Table, compressed, text
+from .galera_checksums import INNODB, WITHOUT_SNAPSHOT
+from .mariadb import GALERA, USER_DATA, Table, compressed, text
 from .retry import patiently
 from .system import SPOOL, Json, chunks, lock, output, publish, read_json, run, save, save_json, settings, workspace
 from .units import moment, stamp
@@ -80,7 +80,20 @@ def _copy_next(chain: Chain) -> None:
     save_json(chain.path / ".next", {"logs": [identity, _identity(log.with_suffix(f".{number + 1:06}"))]})
     with log.open("rb") as file:
         name = f"log-{number:06}-{stamp(log.stat().st_mtime)}.gz"
+        # Without the marks the drill only skips a comparison, but the log itself is needed.
+        with suppress(*EXPECTED):
+            if marks := galera_marks.find(log):
+                save_json(marks_file(chain.path / name), marks)
         save(chain.path / name, compressed(chunks(file)), settings()["reserve"])
+
+
+def _count_unreplicated(chain: Chain) -> None:
+    """Lets a restore from another member's backup name the rows that it lacks. These engines know their counts."""
+    source = f"information_schema.tables WHERE {USER_DATA} AND {WITHOUT_SNAPSHOT}"
+    with suppress(Failure):
+        if found := GALERA.select("table_schema, table_name, IFNULL(table_rows, 0)", source):
+            tables = {str(Table(database, name)): [rows] for database, name, rows in found}
+            save_json(chain.path / f"rows-{chain.next_number() - 1:06}-{stamp(time.time())}.json", {"other_tables": tables})
 
 
 def _extend() -> bool:
@@ -100,6 +113,8 @@ def _extend() -> bool:
         _copy_next(chain)
         while chain.next_number() < log_number(status.split("\t")[0]):
             _copy_next(chain)
+        if len(settings()["galera"]) > 1:
+            _count_unreplicated(chain)
         return True
 
 
@@ -121,6 +136,10 @@ def _settings() -> Json:
 
 
 def _record_checksums(folder: Path) -> None:
+    if len(settings()["galera"]) > 1:
+        # The drill reports a comparison that it had to skip.
+        with suppress(Failure):
+            galera_marks.write(GALERA)
     began = time.time()
     found: Json = galera_snapshot.checksums(GALERA) | {"seconds": time.time() - began, "settings": _settings()}
     save_json(folder / f"checksums-{log_number(found['log']):06}-{stamp(began)}.json", found)
@@ -203,7 +222,7 @@ def checksums() -> None:
 
 def origin() -> str:
     if not (found := chains(FOLDER)):
-        raise NotHere("there is no dump yet; run `windlass run backups dump`")
+        raise NotHere("there is no dump yet; run `windlass backup now`")
     return str(read_json(found[-1].path / "dump.json")["cluster"])
 
 

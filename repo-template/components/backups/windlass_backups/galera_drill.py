@@ -6,6 +6,7 @@ from . import galera_checksums, galera_export, galera_plan
 from .chains import RULES, log_number
 from .errors import Failure
 from .galera_binlog import Position
+from .galera_checksums import INNODB
 from .galera_replay import Replay
 from .galera_swap import Restore
 from .mariadb import Table, identifier, text
@@ -28,6 +29,14 @@ def _compare(replay: Replay, recorded: Json) -> tuple[dict[Table, int], list[str
     found = galera_checksums.at_rest(replay.server, list(tables))
     different = [str(table) for table in tables if tables[table] != found[table]]
     return {table: int(count) for table, (count, _) in found.items()}, sorted([*different, *expected])
+
+
+def _replicated(replay: Replay) -> Json:
+    """The checksums that all members must share. A table whose backup is not exact has None."""
+    tables = [table for table in replay.server.find("tables", INNODB) if not table.database.startswith(galera_plan.WORK_PREFIXES)]
+    inexact = {*replay.damage.faults, *replay.damage.imprecise}
+    found = galera_checksums.at_rest(replay.server, [table for table in tables if table not in inexact])
+    return {str(table): found.get(table) for table in (*tables, *inexact)}
 
 
 def _rehearse(replay: Replay, database: str, folder: Path) -> list[str]:
@@ -64,15 +73,22 @@ def summary(compared: dict[Table, int], skipped: list[Table], newer: list[Table]
     return "; ".join(parts)
 
 
-def run(replay: Replay, folder: Path) -> tuple[str, list[str]]:
-    """The result, and the tables that were not compared."""
+def run(replay: Replay, folder: Path, mark: str | None) -> tuple[str, Json]:
+    """The result, and its details: the tables that were not compared, and the checksums at the mark."""
     if not (path := replay.chain.checksums()):
         raise Failure("the binary logs reach no recorded checksums")
     recorded = read_json(path)
     replay.load_dump()
-    replay.load_logs(Position(log_number(recorded["log"]) - replay.chain.first, recorded["position"]))
-    compared, different = _compare(replay, recorded)
-    earlier = {*replay.server.find("tables", HOLDS_ROWS)}
+    own = Position(log_number(recorded["log"]) - replay.chain.first, recorded["position"])
+    marked = replay.chain.marks().get(mark) if mark else None
+    at_mark = None
+    for stop in sorted({own, marked or own}):
+        replay.load_logs(Position(*stop))
+        if stop == marked:
+            at_mark = _replicated(replay)
+        if stop == own:
+            compared, different = _compare(replay, recorded)
+            earlier = {*replay.server.find("tables", HOLDS_ROWS)}
     replay.load_logs()
     uncompared = [table for table in replay.server.find("tables", HOLDS_ROWS) if table not in compared]
 
@@ -83,4 +99,4 @@ def run(replay: Replay, folder: Path) -> tuple[str, list[str]]:
     if problems:
         raise Failure("; ".join(problems[:4]) + (f"; and {len(problems) - 4} more" if problems[4:] else ""))
     skipped, newer = [table for table in uncompared if table in earlier], [table for table in uncompared if table not in earlier]
-    return summary(compared, skipped, newer), list(map(str, uncompared))
+    return summary(compared, skipped, newer), {"names": list(map(str, uncompared)), "at_mark": at_mark}

@@ -1,9 +1,11 @@
 """Writes the files that a restore sends from the scratch server to a node."""
 
+from collections.abc import Iterable
 from dataclasses import asdict
 from pathlib import Path
 
 from . import galera_checksums
+from .divergence_plan import RowCount, rows_elsewhere
 from .errors import Failure
 from .galera_checksums import INNODB, WITHOUT_SNAPSHOT
 from .galera_damage import Fault, Unreadable
@@ -26,7 +28,7 @@ def _notes(replay: Replay, target: Target) -> list[str]:
     server, database = replay.server, target.database
     kinds = {
         "Written during the dump without a lock, so rows may be wrong or doubled": sorted(replay.damage.imprecise),
-        "Not InnoDB, so Galera leaves their rows on one member; choose it with `from=` and `--node`": server.find(
+        "Not InnoDB, so Galera leaves their rows on one member; choose it with `--from` and `--node`": server.find(
             "tables", WITHOUT_SNAPSHOT, database
         ),
         "FLOAT columns keep six digits": server.find("columns", "data_type = 'float' AND numeric_scale IS NULL", database),
@@ -91,8 +93,10 @@ def _needs_zones(replay: Replay, database: str) -> bool:
     return bool(replay.server.select("1", "mysql.time_zone_name LIMIT 1" if replay.has_zones else events))
 
 
-def write(replay: Replay, target: Target, out: Path, room: Json) -> None:
+def write(replay: Replay, target: Target, out: Path, room: Json, elsewhere: Iterable[RowCount] = ()) -> None:
     server, database, export = replay.server, target.database, _facts(replay, target)
+    unreplicated = {str(Table(database, name)): export.rows[name] for name in export.other_checksums}
+    export.notes.extend(rows_elsewhere(unreplicated, elsewhere))
     tables, bare = ["--", database, *export.tables], ["--no-data", "--no-create-info"]
     # Galera stops all writes for each schema change, and limits the size of a transaction.
     plain = ["--skip-triggers", "--skip-add-drop-table", "--skip-disable-keys", "--no-autocommit=0"]

@@ -9,7 +9,7 @@ import tempfile
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from . import store
+from . import datasets, store
 from .datasets import KINDS
 from .errors import Failure, ProcessFailure
 from .system import ETC, STATE, Watchdog, holding, lock, read_json, reading, run, save_json, settings, workspace
@@ -78,6 +78,11 @@ def _record() -> Path:
     return RECORDS / f"{hashlib.sha256(_location().encode()).hexdigest()[:12]}.json"
 
 
+def is_unused() -> bool:
+    """Whether a repository is configured, but this store has never opened one."""
+    return (ETC / "offsite.json").exists() and not RECORDS.exists()
+
+
 def _remember() -> None:
     if not _record().exists():
         found = _repository_id()
@@ -135,13 +140,18 @@ def copy() -> None:
             newest = [snapshot for series in store.all_series() for snapshot in series.snapshots()[-1:]]
             for snapshot in (*held, *newest):
                 copying.enter_context(holding(snapshot.path))
+        if not newest and not datasets.defined():
+            print("there is no data to copy")
+            return
         if not newest:
             raise Failure("the store has no snapshot to copy")
         _restic("backup", TAG, *(str(snapshot.path.relative_to(store.root())) for snapshot in (*held, *newest)))
     _restic("check", "--read-data-subset=5%")
     if settings("offsite")["prune"] and not held:
         keep = (f"--keep-{period}={count}" for period, count in settings("offsite")["keep"].items())
-        _restic("forget", TAG, "--group-by=host", "--prune", "--keep-last=1", *keep)
+        # Otherwise a day's second copy, perhaps of damaged data or of an empty new store, would delete its first.
+        recent = f"--keep-within={max(settings('offsite')['keep']['daily'] - 1, 1)}d"
+        _restic("forget", TAG, "--group-by=host", "--prune", "--keep-last=1", recent, *keep)
     print(f"copied {counted(len(held) + len(newest), 'snapshot')}")
 
 

@@ -162,7 +162,7 @@ def _stack_named(target: Target, search: Search) -> str | None:
     # Also at other times and on other members, so that a mistake in these arguments never widens the restore.
     times = dict.fromkeys([Keyword.LATEST, Keyword.LATEST if search.until is Keyword.OMITTED else search.until])
     if target.database in settings("restore")["databases"] or any(_was_database(target, Search(time)) for time in times):
-        tell(f"This restores only the Galera database {name}. For the whole stack: windlass run backups restore stack/{name}")
+        tell(f"This restores only the Galera database {name}. For the whole stack: windlass backup restore stack/{name}")
         return None
     return name
 
@@ -176,7 +176,7 @@ def _postgresql_named(target: Target) -> Target | None:
     if found and target.table:
         raise Failure(f"PostgreSQL is restored by whole databases; name {target.database} alone")
     if found and target.name in datasets.stacks():
-        tell(f"This restores only the database. For the whole stack: windlass run backups restore stack/{target.name}")
+        tell(f"This restores only the database. For the whole stack: windlass backup restore stack/{target.name}")
     return found
 
 
@@ -223,14 +223,14 @@ def _of_stack(stack: str, search: Search) -> list[Json]:
             tell(f"{target.name} has only later backups, and stays as it is.")
             del backups[target]
     if missing := [target.name for target, points in backups.items() if not points]:
-        raise Failure(f"{', '.join(missing)} had no backup at that time; see `windlass run backup-store list`")
+        raise Failure(f"{', '.join(missing)} had no backup at that time; see `windlass backup list`")
     if backups:
         tell(f"The stack {stack} returns to these moments:")
     if not (parts := search.matched(backups)):
         raise Failure(f"the stack {stack} has no data that is backed up")
     # With a time, because newer backups may have the half-restored data.
     time = moment(max(part.choice.time for part in parts))
-    again = f'\nTo restore all: windlass run backups restore stack/{stack} "{time}"'
+    again = f'\nTo restore all: windlass backup restore stack/{stack} "{time}"'
     return _while_stopped(parts, _users(targets), again)
 
 

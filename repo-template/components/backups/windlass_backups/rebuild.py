@@ -53,7 +53,8 @@ class Rebuild:
         FETCHED.unlink(missing_ok=True)
         for series in (Series(dataset.name) for dataset in self.datasets()):
             if any(loss.before.facts["size"] > 2 * series.snapshots()[-1].facts["size"] for loss in series.losses()):
-                print(f"{series.name} has under half its earlier size. Check it, then run `windlass run backup-store accept`.")
+                command = f"windlass run backup-store accept {series.name}"
+                print(f"{series.name} has under half its earlier size. Check it, then run `{command}`.")
             else:
                 reports.accept(series.name)
 

@@ -4,14 +4,14 @@ import os
 import sys
 from contextlib import ExitStack
 
-from . import choice, dumps, sandbox, store, stream
+from . import choice, divergence, dumps, sandbox, store, stream
 from .chains import chains
 from .choice import History, Point, Refusal, Request
 from .datasets import ENGINES, POSTGRESQL
-from .errors import EXPECTED, Failure
+from .errors import EXPECTED, Failure, printable
 from .restore_plan import Step
 from .store import Snapshot
-from .system import holding, reading
+from .system import holding, reading, settings
 from .targets import Keyword, Kind, Target, parse_until
 from .units import moment
 
@@ -47,6 +47,8 @@ def _all_points(request: Request, found: list[History]) -> list[Point]:
     if isinstance(snapshots, Refusal):
         raise Failure(str(snapshots))
     usable = [point for snapshot in snapshots if request.accepts_node(snapshot.facts["node"]) for point in points(snapshot)]
+    if request.target.kind is Kind.TABLES:
+        return choice.ranked(usable, settings()["galera"])
     return choice.first_received(usable) if request.target.kind is Kind.DATABASE else usable
 
 
@@ -77,7 +79,12 @@ def _send(what: str, point: Point, stop: int | None, dump_only: bool = False) ->
     without_logs = [f"{point.below}/{path.name}" for path in point.chain.path.iterdir() if not path.name.startswith("log-")]
     for below in without_logs if dump_only else [point.below]:
         verify(point.snapshot, below)
-    with sandbox.restored(point.chain, {"what": what, "until": stop, "dump_only": dump_only}) as (folder, _):
+    for difference in divergence.known():
+        if (table := Target(difference.table)).database == Target(what).database and Target(what).includes(table.table):
+            print(f"The last drill found that {printable(difference)}. `--from` chooses the member.", file=sys.stderr)
+    elsewhere = divergence.unreplicated_rows(header["node"], header["time"])
+    request = {"what": what, "until": stop, "dump_only": dump_only, "elsewhere": elsewhere}
+    with sandbox.restored(point.chain, request) as (folder, _):
         stream.send(sys.stdout.buffer, header, stream.walk(folder))
 
 
@@ -93,6 +100,10 @@ def extract(what: str, until: str, node: str) -> None:
             if isinstance(point, Refusal):
                 raise Failure(str(point))
             held.enter_context(holding(point.snapshot.path))
+        newest = max(found, key=lambda other: other.end)
+        if point.chain and request.limit is None and newest.end > point.end:
+            member = newest.snapshot.facts["node"]
+            print(f"Using the writer's backup. `--from {member}` reaches {moment(newest.end)}.", file=sys.stderr)
         _send(what, point, request.limit, request.until is Keyword.DUMP)
 
 

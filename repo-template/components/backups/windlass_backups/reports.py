@@ -3,7 +3,7 @@
 import time
 from fnmatch import fnmatchcase
 
-from . import datasets, dispatch, dumps, live_files, store
+from . import datasets, dispatch, dumps, live_files, offsite, store
 from .choice import LogsHaveGap
 from .errors import Failure, printable
 from .recovery import points
@@ -12,6 +12,7 @@ from .system import STATE, reading, save_json, settings
 from .units import counted, moment, size
 
 GAP_ALERT_SECONDS = 3600
+MOST_NAMED = 3
 
 
 def _spans(series: Series) -> list[list[int]]:
@@ -37,6 +38,8 @@ def show(pattern: str) -> None:
         for dataset in datasets.restorable()
     }
     with reading("store"):
+        if not _matching(pattern):
+            print("There is no data to back up yet.")
         for series in _matching(pattern):
             snapshots, spans, drill = series.snapshots(), _spans(series), series.record("drill")
             facts = [counted(len(snapshots), "snapshot"), *(size(it.facts["size"]) for it in snapshots[-1:])]
@@ -64,8 +67,9 @@ def accept(pattern: str) -> None:
         if gap := series.record("gap"):
             save_json(series.path / "gap.json", gap | {"healed": 0})
         if losses := series.losses():
-            save_json(series.path / "accepted.json", {"snapshot": losses[-1].after.time})
-            print(f"{series.name}: earlier snapshots expire as usual again")
+            end = series.accept(losses)
+            times = ", ".join(moment(loss.before.time) for loss in losses)
+            print(f"{series.name}: earlier snapshots expire as usual again. Kept until {moment(end)}: {times}")
 
 
 def _newest(series: Series) -> int | None:
@@ -105,6 +109,20 @@ def age(of: str) -> int:
     remarks = [f"{what} for {', '.join(names)}" for what, names in remarkable.items() if names]
     print(min(filter(None, times.values()), default="never"), *(["; ".join(remarks)] if remarks else []), sep=": ")
     return int(bool(late))
+
+
+def summary() -> None:
+    """For `windlass status`, which appends the store's name. No alert reports a missing first backup at once."""
+    defined = datasets.defined()
+    with reading("store"):
+        missing = [it.name for it in defined if not any(map(points, Series(it.name).snapshots()[-1:]))]
+    if defined and offsite.is_unused():
+        missing.append("the off-site copy")
+    if missing:
+        more = f" and {len(missing) - MOST_NAMED} more" if missing[MOST_NAMED:] else ""
+        print(f"none yet of {', '.join(missing[:MOST_NAMED])}{more}")
+    else:
+        print("kept" if defined else "nothing to keep")
 
 
 def check_gaps() -> None:

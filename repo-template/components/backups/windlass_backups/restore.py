@@ -137,7 +137,7 @@ def swap(what: str, run_id: str) -> None:
     target = Target(what)
     with _received(target, run_id) as (folder, pending):
         if pending["is_skipped"]:
-            print(f"Left alone: {what} has its data already. `windlass run backups restore` replaces it.")
+            print(f"Left alone: {what} has its data already. `windlass backup restore` replaces it.")
             return
         try:
             if target.kind is Kind.TABLES:

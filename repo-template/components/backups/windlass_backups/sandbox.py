@@ -9,6 +9,7 @@ from pathlib import Path
 
 from . import datasets, pull, store
 from .chains import Chain
+from .divergence_plan import Checksum, Tables
 from .errors import Failure, ProcessFailure, last_line
 from .scratch import BACKUP, WORK
 from .store import Snapshot
@@ -101,18 +102,29 @@ def _supervise(child: "subprocess.Popen[bytes]", folder: Path) -> int:
         watchdog.check(_activity() or time.monotonic())
 
 
-def _names(out: Path) -> list[str]:
+def _result(out: Path) -> Json:
     path = out / "names.json"
     # The dump may have written these.
     if out.is_symlink() or path.is_symlink() or not path.is_file():
         raise Failure("the scratch server left no result")
-    return [str(name) for name in read_json(path)["names"]]
+    return read_json(path)
 
 
-def drill(chain: Chain) -> tuple[str, list[str]]:
-    """The result, and the tables that were not compared."""
-    with restored(chain, {}) as (out, line):
-        return line, _names(out)
+def _names(out: Path) -> list[str]:
+    return [str(name) for name in _result(out)["names"]]
+
+
+def at_mark(out: Path) -> Tables | None:
+    """A drill's checksums at the mark; None if its logs lack the mark."""
+    if (found := _result(out).get("at_mark")) is None:
+        return None
+    return {str(table): Checksum(int(value[0]), str(value[1])) if value else None for table, value in dict(found).items()}
+
+
+def drill(chain: Chain, mark: str | None) -> tuple[str, list[str], Tables | None]:
+    """The result, the tables that were not compared, and the checksums at the mark."""
+    with restored(chain, {"mark": mark}) as (out, line):
+        return line, _names(out), at_mark(out)
 
 
 def databases(chain: Chain, until: int | None) -> list[str]:

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from . import galera_drill, galera_export
 from .chains import DEFAULTS, chains
+from .divergence_plan import RowCount
 from .errors import Failure, last_line
 from .galera_plan import WORK_PREFIXES
 from .galera_replay import Replay
@@ -74,12 +75,13 @@ def main(request: Json) -> None:
         replay.load_dump()
         if not request.get("dump_only"):
             replay.load_logs(until=request["until"])
-        galera_export.write(replay, Target(request["what"]), out, request.get("room", {}))
+        elsewhere = [RowCount(*entry) for entry in request.get("elsewhere", [])]
+        galera_export.write(replay, Target(request["what"]), out, request.get("room", {}), elsewhere)
     elif request.get("list"):
         replay.load_databases(request["until"])
         names = sorted(name for name in SERVER.databases() if name != "windlass" and not name.startswith(WORK_PREFIXES))
         save_json(out / "names.json", {"names": names})
     else:
-        result, uncompared = galera_drill.run(replay, WORK / "export")
-        save_json(out / "names.json", {"names": uncompared})
+        result, details = galera_drill.run(replay, WORK / "export", request.get("mark"))
+        save_json(out / "names.json", details)
         print(result)

@@ -4,6 +4,7 @@ Often nobody knows the superuser's password. A scratch container then runs the s
 and on the stopped service's files for a restore.
 """
 
+import os
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -130,6 +131,7 @@ def _dump_and_test(dataset: Dataset, folder: Path) -> Path:
     live = _connect(dataset)
     with workspace(folder / ".new") as new:
         facts = _dump_into(new, dataset, live)
+        facts["is_manual"] = "INVOCATION_ID" not in os.environ
         save_json(new / "dump.json", facts | {"cluster": facts.get("cluster") or _identity(dataset)})
         # Not by its start: a dump that has yielded to a migration contains that migration.
         made = publish(new, stamp(facts["time"]))
@@ -140,7 +142,7 @@ def _dump_and_test(dataset: Dataset, folder: Path) -> Path:
         if is_due or _table_names(last[0]) != _table_names(made):
             _test(live, made)
     finally:
-        spool.expire({*dumps.dumps(folder)} - {made, *dumps.tested(folder)[-1:]})
+        spool.expire({*dumps.dumps(folder)} - {made, *dumps.needed(folder)})
     return made
 
 

@@ -23,6 +23,8 @@ from .units import STAMP, moment, parse_time, size
 PERIODS = {"last": "%F %T", "daily": "%F", "weekly": "%G %V", "monthly": "%Y %m"}
 # Smaller data halves too easily to mean anything.
 SIGNIFICANT = 1 << 20
+# How long the last snapshot before a loss outlasts `accept`. It may be the only copy of the lost data.
+GRACE_SECONDS = 90 * 24 * 3600
 # For an older copy of the component backup-store, which lacks these variables.
 MAX_STALL = 900
 MAX_ENTRIES = 10_000_000
@@ -34,7 +36,7 @@ def root() -> Path:
     marker = path / ".windlass-store"
     is_known = record.exists() and read_json(record)["path"] == str(path)
     if is_known and not marker.exists():
-        raise Failure(f"the snapshots in {path} are gone. Mount its disk, or delete {record} to start an empty store")
+        raise Failure(f"the snapshots in {path} are gone. Mount its disk; if it is lost, delete {record} to start anew")
     # An older store lacks the newer kinds.
     for folder in (STATE, *(path / kind for kind in KINDS)):
         if not is_known or not folder.exists():
@@ -170,6 +172,13 @@ class Series:
             return []
         return find_losses([Measurement(snapshot, snapshot.facts["size"], snapshot.facts["origin"]) for snapshot in snapshots])
 
+    def accept(self, losses: list[Loss]) -> int:
+        """Ends their alert. Returns the time until which the last snapshot before each loss is kept."""
+        end = int(time.time()) + GRACE_SECONDS
+        spared = [*self.record("accepted").get("spared", []), *((loss.before.time, end) for loss in losses)]
+        save_json(self.path / "accepted.json", {"snapshot": losses[-1].after.time, "spared": spared})
+        return end
+
     def expired(self, periods: Iterable[str] = PERIODS) -> list[Path]:
         """Periods count only if they have a snapshot, so neither a silent node nor a wrong clock ages anything out."""
         snapshots, losses = self.snapshots(), self.losses()
@@ -181,6 +190,7 @@ class Series:
                 days = sorted(newest, reverse=True)[: settings("store")["keep"][period]]
                 kept.update(end for end in _ends_of_bases(snapshots) if time.strftime(PERIODS[period], time.gmtime(end)) in days)
         kept.update(snapshot.time for loss in losses for snapshot in (loss.before, loss.after))
+        kept.update(spared for spared, end in self.record("accepted").get("spared", []) if time.time() < end)
         held = losses[0].after.time if losses else 0
         return [snapshot.path for snapshot in snapshots if snapshot.time > held and snapshot.time not in kept]
 

@@ -132,7 +132,9 @@ def await_stack(stack: str) -> None:
         if not (existing := services.deployed(name)):
             raise Failure(f"{service} is not deployed; run `windlass run stacks restart {stack}`")
         if _is_paused(existing):
-            raise Failure(f"{service} was stopped by another restore; run `windlass run backups resume {stack}`")
+            raise Failure(
+                f"{service} was stopped by another restore; once that has ended, run `windlass run backups resume {stack}`"
+            )
         services.await_healthy(service, name, True, partial(health.problem, service) if health.sites_of(service) else None)
 
 
