@@ -865,7 +865,7 @@ suites:
   - name: app-add
     tests:
       - "windlass::integration definitions::app::"
-    inputs: [worker/operations/src/app/, worker/operations/src/setup/, worker/cli/src/app.rs, worker/model/src/model/compose/, worker/tests/definitions/app]
+    inputs: [worker/operations/src/app/, worker/operations/src/backup/, worker/operations/src/setup/, worker/cli/src/app.rs, worker/model/src/model/compose/, worker/tests/definitions/app]
 
   - name: definitions
     image: core
@@ -1173,6 +1173,17 @@ suites:
     inputs:
       - repo-template/components/backup
       - repo-template/components/galera/galera.cnf.tera
+      - tests/tests/backups
+
+  - name: backups-commands
+    image: stack
+    tests:
+      - "windlass-tests::e2e backups::rebuild::commands_"
+    inputs:
+      - repo-template/components/backup
+      - worker/cli/src/backup.rs
+      - worker/operations/src/backup/
+      - worker/operations/src/task/chain.rs
       - tests/tests/backups
 
   - name: backups-restore

@@ -1,5 +1,5 @@
 //! A whole application is restored, and a lost cluster rebuilt. The owner's steps are the functions
-//! of `rebuild.sh`.
+//! of `rebuild.sh` and `commands.sh`.
 
 use std::process::Command;
 
@@ -74,4 +74,14 @@ fn galera_is_rebuilt_only_when_all_members_are_lost() -> Result<()> {
     scene.play("refuse_while_a_member_is_left")?;
     scene.lab.reinstall("vps2")?;
     scene.play("rebuild_galera")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn commands_serve_old_components_differing_members_and_a_lost_writer() -> Result<()> {
+    let scene = Scene::new(&["vps1", "vps2", "vps3"])?;
+    allow_worker(scene.lab.node("vps3"))?;
+    scene.play("while_all_are_up")?;
+    scene.lab.node("vps1").kill()?;
+    scene.play("while_the_writer_is_down")
 }

@@ -3,7 +3,8 @@
 set -Eeuo pipefail
 trap 'echo "line $LINENO failed: $BASH_COMMAND" >&2' ERR
 
-images=$(dirname "$(readlink -f "$0")")/../../lab/images
+project=$(dirname "$(readlink -f "$0")")/../../..
+images=$project/tests/lab/images
 said=$PWD/../said
 export WINDLASS_WORKER_PROGRAM=$PWD/../worker-program
 export GIT_{AUTHOR,COMMITTER}_NAME=Owner GIT_{AUTHOR,COMMITTER}_EMAIL=owner@example.org
@@ -124,27 +125,27 @@ restore_a_stack() {
     define_shop vps2
     open_shop
     order vps2 a
-    windlass run backups dump-postgres
-    back_up
+    windlass backup verify
+    says 'the dump that its node restored is intact' 'volume/shop_pages: as of'
     # The newest backups disagree: only PostgreSQL's lacks this order.
     order vps2 b
     back_up
 
-    fails windlass run backups restore shop
+    fails windlass backup restore shop
     says 'only the Galera database' 'restore stack/shop'
     fails grep volume/ "$said"
-    fails windlass run backups restore stack/shop
+    fails windlass backup restore stack/shop
     says 'database shop' postgres/shop_pg volume/shop_pages volume/shop_uploads '1 removed: b' --yes
     has_orders vps2 'a b'
     a_damaged_part_changes_nothing
     a_failed_swap_keeps_the_stack_stopped
 
-    windlass run backups restore stack/shop --yes
+    windlass backup restore stack/shop --yes
     for edge in vps1 vps2; do same "$(visit $edge /)" "1 on $edge"; done
     has_orders vps2 a
     same "$(on vps2 'cat /srv/shared/shop/.windlass-replaced-*/b')" b
     windlass run stacks job shop report
-    windlass run backups restore volume/shop_uploads --yes
+    windlass backup restore volume/shop_uploads --yes
     for edge in vps1 vps2; do visit $edge /; done
     same "$(on vps1 'find /var/lib/windlass-backups /var/lib/docker/volumes /srv/shared -name "*restore-*"')" ''
 }
@@ -153,7 +154,7 @@ a_damaged_part_changes_nothing() {
     local containers
     containers=$(on vps1 'docker ps -q')
     on vps2 'printf x | tee /srv/backups/volume/shop_uploads/*/files/a'
-    fails windlass run backups restore stack/shop --yes
+    fails windlass backup restore stack/shop --yes
     says 'is damaged' 'Nothing was changed'
     has_orders vps2 'a b'
     same "$(on vps1 'docker ps -q')" "$containers"
@@ -162,12 +163,19 @@ a_damaged_part_changes_nothing() {
 
 a_failed_swap_keeps_the_stack_stopped() {
     on vps1 "mkdir $pages/busy && mount -t tmpfs tmpfs $pages/busy"
-    fails windlass run backups restore stack/shop --yes
+    fails windlass backup restore stack/shop --yes
     says 'Restored: postgres/shop_pg, shop' 'Unfinished: volume/shop_pages' 'backups resume shop'
     fails windlass run stacks job shop report
     same "$(on vps1 'docker ps -q')" ''
     same "$(on vps2 'docker ps -q | wc -l')" 1
     on vps1 "umount $pages/busy && rmdir $pages/busy"
+    # After the advised command, the last order is still in each part: live, or among the replaced data.
+    windlass run backups resume shop --yes
+    eventually visit vps1 /
+    same "$(on vps1 "cat $pages/b")" b
+    same "$(sql vps1 "SELECT MAX(name) FROM $(sql vps1 "SHOW DATABASES LIKE 'windlass_replaced%'").visits")" b
+    kept=$(psql vps2 "SELECT datname FROM pg_database WHERE datname ~ '^windlass_replaced.*postgres$'")
+    same "$(psql vps2 "\\connect $kept"$'\nSELECT max(name) FROM orders')" b
 }
 
 run_a_site() {
@@ -245,4 +253,6 @@ rebuild_galera() {
     on homelab 'windlass-backups losses'
 }
 
+# shellcheck source=/dev/null
+. "$project/tests/tests/backups/commands.sh"
 "$1"

@@ -65,6 +65,7 @@ fn prints(command: &ProgramCommand) -> Prints {
         ProgramCommand::Init(_)
         | ProgramCommand::Component(_)
         | ProgramCommand::App(_)
+        | ProgramCommand::Backup(_)
         | ProgramCommand::Node(_)
         | ProgramCommand::Rebuild(_)
         | ProgramCommand::Run(_)

@@ -5,6 +5,7 @@
 mod adopt;
 mod app;
 pub mod args;
+mod backup;
 mod candidate;
 pub mod cert;
 mod check;
@@ -150,6 +151,7 @@ fn run_here(
     let exit = match command {
         ProgramCommand::Init(args) => operations::init::run(session, files, &(*args).into()),
         ProgramCommand::App(command) => return app::run(global, session, files, command),
+        ProgramCommand::Backup(command) => return backup::run(session, files, command),
         ProgramCommand::Node(command) => node::run(session, command),
         ProgramCommand::Drill(args) => drill::run(session, &args),
         ProgramCommand::Import(args) => import::run(session, &args),

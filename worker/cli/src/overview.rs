@@ -8,7 +8,8 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
         &[
             ("status", "Show what runs, and what needs attention"),
             ("app", "Add an application, or release a new version"),
-            ("run", "Run a task, such as logs, a shell or a restore"),
+            ("backup", "Set up, take, verify and restore backups"),
+            ("run", "Run a task, such as logs or a shell"),
             ("check", "Validate the definitions"),
             ("diff", "Show what your edits change"),
             ("secret", "Manage encrypted secrets"),

@@ -8,6 +8,7 @@ use windlass_model::ids::{ComponentName, NodeName};
 
 use super::app::AppCommand;
 use super::args::{AFTER_HELP, EventCommand, RollArgs, TOPIC_COMMAND};
+use super::backup::BackupCommand;
 use super::cert::CertCommand;
 use super::component::ComponentCommand;
 use super::doctor_dns::DnsCheckArgs;
@@ -244,6 +245,9 @@ pub(super) enum ProgramCommand {
     /// Adds an application, or releases a new version; see `windlass help app-add`.
     #[command(subcommand, display_order = 0)]
     App(AppCommand),
+    /// Sets up, takes, verifies and restores backups; see `windlass help backups`.
+    #[command(subcommand, display_order = 0)]
+    Backup(BackupCommand),
     /// Adds a machine to the cluster, or removes one; see `windlass help machines`.
     #[command(subcommand, display_order = 0)]
     Node(NodeCommand),
@@ -276,7 +280,9 @@ impl ProgramCommand {
     /// What the command does with a worker's mirror, if it can use one.
     pub(super) fn mirror_purpose(&self) -> Option<MirrorUse> {
         match self {
+            Self::Backup(BackupCommand::Enable { .. }) => None,
             Self::Status(_)
+            | Self::Backup(_)
             | Self::Drift
             | Self::Bootstrap { .. }
             | Self::Rollback { .. }

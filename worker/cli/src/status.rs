@@ -13,9 +13,10 @@ use windlass_engine::outcome::{Outcome, OutcomeExt as _};
 use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::finding::Findings;
 use windlass_model::model::{Drift, Model};
+use windlass_operations::backup::coverage;
 use windlass_operations::console::Console as _;
 use windlass_operations::examples;
-use windlass_operations::held::{correction, held_commit, rolled_model};
+use windlass_operations::held::{correction, held_commit, rolled_commit, rolled_model};
 use windlass_operations::runtime::runtime;
 use windlass_render::component;
 use windlass_report::health::{
@@ -88,7 +89,9 @@ pub(super) fn from_worker(
     };
     output.text(&status.text);
     if let Ok(Some(mirror)) = &mirror {
-        mention_outdated(&Session::of_worker(mirror, output), files)?;
+        let session = Session::of_worker(mirror, output);
+        mention_backups(&session, None);
+        mention_outdated(&session, files)?;
     }
     Ok(Some(match status.verdict {
         StatusVerdict::Fine => Exit::Done,
@@ -151,6 +154,7 @@ pub(super) async fn run(
     session.output.result(&status, || {
         text(session, args, &messages, &facts, &status, &health)
     })?;
+    mention_backups(session, rolled_commit(session, &status.observed).as_deref());
     mention_outdated(session, files)?;
     let has_trouble = messages
         .iter()
@@ -212,6 +216,17 @@ fn mention_outdated(session: &Session<'_>, files: &BuiltInFiles) -> anyhow::Resu
     }
     report_findings(output, [&warnings]);
     Ok(())
+}
+
+/// Goes by the `rolled` commit if the checkout has it. Changes neither the JSON nor the exit code.
+fn mention_backups(session: &Session<'_>, rolled: Option<&str>) {
+    let output = session.output;
+    if !output.is_json()
+        && let Ok(snapshot) = session.snapshot(rolled).or_else(|_| session.snapshot(None))
+        && let Some(line) = coverage::line(&snapshot)
+    {
+        output.text(&format!("\n{}", output.layout().paragraph(&line)));
+    }
 }
 
 /// Without the sites.

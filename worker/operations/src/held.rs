@@ -56,9 +56,15 @@ pub async fn held_commit(
 
 /// The definitions of the newest commit that the nodes name. The checkout may be ahead or behind.
 pub fn rolled_model(session: &Checkout, observed: &Observed) -> Option<Arc<Model>> {
+    session.defined(&rolled_commit(session, observed)?)
+}
+
+/// The newest commit that a node runs.
+pub fn rolled_commit(session: &Checkout, observed: &Observed) -> Option<String> {
     let held = of_nodes(observed);
     let named: BTreeSet<&str> = held.values().map(|it| it.commit.as_str()).collect();
-    session.defined(checkout::newest(session.repo(), &named).filter(|it| is_full_commit(it))?)
+    let newest = checkout::newest(session.repo(), &named);
+    newest.filter(|it| is_full_commit(it)).map(str::to_owned)
 }
 
 /// After a rollback: the checkout's commit, if it is newer than what the nodes name and needs no

@@ -3,6 +3,7 @@
 //! Internal to Windlass: only what `windlass` re-exports is stable.
 
 pub mod app;
+pub mod backup;
 mod built_in;
 pub mod checkout;
 #[cfg(any(test, feature = "checkout-files"))]

@@ -34,3 +34,8 @@ fn a_refusal_changes_nothing() {
 fn a_release_changes_only_the_application() {
     run("release");
 }
+
+#[test]
+fn one_command_enables_backups() {
+    run("backup");
+}

@@ -367,6 +367,8 @@ END
     refused 'no application' windlass app release other 2
 }
 
+# shellcheck source=/dev/null
+. "$root/worker/tests/definitions/app_backups.sh"
 new_cluster >/dev/null
 failed=0
 for case in $(compgen -A function "$2_" || echo "$2"); do

@@ -30,7 +30,7 @@ pub(super) fn services(model: &Model) -> impl Iterator<Item = (&str, &str, &Valu
     })
 }
 
-pub(super) fn add_components(
+pub(crate) fn add_components(
     session: &Checkout,
     files: &BuiltInFiles,
     change: &mut RepoChange,

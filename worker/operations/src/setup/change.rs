@@ -157,12 +157,22 @@ impl RepoChange {
     /// Generates the secrets that this change makes necessary. One that was missing before may be
     /// a file of the worker.
     pub(crate) fn make_secrets(&mut self, session: &Checkout) -> Result<()> {
+        self.make_secrets_and(session, |_| false)
+    }
+
+    /// Like `make_secrets`, but `also` selects among the secrets that were missing before.
+    pub(crate) fn make_secrets_and(
+        &mut self,
+        session: &Checkout,
+        also: impl Fn(&str) -> bool,
+    ) -> Result<()> {
         let model = self.model()?;
         let (given, _) = secrets::load(&session.directories())?;
         let earlier = wanted(&self.before).unwrap_or_default();
         for (name, recipe) in wanted(&self.after)? {
             let exists = self.has(&path_of(&name)) || given.secrets.contains_key(&name);
-            if exists || earlier.contains_key(&name) {
+            let is_in_use = self.has(&public_path_of(&name));
+            if exists || (earlier.contains_key(&name) && (is_in_use || !also(&name))) {
                 continue;
             }
             let secret = recipe.generate(&name)?;

@@ -73,6 +73,13 @@ impl TaskCatalog {
         catalog
     }
 
+    /// The task on all nodes that have it.
+    pub(super) fn named(&self, component: &str, name: &str) -> Vec<&NodeTask> {
+        let is_wanted =
+            |it: &&NodeTask| it.task.component.as_str() == component && it.task.name == name;
+        self.tasks.iter().filter(is_wanted).collect()
+    }
+
     /// On all nodes that have it.
     pub(super) fn stage(&self, of: &ReleaseTask, stage: TaskStage) -> Vec<&NodeTask> {
         let is_wanted = |it: &&NodeTask| it.task.stage == Some(stage) && it.task.id() == of.id();

@@ -3,6 +3,7 @@
 
 mod calls;
 mod catalog;
+mod chain;
 mod input;
 mod options;
 mod peers;
@@ -24,6 +25,7 @@ use super::Exit;
 use super::checkout::Checkout;
 use calls::{call, is_confirmed};
 use catalog::{NodeTask, TaskCatalog};
+pub(super) use chain::TaskChain;
 use input::ReplayedInput;
 pub use options::TaskOptions;
 pub use planned::RetryRoll;
@@ -31,6 +33,14 @@ pub(super) use runner::cancel_on_signals;
 
 #[tokio::main]
 pub async fn run(
+    session: &Checkout,
+    args: &TaskOptions,
+    retry: Option<RetryRoll<'_>>,
+) -> anyhow::Result<ExitCode> {
+    Box::pin(run_in_runtime(session, args, retry)).await
+}
+
+pub(super) async fn run_in_runtime(
     session: &Checkout,
     args: &TaskOptions,
     retry: Option<RetryRoll<'_>>,
@@ -106,8 +116,7 @@ fn find<'c>(
     component: &ComponentName,
     name: &str,
 ) -> anyhow::Result<Vec<&'c NodeTask>> {
-    let is_wanted = |it: &&NodeTask| it.task.component == *component && it.task.name == name;
-    let found: Vec<_> = catalog.tasks.iter().filter(is_wanted).collect();
+    let found = catalog.named(component.as_str(), name);
     if found.is_empty() {
         let others = list(catalog, Some(component))?;
         let others = others.trim_end();

@@ -3,6 +3,7 @@
 use windlass_model::ids::{ComponentName, NodeName};
 
 /// Without both a component and a task, the tasks are listed.
+#[derive(Default)]
 pub struct TaskOptions {
     pub component: Option<ComponentName>,
     pub task: Option<String>,

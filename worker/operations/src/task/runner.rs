@@ -76,7 +76,7 @@ pub(super) async fn run(
     Ok((result, calls.len().saturating_sub(1)))
 }
 
-async fn run_on_node(
+pub(super) async fn run_on_node(
     session: &Checkout,
     nodes: &Nodes,
     call: &TaskCall<'_>,

@@ -1,0 +1,129 @@
+//! `windlass backup` and its options.
+
+use std::fs::File;
+use std::io::{self, IsTerminal as _, Read};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result, ensure};
+use clap::Subcommand;
+use clap::builder::NonEmptyStringValueParser;
+use windlass_model::ids::NodeName;
+use windlass_model::secrets::SecretText;
+use windlass_operations::backup::commands::{self, RestoreRequest};
+use windlass_operations::backup::enable::{self, BackupSetup};
+
+use super::session::Session;
+use super::{BuiltInFiles, Exit};
+
+/// More than any secret may have.
+const MOST_READ: u64 = 16 << 20;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum BackupCommand {
+    /// Commits the components, the store's role and the keys for backups of all data.
+    ///
+    /// Repeat it to add a store or an off-site copy.
+    Enable {
+        /// The node that keeps the backups (default: the current store, or the node with the least data).
+        #[arg(long, value_name = "NODE")]
+        store: Option<NodeName>,
+        /// A restic repository for a daily encrypted copy, such as s3:s3.example.org/backups.
+        #[arg(long, value_name = "REPOSITORY")]
+        offsite: Option<String>,
+        /// A file with that repository's login as NAME=VALUE lines; `-` reads standard input.
+        #[arg(long, value_name = "FILE")]
+        credentials: Option<PathBuf>,
+        /// Write the files without committing them.
+        #[arg(long)]
+        no_commit: bool,
+    },
+    /// Backs up all data now, and updates the off-site copy.
+    ///
+    /// If a node is down or a step fails, it backs up the rest and exits with 1.
+    Now,
+    /// Lists the data sets with their newest backups.
+    List {
+        /// List every restorable time of these data sets, such as 'galera/*'.
+        pattern: Option<String>,
+    },
+    /// Takes a backup and restores it as a test, without touching live data.
+    Verify,
+    /// Restores data; it shows what it will replace, asks first, and keeps the replaced data.
+    Restore {
+        /// stack/NAME, DATABASE, DATABASE.TABLE, postgresql/DATABASE, or a name from `windlass backup list`.
+        what: String,
+        /// A time in UTC, `latest`, `before-loss` or `dump` (default: the newest backup).
+        #[arg(value_name = "TIME", value_parser = NonEmptyStringValueParser::new())]
+        until: Option<String>,
+        /// Use only the backups of this node.
+        #[arg(long, value_name = "NODE")]
+        from: Option<NodeName>,
+        /// Load Galera's tables on this member (default: the first that is healthy).
+        #[arg(long)]
+        node: Option<NodeName>,
+        /// Do not ask before the data is replaced.
+        #[arg(short, long)]
+        yes: bool,
+    },
+}
+
+pub(super) fn run(
+    session: &Session<'_>,
+    files: &BuiltInFiles,
+    command: BackupCommand,
+) -> Result<ExitCode> {
+    match command {
+        BackupCommand::Enable {
+            store,
+            offsite,
+            credentials,
+            no_commit,
+        } => {
+            let credentials = credentials.as_deref().map(read_secret).transpose();
+            // Without the argument, which may be the secret itself by mistake.
+            let credentials = credentials.context("cannot read the file of --credentials")?;
+            let setup = BackupSetup {
+                store,
+                offsite,
+                credentials,
+                no_commit,
+            };
+            enable::run(session, files, &setup)?;
+            Ok(Exit::Done.into())
+        }
+        BackupCommand::Now => commands::now(session),
+        BackupCommand::List { pattern } => commands::list(session, pattern.as_deref()),
+        BackupCommand::Verify => commands::verify(session),
+        BackupCommand::Restore {
+            what,
+            until,
+            from,
+            node,
+            yes,
+        } => {
+            let request = RestoreRequest {
+                what,
+                until,
+                from,
+                node,
+                yes,
+            };
+            commands::restore(session, request)
+        }
+    }
+}
+
+fn read_secret(path: &Path) -> Result<SecretText> {
+    let source: Box<dyn Read> = if path == Path::new("-") {
+        ensure!(
+            !io::stdin().is_terminal(),
+            "standard input is a terminal, which would show them"
+        );
+        Box::new(io::stdin())
+    } else {
+        Box::new(File::open(path)?)
+    };
+    let text = io::read_to_string(source.take(MOST_READ))?;
+    Ok(SecretText::new(&text))
+}

@@ -1,0 +1,118 @@
+//! `windlass backup enable`. It only adds, so it can be repeated, and never takes a store away.
+
+use anyhow::{Context as _, Result, ensure};
+use windlass_model::ids::NodeName;
+use windlass_model::model::Model;
+use windlass_model::secrets::SecretText;
+use windlass_report::report::message::{Level, Message, Step, Text};
+
+use super::layout::{BACKUPS, BackupLayout, OFFSITE, STORE};
+use super::{coverage, offsite};
+use crate::BuiltInFiles;
+use crate::app::placement::add_components;
+use crate::checkout::Checkout;
+use crate::setup::change::{RepoChange, roll_step};
+use crate::setup::yaml_edit;
+
+pub struct BackupSetup {
+    pub store: Option<NodeName>,
+    /// A restic repository.
+    pub offsite: Option<String>,
+    /// restic's environment, as lines of `NAME=VALUE`.
+    pub credentials: Option<SecretText>,
+    pub no_commit: bool,
+}
+
+pub fn run(session: &Checkout, files: &BuiltInFiles, args: &BackupSetup) -> Result<()> {
+    let mut change = RepoChange::open(session)?;
+    change.text("cluster.yaml")?;
+    let model = change.model()?;
+    let before = BackupLayout::of(&model, change.snapshot());
+    let mut components = vec![BACKUPS.to_owned(), STORE.to_owned()];
+    components.extend(args.offsite.as_ref().map(|_| OFFSITE.to_owned()));
+    let mut notes = add_components(session, files, &mut change, components)?;
+    if let Some(name) = args.store.as_ref().or_else(|| best_store(&model, &before)) {
+        let node = model.nodes.get(name);
+        let node = node.with_context(|| format!("there is no node {name}"))?;
+        ensure!(!node.is_leaving(), "{name} is leaving the cluster");
+        change.edit(&node.file, |text| {
+            yaml_edit::append(text, &["roles"], STORE)
+        })?;
+    }
+    if let Some(repository) = &args.offsite {
+        offsite::set_repository(&mut change, repository)?;
+    }
+    if let Some(credentials) = &args.credentials {
+        let has_repository = args.offsite.is_some() || before.offsite.is_some();
+        ensure!(has_repository, "--credentials needs --offsite");
+        offsite::set_credentials(session, &mut change, credentials)?;
+    }
+    // This completes a manual set-up. A missing password of a repository in use must not be replaced.
+    change.make_secrets_and(session, |name| {
+        name.starts_with("backups.") || (name == "backup_offsite" && before.offsite.is_none())
+    })?;
+    change.verify(session)?;
+    let after = BackupLayout::of(&*change.model()?, change.snapshot());
+    ensure!(
+        args.offsite.is_none() || after.offsite == args.offsite,
+        "the store's own `vars` name another repository: change it there"
+    );
+    notes.extend(remarks(&before, &after));
+    notes.extend(coverage::line(change.snapshot()));
+    if !args.no_commit {
+        change.refuse_uncommitted()?;
+        change.refuse_uncommitted_in(&["components/backups", "components/backup-store"])?;
+    }
+    let written = change.apply((!args.no_commit).then_some("Enable backups"))?;
+    let message = summary(&after, args, !written.is_empty());
+    let layout = session.console().layout();
+    let notes: String = notes.iter().map(|note| layout.paragraph(note)).collect();
+    let text = layout.with_details(&message, &notes);
+    session.console().text(&text);
+    Ok(())
+}
+
+/// The node that shares the least risk with the data; `None` if the cluster has a store.
+fn best_store<'m>(model: &'m Model, layout: &BackupLayout) -> Option<&'m NodeName> {
+    let staying = || model.in_order().filter(|(_, node)| !node.is_leaving());
+    if staying().any(|(_, node)| node.has_role(STORE)) {
+        return None;
+    }
+    let best = staying().min_by_key(|&(name, node)| {
+        let held = || layout.data.iter().filter(|it| it.nodes.contains(name));
+        (
+            held().filter(|it| it.nodes.len() == 1).count(),
+            node.has_role("swarm"),
+            held().count(),
+            node.has_role(model.cluster.edge.role.as_str()),
+        )
+    });
+    best.map(|(name, _)| name)
+}
+
+fn remarks(before: &BackupLayout, after: &BackupLayout) -> Vec<Text> {
+    let mut remarks = Vec::new();
+    if let Some(earlier) = before.stores.first()
+        && after.stores != before.stores
+    {
+        let words = "{} remains a store, because it has the earlier snapshots.";
+        remarks.push(Text::fill(words, [earlier.as_str()]));
+    }
+    if let Some(repository) = &after.offsite {
+        let words = "The off-site copy goes to {}. It is unreadable without this Git repository and your age key, so keep both off-site too.";
+        remarks.push(Text::fill(words, [repository]));
+    }
+    remarks
+}
+
+fn summary(layout: &BackupLayout, args: &BackupSetup, has_changed: bool) -> Message {
+    let stores = Text::list(layout.stores.iter().map(NodeName::as_str), usize::MAX);
+    if !has_changed {
+        let headline = Text::from("Backups to ").join(stores);
+        return Message::new(Level::Fine, headline.words(" are enabled already."));
+    }
+    let headline = Text::from("Enabled backups to ").join(stores);
+    Message::new(Level::Fine, headline.words(". No machine has changed yet."))
+        .step(roll_step(args.no_commit))
+        .step(Step::new("Take the first backup:").command("windlass backup now"))
+}

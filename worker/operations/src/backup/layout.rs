@@ -1,0 +1,111 @@
+//! Where a cluster's data and backups are, according to its definitions.
+
+use std::path::Path;
+
+use serde_json::Value;
+use windlass_model::ids::NodeName;
+use windlass_model::model::Model;
+use windlass_model::snapshot::Snapshot;
+use windlass_render::component::{self, Folder};
+
+pub(super) const BACKUPS: &str = "backups";
+/// The component, and its role.
+pub(super) const STORE: &str = "backup-store";
+pub(super) const OFFSITE: &str = "backup-offsite";
+/// The component `backups` skips mounts from these folders.
+const SYSTEM_FOLDERS: &str =
+    "/dev /proc /sys /run /var/run /tmp /lib/modules /var/lib/docker /etc/localtime /etc/timezone";
+
+pub(super) struct OwnedData {
+    /// A database cluster, `stack/NAME` or `folder/NODE_NAME`.
+    pub(super) name: String,
+    /// Each of these has all of the data.
+    pub(super) nodes: Vec<NodeName>,
+}
+
+pub(super) struct BackupLayout {
+    pub(super) data: Vec<OwnedData>,
+    /// The nodes that have the component `backups`.
+    pub(super) sources: Vec<NodeName>,
+    pub(super) stores: Vec<NodeName>,
+    /// The restic repository.
+    pub(super) offsite: Option<String>,
+}
+
+impl BackupLayout {
+    pub(super) fn of(model: &Model, snapshot: &Snapshot) -> Self {
+        let (components, _) = component::load(snapshot);
+        let nodes_of = |name: &str| {
+            let folder = components.get(name);
+            folder.map(|it| it.nodes(model)).unwrap_or_default()
+        };
+        let mut data = Vec::from(["galera", "postgresql"].map(|name| OwnedData {
+            name: name.to_owned(),
+            nodes: nodes_of(name),
+        }));
+        data.extend(volumes(model));
+        for node in model.nodes.keys() {
+            let folders = variable(model, components.get(BACKUPS), node, "folders");
+            let folders = folders.and_then(Value::as_object).into_iter().flatten();
+            data.extend(folders.map(|(name, _)| OwnedData {
+                name: format!("folder/{node}_{name}"),
+                nodes: vec![node.clone()],
+            }));
+        }
+        data.retain(|it| !it.nodes.is_empty());
+        let offsite = nodes_of(OFFSITE).iter().find_map(|node| {
+            let repository = variable(model, components.get(OFFSITE), node, "repository")?;
+            Some(repository.as_str().filter(|it| !it.is_empty())?.to_owned())
+        });
+        Self {
+            data,
+            sources: nodes_of(BACKUPS),
+            stores: nodes_of(STORE),
+            offsite,
+        }
+    }
+}
+
+/// A component's variable on a node. The cluster's value counts only if the node has the component.
+fn variable<'a>(
+    model: &'a Model,
+    component: Option<&'a Folder>,
+    node: &NodeName,
+    key: &str,
+) -> Option<&'a Value> {
+    let component = component?;
+    let own = model.nodes.get(node)?.vars.get(component.name().as_str());
+    let overridden = model.cluster.components.get(component.name());
+    let inherited = overridden
+        .and_then(|it| it.vars.get(key))
+        .or_else(|| component.definition.vars.get(key))
+        .filter(|_| component.nodes(model).contains(node));
+    own.and_then(|vars| vars.get(key)).or(inherited)
+}
+
+/// One entry for each service that has a mount which backups would copy or dump.
+fn volumes(model: &Model) -> Vec<OwnedData> {
+    let mut found = Vec::new();
+    for (name, stack) in model.definitions.get("stacks").into_iter().flatten() {
+        for (_, service) in stack["services"].as_object().into_iter().flatten() {
+            let nodes: Vec<NodeName> =
+                serde_json::from_value(service["nodes"].clone()).unwrap_or_default();
+            let mut mounts = service["mounts"].as_array().into_iter().flatten();
+            if mounts.any(|it| is_data(it) && (nodes.len() == 1 || it["type"] == "shared")) {
+                let name = format!("stack/{name}");
+                found.push(OwnedData { name, nodes });
+            }
+        }
+    }
+    found
+}
+
+fn is_data(mount: &Value) -> bool {
+    let source = mount["source"].as_str().unwrap_or_default();
+    let is_within = |folder| Path::new(source).starts_with(folder);
+    let is_system =
+        source == "/" || source.ends_with(".sock") || SYSTEM_FOLDERS.split(' ').any(is_within);
+    let file_system = mount["options"]["type"].as_str();
+    let is_local = mount["driver"].is_null() && file_system.is_none_or(|kind| kind == "none");
+    !source.is_empty() && mount["read_only"] != true && is_local && !is_system
+}

@@ -1,0 +1,7 @@
+//! `windlass backup`: sets the backup components up, and chains their tasks.
+
+pub mod commands;
+pub mod coverage;
+pub mod enable;
+mod layout;
+mod offsite;

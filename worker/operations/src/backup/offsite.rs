@@ -1,0 +1,85 @@
+//! Writes the off-site repository and its credentials. Errors quote neither.
+
+use anyhow::{Context as _, Result, ensure};
+use serde_json::Value;
+use windlass_adapters::secrets::age;
+use windlass_model::encrypted_secrets::path_of;
+use windlass_model::secrets::SecretText;
+
+use super::layout::OFFSITE;
+use crate::checkout::Checkout;
+use crate::setup::change::RepoChange;
+use crate::setup::yaml_edit::{self, scalar};
+
+const CLUSTER: &str = "cluster.yaml";
+const REMOTE_BACKENDS: &str = "s3 b2 sftp rest azure gs swift rclone";
+
+pub(super) fn is_path(repository: &str) -> bool {
+    repository.starts_with('/') || repository.starts_with("local:/")
+}
+
+pub(super) fn set_repository(change: &mut RepoChange, repository: &str) -> Result<()> {
+    let (backend, place) = repository.split_once(':').unwrap_or_default();
+    let is_remote = REMOTE_BACKENDS.split(' ').any(|it| it == backend) && !place.is_empty();
+    ensure!(
+        (is_remote || is_path(repository)) && !repository.contains(char::is_control),
+        "--offsite takes a restic repository, such as s3:s3.example.org/backups, sftp:user@host:/backups or an absolute path"
+    );
+    let address = place.split_once("//").map_or(place, |(_, rest)| rest);
+    let login = address.split_once('@').map_or("", |(login, _)| login);
+    ensure!(
+        !login.contains(':'),
+        "omit the password from --offsite, and put the whole address in the file of --credentials, as RESTIC_REPOSITORY"
+    );
+    set(change, "repository", repository)
+}
+
+pub(super) fn set_credentials(
+    session: &Checkout,
+    change: &mut RepoChange,
+    credentials: &SecretText,
+) -> Result<()> {
+    let credentials = age::usable(credentials.reveal()).context("the credentials")?;
+    validate(credentials.reveal())?;
+    let name = yaml_edit::get(&change.text(CLUSTER)?, &path("credentials"));
+    let name = name.as_ref().and_then(Value::as_str);
+    let name = name.filter(|it| !it.is_empty()).unwrap_or("offsite_login");
+    // Each encryption yields other bytes, which would make a commit of every repetition.
+    let stored = change.snapshot().file(&path_of(name));
+    let stored = stored.and_then(|armored| age::open(armored, session.age_identities()).ok());
+    if stored.is_none_or(|old| old.reveal() != credentials.reveal()) {
+        let model = change.model()?;
+        change.put_secret(&model, name, &credentials)?;
+    }
+    set(change, "credentials", name)
+}
+
+fn validate(credentials: &str) -> Result<()> {
+    let lines = credentials.trim_start_matches('\u{feff}').lines();
+    for (number, line) in (1_u32..).zip(lines.map(str::trim)) {
+        if line.is_empty() || line.starts_with('#') {
+            continue;
+        }
+        let (name, _) = line.split_once('=').unwrap_or_default();
+        let name = name.strip_prefix("export ").unwrap_or(name).trim();
+        ensure!(
+            !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_'),
+            "line {number} of the credentials is not NAME=VALUE"
+        );
+        ensure!(
+            !name.starts_with("RESTIC_PASSWORD"),
+            "remove line {number} of the credentials: the repository's password is the secret backup_offsite"
+        );
+    }
+    Ok(())
+}
+
+fn path(variable: &str) -> [&str; 4] {
+    ["components", OFFSITE, "vars", variable]
+}
+
+fn set(change: &mut RepoChange, variable: &str, value: &str) -> Result<()> {
+    change.edit(CLUSTER, |text| {
+        yaml_edit::set(text, &path(variable), &scalar(value))
+    })
+}
