@@ -17,8 +17,11 @@ class Writer(unittest.TestCase):
         other = chain(5, 301, pulled=360, node="vps3")
         for case, writer, time, expected in (
             ("a second older", chain(0, 300, pulled=359), None, "vps1"),
+            ("pulled a moment early", chain(0, 299, pulled=300), None, "vps1"),
+            ("half a minute older", chain(0, 270, pulled=360), None, "vps3"),
+            ("the same with MyISAM", replace(chain(0, 270, pulled=360), has_unreplicated_tables=True), None, "vps1"),
             ("a round older", chain(0, 1, pulled=360), None, "vps3"),
-            ("down since the last round", chain(0, 280, pulled=290), None, "vps3"),
+            ("down since the last round", chain(0, 292, pulled=293), None, "vps3"),
             ("with a gap", replace(chain(0, 300, pulled=360), has_gap=True), None, "vps3"),
             ("covers the time", chain(0, 200, pulled=210), 100, "vps1"),
             ("ends before the time", chain(0, 300, pulled=360), 301, "vps3"),
@@ -44,7 +47,7 @@ class Differences(unittest.TestCase):
     def test_table_members_and_source_are_named(self) -> None:
         for checksums, sides, source in (
             ([EMPTY, FULL, EMPTY], "0 rows on a and c, 201 rows on b", "b"),
-            ([OTHER, FULL, FULL], "201 rows on a, 201 rows on b and c", "b"),
+            ([OTHER, FULL, FULL], "201 rows on a, 201 rows on b and c", "a"),
             ([plan.MISSING, None, EMPTY], "missing on a, 0 rows on c", "c"),
         ):
             with self.subTest(sides):
@@ -56,6 +59,6 @@ class Differences(unittest.TestCase):
     def test_a_difference_ends_only_with_evidence(self) -> None:
         earlier = [Difference("d.t", {"a": FULL, "b": EMPTY, "c": EMPTY})]
         self.assertEqual(plan.compare({name: {"d.t": EMPTY} for name in "bc"}, earlier), earlier)
-        self.assertEqual(plan.compare({name: {"d.t": FULL} for name in "abc"}, earlier), [])
+        self.assertEqual(plan.compare({name: {"d.t": FULL} for name in "ab"}, earlier), [])
         self.assertEqual(plan.compare({name: {} for name in "abc"}, earlier), [])
         self.assertEqual(plan.among(earlier, ["b", "c"]), [])

@@ -119,6 +119,9 @@ class Chain:
                 found |= {name: (index, int(offset)) for name, offset in read_json(path).items()}
         return {name: position for name, position in found.items() if position > start}
 
+    def has_unreplicated_tables(self) -> bool:
+        return any(self.path.glob("rows-*"))
+
     def unreplicated_rows(self, time: int) -> tuple[int, dict[str, int]]:
         """The count of the tables without InnoDB that is nearest to that time, and when it was taken."""
         paths = [*self.path.glob("rows-*"), *self.path.glob("checksums-*")]

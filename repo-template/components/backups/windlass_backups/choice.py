@@ -10,7 +10,9 @@ from .units import moment, parse_time
 # Without a time, a part whose backups stopped earlier than this does not take the others back with it.
 LONGEST_REWIND = 24 * 3600
 # The members of Galera close their logs one after the other, so backups this many seconds apart are equally recent.
-SAME_ROUND = 60
+SAME_ROUND = 10
+# The same for a member with tables whose rows no other member has.
+SAME_ROUND_IF_UNREPLICATED = 60
 
 
 @dataclass(frozen=True)
@@ -57,6 +59,7 @@ class Point:
     has_wal: bool = False
     # Higher for a member of Galera that applications use first.
     precedence: int = 0
+    has_unreplicated_tables: bool = False
 
     def covers(self, time: int) -> bool:
         """Logs must reach the time. Other data stands for all later times."""
@@ -110,7 +113,12 @@ def ranked(points: list[Point], members: list[str]) -> list[Point]:
 def _freshest(points: list[Point]) -> Point:
     """The writer's among the equally recent points. A member that missed the last pull may have missed writes too."""
     end = max(point.end for point in points)
-    recent = [it for it in points if it.end == end or (it.end >= end - SAME_ROUND and it.snapshot.time >= end and not it.has_gap)]
+
+    def is_close(point: Point) -> bool:
+        lag = SAME_ROUND_IF_UNREPLICATED if point.has_unreplicated_tables else SAME_ROUND
+        return point.end >= end - lag and point.snapshot.time >= end - SAME_ROUND / 2 and not point.has_gap
+
+    recent = [point for point in points if point.end == end or is_close(point)]
     return max(recent, key=lambda point: (point.precedence, point.end, point.snapshot.time, point.start))
 
 

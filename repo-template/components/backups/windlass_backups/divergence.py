@@ -5,13 +5,17 @@ from contextlib import suppress
 from . import datasets, store
 from . import divergence_plan as plan
 from .chains import chains
-from .divergence_plan import MISSING, Checksum, Difference, RowCount, Tables
+from .divergence_plan import Checksum, Difference, RowCount, Tables
 from .errors import EXPECTED, Failure, printable
 from .store import Series
 from .system import STATE, read_json, reading, save_json
+from .units import moment
 
 RECORD = STATE / "differences.json"
+# Its time is that of the last comparison of all members.
+COMPARED = STATE / "members-compared"
 MOST_NAMED = 3
+CREATE_FIRST = "First run CREATE TABLE IF NOT EXISTS for a missing table, or its restore can evict the member that lacks it."
 
 
 def members() -> list[str]:
@@ -29,9 +33,12 @@ def choose_mark() -> str | None:
 
 
 def known() -> list[Difference]:
-    stored = read_json(RECORD) if RECORD.exists() else {}
-    found = (Difference(table, {name: Checksum(*value) for name, value in values.items()}) for table, values in stored.items())
-    return plan.among(found, members())
+    """Empty if the record is missing or unreadable, which must not prevent a restore. The next drill rewrites it."""
+    with suppress(*EXPECTED):
+        stored = read_json(RECORD).items()
+        found = (Difference(table, {name: Checksum(*value) for name, value in dict(values).items()}) for table, values in stored)
+        return plan.among(found, members())
+    return []
 
 
 def record(tables_of: dict[str, Tables]) -> None:
@@ -40,6 +47,8 @@ def record(tables_of: dict[str, Tables]) -> None:
     STATE.mkdir(exist_ok=True)
     save_json(RECORD, {difference.table: difference.members for difference in found})
     compared = list(tables_of) if len(tables_of) > 1 else []
+    if compared == members():
+        COMPARED.touch()
     if found:
         print(f"galera: {printable(_summary(found))}")
     elif compared:
@@ -59,16 +68,17 @@ def check() -> None:
 
 def advise() -> int:
     if not (found := known()):
-        print("The drills have found no difference between Galera's members.")
+        last = moment(COMPARED.stat().st_mtime) if COMPARED.exists() else "never"
+        print(f"No difference is known. Last comparison of all members: {last}.")
         return 0
     print(*map(printable, found), sep="\n")
     print("Do not resync a member: it may have the only copy of some rows.")
+    if any(difference.is_missing for difference in found):
+        print(CREATE_FIRST)
     print("Stop the writes to these tables. Then give all members one version, which --from chooses:")
     commands = ["windlass backup now", *(difference.repair for difference in found), "windlass backup verify"]
     print(*(f"    {printable(command)}" for command in commands), sep="\n")
     print("Each member keeps its own former rows in a database windlass_replaced_*. Copy what you need from there.")
-    if any(MISSING in difference.members.values() for difference in found):
-        print("First run CREATE TABLE IF NOT EXISTS for each missing table, or the restore evicts the member that lacks it.")
     return 1
 
 

@@ -42,10 +42,13 @@ class Difference:
         return f"{self.table} differs: {', '.join(sides)}"
 
     @property
+    def is_missing(self) -> bool:
+        return MISSING in self.members.values()
+
+    @property
     def repair(self) -> str:
-        """The command that gives all members the version with the most rows, or else the most common one."""
-        votes = Counter(self.members.values())
-        source = max(self.members, key=lambda member: (self.members[member].rows, votes[self.members[member]]))
+        """The command that gives all members the writer's version, which applications see, unless that is empty."""
+        source = max(self.members, key=lambda member: min(self.members[member].rows, 1))
         return f"windlass backup restore {shlex.quote(self.table)} latest --from {source}"
 
 
@@ -72,12 +75,12 @@ def among(differences: Iterable[Difference], members: list[str]) -> list[Differe
 
 
 def compare(tables_of: dict[str, Tables], earlier: list[Difference]) -> list[Difference]:
-    """An earlier difference stays until all its members have been compared again."""
+    """An earlier difference stays until members that disagreed have been compared again."""
 
     def checksums(table: str) -> dict[str, Checksum]:
         return {member: checksum for member, tables in tables_of.items() if (checksum := tables.get(table, MISSING))}
 
     names = {table for tables in tables_of.values() for table in tables}
-    found = {old.table: old for old in earlier if {*old.members} - {*checksums(old.table)}}
+    found = {old.table: old for old in earlier if not among([old], list(checksums(old.table)))}
     found |= {new.table: new for new in among((Difference(table, checksums(table)) for table in names), list(tables_of))}
     return [found[table] for table in sorted(found)]

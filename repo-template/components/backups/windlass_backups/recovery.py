@@ -3,6 +3,7 @@
 import os
 import sys
 from contextlib import ExitStack
+from dataclasses import replace
 
 from . import choice, divergence, dumps, sandbox, store, stream
 from .chains import chains
@@ -48,6 +49,7 @@ def _all_points(request: Request, found: list[History]) -> list[Point]:
         raise Failure(str(snapshots))
     usable = [point for snapshot in snapshots if request.accepts_node(snapshot.facts["node"]) for point in points(snapshot)]
     if request.target.kind is Kind.TABLES:
+        usable = [replace(it, has_unreplicated_tables=it.chain.has_unreplicated_tables()) for it in usable if it.chain]
         return choice.ranked(usable, settings()["galera"])
     return choice.first_received(usable) if request.target.kind is Kind.DATABASE else usable
 
@@ -82,6 +84,8 @@ def _send(what: str, point: Point, stop: int | None, dump_only: bool = False) ->
     for difference in divergence.known():
         if (table := Target(difference.table)).database == Target(what).database and Target(what).includes(table.table):
             print(f"The last drill found that {printable(difference)}. `--from` chooses the member.", file=sys.stderr)
+            if difference.is_missing:
+                print(divergence.CREATE_FIRST, file=sys.stderr)
     elsewhere = divergence.unreplicated_rows(header["node"], header["time"])
     request = {"what": what, "until": stop, "dump_only": dump_only, "elsewhere": elsewhere}
     with sandbox.restored(point.chain, request) as (folder, _):
