@@ -1,5 +1,5 @@
-//! The second archive of a release: one machine with a stack, Galera and tasks, which is its own
-//! backup store. It has no database files and no real image; see the scripts in `applications/`.
+//! The second archive of a release: one machine with stacks, Galera, PostgreSQL and tasks, which is
+//! its own backup store. It has no MariaDB files and no programs; see the scripts in `applications/`.
 
 use std::fs;
 use std::path::Path;
@@ -19,9 +19,10 @@ use crate::backups::fixture::{BackedUp, eventually, file};
 const SNAPSHOT: &str = "at-rest";
 const PATIENCE: Duration = Duration::from_secs(120);
 const DATA: &str = "var/lib/docker/swarm var/lib/docker/volumes/notes_pages var/lib/mysql/grastate.dat \
-    var/backups/windlass srv/backups srv/letters root/registry-5000*";
+    var/backups/windlass srv/backups srv/letters root/registry-5000* root/built.* root/before-live \
+    var/lib/postgresql/windlass var/backups/windlass-postgresql";
 /// The backups never become too old for `status`.
-const STORE: &str = "max_age: 20000d, max_restored_age: 20000d, drill_at:";
+const STORE: &str = "max_age: 20000d, max_restored_age: 20000d, logs_at: 2099-01-01, drill_at:";
 const PSQL: &str = r#"windlass-stacks exec wiki db sh -c 'PGPASSWORD=wiki psql -qAt -v ON_ERROR_STOP=1 -h 127.0.0.1 -U wiki postgres'"#;
 const PAGE: &str = "curl --silent --fail --max-time 5 http://127.0.0.1:8090";
 
@@ -29,6 +30,12 @@ const PAGE: &str = "curl --silent --fail --max-time 5 http://127.0.0.1:8090";
 #[ignore = "lab: needs root"]
 fn what_b94cd864_left_of_stacks_and_backups_runs_and_is_restored() -> Result<()> {
     read(&Archive::of_applications("b94cd864"))
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn what_1459791f_left_of_stacks_and_backups_runs_and_is_restored() -> Result<()> {
+    read(&Archive::of_applications("1459791f"))
 }
 
 /// Without `RELEASE` it only proves that the next release can be recorded.
@@ -62,7 +69,11 @@ fn wiki(node: &Node, tag: &str) -> Result<String> {
 }
 
 fn record(out: &Path) -> Result<()> {
-    let machine = BackedUp::new(&["vps1"], "swarm, galera", &["stacks"])?;
+    let machine = BackedUp::new(
+        &["vps1"],
+        "swarm, galera, postgresql",
+        &["stacks", "postgresql"],
+    )?;
     let (cluster, node) = (&machine.cluster, machine.lab.node("vps1"));
     packing::begin(&machine.lab, cluster, out)?;
     cluster.replace("cluster.yaml", "drill_at:", STORE)?;
@@ -71,6 +82,16 @@ fn record(out: &Path) -> Result<()> {
     machine.roll()?;
     step(node, "prepare")?;
     cluster.write("stacks/notes/compose.yaml", &text("notes.yaml")?)?;
+    cluster.write("stacks/built/compose.yaml", &text("built.yaml")?)?;
+    cluster.write(
+        "stacks/built/app/Dockerfile",
+        "FROM scratch\nCOPY index.html /pages/\n",
+    )?;
+    cluster.write("stacks/built/app/index.html", "built\n")?;
+    cluster.write(
+        "databases/ledger.yaml",
+        "engine: postgresql\npassword: ledger_db\n",
+    )?;
     cluster.write("stacks/wiki/compose.yaml", &wiki(node, "recorded")?)?;
     machine.roll()?;
     back_up(&machine, node)?;
@@ -93,6 +114,7 @@ fn back_up(machine: &BackedUp, node: &Node) -> Result<()> {
         "echo \"CREATE TABLE pages AS SELECT 'saved' AS body\" | {PSQL}"
     ))?;
     step(node, "write saved")?;
+    step(node, "enter base")?;
     machine.sql(
         "vps1",
         "CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY, place TEXT);
@@ -102,10 +124,12 @@ fn back_up(machine: &BackedUp, node: &Node) -> Result<()> {
         machine.ok(task)?;
     }
     machine.sql("vps1", "INSERT INTO shop.orders VALUES (2, 'log')")?;
+    step(node, "enter log")?;
     machine.ok("backups checksums")?;
     // As their timers do, which leaves records of the runs.
     node.sh("systemctl start windlass-task-backup-store.pull")?;
     node.sh("systemctl start windlass-task-backup-store.drill")?;
+    step(node, "enter live")?;
     step(node, "write live")
 }
 
@@ -113,6 +137,12 @@ fn read(archive: &Archive) -> Result<()> {
     let place = StoredClusterFixture::restore_from(archive, SNAPSHOT)?;
     place.configure_with("demo", KEY_FOLDERS)?;
     let node = place.node("vps1");
+    // Release 0.3.0 had neither a PostgreSQL cluster nor builds.
+    let has_postgresql = place.path("cluster/databases/ledger.yaml").exists();
+    if has_postgresql {
+        fs::write(node.root().join("root/programs.py"), text("programs.py")?)?;
+        step(node, "prepare_postgresql")?;
+    }
     step(node, "boot")?;
     expect_health(&place)?;
     windlass(&place, "drift")?.names(&["No file was changed by hand"]);
@@ -131,6 +161,13 @@ fn read(archive: &Archive) -> Result<()> {
     ensure!(migrations == "done", "the finished job ran again");
 
     old_snapshots_are_restored(&place, node)?;
+    if has_postgresql {
+        step(node, "runs_recorded_image")?;
+        step(node, "has_entries base,log,live")?;
+        let time = node.sh("cat /root/before-live")?;
+        windlass(&place, &format!("run backups restore ledger {time} --yes"))?;
+        step(node, "has_entries base,log")?;
+    }
     // The store continues each series, and takes none for started anew.
     for task in ["backups logs", "backup-store pull", "backup-store drill"] {
         windlass(&place, &format!("run {task}"))?;

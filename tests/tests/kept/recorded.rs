@@ -44,6 +44,18 @@ fn what_b94cd864_left_at_the_broker_is_carried_out() -> Result<()> {
     queued(&Archive::of("b94cd864"))
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn what_1459791f_left_at_rest_is_read_and_rolled_on() -> Result<()> {
+    at_rest(&Archive::of("1459791f"))
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn what_1459791f_left_at_the_broker_is_carried_out() -> Result<()> {
+    queued(&Archive::of("1459791f"))
+}
+
 pub(super) fn at_rest(archive: &Archive) -> Result<()> {
     let mut place = StoredClusterFixture::restore_from(archive, "at-rest")?;
     let proxy = place.lab().host_ip();

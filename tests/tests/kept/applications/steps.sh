@@ -29,21 +29,53 @@ write() {
     echo "$1" | tee /srv/letters/first >/var/lib/docker/volumes/notes_pages/_data/index.html
 }
 
+ledger() { windlass-postgresql psql -d ledger -qAt -v ON_ERROR_STOP=1 -c 'SET ROLE ledger' -c "$1"; }
+
+# enter PLACE: adds a row that is in the base backup, in an archived log, or only live.
+enter() {
+    if [ "$1" = live ]; then
+        # A restore includes what was committed before its second, which the store's logs must cover.
+        date -u +%FT%TZ >/root/before-live
+        systemctl start windlass-task-backup-store.pull-logs
+    fi
+    ledger "CREATE TABLE IF NOT EXISTS entries (id serial PRIMARY KEY, place text); INSERT INTO entries (place) VALUES ('$1')"
+}
+
+has_entries() {
+    ledger "SELECT string_agg(place, ',' ORDER BY id) FROM entries" | tee /dev/stderr | grep -x "$1"
+}
+
+built_container() { docker inspect --format "$1" "$(docker ps --quiet --latest --filter status=running --filter label=windlass.stack=built)"; }
+
+# Another build would have another ID.
+runs_recorded_image() {
+    curl --silent --fail --max-time 5 http://127.0.0.1:8091/ | grep -x built
+    built_container '{{.Image}}' | diff - /root/built.id
+}
+
 shut_down() {
-    systemctl stop docker.socket docker mariadb
+    built_container '{{.Image}}' >/root/built.id
+    docker save --output /root/built.tar "$(built_container '{{.Config.Image}}')"
+    systemctl stop docker.socket docker mariadb windlass-patroni windlass-etcd
+    # Debian's programs would add 35 MB to the archive. programs.py packs them again.
+    find /srv/backups/postgresql -name programs.tar.gz -exec truncate --size 0 {} +
     openssl x509 -noout -checkend $((19 * 365 * 24 * 3600)) -in /var/lib/docker/swarm/certificates/swarm-node.crt
     # The store recognises the machine by this file and its time. A new ctime gets it packed.
     chmod u+r /etc/machine-id
 }
 
+prepare_postgresql() { PYTHONPATH=/usr/local/lib/windlass python3 -B /root/programs.py; }
+
 boot() {
     systemctl restart systemd-journald
     useradd --system --user-group --home-dir / --shell /bin/sh --password '*' windlass-backup
+    useradd --system --user-group --home-dir / windlass-db-health
     registry 5000
     systemctl start windlass-firewall windlass-wireguard
     # Of MariaDB's data only grastate.dat was archived, so the same cluster starts without its tables.
     galera_new_cluster
-    systemctl start multi-user.target timers.target
+    systemctl start sockets.target multi-user.target timers.target
+    [ ! -e /root/built.tar ] || docker load --input /root/built.tar
 }
 
 fire_timer() {
