@@ -25,10 +25,10 @@ for arch in "$@"; do
     triplet=${triplets[$arch]}
     target=${triplet/-/-unknown-}
     packaging/builder.sh env PKG_CONFIG_ALLOW_CROSS=1 "PKG_CONFIG_LIBDIR=/usr/lib/$triplet/pkgconfig" \
-        cargo build --release --frozen --manifest-path source/Cargo.toml --package windlass --target "$target" --target-dir target \
+        cargo build --profile dist --frozen --manifest-path source/Cargo.toml --package windlass --target "$target" --target-dir target \
         --config 'source.crates-io.replace-with="vendor"' --config 'source.vendor.directory="/build/vendor"' \
-        --config "target.$target.linker=\"$triplet-gcc\"" --config 'profile.release.strip="debuginfo"'
+        --config "target.$target.linker=\"$triplet-gcc\""
     mkdir -p "$build/$arch"
-    packaging/builder.sh "$triplet-objcopy" --only-keep-debug "target/$target/release/windlass" "$arch/windlass.symbols"
-    packaging/builder.sh "$triplet-strip" -o "$arch/windlass" "target/$target/release/windlass"
+    packaging/builder.sh "$triplet-objcopy" --only-keep-debug "target/$target/dist/windlass" "$arch/windlass.symbols"
+    packaging/builder.sh "$triplet-strip" -o "$arch/windlass" "target/$target/dist/windlass"
 done
