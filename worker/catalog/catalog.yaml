@@ -16,6 +16,9 @@ init:
   - tinc
   - wireguard
 
+# `windlass init --node` copies these too.
+init_node: [upgrades]
+
 # `windlass init --example NAME` copies these instead, and the files of examples/NAME.
 examples:
   stack: [
@@ -42,6 +45,7 @@ together:
 
 # What older copies lack. `after` is the last of releases/ without the fix: for a new entry, the newest there.
 # `check` warns of the kinds `security`, `data` and `types`; `other` only appears in `list` and `update`.
+# `update` prints `action` as a step, and asks for `also_update` while that component is outdated.
 # Never rename or remove an id: `.origin` lists them, and an unknown id marks a copy from a newer program.
 fixes:
   - id: container-ports
@@ -295,8 +299,9 @@ fixes:
     after: "0.3.0"
     kind: other
     problem: an application on one node is down during each release
+    also_update: haproxy
     action: >-
-      Update haproxy too. New containers now start beside the old ones. If a service must never run
+      New containers now start beside the old ones. If a service must never run
       twice, see "Services that stop first" in `windlass help applications`.
   - id: idle-check-traffic
     components: [haproxy, db-proxy]

@@ -1,7 +1,7 @@
 //! What `check`, `status` and `diff` add about the repository's copies of our components.
 
 use anyhow::Result;
-use windlass_model::codes::components::UNUSED_ROLE;
+use windlass_model::codes::components::{INSECURE_COPY, UNUSED_ROLE};
 use windlass_model::finding::Findings;
 use windlass_model::model;
 use windlass_model::snapshot::Snapshot;
@@ -35,6 +35,24 @@ pub(super) fn advise(
     let advised: Findings = hinted.chain(advice::warnings(&catalog, &copies)).collect();
     *findings = advised.sorted();
     Ok(advice::outdated_line(&copies))
+}
+
+/// The sentence about outdated copies, with a count in place of the warnings, which would bury the
+/// answer of `status`.
+pub(super) fn summary(built_in: &BuiltInFiles, snapshot: &Snapshot) -> Result<Option<Text>> {
+    let catalog = built_in.components()?;
+    let copies = installed(&catalog, snapshot)?;
+    let warnings = advice::warnings(&catalog, &copies);
+    let missing = match warnings
+        .iter()
+        .filter(|it| it.code == INSECURE_COPY)
+        .count()
+    {
+        0 => String::new(),
+        1 => format!(" A security or data safety fix is missing ({INSECURE_COPY})."),
+        count => format!(" {count} security or data safety fixes are missing ({INSECURE_COPY})."),
+    };
+    Ok(advice::outdated_line(&copies).map(|line| line.words(missing)))
 }
 
 /// Tells a reviewer which changed folders are exactly what this program ships, and which copies

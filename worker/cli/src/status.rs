@@ -11,7 +11,6 @@ use windlass_engine::members::Standing;
 use windlass_engine::observed::{AttemptPhase, NodeObservation, Observed};
 use windlass_engine::outcome::{Outcome, OutcomeExt as _};
 use windlass_engine::stored::RollingTaskView as _;
-use windlass_model::finding::Findings;
 use windlass_model::model::{Drift, Model};
 use windlass_operations::console::Console as _;
 use windlass_operations::examples;
@@ -205,12 +204,10 @@ fn exit(status: &ClusterStatus, best: Exit) -> Exit {
 /// Changes neither the JSON nor the exit code.
 fn mention_outdated(session: &Session<'_>, files: &BuiltInFiles) -> anyhow::Result<()> {
     let output = session.output;
-    let mut warnings = Findings::default();
-    let line = outdated::advise(files, &*session.snapshot(None)?, &mut warnings)?;
+    let line = outdated::summary(files, &*session.snapshot(None)?)?;
     if let Some(line) = line.filter(|_| !output.is_json()) {
         output.text(&format!("\n{}", output.layout().paragraph(&line)));
     }
-    report_findings(output, [&warnings]);
     Ok(())
 }
 

@@ -82,7 +82,7 @@ fn carry_out(
         .filter(|path| !snapshot.entries.contains_key(path))
         .collect();
     let copies = installed(updater.catalog, &snapshot)?;
-    let mut message = report::done(updater.catalog, &plan.changes, &ignored);
+    let mut message = report::done(updater.catalog, &plan.changes, &copies, &ignored);
     message.about.extend(outdated_line(&copies));
     message.about.extend(report::newer(&copies));
     let fixes = report::fixes(&plan.changes);

@@ -59,10 +59,28 @@ pub(super) fn refused(obstacles: &[UpdateObstacle], arguments: &[String]) -> Mes
     message.step(Step::new(text).command(command))
 }
 
-/// `ignored`: written files that Git would not commit.
+/// The steps that the fixes need, each once, although a fix or a step may belong to several components.
+fn actions(changes: &[FolderChange<'_>], copies: &[InstalledCopy<'_>]) -> Vec<Step> {
+    let fixes = || changes.iter().flat_map(|change| &change.fixes);
+    let updates = (copies.iter().filter(|copy| copy.is_outdated))
+        .map(|copy| &copy.name)
+        .filter(|name| fixes().any(|fix| fix.also_update.as_ref() == Some(*name)))
+        .map(|name| {
+            Step::new(Text::fill("Update {} too:", [name]))
+                .command(format!("windlass component update {name}"))
+        });
+    let mut seen = BTreeSet::new();
+    let actions = fixes()
+        .filter_map(|fix| fix.action.as_deref())
+        .filter(|action| seen.insert(*action));
+    updates.chain(actions.map(Step::new)).collect()
+}
+
+/// `copies`: as they are after the changes. `ignored`: written files that Git would not commit.
 pub(super) fn done(
     catalog: &ComponentCatalog,
     changes: &[FolderChange<'_>],
+    copies: &[InstalledCopy<'_>],
     ignored: &[String],
 ) -> Message {
     if changes.is_empty() {
@@ -77,10 +95,7 @@ pub(super) fn done(
     let mut message = Message::new(level, headline(changes).words(end))
         .about("Nothing is committed, and no node has changed.");
     message.steps = conflicts;
-    for change in changes {
-        let actions = change.fixes.iter().filter_map(|fix| fix.action.as_deref());
-        message.steps.extend(actions.map(Step::new));
-    }
+    message.steps.extend(actions(changes, copies));
     // A new dependency with the role of an updated component has its nodes already.
     let updated = changes.iter().filter(|change| !change.before.is_empty());
     let placed =

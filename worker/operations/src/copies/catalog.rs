@@ -31,6 +31,8 @@ pub struct ComponentCatalog {
 pub struct CatalogIndex {
     pub(crate) init: BTreeSet<String>,
     #[serde(default)]
+    pub(crate) init_node: BTreeSet<String>,
+    #[serde(default)]
     pub(crate) examples: BTreeMap<String, BTreeSet<String>>,
     pub(super) needs: BTreeMap<String, Vec<String>>,
     pub(super) together: Vec<Vec<String>>,
@@ -47,6 +49,8 @@ pub struct ComponentFix {
     pub problem: String,
     /// What the owner must do before rolling the fix out.
     pub action: Option<String>,
+    /// Another component, whose outdated copy keeps the fix from working.
+    pub also_update: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -119,6 +123,8 @@ impl ComponentCatalog {
     fn validate(&self) -> anyhow::Result<()> {
         let index = &self.index;
         let named = (index.init.iter())
+            .chain(&index.init_node)
+            .chain(index.fixes.iter().flat_map(|fix| &fix.also_update))
             .chain(index.examples.values().flatten())
             .chain(index.needs.keys())
             .chain(index.needs.values().flatten())

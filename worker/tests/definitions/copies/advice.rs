@@ -1,7 +1,7 @@
 //! What `check`, `status` and `diff` say about copies, roles and conflict markers.
 
 use super::checkout::{Checkout, FIRST_RELEASE};
-use crate::definitions::fixture::{Repository, lines};
+use crate::definitions::fixture::{Repository, lines, root};
 
 #[test]
 fn check_and_status_warn_of_missing_fixes_and_do_not_refuse() {
@@ -11,16 +11,17 @@ fn check_and_status_warn_of_missing_fixes_and_do_not_refuse() {
     let status = checkout.run("status", 1);
     for text in [&checked, &status] {
         assert_eq!(text.matches("are outdated").count(), 1, "{text}");
-        for words in [
-            "WL241",
-            "WL242",
-            "Docker",
-            "cloud-init",
-            "`sudo: no`",
-            "component update sshd",
-        ] {
-            assert!(text.contains(words), "{words}\n{text}");
-        }
+    }
+    assert_eq!(status.matches("WL24").count(), 1, "{status}");
+    for words in [
+        "WL241",
+        "WL242",
+        "Docker",
+        "cloud-init",
+        "`sudo: no`",
+        "component update sshd",
+    ] {
+        assert!(checked.contains(words), "{words}\n{checked}");
     }
     assert!(checkout.json("status")["nodes"].is_object());
     let later = Checkout::of("5c432d35").run("check", 0);
@@ -151,4 +152,24 @@ fn check_warns_of_missing_data_fixes_until_the_update() {
     let updated = checkout.run("component update", 0);
     assert!(updated.contains("Fixed in galera (data)"), "{updated}");
     assert!(!checkout.run("check", 0).contains(warning));
+}
+
+#[test]
+fn an_update_prints_each_step_once_and_none_that_it_took() {
+    let checkout = Checkout::of("b94cd864");
+    let archive = root().join("worker/catalog/releases/05-0.3.0.tar.gz");
+    checkout.sh(&format!(
+        "tar xzf '{}' -C components db-proxy stacks swarm",
+        archive.display()
+    ));
+    checkout.commit();
+    let alone = checkout.run("component update stacks", 0);
+    assert!(
+        alone.contains("windlass component update haproxy"),
+        "{alone}"
+    );
+    checkout.sh("git checkout -q .; git clean -qdf");
+    let all = checkout.run("component update", 0);
+    assert_eq!(all.matches("`standby_interval`").count(), 1, "{all}");
+    assert!(!all.contains("Update haproxy"), "{all}");
 }
