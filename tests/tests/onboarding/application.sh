@@ -22,6 +22,14 @@ release() {
     has_order
 }
 
+# Moves the time that `init` has named to this minute.
+upgrade_now() {
+    grep -x '  at: Sun 04:00' components/upgrades/component.yaml
+    sed -i "/^components:/a\\  upgrades: { vars: { at: '$(date -u '+%F %R UTC')' } }" cluster.yaml
+    git -c user.name=You -c user.email=you@example.org commit -qam 'Upgrade now'
+    git push -o no-wait
+}
+
 # In a copy of the checkout, which is never pushed. EDGE is not yet a node.
 accept_roles() {
     cp -r . ~/copy

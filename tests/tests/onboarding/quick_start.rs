@@ -1,5 +1,5 @@
-//! The README's quick start, unchanged, on a machine that has only systemd and sshd. A release
-//! and a second machine follow.
+//! The README's quick start, unchanged, on a machine that has only systemd and sshd. A release,
+//! a scheduled reboot and a second machine follow.
 
 use std::fs;
 use std::process::Command;
@@ -14,7 +14,7 @@ use windlass_tests::manual;
 use super::application;
 use super::owner::Owner;
 use super::provider::Provider;
-use super::vps::{BUSY_APT, PACKAGES, rent};
+use super::vps::{BUSY_APT, PACKAGES, SlowLink, rent};
 
 /// The README's machine. The owner's SSH configuration maps it to one of the lab.
 const EXAMPLE: &str = "203.0.113.7";
@@ -84,7 +84,7 @@ fn six_commands_lead_to_an_application_with_a_database_and_https() -> Result<()>
     })?;
     let first = owner.lab.node("vps1");
     let packages = format!("{PACKAGES} {}", application::PACKAGES);
-    let _link = rent(&owner, first, &packages)?;
+    let link = rent(&owner, first, &packages)?;
     application::offer_base_image(first)?;
     first.sh(BUSY_APT)?;
     first.sh("echo Port 2222 >>/etc/ssh/sshd_config && systemctl restart ssh")?;
@@ -107,7 +107,33 @@ fn six_commands_lead_to_an_application_with_a_database_and_https() -> Result<()>
     );
     application::step(&owner, "release", first)?;
     first.sh("! journalctl -u windlass | grep 'alert: '")?;
+    a_scheduled_upgrade_reboots_the_only_node(&owner, first, link)?;
     a_push_sets_up_a_second_machine(&owner, &provider)
+}
+
+/// The worker goes down with its node, and must then start the database and end the run.
+fn a_scheduled_upgrade_reboots_the_only_node(
+    owner: &Owner,
+    node: &Node,
+    link: SlowLink,
+) -> Result<()> {
+    const PATIENCE: Duration = Duration::from_secs(300);
+    let journal = || {
+        node.sh("journalctl -u windlass -n 40 -o cat")
+            .unwrap_or_default()
+    };
+    node.sh("touch /run/reboot-required")?;
+    application::step(owner, "upgrade_now", node)?;
+    wait_until(PATIENCE, || !node.is_running()).with_context(journal)?;
+    // nspawn exits when its machine reboots, and the delayed link goes with it.
+    drop(link);
+    node.kill()?;
+    node.start()?;
+    node.sh("umount /proc/kmsg")?;
+    let is_closed = "sleep 1; grep -qx closed /var/lib/windlass/rolling/run/phase";
+    wait_until(PATIENCE, || node.sh(is_closed).is_ok()).with_context(journal)?;
+    node.sh("! cat /var/lib/windlass/rolling/*.failed")?;
+    application::step(owner, "has_order", node)
 }
 
 fn type_commands(owner: &Owner, provider: &Provider<'_>, first: &Node) -> Result<()> {
@@ -129,7 +155,11 @@ fn type_commands(owner: &Owner, provider: &Provider<'_>, first: &Node) -> Result
             ]);
             application::step(owner, "order", first)?;
         } else {
-            provider.enter(&owner.types(&line, "y")?.ended(0).out)?;
+            let said = owner.types(&line, "y")?.ended(0);
+            provider.enter(&said.out)?;
+            if line.starts_with("windlass init") {
+                said.names(&["Sundays", "04:00", "reboot"]);
+            }
         }
     }
     Ok(())

@@ -39,7 +39,7 @@ pub(super) fn run(
     let mesh = (!args.no_mesh).then(|| free_range(&machines)).transpose()?;
     let age_key = owner_keys::age_key(session.age_identities())?;
     let recipient = owner_keys::recipient(&age_key)?;
-    starter::put(&mut change, files, None)?;
+    starter::put(&mut change, files, starter::StarterKind::RealNodes)?;
     change.put(
         CLUSTER,
         definitions::cluster(&name, domain, mesh, &recipient),
@@ -48,6 +48,7 @@ pub(super) fn run(
     for machine in further {
         notes.extend(machine.enrol(&mut change, &NodeChoices::default())?.notes);
     }
+    notes.push(updates_note(further.is_empty(), args.no_https));
     change.make_secrets(session)?;
     change.verify(session)?;
     let records = dns_records::needed(&*change.model()?);
@@ -79,6 +80,24 @@ pub(super) fn run(
         .console()
         .text(&layout.with_details(&message, &format!("{notes}\n{table}")));
     Ok(())
+}
+
+/// Describes the defaults of the component `upgrades`. Only a worker keeps its schedule.
+fn updates_note(is_single_node: bool, is_worker_optional: bool) -> Text {
+    let reboots = if is_single_node {
+        "A single node may then reboot, and its sites are down until it is back."
+    } else {
+        "The nodes may then reboot, one at a time."
+    };
+    let without_worker = if is_worker_optional {
+        " Until you run `windlass worker install`, only `windlass run upgrades now` installs updates."
+    } else {
+        ""
+    };
+    Text::told(&format!(
+        "The worker installs security updates on Sundays at 04:00, in the node's time zone. \
+         {reboots}{without_worker} To change that, see `windlass help node-upgrades`."
+    ))
 }
 
 /// Commands offer either one key to all nodes, or those of the SSH agent. Remembers that one key,

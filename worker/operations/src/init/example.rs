@@ -29,7 +29,7 @@ pub(super) fn run(
 ) -> Result<()> {
     machines::check_count(args.nodes.len())?;
     let mut change = RepoChange::create(session, &args.dir);
-    starter::put(&mut change, files, Some(name))?;
+    starter::put(&mut change, files, starter::StarterKind::Example(name))?;
     let example = files.catalog.get_dir(format!("examples/{name}"));
     let domain = args
         .domain

@@ -90,7 +90,7 @@ fn next_steps(starter: &Dir<'_>, dir: &Path) -> Message {
 /// Creates `dir` if it is missing.
 fn write(files: &BuiltInFiles, dir: &Path) -> anyhow::Result<()> {
     fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
-    for (path, content) in starter::files(files, None)? {
+    for (path, content) in starter::files(files, starter::StarterKind::Plain)? {
         let path = dir.join(path);
         fs::create_dir_all(path.parent().unwrap_or(dir))
             .and_then(|()| fs::write(&path, content))

@@ -12,16 +12,25 @@ use crate::setup::change::RepoChange;
 
 const DEFINITIONS: [&str; 4] = ["nodes/", "sites/", "zones/", "docs/examples/"];
 
-/// The template by path, with only the components of this example, or else the default ones.
+/// What a repository is started for, which decides its components.
+#[derive(Clone, Copy)]
+pub(super) enum StarterKind<'a> {
+    Plain,
+    RealNodes,
+    Example(&'a str),
+}
+
+/// The template by path, with only the components of this kind.
 pub(super) fn files(
     built_in: &BuiltInFiles,
-    example: Option<&str>,
+    kind: StarterKind<'_>,
 ) -> Result<BTreeMap<String, Vec<u8>>> {
     let catalog = built_in.components()?;
     let index = &catalog.index;
-    let components = match example {
-        Some(name) => index.examples.get(name).context("no such example")?,
-        None => &index.init,
+    let components = match kind {
+        StarterKind::Example(name) => index.examples.get(name).context("no such example")?,
+        StarterKind::Plain => &index.init,
+        StarterKind::RealNodes => &(&index.init | &index.init_node),
     };
     let mut files = below(&built_in.starter)?;
     for name in catalog.names().filter(|name| !components.contains(*name)) {
@@ -42,9 +51,9 @@ pub(super) fn files(
 pub(super) fn put(
     change: &mut RepoChange,
     built_in: &BuiltInFiles,
-    example: Option<&str>,
+    kind: StarterKind<'_>,
 ) -> Result<()> {
-    for (path, content) in files(built_in, example)? {
+    for (path, content) in files(built_in, kind)? {
         if !DEFINITIONS.iter().any(|folder| path.starts_with(folder)) {
             change.put(&path, content);
         }
