@@ -6,8 +6,9 @@ use jiff::Timestamp;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_engine::members::{AnswerWord, ComponentLook, ComponentLookResyncExt as _, Machines};
-use windlass_engine::observed::UnusableRelease;
+use windlass_engine::observed::{Observed, UnusableRelease};
 use windlass_model::ids::{ComponentName, NodeName};
+use windlass_model::release::ReleaseTask;
 use windlass_operations::console::Console as _;
 use windlass_report::report::message::Message;
 use windlass_service::members::write_notes;
@@ -15,10 +16,14 @@ use windlass_service::roll::observe;
 
 use super::members::keep;
 use super::options::ResyncArgs;
+use super::recovery_text::ErasePreview;
 use super::session::Session;
 use super::{Exit, recovery_text, stop};
 
 const SCRIPT_SECONDS: u32 = 10;
+/// The task with which a component reports whether it keeps a copy of what is erased.
+const PREVIEW_TASK: &str = "erase-preview";
+const PREVIEW_SECONDS: u32 = 30;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Method {
@@ -86,9 +91,14 @@ impl Recovery<'_> {
             bail!("no machine that answers has a component {component} with `members`");
         }
         let (shown, decision) = (states(&look), self.decide(&mut look));
-        let (Ok(message) | Err(message)) = &decision;
-        output.error(output.layout_of_errors().message(message).trim_end());
-        if decision.is_err() || !self.is_confirmed(session).await {
+        let is_refused = decision.is_err();
+        let (mut message, erased) = decision.unwrap_or_else(|refusal| (refusal, Vec::new()));
+        for member in &erased {
+            let preview = Box::pin(self.preview(&nodes, &observed, member)).await;
+            message = message.about(recovery_text::copy(component, member, &preview));
+        }
+        output.error(output.layout_of_errors().message(&message).trim_end());
+        if is_refused || !self.is_confirmed(session).await {
             return Ok(Exit::Findings);
         }
         // The operator may have thought for long.
@@ -106,18 +116,44 @@ impl Recovery<'_> {
         Ok(kept.exit())
     }
 
-    /// What will happen, or why it is refused.
-    fn decide(&self, look: &mut ComponentLook<'_>) -> Result<Message, Message> {
+    /// What will happen and which nodes it erases, or why it is refused.
+    fn decide(&self, look: &mut ComponentLook<'_>) -> Result<(Message, Vec<NodeName>), Message> {
         let (standing, node) = (look.standing(true, &[]), self.node);
         match self.method {
             Method::Bootstrap => match look.choose(node) {
-                Some(erased) => Ok(recovery_text::bootstrap(look, &standing, node, &erased)),
+                Some(erased) => Ok((
+                    recovery_text::bootstrap(look, &standing, node, &erased),
+                    erased,
+                )),
                 None => Err(recovery_text::no_bootstrap(look, &standing, node)),
             },
             Method::Resync => match look.resync(node) {
-                Ok(()) => Ok(recovery_text::resync(&standing, node)),
+                Ok(()) => Ok((recovery_text::resync(&standing, node), vec![node.clone()])),
                 Err(refusal) => Err(recovery_text::no_resync(&standing, node, refusal)),
             },
+        }
+    }
+
+    async fn preview(&self, nodes: &Nodes, observed: &Observed, node: &NodeName) -> ErasePreview {
+        let Some(state) = observed.state(node) else {
+            return ErasePreview::Unreachable;
+        };
+        let task = state.current.as_ref().and_then(|release| {
+            ReleaseTask::all(release).into_iter().find(|task| {
+                task.component == *self.component
+                    && task.name == PREVIEW_TASK
+                    && task.stage.is_none()
+            })
+        });
+        let Some(task) = task else {
+            return ErasePreview::Unsupported;
+        };
+        let Ok((exit, output)) = nodes.run(node, &task.run, PREVIEW_SECONDS).await else {
+            return ErasePreview::Unreachable;
+        };
+        match (exit, output.trim().lines().next_back()) {
+            (Some(0), Some(line)) => ErasePreview::Reported(line.to_owned()),
+            (_, line) => ErasePreview::Failed(line.unwrap_or("no output").to_owned()),
         }
     }
 

@@ -3,11 +3,37 @@
 use windlass_engine::members::{
     AnswerWord, ComponentLook, ComponentLookResyncExt as _, ResyncRefusal, Standing,
 };
-use windlass_model::ids::NodeName;
+use windlass_model::ids::{ComponentName, NodeName};
 use windlass_report::report::members::answers;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 const BUSY: &str = "a membership step is running; try again when it has ended";
+
+/// Whether a node keeps a copy of the data that it erases.
+pub(super) enum ErasePreview {
+    /// The component's own sentence.
+    Reported(String),
+    Failed(String),
+    Unsupported,
+    Unreachable,
+}
+
+pub(super) fn copy(component: &ComponentName, node: &NodeName, preview: &ErasePreview) -> Text {
+    match preview {
+        ErasePreview::Reported(line) => Text::told(&format!("{node}: {line}")),
+        ErasePreview::Failed(line) => Text::told(&format!(
+            "{node}: Expect no copy, because the check for one failed: {line}"
+        )),
+        ErasePreview::Unsupported => format!(
+            "{node}: Expect no copy, because its version of the component {component} promises none. Save what you need first."
+        )
+        .into(),
+        ErasePreview::Unreachable => format!(
+            "{node} is unreachable, so it is unknown whether it can keep a copy when it returns."
+        )
+        .into(),
+    }
+}
 
 pub(super) fn bootstrap(
     look: &ComponentLook<'_>,
@@ -32,7 +58,7 @@ pub(super) fn bootstrap(
         .collect();
     if !ahead.is_empty() {
         message = message.about(format!(
-            "Warning: writes that exist only on {} are lost.",
+            "Warning: writes that exist only on {} are lost to the cluster.",
             list(ahead)
         ));
     }
@@ -71,7 +97,7 @@ pub(super) fn resync(standing: &Standing, node: &NodeName) -> Message {
     let headline =
         format!("This ERASES the data of {name} on {node} and copies it from the cluster.");
     with_states(headline, standing).about(format!(
-        "Writes that exist only on {node} are lost. If its disk is full or not mounted, fix that first."
+        "Writes that exist only on {node} are lost to the cluster. If its disk is full or not mounted, fix that first."
     ))
 }
 

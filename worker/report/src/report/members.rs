@@ -136,7 +136,7 @@ pub(crate) fn outlook(standing: &Standing) -> Vec<Text> {
             standing.component,
             with_verb(nodes, "responds", "respond"),
         )),
-        Wait::Lost(_) => Some("Check first that the disk is mounted and has room.".to_owned()),
+        Wait::Lost(_) => Some("If no cause is known, check first that the disk is mounted and has room.".to_owned()),
         Wait::Emptied(_) => Some("Restore first, if the newest data was there.".to_owned()),
         Wait::ByHand(nodes) => Some(format!(
             "{} stays stopped on {} until you start it or reboot.{}",
