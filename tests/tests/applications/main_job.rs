@@ -59,6 +59,7 @@ fn deploy(platform: &Platform) -> Result<()> {
     serves(platform, "1")?;
     a_note_is_processed(platform, "the first note", "1")?;
     ensure!(migrations(platform)? == "0001_initial");
+    ensure!(platform.fetch(NODE, "notes", "/new-year", &[])? == "1");
     nothing_runs_as_root(platform)
 }
 

@@ -26,7 +26,8 @@ MIDDLEWARE = ["django.middleware.security.SecurityMiddleware", "django.middlewar
 ROOT_URLCONF = "notes.views"
 MEDIA_ROOT = "/app/media"
 MEDIA_URL = "/media/"
-TIME_ZONE = "UTC"
+# Any other zone than UTC needs the database's time zone tables.
+TIME_ZONE = "Europe/Berlin"
 
 SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
 SECURE_SSL_REDIRECT = "PLAIN_HTTP" not in os.environ
