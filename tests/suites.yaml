@@ -975,6 +975,34 @@ suites:
       - tests/tests/members/galera.rs
       - tests/tests/members/steps.sh
 
+  - name: galera-advice
+    image: members
+    debian_13: true
+    tests:
+      - "windlass-tests::e2e members::galera::advice_"
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera
+      - worker/cli/src/recovery
+
+  - name: galera-defaults
+    image: members
+    tests:
+      - "windlass-tests::e2e members::galera::defaults_"
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera
+
+  - name: galera-conversions
+    image: core
+    needs: [mariadb]
+    tests:
+      - "windlass-tests::e2e members::galera::conversions_"
+    inputs:
+      - repo-template/components/galera/windlass_galera/
+      - tests/components/galera_conversions.py
+      - tests/components/mariadb_fixture.py
+
   - name: galera-only-member
     image: members
     tests:

@@ -66,3 +66,10 @@ class Decisions(unittest.TestCase):
         ]:
             before, after = (list(map(GUARD["Process"], range(3), names, counts)) for counts in ([0, 0, 0], moved))
             self.assertEqual(GUARD["progress"](before) != GUARD["progress"](after), is_progress, (names, moved))
+
+
+class BinaryLogs(unittest.TestCase):
+    def test_they_take_half_as_much_as_is_free(self):
+        sizes = {f"bin.{number}": 100 * 2**20 for number in range(999997, 1000003)}
+        for free, oldest in [(1200, None), (1199, "bin.999998"), (300, "bin.1000000"), (0, "bin.1000001")]:
+            self.assertEqual(GUARD["oldest_log_to_keep"](sizes, free * 2**20), oldest)

@@ -47,7 +47,7 @@ def free_port() -> int:
 class Member:
     """Joins `first` without a state transfer, so that one must still be empty."""
 
-    def __init__(self, stack: ExitStack, folder: Path, first: "Member | None" = None) -> None:
+    def __init__(self, stack: ExitStack, folder: Path, first: "Member | None" = None, *further: str) -> None:
         folder.mkdir()
         self.folder, self.address = folder, f"127.0.0.1:{free_port()}"
         self.server = Server(("--no-defaults", f"--socket={folder}/socket", "--user=root"))
@@ -55,7 +55,7 @@ class Member:
         system.run("mariadb-install-db", *options, "--skip-test-db", "--auth-root-authentication-method=normal")
         provider = f"gmcast.listen_addr=tcp://{self.address};ist.recv_addr=127.0.0.1:{free_port()};gcache.size=16M"
         options += [f"--{setting}" for setting in SETTINGS.split()]
-        options += [f"--user={getpass.getuser()}", f"--socket={folder}/socket", "--skip-networking"]
+        options += [f"--user={getpass.getuser()}", f"--socket={folder}/socket", "--skip-networking", *further]
         options += [f"--wsrep-node-address={self.address}", f"--wsrep-provider-options={provider}"]
         options += [f"--wsrep-cluster-address=gcomm://{first.address if first else ''}", "--wsrep-sst-method=skip"]
         if first:

@@ -84,10 +84,11 @@ offers:
                 exit v["cluster_status"] != "Primary" || v["ready"] != "ON" ? 2 : v["local_state"] != 4 || v["cluster_size"] < all
             }'
 
-packages: [mariadb-server, mariadb-backup, galera-4, python3]
+packages: [mariadb-server, mariadb-backup, galera-4, python3, tzdata]
 units: [mariadb]
 
 files:
+  - { path: /etc/mysql/mariadb.conf.d/51-windlass-defaults.cnf, source: defaults.cnf }
   - path: /etc/mysql/mariadb.conf.d/91-windlass-galera.cnf
     template: galera.cnf.tera
   # Read at the next start: a node that joins or leaves restarts nobody.
@@ -109,6 +110,43 @@ files:
       decompressor = gzip --decompress --stdout --force
   - { path: /usr/local/lib/windlass/galera/transfer.sh, source: transfer.sh }
   - { path: /usr/local/lib/windlass/galera/guard.py, source: guard.py }
+  - { path: /usr/local/sbin/windlass-galera, source: windlass-galera, mode: "0755" }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/__init__.py, source: windlass_galera/__init__.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/cli.py, source: windlass_galera/cli.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/convert.py, source: windlass_galera/convert.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/convert_plan.py, source: windlass_galera/convert_plan.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/defaults.py, source: windlass_galera/defaults.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/defaults_plan.py, source: windlass_galera/defaults_plan.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/kept.py, source: windlass_galera/kept.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/kept_plan.py, source: windlass_galera/kept_plan.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/members.py, source: windlass_galera/members.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/rows.py, source: windlass_galera/rows.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/rows_plan.py, source: windlass_galera/rows_plan.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/server.py, source: windlass_galera/server.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/sql.py, source: windlass_galera/sql.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/swap.py, source: windlass_galera/swap.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera/zones.py, source: windlass_galera/zones.py }
+  - path: /etc/windlass/galera/members.json
+    content: |
+      {{ [m.name for m in members] | json }}
+  - path: /etc/systemd/system/windlass-galera-zones.path
+    content: |
+      [Unit]
+      Description=Watches tzdata for MariaDB
+      PartOf=mariadb.service
+      [Path]
+      PathChanged=/usr/share/zoneinfo
+  - path: /etc/systemd/system/windlass-galera-zones.service
+    content: |
+      [Unit]
+      Description=Loads changed time zones into MariaDB
+      After=mariadb.service
+      [Service]
+      Type=oneshot
+      # The package's other files may still be old.
+      ExecStartPre=-/usr/bin/pidwait --exact dpkg
+      ExecStartPre=/bin/sleep 3
+      ExecStart=-/usr/local/sbin/windlass-galera zones
   - path: /etc/windlass/galera/guard.json
     content: |
       { "members": {{ members | length }}, "stall_timeout": {{ vars.stall_timeout }} }
@@ -116,12 +154,14 @@ files:
   - path: /etc/systemd/system/mariadb.service.d/windlass-galera.conf
     content: |
       [Unit]
-      Wants=windlass-galera-guard.service
+      Wants=windlass-galera-guard.service windlass-galera-zones.path
       [Service]
       TimeoutStartSec=infinity
       Environment=BASH_ENV=/usr/local/lib/windlass/galera/transfer.sh
+      ExecStartPre=-+/usr/local/sbin/windlass-galera before-start
       # After a state transfer, Debian alters the system tables in the background. A CREATE USER would deadlock with that.
       ExecStartPost=-+/usr/bin/pidwait --exact debian-start
+      ExecStartPost=-+/usr/local/sbin/windlass-galera after-start
   - when: &only members | length == 1
     path: /etc/systemd/system/mariadb.service.d/windlass-only-member.conf
     content: |
@@ -149,7 +189,7 @@ takeover:
   - label: tables without a primary key
     # Also once in a cluster that an earlier release has set up.
     when: /etc/windlass/galera/guard.json
-    run: timeout 25 sh keyless.sh | sed 's/^[0-9]*/Add a primary key to these tables, because changing many of their rows stalls all members/'
+    run: timeout 25 sh keyless.sh | sed 's/^[0-9]*/Add a primary key to these tables as in "windlass help galera", because changing many of their rows stalls all members/'
 
 members:
   state: data=$(sh datadir.sh) && sh state.sh "$data"
@@ -167,9 +207,10 @@ apply:
       - /etc/mysql/mariadb.conf.d/92-windlass-peers.cnf
       - /etc/mysql/mariadb.conf.d/93-windlass-live.cnf
       - /etc/systemd/system/mariadb.service.d/windlass-only-member.conf
-      - /etc/systemd/system/windlass-galera-guard.service
-      - /etc/windlass/galera/guard.json
-      - /usr/local/lib/windlass/galera/*
+      - /etc/systemd/system/windlass-galera-*
+      - /etc/windlass/galera/*
+      - /usr/local/lib/windlass/galera/**
+      - /usr/local/sbin/windlass-galera
     alone: true
     label: set the live settings
     run: sh live.sh
@@ -181,7 +222,7 @@ apply:
 watch:
   - label: all tables are replicated
     impact: Writes to some tables reach no other member.
-    advice: windlass status
+    advice: windlass run galera convert
     command: |
       found=$(sh unreplicated.sh || { data=$(sh datadir.sh) && sh unreplicated.sh "$data"; })
       [ -z "$found" ] || { printf '%s\n' "$found"; exit 1; }
@@ -191,8 +232,63 @@ watch:
       if sh keyless.sh | grep .; then exit 1; else exit 75; fi
   - label: MariaDB has room on its disks
     impact: The member stops until there is room. If the cluster cannot spare it, writes hang or fail.
-    advice: windlass status
+    advice: windlass help galera
     command: '! cat /run/windlass-galera-guard/shortage 2>/dev/null'
+  - value: tables being converted
+    impact: These tables refuse writes until a conversion has finished. If none is running, it was interrupted.
+    advice: windlass run galera convert
+    command: |
+      mariadb --connect-timeout=5 -NBe 'SELECT COUNT(*) FROM windlass.conversions' 2>/dev/null | grep -vx 0 || exit 75
+      exit 1
+  - value: vote on inconsistent rows
+    impact: >-
+      The other members voted it out as inconsistent, so it may have rows that they lack.
+      After a resync, `windlass run galera salvage` gets these from the kept copy.
+    command: sh vote.sh lost
+  - value: table whose rows differed in Galera's vote
+    summary: true
+    command: sh vote.sh table
+  - value: kept copies of MariaDB's data
+    alert: false
+    command: |
+      set -- /var/lib/windlass-galera/kept/[0-9]*
+      [ -e "$1" ] || exit 75
+      /usr/local/sbin/windlass-galera kept
+      exit 1
+  - value: MariaDB's time zone
+    alert: false
+    command: if cat /var/lib/windlass-galera/warnings/zone 2>/dev/null; then exit 1; else exit 75; fi
+  - value: MariaDB's name lookups
+    alert: false
+    command: if cat /var/lib/windlass-galera/warnings/lookups 2>/dev/null; then exit 1; else exit 75; fi
+
+tasks:
+  convert:
+    description: Convert tables to InnoDB so that every member has their rows. It also repairs a table whose rows differ between members.
+    args:
+      table: { description: "DATABASE.TABLE or DATABASE. Default: all unreplicated tables.", type: text, example: shop.visits }
+      from: { description: "The member whose rows count, if they differ.", type: text, example: vps1 }
+      merge: { description: "Take the rows of all members, if they differ.", type: boolean }
+      key: { description: Add an invisible primary key column with this name., type: text, example: row_id }
+    prepare: exec /usr/local/sbin/windlass-galera preview-convert "$table" "$from" "$merge" "$key"
+    confirm: Writes to each table fail while it is copied, and every member needs room for the copy. The old table is kept.
+    run: exec /usr/local/sbin/windlass-galera convert "$table" "$from" "$merge" "$key"
+  erase-preview:
+    description: Report whether a resync would keep a copy of each member's data.
+    on_each: true
+    run: /usr/local/sbin/windlass-galera erase-preview
+  salvage:
+    description: List the tables that a member had before its resync, or load some into a separate database.
+    args:
+      table: { description: The DATABASE.TABLE or DATABASE to load., type: text, example: shop.visits }
+      copy: { description: "The copy's folder name. Default: the node's newest.", type: text, example: 20270101t120000z }
+    run: exec /usr/local/sbin/windlass-galera salvage "$copy" "$table"
+  delete-kept:
+    description: Delete a copy that a resync has kept.
+    args:
+      copy: { description: The copy's folder name., type: text, example: 20270101t120000z, required: true }
+    confirm: Rows that exist only in this copy are lost.
+    run: /usr/local/sbin/windlass-galera delete-kept "$copy"
 
 # The data stays.
 remove:

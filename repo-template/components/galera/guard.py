@@ -2,7 +2,7 @@
 
 On a full disk MariaDB waits for room and still reports that it is synced, so flow control stops the writes of all
 members. The guard takes such a member out until there is room. It also ends a start that has stalled, in place of
-systemd's timeout, which cannot tell that from a long state transfer.
+systemd's timeout, which cannot tell that from a long state transfer. And it keeps the binary logs from filling the disk.
 """
 
 import contextlib
@@ -11,6 +11,7 @@ import json
 import os
 import random
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -42,7 +43,7 @@ START_INTERVAL = 300
 # For another member that gave up its vote at the same moment to take it back.
 VOTE_PAUSE = 3
 
-TRANSFER_PROGRAMS = {"socat", "nc", "mbstream", "mariabackup", "mariadb-backup"}
+TRANSFER_PROGRAMS = {"socat", "nc", "mbstream", "mariabackup", "mariadb-backup", "cp"}
 FOLDER_OPTIONS = ["innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory", "aria_log_dir_path"]
 DONOR = "2"
 
@@ -76,6 +77,21 @@ def is_full(disk: os.statvfs_result, margin: int) -> bool:
     least_blocks = min(LEAST_BYTES / disk.f_frsize, disk.f_blocks / 50)
     least_inodes = min(LEAST_INODES, disk.f_files / 50)
     return disk.f_bavail < least_blocks * margin or disk.f_favail < least_inodes * margin
+
+
+def oldest_log_to_keep(sizes: dict[str, int], free: int) -> str | None:
+    """Where to cut the binary logs so that they take at most half as much as is free; None if they do.
+
+    The last closed log stays, because backups may be copying it.
+    """
+    names = sorted(sizes, key=lambda name: (len(name), name))
+    total = sum(sizes.values())
+    allowed = max((free + total) // 3, LEAST_BYTES)
+    deleted = 0
+    while total > allowed and deleted < len(names) - 2:
+        total -= sizes[names[deleted]]
+        deleted += 1
+    return names[deleted] if deleted else None
 
 
 def are_enough(staying: int, members: int, status: dict[str, str]) -> bool:
@@ -129,6 +145,14 @@ def find_shortage(folders: list[Path], margin: int) -> str | None:
                 inodes = f" and {disk.f_favail} inodes" if disk.f_files else ""
                 return f"the disk of {folder} is full ({disk.f_bavail * disk.f_frsize // MIB} MiB{inodes} free)"
     return None
+
+
+def trim_logs(data: Path) -> None:
+    """MariaDB 10.11 expires logs only by age. Logs with another name are the owner's."""
+    sizes = {log.name: log.stat().st_size for log in data.glob("mariadb-bin.*") if log.suffix[1:].isdecimal()}
+    if sizes and (oldest := oldest_log_to_keep(sizes, shutil.disk_usage(data).free)) and unit_state() == "active":
+        print(f"deleting the binary logs before {oldest} to keep room", flush=True)
+        sql(f"PURGE BINARY LOGS TO '{oldest}'")
 
 
 def report(file: Path, sentence: str) -> None:
@@ -250,7 +274,7 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     disks, starts = DiskGuard(), StartGuard()
     folders: list[Path] = []
-    unit_due_at = options_due_at = 0.0
+    logs_due_at = unit_due_at = options_due_at = 0.0
     # The file goes with the component, or with a rollback to a release without the guard.
     while SETTINGS.exists():
         try:
@@ -263,6 +287,10 @@ def main() -> None:
                 # The server does not read root's own option file.
                 folders = written_folders(run("env", "HOME=/nonexistent", "my_print_defaults", "--mysqld").splitlines())
             disks.check(folders, settings["members"])
+            # On a full disk the statement would hang, and delay taking the member out.
+            if time.monotonic() >= logs_due_at and not SHORTAGE.exists():
+                logs_due_at = time.monotonic() + UNIT_INTERVAL
+                trim_logs(folders[0])
         except (OSError, subprocess.SubprocessError) as error:
             print(f"trying again: {error}", flush=True)
         # Two members that have both stayed for each other's sake do not try at the same moment again.

@@ -16,7 +16,7 @@ catching_up() {
 }
 
 # The guard ends a start that stalls. The writes that the member has missed are applied after the start.
-join_the_others() {
+start_and_catch_up() {
     systemctl start mariadb || { cat /run/windlass-galera-guard/* 2>/dev/null; exit 1; }
     patience=$(sed 's/.*"stall_timeout": \([0-9]*\).*/\1/' /etc/windlass/galera/guard.json)
     before='' idle=0
@@ -25,12 +25,27 @@ join_the_others() {
         [ "$idle" -lt "$patience" ] || { echo "MariaDB has made no progress in catching up for $patience seconds"; exit 1; }
         sleep 1
     done
+}
+
+# A member that is not ready yet records its settings at its next restart.
+finish() {
+    timeout 60 /usr/local/sbin/windlass-galera record || true
     exit 0
+}
+
+join_the_others() {
+    start_and_catch_up
+    if /usr/local/sbin/windlass-galera needs-restart; then
+        systemctl stop mariadb
+        start_and_catch_up
+    fi
+    finish
 }
 
 # While it waits for the others it has changed nothing, and heeds only SIGKILL.
 if [ "$(systemctl is-active mariadb)" = activating ]; then systemctl kill --signal=KILL mariadb || true; fi
 [ "$(systemctl show --property=NeedDaemonReload --value mariadb)" != yes ] || systemctl daemon-reload
+/usr/local/sbin/windlass-galera before-stop "$data" "${WINDLASS_STEP:-apply}"
 systemctl stop mariadb
 # It starts again with MariaDB, from this release's files.
 systemctl stop windlass-galera-guard
@@ -49,7 +64,7 @@ if [ "$1" = first ] && [ -n "${WINDLASS_GIVEN_UP:-}" ]; then
 elif [ "$1" = first ]; then
     [ ! -e "$saved" ] || sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' "$saved"
 elif [ "${WINDLASS_STEP:-}" = join ]; then
-    # What is here does not count, even under the cluster's id.
+    # What is here does not count, even under the cluster's id. transfer.sh keeps a copy.
     rm -f "$saved"
     join_the_others
 elif [ "${WINDLASS_STEP:-apply}" != apply ] || ! grep -qs '^safe_to_bootstrap: 1' "$saved"; then
@@ -57,3 +72,4 @@ elif [ "${WINDLASS_STEP:-apply}" != apply ] || ! grep -qs '^safe_to_bootstrap: 1
 fi
 # A unit of its own goes on to take back what it sets in systemd's environment, whatever becomes of this shell.
 systemd-run --quiet --wait --collect --unit=windlass-galera-first galera_new_cluster
+finish

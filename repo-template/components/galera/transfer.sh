@@ -15,4 +15,16 @@ for word; do
     set -- "$@" "$word"
     option=$word
 done
+
+# Keeps the files that the joiner's script deletes with `find ... -exec rm -rf {} +`. Every full transfer passes here,
+# also one that Galera begins unasked, as when an abandoned member boots. If keeping fails, nothing is deleted.
+if [ "$role" = joiner ]; then
+    find() {
+        if [[ "$*" == *' -exec rm -rf {} +' ]]; then
+            command find "${@:1:$#-5}" -print0 |
+                /usr/local/sbin/windlass-galera keep "${WSREP_SST_OPT_DATA:?}" "$(cat "${MAGIC_FILE:-/dev/null}")" >&2 || exit
+        fi
+        command find "$@"
+    }
+fi
 unset role option word

@@ -8,6 +8,7 @@ by_sql() {
     mariadb --connect-timeout=5 -NBe "
         SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables
         WHERE table_schema NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')
+            AND table_schema NOT REGEXP '^windlass_(replaced|restore)_'
             AND engine NOT IN ('InnoDB', 'BLACKHOLE', 'FEDERATED', 'SPIDER', 'S3')
             AND NOT FIND_IN_SET(CONCAT('REPLICATE_', UPPER(engine)), @@wsrep_mode)"
 }
@@ -15,7 +16,7 @@ by_sql() {
 # For a server that is stopped, or does not let root in: the files of MyISAM, Aria, CSV and Archive.
 by_files() {
     find -L "$data/" -mindepth 2 -maxdepth 2 -regex '.*\.\(MYD\|MAD\|CSV\|ARZ\)' -printf '%P\n' |
-        sed -E '/^(mysql|sys|performance_schema)\//d; s/(#P#.*)?\.[A-Z]+$//; s,/,.,'
+        sed -E '/^(mysql|sys|performance_schema|windlass_(replaced|restore)_.*)\//d; s/(#P#.*)?\.[A-Z]+$//; s,/,.,'
 }
 
 tables=$({ by_sql || { [ -n "$data" ] && by_files; }; } 2>/dev/null)
@@ -24,5 +25,5 @@ printf '%s\n' "$tables" | sort -u | awk '
     NR <= 10 { names = names (NR > 1 ? ", " : "") $0 }
     END {
         if (NR > 10) names = names " and " NR - 10 " more"
-        if (NR) print "Galera does not replicate the rows of " names ": convert each with ALTER TABLE ... ENGINE=InnoDB"
+        if (NR) print "Galera does not replicate the rows of " names ": use \"windlass run galera convert\", because an ALTER TABLE copies no rows to other members"
     }'

@@ -149,7 +149,9 @@ fn founded_on_a_database_in_use(lab: &Lab) -> Result<Cluster> {
     }
     assert_eq!(sql(vps2, "SELECT @@datadir")?, "/srv/mysql/");
     cluster.says(&["status"])?.names(&[unreplicated]);
-    sql(vps2, "ALTER TABLE shop.visits ENGINE=InnoDB")?;
+    cluster
+        .says(&["run", "galera", "convert", "--yes"])?
+        .ended(0);
     cluster.says(&["status"])?.ended(0).hides("shop.visits");
     Ok(cluster)
 }
@@ -322,6 +324,61 @@ fn lifecycle() -> Result<()> {
     let mut lab = lab()?;
     let cluster = defined(&lab)?;
     lifecycle::run(&mut lab, &cluster, &system)
+}
+
+/// Runs a function of `galera-data.sh` in the checkout of three members that are not rolled out yet.
+fn scenario(name: &str) -> Result<()> {
+    let lab = Lab::boot(&LabSpec {
+        base: Base::Members,
+        disk: Disk::Memory { mib: 2048 },
+        ..LabSpec::only(&THREE)
+    })?;
+    let cluster = defined(&lab)?;
+    let program = cluster.windlass(&[]);
+    let mut script = Command::new("bash");
+    script
+        .arg(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/members/galera-data.sh"
+        ))
+        .arg(name)
+        .arg(program.get_program())
+        .args(program.get_args())
+        .envs(
+            program
+                .get_envs()
+                .filter_map(|(name, value)| Some((name, value?))),
+        )
+        .current_dir(cluster.checkout());
+    for node in lab.nodes() {
+        let ssh = node.ssh_command("root");
+        let words = std::iter::once(ssh.get_program()).chain(ssh.get_args());
+        let words: Vec<String> = words.map(|word| format!("'{}'", word.display())).collect();
+        script.env(format!("SSH_{}", node.name()), words.join(" "));
+    }
+    anyhow::ensure!(script.status()?.success(), "{name} failed");
+    Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn advice_loses_no_rows() -> Result<()> {
+    scenario("advice")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn defaults_spare_an_existing_cluster() -> Result<()> {
+    scenario("existing_cluster")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn conversions_pass_with_real_servers() -> Result<()> {
+    let mut unittest = Command::new("/usr/bin/python3");
+    unittest.args(["-B", "-m", "unittest", "--buffer", "galera_conversions"]);
+    Said::of(unittest.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/components")))?.ended(0);
+    Ok(())
 }
 
 fn two_machines() -> Result<Lab> {

@@ -122,7 +122,7 @@ class MariaDB:
             raise Failure(" ".join([f"the tables are loaded, but not the {listed(problems)}.", *remarks]))
         keyed = f"SELECT table_name FROM information_schema.columns WHERE table_schema = {text(live)} AND column_key = 'PRI'"
         if keyless := _tables(live, f"table_type != 'SEQUENCE' AND table_name NOT IN ({keyed})"):
-            remarks.append(f"Galera needs a primary key in each table. Add one to {listed(keyless)}.")
+            remarks.append(f"Galera needs a primary key in each table. Add one to {listed(keyless)}. See `windlass help galera`.")
         return remarks
 
     def _rename(self, kept: str) -> None:

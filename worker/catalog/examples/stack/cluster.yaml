@@ -38,8 +38,6 @@ components:
       sha256: e4e888bba104daba1d9161f49bfc52649a7e4efd45b1a7ead5bc54f2cb9c89d9
       inside: usr/bin/consul
   consul-dns: { vars: { private: home } }
-  # Otherwise a failing resolver delays database connections.
-  galera: { vars: { settings: { skip-name-resolve: true } } }
   registry: { vars: { network: home } }
   hello: { on: { nodes: [homelab] }, vars: { port: 8090 } }
   icinga2:
