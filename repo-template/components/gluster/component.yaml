@@ -93,6 +93,12 @@ watch:
   - { label: all bricks are online, command: windlass-gluster watch online }
   - { label: no files wait for healing, command: windlass-gluster watch healed }
 
+tasks:
+  erase-preview:
+    description: Report whether a resync would keep a copy of this member's data.
+    on_each: true
+    run: sh member.sh erase_preview
+
 # The files stay in /srv/brick/shared.
 remove:
   - { label: unmount the volume and stop glusterd, run: sh member.sh remove, timeout: 5m }

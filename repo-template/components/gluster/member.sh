@@ -1,5 +1,5 @@
 #!/bin/sh
-# member.sh bootstrap|join|forget ADDRESS, or drain|restart|reload|remove: the steps that change the pool or this brick.
+# member.sh bootstrap|join|forget ADDRESS, or drain|restart|reload|remove|erase_preview: the steps that change the pool or this brick.
 set -eu
 # Otherwise each `gluster` starts Python to detect geo-replication, which takes most of its time.
 export PYTHON=/bin/false
@@ -127,9 +127,28 @@ drain() {
     try_granular_healing
 }
 
+# The former brick is kept, and healing writes about as much again to the same disk.
+require_room_for_copy() {
+    [ -d "$brick" ] || return 0
+    used=$(du -sxm "$brick" | cut -f 1)
+    free=$(($(df --block-size=1M --output=avail "$brick" | tail -n 1)))
+    [ "$free" -le $((used + used / 10)) ] || return 0
+    echo "the former brick ($used MiB) is kept, and $free MiB are too little for a new one: make room, or move $brick to another disk" >&2
+    return 1
+}
+
+erase_preview() {
+    if [ -n "$(ls -A "$brick" 2>/dev/null)" ]; then
+        echo "its files are kept in $brick.DATE; it joins only if the disk has room for them twice"
+    else
+        echo "it has no files to keep: $brick is empty, or its disk is not mounted"
+    fi
+}
+
 restart() {
     case ${WINDLASS_STEP:-apply} in
     join)
+        require_room_for_copy
         leave_pool
         # Old files must not flow into the volume.
         if [ -d "$brick" ] && ! rmdir "$brick" 2>/dev/null; then
@@ -222,6 +241,6 @@ remove() {
 
 case $1 in
 bootstrap | join | forget) "$1" "${2:?}" ;;
-drain | restart | reload | remove) "$1" ;;
+drain | restart | reload | remove | erase_preview) "$1" ;;
 *) exit 2 ;;
 esac

@@ -8,6 +8,7 @@ vars:
   overlay_pool: 10.85.0.0/16
   bridge_pool: 172.17.0.0/16
   log_size: 10M
+  open_files: 1048576
   insecure_registries: []
   settings: {}
 
@@ -26,6 +27,11 @@ var_types:
     pattern: *pool
     hint: *pool_hint
   log_size: { description: Each container keeps three log files of this size., type: size, unit: K, min: 64K }
+  open_files:
+    description: The limit of open files (`nofile`) for new containers, unless `ulimits` or `default-ulimits` set one.
+    type: integer
+    min: 1024
+    max: 1073741816
   insecure_registries:
     description: Registries that Docker may reach without verified TLS.
     list: { either: [endpoint, network, hostname], example: 'registry.example.org:5000' }
@@ -96,7 +102,7 @@ members:
   state: sh state.sh
   address: '{{ node.addresses[vars.network] | default(value="127.0.0.1") }}'
   bootstrap:
-    - { label: bootstrap the swarm, run: sh member.sh bootstrap, timeout: 10m }
+    - { label: bootstrap the swarm, run: sh open-files.sh && sh member.sh bootstrap, timeout: 10m }
   invite: sh member.sh invite
   join: sh member.sh join
   forget: sh member.sh forget
@@ -110,14 +116,20 @@ apply:
   - when: [/etc/docker/daemon.json, /etc/windlass/swarm/cluster]
     alone: true
     label: reload docker
-    run: sh reload.sh
+    run: sh open-files.sh && sh reload.sh
   - label: restart docker
-    run: sh member.sh restart
+    run: sh open-files.sh && sh member.sh restart
     timeout: 8m
 
 gates:
   - closed: { tcp: 2377 }
   - closed: { tcp: 7946 }
+
+tasks:
+  erase-preview:
+    description: Report whether a resync would keep a copy of this member's data.
+    on_each: true
+    run: sh member.sh erase_preview
 
 # Images and volumes stay.
 remove:

@@ -1,5 +1,5 @@
 #!/bin/sh
-# member.sh restart|bootstrap|invite|join|forget|remove: the steps that change this machine's part in the swarm.
+# member.sh restart|bootstrap|invite|join|forget|remove|erase_preview: the steps that change this machine's part in the swarm.
 set -eu
 data=/var/lib/docker/swarm
 # The swarm's id and join token, for the day when $data is damaged.
@@ -10,6 +10,7 @@ address='' listen='' peers='' overlay_pool=''
 
 fail() { echo "$*" >&2; exit 1; }
 swarm() { timeout 30 docker info --format "{{with .Swarm}}$1{{end}}"; }
+has_data() { [ -e "$data/docker-state.json" ] || [ -d "$data/raft" ]; }
 stop_docker() { systemctl stop docker.socket docker.service; }
 
 # retry SECONDS COMMAND...
@@ -42,7 +43,7 @@ loads_swarm() {
 set_aside() {
     stop_docker
     aside=$data.$(date -u +%Y%m%dT%H%M%SZ)
-    if [ -e "$data/docker-state.json" ] || [ -d "$data/raft" ]; then
+    if has_data; then
         mv -T "$data" "$aside"
         echo "the former swarm data is kept in $aside"
     fi
@@ -181,10 +182,14 @@ join)
     retry 60 keep_spare
     ;;
 forget) drop_nodes "${WINDLASS_ADDRESS:?}" ;;
+erase_preview)
+    if has_data; then kept="its swarm data is kept as $data.DATE"; else kept="it has no swarm data to keep"; fi
+    echo "$kept. Images and named volumes stay; its containers are replaced"
+    ;;
 remove)
     systemctl disable --quiet docker.socket docker.service
     set_aside
-    rm -rf "$spare"
+    rm -rf "$spare" /etc/systemd/system/containerd.service.d/10-windlass.conf
     # Docker leaves its bridges, whose routes may hide a network. It makes them again if it is started.
     for bridge in docker0 docker_gwbridge; do ip link delete "$bridge" 2>/dev/null || true; done
     ;;

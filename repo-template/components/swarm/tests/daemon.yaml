@@ -11,6 +11,6 @@ expect:
     contains: ['"labels": ["windlass.node=vps1","disk=ssd"]', '"debug": true,', '"max-size": "1024k"', '"insecure-registries": []']
   - file: /etc/windlass/swarm/startup-settings
     contains: ['"debug": true']
-    not_contains: [disk=ssd, registr]
+    not_contains: [disk=ssd, registr, "1048576"]
   - file: /etc/windlass/swarm/cluster
-    contains: [address=127.0.0.1]
+    contains: [address=127.0.0.1, open_files=1048576]
