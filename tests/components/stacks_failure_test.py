@@ -89,6 +89,33 @@ class Logs(Tables):
         rows.append(("an error that it survived", [("2026-01-01T09:00:00Z", "KeyError: 1"), (TIME, "OSError: 2")], True, 1))
         self.check(log_plan.first_error, [*rows, ("no log", [], True, None)])
 
+    def test_the_message_of_a_program_that_quit(self) -> None:
+        def message(texts: list[str]) -> int | None:
+            """Lines of standard error are marked with `!`."""
+            lines = [(f"2026-01-01T10:00:0{index}.1Z", text) for index, text in enumerate(texts)]
+            stderr = {time for time, text in lines if text.startswith("!")}
+            return log_plan.exit_message([(time, text.removeprefix("!")) for time, text in lines], stderr)
+
+        rows = [
+            ("without a telling word", ["starting", "!set SMTP_HOST", "bye"], 1),
+            ("before its usage", ["!-port is required", "!Usage of app:", "!  -port int"], 0),
+            ("after a harmless word", ["0 failed", "!the licence has expired"], 1),
+            ("a clear error elsewhere", ["FATAL: no database", "!stopping"], 0),
+            ("only a warning", ["!WARNING: nothing to serve"], 0),
+            ("a terminal has one stream", ["set SMTP_HOST"], 0),
+            ("only routine", ["[INFO] listening"], None),
+        ]
+        self.check(message, rows)
+
+    def test_a_lasting_crash_loop(self) -> None:
+        rows = [
+            ("it goes on", ends(0, 5, 10, 15, 20, uptime=0), 24, True),
+            ("it is young", ends(0, 5, 10, uptime=0), 11, False),
+            ("it has missed two rounds", ends(0, 5, 10, 15, 20, uptime=0), 31, False),
+            ("two short loops", ends(0, 5, 10, 900, 905, uptime=0), 906, False),
+        ]
+        self.check(crash_plan.is_lasting, rows)
+
     def test_an_excerpt_has_the_error_and_the_end(self) -> None:
         texts = logs.Log([(TIME, f"{number} " + "ü" * 400) for number in range(5000)], 7).texts()
         self.assertLess({"6", "7", "8", "4999"}, {text.split()[0] for text in texts})

@@ -13,6 +13,8 @@ MOST_REMEMBERED = 1000
 # So many crashes are a loop. It has ended once it has missed QUIET_ROUNDS of them.
 LOOP = 3
 QUIET_ROUNDS = 6
+# After so many crashes, a loop is more than a wait for another service's restart.
+LASTING = 5
 # Seconds that Swarm takes to replace a container.
 RESTART = 5
 # Docker may report one kill several times within these seconds.
@@ -85,8 +87,17 @@ def ongoing(crashes: list[Crash], now: float, verified: float = 0, running: Coll
     if len(ends) < LOOP:
         return []
     # A quick loop, such as while a database was down, is soon known to be over. A slow loop is not.
-    period = median_low(crash.uptime for crash in ends[-10:]) + RESTART
-    return ends if now - ends[-1].time < min(QUIET_ROUNDS * period, 3 * HOUR) else []
+    return ends if now - ends[-1].time < min(QUIET_ROUNDS * _period(ends), 3 * HOUR) else []
+
+
+def _period(crashes: list[Crash]) -> float:
+    return median_low(crash.uptime for crash in crashes[-10:]) + RESTART
+
+
+def is_lasting(crashes: list[Crash], now: float) -> bool:
+    """Whether the loop has gone on for a while, and shows no sign of ending."""
+    period = _period(crashes)
+    return len(crashes) >= LASTING and now - crashes[-1].time < 2 * period and now - crashes[-LASTING].time < 3 * LASTING * period
 
 
 def describe(crashes: list[Crash]) -> str:

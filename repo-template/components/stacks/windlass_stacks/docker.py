@@ -95,9 +95,9 @@ def remove_unused(path: str) -> bool:
     return True
 
 
-def log_lines(task: Json, tail: int, follow: bool = False) -> Iterator[tuple[str, str]]:
+def log_lines(task: Json, tail: int, follow: bool = False, stdout: bool = True) -> Iterator[tuple[str, str]]:
     """Time and text of each line of a task, on whichever node it ran."""
-    query = {"stdout": 1, "stderr": 1, "timestamps": 1, "tail": tail, "follow": int(follow)}
+    query = {"stdout": int(stdout), "stderr": 1, "timestamps": 1, "tail": tail, "follow": int(follow)}
     stream = request("GET", f"/tasks/{task['ID']}/logs", query, timeout=None if follow else 10)
     chunks = iter(stream) if task["Spec"]["ContainerSpec"].get("TTY") else _frames(stream)
     for chunk in chunks:

@@ -1,7 +1,7 @@
 """Finds the line of a log that names the cause. A program reports it early, and then logs its shutdown. No I/O."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from datetime import datetime, timedelta
 
 # Time and text.
@@ -32,6 +32,8 @@ ERRORS = (
     re.compile(r"\bERR(OR)?\b|\w(Error|Exception)\b|(?i:\berror:|\[(error|e)\]|level\"?[=:] ?\"?error)"),
     re.compile(r"(?i)\b(error|cannot|can't|could not|unable to|failed|denied|refused|not found|no such|invalid|missing)\b"),
 )
+# What programs print after their message: details, their usage, and that they exit.
+AFTERWORD = re.compile(r"(?i)\s|(usage|try|see|exiting|exit status|aborting)\b|\w+:$|\W+$")
 PYTHON_TRACEBACK = "Traceback (most recent call last):"
 PYTHON_EXCEPTION = re.compile(r"([a-zA-Z_]\w*\.)*[A-Z]\w*[a-z]\w*(: |$)")
 JAVA_CAUSE = "Caused by: "
@@ -61,6 +63,23 @@ def first_error(lines: Sequence[Line], has_ended: bool = False) -> int | None:
         if rank and (not best or rank < best[0]):
             best = (rank, index)
     return _root_cause(texts, best[1]) if best else None
+
+
+def exit_message(lines: Sequence[Line], stderr_times: Collection[str]) -> int | None:
+    """The index of the line that tells why a program quit. Many a message has no word that marks it as an error."""
+    error = first_error(lines, has_ended=True)
+    if error is not None and (lines[error][0] in stderr_times or not _is_vague(lines[error][1])):
+        return error
+    recent = range(_last_moments(lines) if lines else 0, len(lines))
+    plain = [index for index in recent if not NOISE.search(lines[index][1]) and not AFTERWORD.match(lines[index][1])]
+    on_stderr = [index for index in recent if lines[index][0] in stderr_times]
+    candidates = (sorted({*plain} & {*on_stderr}), [] if error is None else [error], plain, on_stderr)
+    return next((found[-1] for found in candidates if found), None)
+
+
+def _is_vague(text: str) -> bool:
+    """Whether only an everyday word marks the line as an error, as in "0 failed"."""
+    return [pattern for pattern in ERRORS if pattern.search(text)] == [ERRORS[-1]]
 
 
 def _last_moments(lines: Sequence[Line]) -> int:

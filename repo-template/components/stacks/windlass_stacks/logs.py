@@ -40,16 +40,22 @@ def shown(service: Service, text: str) -> str:
     return log_plan.without_credentials(service.mask(log_plan.CONTROL.sub("", text)))
 
 
-def read(service: Service, task: Json, tail: int = SEARCHED_LINES) -> Log:
+def _lines(task: Json, tail: int, stdout: bool = True) -> list[Line]:
     found: list[Line] = []
     if verdicts.container_id(task):
         with suppress(StepError, OSError, http.client.HTTPException):
-            found.extend(docker.log_lines(task, tail))
-    found.sort(key=lambda line: line[0])
+            found.extend(docker.log_lines(task, tail, stdout=stdout))
+    return sorted(found, key=lambda line: line[0])
+
+
+def read(service: Service, task: Json, tail: int = SEARCHED_LINES) -> Log:
+    found = _lines(task, tail)
     # Docker's own errors have no time.
     masked = ((time, shown(service, text)[:LONGEST_LINE]) for time, text in found if TIME.fullmatch(time) and text.strip())
     # Each probe makes a broken application repeat itself.
     lines = [next(equal) for _, equal in groupby(masked, key=lambda line: line[1])]
+    if lines and verdicts.has_quit(task):
+        return Log(lines, log_plan.exit_message(lines, {time for time, _ in _lines(task, tail, stdout=False)}))
     return Log(lines, log_plan.first_error(lines, verdicts.has_ended(task)))
 
 

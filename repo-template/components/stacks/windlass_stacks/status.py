@@ -1,5 +1,8 @@
 """A stack's version and health on this node, for its gate and for the health checks between rolls."""
 
+import time
+from dataclasses import replace
+
 from . import crash_plan, crashes, docker, health, instances, jobs, logs, records, services, verdicts
 from .crash_plan import Kind
 from .definitions import Service, Stack, node, version_of
@@ -33,10 +36,10 @@ def judge(stack: Stack, only_local: bool, is_changing: bool) -> tuple[int, str]:
             if problem := (None if only_local else _crashes(service)) or _problem(service):
                 name = f"the job {service.name}" if service.kind == "scheduled" else service.name
                 detail = problem.detail and service.mask(f"{service.name} {problem.detail}")
-                problems.append(Problem(f"{name} {problem.summary}", detail))
+                problems.append(replace(problem, summary=f"{name} {problem.summary}", detail=detail))
     except DockerError as error:
         problems = [Problem("Docker cannot be queried", str(error))]
-    return int(bool(problems)), verdicts.status_line(version, problems)
+    return verdicts.exit_status(problems), verdicts.status_line(version, problems)
 
 
 def _is_updating(service: Service) -> bool:
@@ -60,9 +63,12 @@ def _crashes(service: Service) -> Problem | None:
     detail = ""
     if found[-1].kind is Kind.MEMORY:
         detail = verdicts.describe_memory(service.compose["limits"])
-    elif task := docker.inspect(f"/tasks/{found[-1].task}"):
-        detail = verdicts.quoting(verdicts.describe(task), logs.read(service, task, SEARCHED_LINES).first_error)
-    return Problem(crash_plan.describe(found), detail)
+    else:
+        # Swarm learns of the last crash a moment later.
+        tasks = (docker.inspect(f"/tasks/{crash.task}") for crash in reversed(found[-2:]))
+        if task := next((task for task in tasks if task and verdicts.has_ended(task)), None):
+            detail = verdicts.quoting(verdicts.describe(task), logs.read(service, task, SEARCHED_LINES).first_error)
+    return Problem(crash_plan.describe(found), detail, is_lasting=crash_plan.is_lasting(found, time.time()))
 
 
 def _problem(service: Service) -> Problem | None:
@@ -87,4 +93,10 @@ def _shortfall(service: Service, existing: Json) -> Problem | None:
     if count >= wanted:
         return None
     summary = f"runs {count} of {wanted} replicas" if count else "is not running"
-    return Problem(summary, verdicts.describe_shortfall(tasks, count, wanted), verdicts.node_of_shortfall(tasks))
+    detail = verdicts.describe_shortfall(tasks, count, wanted)
+    node_id = verdicts.node_of_shortfall(tasks)
+    # The log of another node may never arrive, and that node reports it itself.
+    if node_id and services.ready_nodes().get(node_id) == node()["name"]:
+        last = next(filter(verdicts.has_ended, reversed(tasks)))
+        detail = verdicts.quoting(detail, logs.read(service, last, SEARCHED_LINES).first_error)
+    return Problem(summary, detail, node_id)

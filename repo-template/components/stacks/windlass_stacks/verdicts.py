@@ -11,6 +11,8 @@ from .spec import MOVING, PAUSED, STACK, data_marker, is_stopped
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
 # The exit status after SIGKILL. Docker does not always notice that the kernel sent it for lack of memory.
 KILLED = 137
+# What the kernel reports for a program of another processor.
+WRONG_FORMAT = "exec format error"
 # Seconds for which a container that nothing can probe must stay up.
 SETTLE = 3
 # After so many crashes an update has failed. A new service may crash until the deadline, while what it needs starts.
@@ -108,6 +110,11 @@ def _has_exited(task: Json) -> bool:
     return bool(state == "complete" or (state == "failed" and "non-zero exit" in error and "unhealthy" not in error))
 
 
+def has_quit(task: Json) -> bool:
+    """Whether the program ended by itself, so that its last message may tell why."""
+    return _has_exited(task) and task["Status"].get("ContainerStatus", {}).get("ExitCode") != KILLED
+
+
 def describe_memory(limits: Json) -> str:
     limit = f"its limit is {limits['memory'] / 2**20:.0f} MiB" if limits.get("memory") else "it has no limit, so the node ran out"
     return f"had a process killed for lack of memory ({limit})"
@@ -139,6 +146,12 @@ class Problem:
     summary: str
     detail: str = ""
     node_id: str = ""
+    # It has repeated itself so often that its alert need not wait.
+    is_lasting: bool = False
+
+
+def exit_status(problems: list[Problem]) -> int:
+    return max((2 if problem.is_lasting else 1 for problem in problems), default=0)
 
 
 def status_line(version: str, problems: list[Problem]) -> str:

@@ -64,6 +64,9 @@ cat >>stacks/cms/compose.yaml <<'END'
   mailer:
     <<: *app
     command: sh -c 'until [ -e media/break ]; do sleep 1; done; sleep 5; exec python -c "import smtp"'
+  licence:
+    <<: *app
+    command: sh -c 'until [ -e media/expire ]; do sleep 1; done; echo "$$SECRET_KEY has expired" >&2; echo bye; exit 3'
   thumbnails:
     <<: *app
     mem_limit: 20m
@@ -78,6 +81,19 @@ END
 push
 names 'cms: web switched to 1' 'Rolled out'
 is 1 on vps1 'windlass-stacks status cms'
+
+step "a service that exits at once soon raises an alert, with its message"
+on vps1 'touch /var/lib/docker/volumes/cms_switches/_data/expire'
+began=$SECONDS
+eventually reports 'cms is unhealthy on vps1: licence' windlass status
+echo "in the status after $((SECONDS - began)) s"
+eventually reports 'windlass run stacks logs cms' windlass status
+echo "an alert after $((SECONDS - began)) s: $said"
+names 'licence crashed' "status 3: \${cms_key} has expired"
+fails windlass run stacks restart cms licence
+names "status 3: \${cms_key} has expired"
+on vps1 'rm /var/lib/docker/volumes/cms_switches/_data/expire'
+windlass run stacks restart cms licence
 
 step "a crash loop, a killed child process and a failed job are reported steadily"
 switch=/var/lib/docker/volumes/cms_switches/_data/break

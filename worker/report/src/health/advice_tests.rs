@@ -318,6 +318,28 @@ pub(super) fn application(name: &str, on: &str, exit: i32, line: &str) -> WatchR
 }
 
 #[test]
+fn only_a_lasting_fault_of_an_application_opens_its_alert_without_a_delay() {
+    for (exit, line, opens) in [
+        (2, "1: cause: mail crashed 5 times", true),
+        (1, "1: cause: mail crashed 3 times", false),
+        (2, "1: syntax error", false),
+    ] {
+        let mut facts = facts(Vec::new());
+        facts.watches = vec![
+            application("jobs", "vps1", exit, line),
+            application("jobs", "vps3", 0, "1"),
+        ];
+        let (report, mut tracker) = (HealthReport::of(&facts), AlertTracker::default());
+        for second in [0, 5, 10] {
+            let now = jiff::Timestamp::from_second(second).unwrap();
+            tracker.advance(&report, now, SignedDuration::from_mins(1));
+        }
+        let is_open = tracker.alerts.values().any(|alert| alert.is_open);
+        assert_eq!(is_open, opens, "{line}");
+    }
+}
+
+#[test]
 fn an_application_s_alert_names_the_cause_and_is_news_only_with_another() {
     let of = |on: &str, line: &str| {
         let mut facts = facts(Vec::new());

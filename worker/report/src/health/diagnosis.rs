@@ -349,7 +349,9 @@ impl<'a> Group<'a> {
             matches!(fault, Service(standing) if standing.is_down()
                 && facts.any_reply(standing, |reply| reply.said.is_err()))
         });
+        let is_lasting = |fault| matches!(fault, Watch(reading) if reading.is_lasting);
         match root {
+            Watch(_) if self.faults().any(is_lasting) => AlertDelay::None,
             Service(standing) if facts.is_converging(standing) => AlertDelay::Converging,
             Service(_) | Vitals(_) => AlertDelay::Short,
             Zone(zone) if zone.not_answering().is_empty() => AlertDelay::Short,

@@ -13,6 +13,8 @@ use crate::report::applications::{self, ApplicationState};
 
 const LONGEST_VALUE: usize = 40;
 const LONGEST_REMARK: usize = 300;
+/// The exit status with which an application's check reports a lasting fault.
+const LASTING: i32 = 2;
 
 #[derive(Debug, Clone)]
 pub struct WatchReading {
@@ -28,6 +30,8 @@ pub struct WatchReading {
     pub application: Option<(String, ApplicationState)>,
     /// Why the application is unhealthy, in words that notifications may quote.
     pub(super) cause: Option<String>,
+    /// The node has seen the fault repeat itself, as in a crash loop.
+    pub(super) is_lasting: bool,
     pub(super) state: HealthState,
     /// A command's output, which no notification quotes.
     pub(super) seen: String,
@@ -63,6 +67,7 @@ impl WatchReading {
             options,
             application: application.map(|name| (name, ApplicationState::UNKNOWN)),
             cause: None,
+            is_lasting: false,
             state: HealthState::Unknown,
             seen: String::new(),
             value: String::new(),
@@ -105,6 +110,7 @@ impl WatchReading {
         if let Some((_, state)) = &mut reading.application {
             *state = ApplicationState::of_probe(exit, output);
             reading.cause = applications::cause(output);
+            reading.is_lasting = exit == Some(LASTING) && reading.cause.is_some();
         }
         if reading.options.value.is_some() {
             let ValueOutput { value, remark } = ValueOutput::parse(line)?;

@@ -44,7 +44,7 @@ use crate::roll::{Probes, observe};
 const INTERVAL: Duration = Duration::from_secs(60);
 /// A routine check is to end so long before the membership check that it replaces is due.
 const LEAD: Duration = Duration::from_secs(2);
-/// While an alert is urgent, or may be about to open.
+/// While an alert is urgent, may be about to open, or somebody asks for the status.
 const INCIDENT_INTERVAL: Duration = Duration::from_secs(15);
 /// Until a result that may be chance is checked again.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -71,6 +71,8 @@ pub(super) struct HealthMonitor {
     checked_after: Option<i64>,
     /// The last request for a check, by a deployment or its follower.
     checked_for: Timestamp,
+    /// The end of the last check.
+    checked_at: Timestamp,
 }
 
 /// What a commit says about the nodes, with connections that stay between checks.
@@ -103,6 +105,9 @@ impl PeriodicTask for HealthMonitor {
         }
         let is_news = self.checked_after != self.history.stored_last
             || self.checked_for != progress.check_from;
+        // Whoever runs `status` suspects a fault, and should not wait a minute to see it.
+        let age = Duration::try_from(progress.asked.duration_since(self.checked_at));
+        let is_awaited = progress.asked <= now && age.is_ok_and(|age| age >= INCIDENT_INTERVAL);
         if self.is_busy() {
             self.health.tracker.interrupt(now);
             if Instant::now() >= self.sites_due {
@@ -111,7 +116,7 @@ impl PeriodicTask for HealthMonitor {
                 self.sites_due =
                     Instant::now() + RECHECK_INTERVAL.max(began.elapsed() * REST_FACTOR);
             }
-        } else if is_news || Instant::now() >= self.due {
+        } else if is_news || is_awaited || Instant::now() >= self.due {
             self.define().await?;
             self.checked_after = self.history.stored_last;
             self.checked_for = progress.check_from;
@@ -125,6 +130,7 @@ impl PeriodicTask for HealthMonitor {
             if self.health.tracker.only_awaits_members() {
                 delay = delay.max(began.elapsed() * REST_FACTOR);
             }
+            self.checked_at = Timestamp::now();
             self.due = Instant::now() + delay.min(self.interval);
             // Rendering is not to slow down a push that follows a roll.
             if !is_news {
@@ -157,6 +163,7 @@ impl HealthMonitor {
             sites_due: Instant::now(),
             checked_after: None,
             checked_for: Timestamp::UNIX_EPOCH,
+            checked_at: Timestamp::UNIX_EPOCH,
         }
     }
 

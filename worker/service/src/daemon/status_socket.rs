@@ -160,6 +160,7 @@ async fn answer(mut stream: UnixStream, api: Arc<Api>, deployers: Deployers) -> 
         };
         return Box::pin(follower.serve(commit, layout)).await;
     }
+    deployer.change_progress(|progress| progress.asked = Timestamp::now());
     let status = ShortStatus::of(&ClusterOverview::read(&api, &cluster).await?, &layout);
     Ok(stream.write_all(&serde_json::to_vec(&status)?).await?)
 }

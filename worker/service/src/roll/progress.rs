@@ -34,6 +34,8 @@ pub(crate) struct DeployProgress {
     pub(crate) turns: BTreeMap<NodeName, TurnActivity>,
     /// A health check that began earlier is out of date.
     pub(crate) check_from: Timestamp,
+    /// When `windlass status` last queried this worker.
+    pub(crate) asked: Timestamp,
     /// The last report that the following fields take into account; 0 without reports.
     pub(crate) seen: Option<i64>,
     /// The start of the first roll after which not everything has served yet.
