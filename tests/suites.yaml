@@ -1126,6 +1126,24 @@ suites:
       - tests/tests/applications/data
       - worker/report/src/report/failure.rs
 
+  - name: applications-pulls
+    image: stack
+    tests:
+      - "windlass-tests::e2e applications::data::only_a_lasting_fault_of_an_image_fails_its_roll"
+    inputs:
+      - repo-template/components/stacks/
+      - repo-template/components/swarm/
+      - tests/tests/applications/data
+
+  - name: applications-resync
+    image: stack
+    tests:
+      - "windlass-tests::e2e applications::data::a_resync_keeps_files_and_volumes"
+    inputs:
+      - repo-template/components/gluster/
+      - repo-template/components/swarm/
+      - tests/tests/applications/data
+
   - name: applications-handover
     image: stack
     needs: [python]

@@ -97,6 +97,8 @@ files:
   - path: /usr/local/sbin/windlass-registry-gc
     source: windlass-registry-gc
     mode: "0755"
+  - { path: /usr/local/lib/windlass/windlass_registry/__init__.py, source: windlass_registry/__init__.py }
+  - { path: /usr/local/lib/windlass/windlass_registry/image_name.py, source: windlass_registry/image_name.py }
   # Replaces Debian's unit, which would listen on all addresses.
   - path: /etc/systemd/system/docker-registry.service
     template: docker-registry.service.tera

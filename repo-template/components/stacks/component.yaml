@@ -11,6 +11,7 @@ vars:
   drain: 30s
   notice: 5s
   keep: 2
+  image_wait: 2h
   builders: []
   build_memory: 0
   build_cache: 2G
@@ -31,19 +32,24 @@ var_types:
     unit: s
     max: 1m
   keep: { description: How many earlier releases of each stack keep their images on the nodes., type: integer, min: 1, max: 20 }
+  image_wait:
+    description: How long a roll waits for an image that is missing, forbidden or too large. A registry's outage has no limit.
+    type: duration
+    unit: s
+    max: 30d
   builders:
     description: The nodes that build images, in order of preference. Otherwise the first of a service's nodes builds.
     list: { type: text, example: vps3 }
   build_memory: { description: 'The memory for the steps of a build; with 0, three quarters of what is available.', type: size, unit: B }
   build_cache: { description: Docker's build cache is trimmed to this size after each build., type: size, unit: B }
-  build_reserve: { description: The disk space that builds and copies of their images leave free., type: size, unit: B }
+  build_reserve: { description: The disk space that pulls, builds and copies of images leave free., type: size, unit: B }
 
 secrets: [stacks.*, registries.password, offers.registries.secret]
 
 offers:
   supported_engines: [{ engine: mariadb }, { engine: postgresql }]
   ports:
-    # Nodes copy built images from each other, and ask how much memory is available.
+    # Nodes copy built images from each other, ask each other to pull, and ask how much memory is available.
     - { when: nodes | length > 1, port: 2378 }
     - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
       when: node.name in service.value.nodes
@@ -128,12 +134,14 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/drain_plan.py, source: windlass_stacks/drain_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/errors.py, source: windlass_stacks/errors.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/events.py, source: windlass_stacks/events.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/extra_images.py, source: windlass_stacks/extra_images.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/guard.py, source: windlass_stacks/guard.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/handover.py, source: windlass_stacks/handover.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/handover_plan.py, source: windlass_stacks/handover_plan.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/health.py, source: windlass_stacks/health.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/helpers.py, source: windlass_stacks/helpers.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/image_facts.py, source: windlass_stacks/image_facts.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/image_name.py, source: windlass_stacks/image_name.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/images.py, source: windlass_stacks/images.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/instances.py, source: windlass_stacks/instances.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/jobs.py, source: windlass_stacks/jobs.py }
@@ -156,6 +164,8 @@ files:
   - { path: /usr/local/lib/windlass/windlass_stacks/prefetch.py, source: windlass_stacks/prefetch.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/processes.py, source: windlass_stacks/processes.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/progress.py, source: windlass_stacks/progress.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/pull_plan.py, source: windlass_stacks/pull_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks/pulls.py, source: windlass_stacks/pulls.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/queries.py, source: windlass_stacks/queries.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/records.py, source: windlass_stacks/records.py }
   - { path: /usr/local/lib/windlass/windlass_stacks/references.py, source: windlass_stacks/references.py }

@@ -52,6 +52,18 @@ fn data_moves_without_losing_a_write() -> Result<()> {
     run_with_worker("moves", &["vps1", "vps2"])
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn only_a_lasting_fault_of_an_image_fails_its_roll() -> Result<()> {
+    run("pulls", &["vps1", "vps2"])
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_resync_keeps_files_and_volumes() -> Result<()> {
+    run("resync", &["vps1", "vps2", "vps3"])
+}
+
 fn run_with_worker(script: &str, names: &[&str]) -> Result<()> {
     let lab = stack_lab(names)?;
     // nspawn covers /proc/kmsg, which keeps the checks' sandbox from starting.

@@ -3,17 +3,24 @@
 import base64
 import json
 import subprocess
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from . import build_plan, build_sources, docker
+from . import build_plan, build_sources, docker, extra_images, pull_plan, pulls
 from .build_limits import Limits
 from .build_work import IN_MEMORY, ON_DISK, CommandError, Report, install, require_disk, run, workspace
 from .definitions import node
 from .docker import Json
 from .errors import StepError
+from .image_name import HUB
+from .pull_plan import Cause
+from .pulls import PullError
 
-HUB = {"docker.io", "index.docker.io", "registry-1.docker.io"}
+
+class _NeedsBase(Exception):
+    def __init__(self, image: str) -> None:
+        self.image = image
 
 
 def build(recipe: Json, report: Report) -> None:
@@ -28,7 +35,12 @@ def build(recipe: Json, report: Report) -> None:
         secrets = _write_credentials(recipe, private)
         try:
             context, dockerfile = build_sources.provide(recipe, work, secrets, report)
-            _run([*build_plan.options(recipe, str(secrets)), f"--file={dockerfile}", str(context)], environment, report)
+            arguments = [*build_plan.options(recipe, str(secrets)), f"--file={dockerfile}", str(context)]
+            _run_with_bases(recipe, arguments, environment, report)
+        except PullError as error:
+            if error.failure.cause in pull_plan.FAILS_BUILD:
+                raise
+            raise pulls.verdict(error.failure, "the base image") from error
         finally:
             _trim_cache()
 
@@ -48,13 +60,50 @@ def _write_credentials(recipe: Json, private: Path) -> Path:
     return secrets
 
 
-def _run(arguments: list[str], environment: dict[str, str], report: Report) -> None:
+def _run_with_bases(recipe: Json, arguments: list[str], environment: dict[str, str], report: Report) -> None:
+    """BuildKit asks the registry in every build, unless Docker has pulled the base image.
+
+    Only BuildKit knows which images a Dockerfile needs, so the build starts again after it has named a missing one.
+    """
+    bases: set[str] = set()
+
+    def note_base(image: str) -> None:
+        if image not in bases:
+            bases.add(image)
+            if recipe["pull"] or not pulls.is_present(image):
+                raise _NeedsBase(image)
+
+    while True:
+        try:
+            _run(arguments, environment, report, note_base)
+            break
+        except _NeedsBase as needed:
+            _pull_base(pulls.of(needed.image, logins=recipe["logins"]), report)
+    for image in bases:
+        extra_images.keep_for(image, recipe["image"])
+
+
+def _pull_base(pull: pulls.Pull, report: Report) -> None:
+    try:
+        if pulls.is_present(pull.image):
+            pulls.run(pull, report)
+        else:
+            extra_images.provide(pull, report)
+    except PullError as error:
+        # The Dockerfile may choose another processor with `--platform`.
+        if error.failure.cause is not Cause.PLATFORM:
+            raise
+
+
+def _run(arguments: list[str], environment: dict[str, str], report: Report, note_base: Callable[[str], None]) -> None:
     limits, shown = Limits(), set()
 
     def watch(line: str) -> None:
         if not line:
             limits.enforce()
             report("")
+        elif found := build_plan.LOOKUP.match(line):
+            note_base(found[1])
         elif (found := build_plan.INSTRUCTION.match(line)) and line not in shown:
             shown.add(line)
             report(found[1])
@@ -63,6 +112,8 @@ def _run(arguments: list[str], environment: dict[str, str], report: Report) -> N
         run(["docker", "build", *arguments], watch, environment)
     except CommandError as error:
         cause, _ = build_plan.failed_step(error.output)
+        if image := build_plan.failed_image(error.output):
+            raise pulls.error_of(image, cause) from error
         if cause.endswith(": 137"):
             cause = f"a step was killed, probably because it needs more than {limits}"
         raise StepError(cause, error.output) from error

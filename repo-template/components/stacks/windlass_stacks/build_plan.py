@@ -13,6 +13,9 @@ MIB = 1 << 20
 INSTRUCTION = re.compile(r"#\d+ (\[[^\]]*\d+/\d+\] .+)")
 OUTPUT = re.compile(r"(#\d+) \d+\.\d+ (.*)")
 FAILURE = re.compile(r"(#\d+) ERROR: (.*)")
+# The steps that look up an image: for `FROM`, for `# syntax`, and in Docker 20.10 for `COPY --from` and mounts.
+LOOKUP = re.compile(r"#\d+ (?:\[[^\]]*internal\] load metadata for|resolve image config for|FROM) (?:docker-image://)?(\S+)$")
+DOWNLOAD = re.compile(r"#\d+ (?:\[[^\]]*\] FROM |docker-image://)(\S+)$")
 
 
 @dataclass(frozen=True)
@@ -77,6 +80,13 @@ def options(recipe: Json, secrets_folder: str) -> list[str]:
         *(f"--add-host={entry['host']}:{entry['address']}" for entry in recipe["extra_hosts"]),
         *(f"--secret=id={name},src={secrets_folder}/{name}" for name in recipe["secrets"]),
     ]
+
+
+def failed_image(log: Sequence[str]) -> str | None:
+    """The image that the failed step looked up or downloaded, if it is such a step."""
+    step = next((found[1] for found in map(FAILURE.match, log) if found), None)
+    titles = (LOOKUP.match(line) or DOWNLOAD.match(line) for line in log if step and line.startswith(f"{step} "))
+    return next((found[1] for found in titles if found), None)
 
 
 def failed_step(log: Sequence[str]) -> tuple[str, list[str]]:

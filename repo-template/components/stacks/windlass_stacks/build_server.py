@@ -6,7 +6,7 @@ import time
 from dataclasses import asdict
 from io import BufferedRWPair
 
-from . import build_peers, build_transfer, builds, image_facts, memory
+from . import build_peers, build_transfer, builds, image_facts, memory, prefetch
 from .errors import RetryLater, StepError
 
 # Seconds between two signs of life. When one cannot be sent, the other node has given up, and the work ends.
@@ -37,6 +37,8 @@ def _answer(stream: BufferedRWPair) -> None:
         case {"verb": "examine", "spec": spec}:
             image_facts.recorded(spec)
             build_peers.write(stream, {"result": {}})
+        case {"verb": "pull", "pulls": orders, "is_untried": is_untried}:
+            build_peers.write(stream, {"result": prefetch.answer(orders, is_untried, report)})
         case {"verb": "memory", "service": service}:
             build_peers.write(stream, {"result": asdict(memory.measure(service))})
         case message:

@@ -116,7 +116,7 @@ def _recipe(service: Service) -> Json:
 def _failure(service: Service, name: str, error: StepError) -> StepError:
     """Also keeps the log."""
     now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S}Z"
-    texts = [logs.shown(service, line)[: logs.LONGEST_LINE] for line in error.output]
+    texts = [logs.shown(service, line)[: logs.LONGEST_LINE] for line in error.output or [str(error)]]
     log = logs.Log([(now, text) for text in texts], None)
     logs.keep(service, {"ID": service.compose["image"]}, log, has_failed=True)
     _, printed = build_plan.failed_step(texts)
@@ -125,7 +125,7 @@ def _failure(service: Service, name: str, error: StepError) -> StepError:
     cause = logs.shown(service, str(error))
     return ContainerError(
         f"{service.stack} {version_of(service.compose['image'])} failed to build on {name}",
-        verdicts.quoting(cause if len(cause) <= 250 else f"{cause[:120]} ... {cause[-120:]}", telling),
+        verdicts.quoting(cause if len(cause) <= 250 or not error.output else f"{cause[:120]} ... {cause[-120:]}", telling),
         f"windlass run stacks logs {service.stack} {service.name} -- --failed",
         log.texts(),
     )

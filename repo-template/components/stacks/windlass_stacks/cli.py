@@ -1,10 +1,12 @@
 """The command line, for the component's actions, gates, units and tasks."""
 
 import argparse
+import os
 import signal
 import sys
 import threading
 from contextlib import suppress
+from pathlib import Path
 
 from . import (
     addresses,
@@ -27,7 +29,7 @@ from . import (
 from .build_server import serve as serve_images
 from .definitions import load, load_all
 from .docker import DockerError
-from .errors import StepError
+from .errors import RetryLater, StepError
 from .spec import STACK
 from .status_socket import serve as serve_status
 
@@ -130,6 +132,8 @@ def main(words: list[str]) -> int:
             print(line, file=sys.stderr)
             if words[0] in STEPS:
                 progress.journal(line)
+        if isinstance(error, RetryLater) and (mark := os.environ.get("WINDLASS_WAIT")):
+            Path(mark).touch()
         # To a task, 75 means that another node should try.
         return 1 if words[0] in ("restart", "stop", "move-step", "database-step", "moved", "job") else error.status
     except OSError as error:

@@ -8,6 +8,7 @@ from enum import StrEnum, auto
 from .definitions import Stack
 from .docker import Json
 from .errors import StepError
+from .image_name import ImageName
 from .move_plan import State
 from .refusals import Refusal
 from .spec import DATA, KIND, POSTGRESQL, container_of, environment_of
@@ -46,7 +47,7 @@ def database_of(stack: Stack) -> str:
 def is_server(spec: Json) -> bool:
     """By its specification, because its definition is gone."""
     data = spec["Labels"].get(DATA, "")
-    is_named = "postg" in container_of(spec)["Image"] or data == environment_of(spec).get("PGDATA")
+    is_named = "postg" in ImageName.parse(container_of(spec)["Image"]).path or data == environment_of(spec).get("PGDATA")
     has_folder = bool(data and is_named) or any(map(DATA_FOLDER.match, (data, *written(spec))))
     return has_folder and spec["Labels"].get(KIND) not in ("job", "scheduled")
 

@@ -11,8 +11,11 @@ from urllib.parse import quote
 
 from .docker import Json
 from .errors import StepError
+from .image_name import ImageName
 
 FOLDER = Path("/etc/windlass/stacks")
+# Exists until `windlass rebuild` has finished.
+REBUILDING = Path("/var/lib/windlass-rebuild")
 # In rendered texts `$$` is a dollar sign and `${name}` a secret.
 REFERENCE = re.compile(r"\$\$|\$\{([^}]+)\}")
 # What belongs to the node itself. `windlass check` has the same list.
@@ -228,9 +231,8 @@ def _secrets(stack: str, service: str) -> dict[str, str]:
 
 
 def short_image(image: str) -> str:
-    return image.split("@")[0].rsplit("/", 1)[-1]
+    return ImageName.parse(image).short
 
 
 def version_of(image: str) -> str:
-    _, _, tag = short_image(image).partition(":")
-    return tag or (image.rpartition(":")[2][:12] if "@" in image else "latest")
+    return ImageName.parse(image).version

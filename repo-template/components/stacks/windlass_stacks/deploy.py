@@ -58,7 +58,7 @@ def prepare(stacks: list[Stack]) -> None:
     rekeyed = roll_plan.with_new_passwords(due)
     early = [update for stack, update in due if roll_plan.may_change_early(stack, update, rekeyed)]
     if not is_rollback():
-        updates.pull_elsewhere(early)
+        updates.pull_elsewhere(early, [update for _, update in due])
     ready = services.ready_nodes().values()
     for update in early:
         with _lenient_in_rollback():
@@ -165,7 +165,6 @@ def _apply(steps: Iterable[Step], stacks: list[Stack], planned: list[Update]) ->
             case Chore.REOPEN_PORTS:
                 drain.reopen()
             case Chore.RETAIN_IMAGES:
-                prefetch.finish()
                 images.retain(stacks, is_rollback())
             case Chore.REMOVE_STRAYS:
                 _remove_strays(stacks)

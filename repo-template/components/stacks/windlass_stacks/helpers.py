@@ -1,10 +1,11 @@
-"""Short-lived Swarm services, which are the only way to act on a node before its turn."""
+"""Short-lived Swarm services, which act on a node before its turn."""
 
 from datetime import UTC, datetime, timedelta
 
 from . import docker, jobs, records, services, verdicts
 from .docker import Json
 from .errors import RetryLater
+from .image_name import ImageName
 from .spec import on_node
 
 LABEL = "windlass.helper"
@@ -38,7 +39,7 @@ def provide(node_name: str, image: str, folders: list[str]) -> None:
         mounts.insert(0, {"Type": "bind", "Source": "/", "Target": "/host"})
     task = run(node_name, {"Image": image, "Command": [NO_PROGRAM], "User": "0:0", "Mounts": mounts})
     if NO_PROGRAM not in task["Status"].get("Err", ""):
-        wanted = ", ".join([image.partition("@")[0], *folders])
+        wanted = ", ".join([ImageName.parse(image).tagged, *folders])
         raise RetryLater(f"{wanted} cannot be provided on {node_name}: the task {verdicts.describe(task)}")
 
 

@@ -5,9 +5,10 @@ import posixpath
 import tarfile
 from dataclasses import asdict, dataclass, field
 
-from . import build_peers, docker, images, records, volume_plan
+from . import build_peers, docker, images, prefetch, records, volume_plan
 from .docker import DockerError, Json
 from .helpers import NO_PROGRAM
+from .image_name import ImageName
 from .spec import STACK, container_of
 
 RECORD = "facts"
@@ -25,7 +26,7 @@ class Facts:
 
 def _key(spec: Json) -> str:
     container = container_of(spec)
-    return f"{container['Image'].rpartition('@')[2]} {container.get('User', '')}"
+    return f"{ImageName.parse(container['Image']).digest or container['Image']} {container.get('User', '')}"
 
 
 def recorded(spec: Json) -> Facts | None:
@@ -33,8 +34,9 @@ def recorded(spec: Json) -> Facts | None:
     if text := records.get(RECORD, _key(spec)):
         return Facts(**json.loads(text))
     container = container_of(spec)
-    is_pinned = "@" in container["Image"] or images.is_built(container["Image"])
-    image = docker.inspect(f"/images/{images.without_tag(container['Image'])}/json") if is_pinned else None
+    name = ImageName.parse(container["Image"])
+    is_pinned = name.digest or images.is_built(container["Image"])
+    image = docker.inspect(f"/images/{name.stored}/json") if is_pinned else None
     if not image:
         return None
     config = image.get("Config") or {}
@@ -52,10 +54,11 @@ def fetch(spec: Json, node_name: str) -> None:
     """For a service of that other node. Docker cannot inspect an image in a registry or on another node."""
     if recorded(spec):
         return
-    if images.is_built(container_of(spec)["Image"]):
+    image = container_of(spec)["Image"]
+    if images.is_built(image) or prefetch.try_on(node_name, [image]):
         build_peers.ask(node_name, {"verb": "examine", "spec": spec}, lambda _text: None)
     else:
-        with images.borrowed(container_of(spec)["Image"], node_name):
+        with images.borrowed(image, node_name):
             recorded(spec)
 
 

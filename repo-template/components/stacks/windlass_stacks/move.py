@@ -5,14 +5,13 @@ import os
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import redirect_stdout, suppress
 from dataclasses import replace
 
 from . import (
     consent,
     docker,
     guard,
-    helpers,
     jobs,
     lock,
     manual,
@@ -21,6 +20,7 @@ from . import (
     move_guard,
     move_plan,
     move_steps_plan,
+    prefetch,
     services,
     spec,
     update_plan,
@@ -141,8 +141,8 @@ def _measure(verb: Verb, move: Move) -> None:
     if verb is Verb.RECEIVE and sizes and move.target.node:
         # The roll would pull them while the services are stopped.
         for image in {spec.container_of(existing["Spec"])["Image"] for existing in _running([move])}:
-            with suppress(StepError):
-                helpers.provide(move.target.node, image, [])
+            with suppress(StepError), redirect_stdout(sys.stderr):
+                prefetch.try_on(move.target.node, [image])
 
 
 def _freeze(moves: list[Move]) -> None:

@@ -1,42 +1,93 @@
-"""Lets all nodes download a new image at once. Nothing waits for it: each node pulls what it still lacks in its turn."""
+"""Has other nodes pull images before their turns. Each does so itself, because Swarm would not watch its disk."""
 
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import asdict
+from functools import partial
 
-from . import docker, helpers, images, jobs, records, services
-from .definitions import Stack, node
-from .docker import DockerError
-from .spec import container_of, on_node
-
-LABEL = "windlass.prefetch"
+from . import build_peers, extra_images, helpers, images, progress, pull_plan, pulls
+from .build_work import Report
+from .definitions import Stack, short_image
+from .docker import Json
+from .errors import RetryLater, StepError
+from .pull_plan import Cause, Failure
+from .pulls import Pull, PullError
 
 
 def start(stacks: list[Stack], node_names: list[str]) -> None:
+    """Lets the nodes with ample room download the new images while this node does. `deliver` finds what went wrong."""
+
+    def download(name: str, wanted: list[str]) -> None:
+        with suppress(StepError):
+            _ask(name, wanted, lambda _text: None, is_untried=True)
+
     new = [service for stack in stacks for service in stack.services if not images.was_deployed(service, releases=None)]
-    wanted = {(name, service.compose["image"]) for service in new for name in service.nodes if name in node_names}
-    for node_name, image in sorted(wanted):
-        if not images.is_built(image):
-            with suppress(DockerError):
-                _start(node_name, image)
+    for name in node_names:
+        wanted = sorted({service.compose["image"] for service in new if name in service.nodes})
+        threading.Thread(target=download, args=(name, wanted), daemon=True).start()
 
 
-def _start(node_name: str, image: str) -> None:
-    # Docker pulls the image before it refuses this mount, so no container is made.
-    mount = {"Type": "bind", "Source": "/nonexistent/windlass-only-pulls", "Target": "/never"}
-    template = {
-        "ContainerSpec": {"Image": image, "Command": [helpers.NO_PROGRAM], "Mounts": [mount]},
-        "RestartPolicy": {"Condition": "none"},
-        "Placement": {"Constraints": on_node(node_name)},
-    }
-    name = f"windlass-pull-{records.digest([node_name, image])}"
-    spec = {"Name": name, "Labels": {helpers.LABEL: node_name, LABEL: node_name}, "TaskTemplate": template}
-    existing = services.deployed(name)
-    # In a new cluster every node prepares, and an update would cancel the download.
-    if not existing or not jobs.is_running(existing):
-        services.apply(spec | {"Mode": {"Replicated": {"Replicas": 1}}}, existing)
+def deliver(now: list[tuple[str, str]], later: list[tuple[str, str]]) -> None:
+    """Takes pairs of a node and an image. What a node needs only `later`, it may still pull in its turn."""
+
+    def to_node(name: str) -> None:
+        needed = sorted({image for other, image in now if other == name})
+        has_pulled = _pull_on(name, needed, set(Cause))
+        for image in needed:
+            if images.is_built(image) or not has_pulled:
+                progress.step(f"pulling {short_image(image)} on {name}")
+                helpers.provide(name, image, [])
+        try_on(name, sorted({image for other, image in later if other == name} - {*needed}))
+
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(to_node, sorted({name for name, _ in (*now, *later)})))
 
 
-def finish() -> None:
-    """After this node has pinned its images. Also removes those of a release that failed before its turn."""
-    for helper in docker.find("services", label=f"{LABEL}={node()['name']}"):
-        docker.remove_unused(f"/services/{helper['ID']}")
-        images.remove_unpinned(container_of(helper["Spec"])["Image"])
+def try_on(name: str, wanted: list[str]) -> bool:
+    """Returns whether the node has the images now. Raises only if they would fail in its turn too."""
+    return _pull_on(name, wanted, pull_plan.OUTLASTS_TURN)
+
+
+def _pull_on(name: str, wanted: list[str], raised: set[Cause]) -> bool:
+    try:
+        return _ask(name, wanted, partial(progress.follow, suffix=f" on {name}"))
+    except PullError as error:
+        if error.failure.cause in raised:
+            raise pulls.verdict(error.failure, "the image") from error
+        return False
+
+
+def _ask(name: str, wanted: list[str], report: Report, is_untried: bool = False) -> bool:
+    """Returns False if the node takes no such request: it is new, or has an older copy of the component."""
+    orders = [asdict(pulls.of(image)) for image in wanted if not images.is_built(image)]
+    if not orders:
+        return True
+    has_begun = False
+
+    def relay(text: str) -> None:
+        nonlocal has_begun
+        has_begun = True
+        report(text)
+
+    try:
+        # An older copy reads `images` with any verb.
+        result = build_peers.ask(name, {"verb": "pull", "pulls": orders, "is_untried": is_untried, "images": []}, relay)
+    except RetryLater:
+        if has_begun:
+            raise
+        return False
+    if failure := result.get("failure"):
+        raise PullError(Failure(**failure | {"cause": Cause(failure["cause"])}))
+    return "failure" in result
+
+
+def answer(orders: list[Json], is_untried: bool, report: Report) -> Json:
+    """The other side of `_ask`."""
+    try:
+        for pull in (Pull(**order) for order in orders):
+            if not is_untried or pulls.free_space() >= pull_plan.AMPLE * pull.reserve:
+                extra_images.provide(pull, report)
+    except PullError as error:
+        return {"failure": asdict(error.failure)}
+    return {"failure": None}

@@ -27,6 +27,13 @@ def heartbeat() -> None:
         _report(_reported[0][1])
 
 
+def follow(text: str, suffix: str = "") -> None:
+    """Takes a step to show, or an empty text as a sign of life."""
+    if text:
+        step(text + suffix)
+    heartbeat()
+
+
 def _report(text: str) -> None:
     _reported[:] = [(time.monotonic(), text)]
     with suppress(OSError), open(os.environ.get("WINDLASS_PROGRESS", os.devnull), "a") as file:

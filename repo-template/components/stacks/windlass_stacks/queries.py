@@ -10,6 +10,7 @@ from . import docker, images, instances, jobs, logs, services, verdicts
 from .definitions import Service, Stack, load, node, stack_names
 from .docker import DockerError, Json
 from .errors import RetryLater, StepError
+from .image_name import ImageName
 from .spec import SERVICE, STACK
 
 
@@ -89,8 +90,8 @@ def digests(stack: Stack) -> None:
         if images.is_built(service.compose["image"]):
             print(f"{name}\n  built: {existing['Spec']['TaskTemplate']['ContainerSpec']['Image']}")
             continue
-        tag = service.compose["image"].partition("@")[0]
-        digest = existing["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"].partition("@")[2]
+        tag = ImageName.parse(service.compose["image"]).tagged
+        digest = ImageName.parse(existing["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"]).digest
         print(f"{name}\n  deployed: {tag}@{digest}")
         try:
             newest = images.registry_digest(tag)

@@ -4,10 +4,11 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from . import crashes, docker, events, handover_plan, images, logs, progress, records, standby, update_plan, verdicts
+from . import crashes, docker, events, handover_plan, logs, progress, pulls, records, standby, update_plan, verdicts
 from .definitions import Service, node, short_image
 from .docker import DockerError, Json
 from .errors import ContainerError, StepError
+from .image_name import ImageName
 from .patience import Patience
 from .spec import MILLISECOND, NODE, SECOND, container_of
 from .update_plan import Change
@@ -38,7 +39,7 @@ def containers(existing: Json) -> list[Json]:
 
 def apply(spec: Json, existing: Json | None) -> None:
     """Replaces all its tasks. The counter `ForceUpdate` tells the new ones from the old."""
-    login = images.login_for(spec["TaskTemplate"]["ContainerSpec"]["Image"])
+    login = pulls.login_for(spec["TaskTemplate"]["ContainerSpec"]["Image"])
     if not existing:
         docker.call("POST", "/services/create", body=spec, login=login)
         return
@@ -126,6 +127,8 @@ def failure(service: Service, task: Json | None, reason: str) -> StepError:
     if is_out_of_memory:
         memory = verdicts.describe_memory(service.compose["limits"])
         reason = memory if verdicts.has_ended(task) else f"{memory}, and {reason}"
+    elif verdicts.WRONG_FORMAT in log.first_error:
+        reason += " (use an image for this node's processor, or begin the script with `#!`)"
     cause = f"{service.name} ({short_image(service.compose['image'])}) {logs.shown(service, reason)}"
     return ContainerError(
         verdicts.headline(service, task, is_out_of_memory, ready_nodes().get(task.get("NodeID", ""), "")),
@@ -137,7 +140,7 @@ def failure(service: Service, task: Json | None, reason: str) -> StepError:
 
 def start_time(service: Service, existing: Json) -> float:
     """Seconds for one container: the deadline, and what Docker may take before it first counts a health check."""
-    image = docker.inspect(f"/images/{images.without_tag(container_of(existing['Spec'])['Image'])}/json") or {}
+    image = docker.inspect(f"/images/{ImageName.parse(container_of(existing['Spec'])['Image']).stored}/json") or {}
     own, inherited = service.compose.get("healthcheck", {}), (image.get("Config") or {}).get("Healthcheck") or {}
     keys = {"interval": "Interval", "start_period": "StartPeriod"}
     first_check = sum(own.get(name, 0) * MILLISECOND or inherited.get(key, 0) for name, key in keys.items())

@@ -8,8 +8,9 @@ import re
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
-from .definitions import ENGINE_FOLDERS, SYSTEM_PATH, short_image
+from .definitions import ENGINE_FOLDERS, SYSTEM_PATH
 from .docker import Json
+from .image_name import ImageName
 from .spec import DATA, KIND, NODE, SERVICE, STACK, command_of, container_of, environment_of, is_stopped
 
 DEFAULT_DATA = {"postgres": "/var/lib/postgresql/data", "mariadb": "/var/lib/mysql", "mysql": "/var/lib/mysql"}
@@ -96,7 +97,7 @@ def known_data(spec: Json, successor: Json, engine: str) -> str:
     def settings(side: Json) -> tuple[object, ...]:
         container = container_of(side)
         files = [file[f"{kind}Name"] for kind in ("Config", "Secret") for file in container.get(f"{kind}s", [])]
-        repository = container["Image"].partition("@")[0].rsplit(":", 1)[0]
+        repository = ImageName.parse(container["Image"]).repository
         return repository, command_of(side), files, [text for text in environment_of(side).values() if text.startswith(folder)]
 
     if DATA in spec["Labels"] or not folder:
@@ -209,7 +210,7 @@ def name_of(spec: Json) -> tuple[str, str]:
 
 
 def _image(spec: Json) -> str:
-    return short_image(container_of(spec)["Image"]).partition(":")[0]
+    return ImageName.parse(container_of(spec)["Image"]).base
 
 
 def successions(deployed: list[Json], wanted: list[Json], defined: set[tuple[str, str]]) -> list[tuple[Json, Json]]:

@@ -6,6 +6,7 @@ from enum import Enum, auto
 from . import password_plan, storage_plan
 from .definitions import Service
 from .docker import Json
+from .image_name import ImageName
 from .spec import DIGEST, ESCAPED_BRACES, SECOND, is_stopped
 
 # Seconds. After about a minute Swarm starts the new container although the old one is still stopping.
@@ -48,7 +49,7 @@ def is_current(existing: Json | None, spec: Json) -> bool:
     # What people most often change by hand.
     have, want = (side["TaskTemplate"]["ContainerSpec"] for side in (existing["Spec"], spec))
     old, new = ([entry.replace(ESCAPED_BRACES, "{{") for entry in side.get("Env", [])] for side in (have, want))
-    return bool(have["Image"].endswith(want["Image"].rpartition("@")[2]) and old == new)
+    return bool(have["Image"].endswith(ImageName.parse(want["Image"]).digest or want["Image"]) and old == new)
 
 
 def is_due(update: Update, is_finished_job: bool) -> bool:

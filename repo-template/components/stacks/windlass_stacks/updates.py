@@ -3,18 +3,17 @@
 import socket
 import time
 from dataclasses import replace
-from pathlib import Path
 
 from . import (
     database_guard,
     docker,
     handover,
-    helpers,
     images,
     instances,
     jobs,
     move_guard,
     passwords,
+    prefetch,
     progress,
     records,
     references,
@@ -26,14 +25,12 @@ from . import (
     verdicts,
     volume_plan,
 )
-from .definitions import Service, Stack, node, short_image, version_of
+from .definitions import REBUILDING, Service, Stack, node, version_of
 from .docker import Json
 from .errors import RetryLater
 from .storage_plan import name_of
 from .update_plan import Method, Update
 
-# A repeated `windlass rebuild` rolls before it continues its restore.
-REBUILDING = Path("/var/lib/windlass-rebuild")
 # PostgreSQL sends nothing first, but answers this with one byte.
 SSL_REQUEST = bytes.fromhex("0000000804d2162f")
 
@@ -78,6 +75,7 @@ def require_ready(update: Update) -> None:
 
 
 def require_unpaused(stack: str) -> None:
+    # A repeated `windlass rebuild` rolls before it continues its restore.
     if REBUILDING.exists():
         return
     for existing in docker.find("services", label=spec.PAUSED):
@@ -85,14 +83,13 @@ def require_unpaused(stack: str) -> None:
             raise RetryLater(f"{stack} {verdicts.why_stopped(existing)}")
 
 
-def pull_elsewhere(due: list[Update]) -> None:
-    """Swarm would stop the old container first, and pull while the service is down."""
+def pull_elsewhere(early: list[Update], due: list[Update]) -> None:
+    """Before anything changes. For those in `early`, Swarm would otherwise pull while the service is down."""
     active = {member["ID"] for member in docker.find("nodes") if member["Spec"]["Availability"] == "active"}
     others = {name for member, name in services.ready_nodes().items() if member in active} - {node()["name"]}
-    for node_name, image in roll_plan.pulls(due, node()["name"]):
-        if node_name in others:
-            progress.step(f"pulling {short_image(image)} on {node_name}")
-            helpers.provide(node_name, image, [])
+    now = [(name, image) for name, image in roll_plan.pulls(early, node()["name"]) if name in others]
+    later = [(name, spec.container_of(update.wanted)["Image"]) for update in due for name in others & {*update.service.nodes}]
+    prefetch.deliver(now, later)
 
 
 def _require_database(service: Service) -> None:

@@ -86,3 +86,12 @@ image() {
     on vps1 "docker import $changes - $name && docker push -q $name && docker rmi $name" \
         <"$("$project/tests/lab/images/$1.sh")" >/dev/null
 }
+
+# faulty_registries: one on each node's loopback, which REGISTRY then stands for.
+faulty_registries() {
+    registry=127.0.0.1:5003
+    for node in $NODES; do
+        on "$node" 'cat >faulty.py; systemd-run --quiet --same-dir python3 faulty.py 5003' <"$project/tests/tests/applications/data/faulty_registry.py"
+        eventually on "$node" "curl -fso /dev/null $registry/v2/"
+    done
+}
