@@ -24,6 +24,8 @@ class Refusal:
     destination: Location | None = None
     # The task `move` can make that copy.
     is_movable: bool = False
+    # What the task `accept` would mean.
+    consequence: str = "To go without that data"
 
 
 def of_move(stack: str, volume: str, before: str, place: str, destination: Location | None) -> Refusal:
@@ -112,6 +114,7 @@ def of_unmounted(spec: Json, path: str) -> Refusal:
         f"unmounted {stack} {service} {path}",
         f"{service} loses its image's VOLUME at every restart",
         f"Add `NAME:{path}` to its `volumes`, or only `{path}` if that data is disposable",
+        consequence="To LOSE it",
     )
 
 
@@ -122,6 +125,7 @@ def of_unsaved(old: Json, new: Json, path: str) -> Refusal:
         f"unsaved {stack} {service} {path}",
         f"{service} has {path} in an unnamed volume, which is deleted with its container",
         "Copy the data out first, as `windlass help applications` shows",
+        consequence="To DELETE the volume",
     )
 
 
@@ -132,6 +136,7 @@ def of_password(spec: Json, variable: str, key: str) -> Refusal:
         f"password {stack} {service} {variable} {key}",
         f"{service} reads {variable} and its user only at its first start, and Windlass cannot change them",
         f"Undo the edit, or make it in `windlass run stacks exec {stack} {service}` first",
+        consequence="To go ahead",
     )
 
 
@@ -140,4 +145,4 @@ def sentence(refusal: Refusal) -> str:
     stack = refusal.stacks[0]
     if refusal.is_movable:
         return f"{stack}: {refusal.problem}. {refusal.remedy}. To move it: `windlass run stacks move {stack}`"
-    return f"{stack}: {refusal.problem}. {refusal.remedy}. To go ahead: `windlass run stacks accept {stack}`"
+    return f"{stack}: {refusal.problem}. {refusal.remedy}. {refusal.consequence}: `windlass run stacks accept {stack}`"

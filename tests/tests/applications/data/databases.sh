@@ -103,5 +103,29 @@ step "a database keeps running while its node cannot pull the new image"
 image nginx mariadb:10.1 'VOLUME /var/lib/mysql'
 edit shop s/mariadb:10/mariadb:10.1/
 fails roll
-names 'cannot be provided on vps2'
+names 'cannot be pulled on vps2'
 is "$before" containers vps2
+git checkout HEAD~ -- .
+
+step "the manual's commands for an upgrade copy every row, and leave the old server's"
+on vps2 'windlass-stacks exec shop maria sh -e' <<'END'
+MYSQL_PWD=$(cat /run/secrets/password) mariadb -e 'CREATE DATABASE shop; USE shop; CREATE TABLE notes ENGINE=MyISAM SELECT seq FROM seq_1_to_201'
+END
+on vps2 'windlass-stacks exec shop pg sh -e' <<'END'
+PGPASSWORD=$POSTGRES_PASSWORD psql -qU shop postgres -c 'CREATE TABLE notes AS SELECT generate_series(1, 201)'
+END
+# copied SERVICE IMAGE PATTERN CLIENT: runs the manual's two lines in a new server, and counts the rows of both servers.
+copied() {
+    printf '%s\n' POSTGRES_{USER=shop,DB=postgres} MARIADB_DATABASE=shop {POSTGRES,MARIADB_ROOT}"_PASSWORD=$awkward" |
+        on vps2 "cat >next.env; docker run -d --name next-$1 --network shop_default --env-file next.env $registry/$2" >&2
+    local lines
+    lines=$(grep -A 1 "export $3" "$project/docs/storage.md" | sed "s/-h db/-h $1/")
+    on vps2 "timeout 120 docker exec -i next-$1 sh -e" <<END | tail -n 3
+${lines%%$'\n'*}
+until $4 'SELECT 1' -h 127.0.0.1 2>/dev/null; do sleep 1; done
+$lines
+for host in 127.0.0.1 $1; do $4 'SELECT count(*) FROM notes' -h \$host; done
+END
+}
+is $'copied\n201\n201' copied pg postgres:15 PGUSER 'psql -Atc'
+is $'copied\n201\n201' copied maria mariadb:10 MYSQL_PWD 'mariadb shop -NBe'

@@ -24,11 +24,15 @@ volumes: { pages: {} }
 END
 stack notes <<'END'
 services:
-  db: { image: "REGISTRY/keeper:1", stop_signal: SIGKILL, volumes: ["./above:/srv"] }
+  db:
+    image: REGISTRY/keeper:1
+    # Like Redis, it saves its latest data when it is stopped.
+    command: [sh, -c, "trap 'echo saved >>/srv/state/file; exit' TERM; sleep 9999 & wait"]
+    volumes: ["./above:/srv"]
 END
 roll
 inside wiki web 'echo page >/a/file'
-inside notes db 'echo note >/srv/state/file'
+inside notes db 'echo note >/srv/state/file; chown -R 101:102 /srv/state; chmod 700 /srv/state'
 before=$(containers vps1)
 
 step "the component's update replaces nothing, and reports the unmounted volume"
@@ -52,11 +56,12 @@ echo note >stacks/wiki/uploads/README.md
 edit notes 's|"./above:/srv"|&, "state:/srv/state"|; $ a volumes: { state: {} }'
 stack fresh <<<'services: { app: { image: "REGISTRY/keeper:1", stop_signal: SIGKILL } }'
 fails roll
-names 'unnamed volume' 'stacks accept notes' 'name: wiki_pages' 'no files in Git' NAME:/srv/state
+names 'unnamed volume' 'To DELETE' 'stacks accept notes' 'name: wiki_pages' 'no files in Git' NAME:/srv/state
 is "$before" containers vps1
 
 step "consent covers no other change, and stopping a stack hides none"
-sed -n '/id=..docker ps/,/docker unpause/{s/shop/notes/g; s|/path|/srv/state|; p}' "$project/docs/applications.md" | on vps1 'sh -e'
+sed -n '/id=..docker ps/,/docker cp/{s/shop/notes/g; s|/path|/srv/state|; p}' "$project/docs/applications.md" | on vps1 'sh -e'
+is $'note\nsaved' on vps1 'cat /var/lib/docker/volumes/notes_state/_data/file'
 accept notes
 accept wiki
 edit fresh 's|SIGKILL|&, volumes: [/srv/state]|'
@@ -77,8 +82,10 @@ step "it is rolled out, which uses the consent up"
 edit wiki /command:/d
 roll
 is '' inside wiki web 'ls /a'
+is page on vps1 'cat /var/lib/docker/volumes/wiki_pages/_data/file'
 is wiki inside wiki web 'env | sed -n s/^SPACE=//p'
-is note inside notes db 'cat /srv/state/file'
+is $'note\nsaved' inside notes db 'head -n 2 /srv/state/file'
+is $'101:102:700\n101:102:644' inside notes db 'stat -c %u:%g:%a /srv/state /srv/state/file'
 is '' on vps1 'docker config ls -qf label=windlass.record=accepted'
 windlass status
 
