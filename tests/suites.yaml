@@ -1400,6 +1400,20 @@ suites:
       - "windlass-tests::e2e members::postgresql::patroni_"
     inputs: [repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
 
+  - name: postgresql-advice
+    image: core
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e members::postgresql::advice_"
+    inputs: [repo-template/components/etcd/, repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
+
+  - name: postgresql-versions
+    image: core
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e members::postgresql::major_version_"
+    inputs: [repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
+
   - name: postgresql-site
     image: stack
     on_demand: true

@@ -135,6 +135,7 @@ class Served(unittest.TestCase):
             (replace(database("sorted"), locale="en-US"), "cannot change"),
             (replace(database("new"), locale="xx-YY"), "unknown"),
             (replace(database("new"), extensions=["absent"]), "not installed"),
+            (replace(database("new"), extensions=["vector"]), "only for PostgreSQL 17|postgresql-17-pgvector"),
         ):
             self.assertRaisesRegex(Failure, words, grant, database("first"), refused)
         self.assertRaisesRegex(Failure, "does not exist", sql, "postgres", "first")

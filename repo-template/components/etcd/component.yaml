@@ -76,5 +76,11 @@ apply:
     run: sh member.sh restart
     timeout: 3m
 
+tasks:
+  erase-preview:
+    description: Reports whether a resync would keep a copy of this member's data.
+    on_each: true
+    run: sh member.sh preview
+
 remove:
   - { label: stop etcd and put its data aside, run: sh member.sh remove, timeout: 2m }

@@ -43,11 +43,26 @@ start() { # SETTING…: for this start only
     rm $first
 }
 
+report() { echo "$*" | tee -a "${WINDLASS_PROGRESS:-/dev/null}" || true; }
+
+# What a failed join has left must not replace the kept copy.
+has_own_data() { [ -d $data/member ] && [ ! -e $data/joining ]; }
+
+preview() {
+    if has_own_data; then echo "a copy is kept in $data.left, in place of any earlier one"; else echo "it has no data of its own"; fi
+}
+
 # One copy is kept.
 put_data_aside() {
     stop
     rm -f /etc/systemd/system/multi-user.target.wants/windlass-etcd.service
-    if [ -s $data/id ]; then rm -rf $data.left && mv $data $data.left; else rm -rf $data; fi
+    if has_own_data; then
+        rm -rf $data.left
+        mv $data $data.left
+        report "etcd keeps its former data in $data.left"
+    else
+        rm -rf $data
+    fi
     rm -f $config/issued $config/current.pem $config/previous.pem
 }
 
@@ -96,6 +111,8 @@ bootstrap() {
         [ -n "${WINDLASS_GIVEN_UP:-}" ] || { restart; return; }
         # This keeps the keys and removes the other members. These stop as soon as they reach this one.
         start ETCD_FORCE_NEW_CLUSTER=true
+        # Its keys may be stale, and elect a PostgreSQL member that lacks commits. This tells the others not to rewind.
+        patiently "etcd does not start" windlass-etcdctl put /windlass/postgresql/etcd-override "$id"
     else
         put_data_aside
         start ETCD_INITIAL_CLUSTER_STATE=new "ETCD_INITIAL_CLUSTER_TOKEN=$id"
@@ -117,12 +134,15 @@ join() {
     read -r id inviter peers oldest
     [ "$(dpkg-query -W -f ' ${Version}\n' etcd-server | minor_version)" -ge "$oldest" ] ||
         fail "all members run etcd 3.$oldest, which an older etcd cannot join. Upgrade Debian on this node: windlass help node-upgrades"
+    install -d -m 700 -o etcd -g etcd $data
+    touch $data/joining
     start "ETCD_INITIAL_CLUSTER=$peers"
     patiently "etcd does not reach the other members" own_id
     member=$output
     save address "$(setting ADDRESS)"
     save id "$id"
     patiently "etcd does not catch up" promote "$inviter" "$member"
+    rm $data/joining
 }
 
 forget() {
@@ -146,5 +166,5 @@ remove)
     put_data_aside
     rm -f $config/node.key $config/node.crt $config/ca.crt
     ;;
-bootstrap | invite | join | forget | restart) "$1" ;;
+bootstrap | invite | join | forget | preview | restart) "$1" ;;
 esac

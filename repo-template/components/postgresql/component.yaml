@@ -114,16 +114,25 @@ files:
   - { path: /usr/local/lib/windlass/windlass_postgresql/api.py, source: windlass_postgresql/api.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/cli.py, source: windlass_postgresql/cli.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/config_plan.py, source: windlass_postgresql/config_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_postgresql/conversion.py, source: windlass_postgresql/conversion.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/data.py, source: windlass_postgresql/data.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/guard.py, source: windlass_postgresql/guard.py }
+  - { path: /usr/local/lib/windlass/windlass_postgresql/history.py, source: windlass_postgresql/history.py }
+  - { path: /usr/local/lib/windlass/windlass_postgresql/kept.py, source: windlass_postgresql/kept.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/member_plan.py, source: windlass_postgresql/member_plan.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/membership.py, source: windlass_postgresql/membership.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/node.py, source: windlass_postgresql/node.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/progress.py, source: windlass_postgresql/progress.py }
+  - { path: /usr/local/lib/windlass/windlass_postgresql/replacement.py, source: windlass_postgresql/replacement.py }
+  - { path: /usr/local/lib/windlass/windlass_postgresql/scratch.py, source: windlass_postgresql/scratch.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/servers.py, source: windlass_postgresql/servers.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/settings.py, source: windlass_postgresql/settings.py }
+  - { path: /usr/local/lib/windlass/windlass_postgresql/slots.py, source: windlass_postgresql/slots.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/status.py, source: windlass_postgresql/status.py }
   - { path: /usr/local/lib/windlass/windlass_postgresql/switchover.py, source: windlass_postgresql/switchover.py }
+  - { path: /usr/local/lib/windlass/windlass_postgresql/upgrade.py, source: windlass_postgresql/upgrade.py }
+  - { path: /usr/local/lib/windlass/windlass_postgresql/upgrade_checks.py, source: windlass_postgresql/upgrade_checks.py }
+  - { path: /usr/local/lib/windlass/windlass_postgresql/upgrade_plan.py, source: windlass_postgresql/upgrade_plan.py }
 
 checks:
   - label: postgres reads its settings
@@ -186,6 +195,11 @@ watch:
     impact: When the disk is full, a standby takes over or writes fail. Absent standbys will need a new copy.
     advice: windlass run postgresql status
     command: /usr/local/sbin/windlass-postgresql watch-disk
+  - label: logical replication slots are read
+    when: vars.settings.wal_level | default(value="") == "logical"
+    impact: The slot keeps log until the disk runs short, and then its subscriber must start anew. The task drop-slot removes a slot that nothing needs.
+    advice: windlass run postgresql status
+    command: /usr/local/sbin/windlass-postgresql watch-slots
   - label: automatic failover is on
     when: members | length > 1
     impact: Patroni is paused, so no standby would replace the primary. `windlass-patronictl resume` on a member ends the pause.
@@ -210,6 +224,38 @@ tasks:
       [ "$primary" = {{ node.name }} ] || exit 75
       /usr/local/sbin/windlass-postgresql switchover "$to"
     timeout: 15m
+  upgrade:
+    description: Converts all databases from PostgreSQL 15 to 17, and keeps the old data.
+    input: { plan: /usr/local/sbin/windlass-postgresql version-plan upgrade, run: "true" }
+    prepare: &upgrade /usr/local/sbin/windlass-postgresql version-step upgrade "$WINDLASS_STEP"
+    confirm: All databases are down while the primary converts its data. There is then no failover until a standby has copied it.
+    run: *upgrade
+  downgrade:
+    description: Returns to PostgreSQL 15, with the data from before the upgrade.
+    input: { plan: /usr/local/sbin/windlass-postgresql version-plan downgrade, run: "true" }
+    prepare: &downgrade /usr/local/sbin/windlass-postgresql version-step downgrade "$WINDLASS_STEP"
+    confirm: All writes since the upgrade are UNDONE. They remain only in the data of version 17, which is kept.
+    run: *downgrade
+  erase-preview:
+    description: Reports whether a resync would keep a copy of this member's data.
+    on_each: true
+    run: /usr/local/sbin/windlass-postgresql erase-preview
+  kept:
+    description: Lists the data that an upgrade, a resync or a bootstrap has replaced.
+    on_each: true
+    run: /usr/local/sbin/windlass-postgresql kept
+  delete-kept:
+    description: Deletes the named kept data, or else all of it.
+    args: { name: text }
+    on_each: true
+    confirm: Writes that exist only in this data are lost. Without the data from before an upgrade, there is no downgrade.
+    run: /usr/local/sbin/windlass-postgresql delete-kept "$name"
+  drop-slot:
+    description: Drops a logical replication slot on every member.
+    args: { name: { type: text, required: true } }
+    on_each: true
+    confirm: The slot's subscriber loses the changes that it has not read.
+    run: /usr/local/sbin/windlass-postgresql drop-slot "$name"
 
 # The data stays.
 remove:

@@ -21,3 +21,8 @@ one_node() {
     steps site:{defined,first_push} databases:{users_and_removal,rotation_rolled_back} \
         moving:{container_moved,dumps_loaded} databases:engine_change_refused restores:{dead_store,rebuilt}
 }
+
+versions() {
+    steps versions:installed members:one_node versions:{filled,obstacles_refused,conversion_killed,upgraded,downgraded} \
+        members:grown versions:{primary_lost,interrupted_after_switch,downgraded_elsewhere,backed_up,cleaned_up}
+}

@@ -66,6 +66,27 @@ fn patroni_recovers_and_switches_over() -> Result<()> {
     )
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn advice_loses_nothing() -> Result<()> {
+    play(
+        "members:one_node outside:logical_slots members:grown outside:silent_resolver \
+         advice:{harmless_commands,resynced,stale_standby_refused,overridden}",
+    )
+}
+
+/// The script boots the lab, because it needs Debian 13 whatever the other tests use.
+#[test]
+#[ignore = "lab: needs root"]
+fn major_version_changes_and_returns() -> Result<()> {
+    let status = Command::new(format!("{SCRIPTS}/run-versions.sh"))
+        .arg(program()?)
+        .arg(env!("CARGO_BIN_EXE_lab"))
+        .status()?;
+    ensure!(status.success(), "a step failed: {status}");
+    Ok(())
+}
+
 fn play(steps: &str) -> Result<()> {
     let lab = Lab::boot(&LabSpec {
         disk: Disk::Host,

@@ -128,10 +128,16 @@ def _refuse_obstacles(session: Session, database: Database, existing: dict[str, 
     major = session.connection.server_version // 10000
     for extension in database.extensions:
         if not Path(f"/usr/share/postgresql/{major}/extension/{extension}.control").exists():
-            raise Failure(
-                f"the extension {extension} of the database {name} is not installed."
-                f" Install its package for PostgreSQL {major} on every member"
-            )
+            advice = _extension_advice(extension, major)
+            raise Failure(f"the extension {extension} of the database {name} is not installed. {advice}")
+
+
+def _extension_advice(extension: str, major: int) -> str:
+    upgrade = "PostgreSQL 17 on Debian 13; `windlass help node-upgrades` describes the upgrade"
+    if extension == "vector":
+        return f"Install postgresql-{major}-pgvector on every member" if major >= 17 else f"Debian has it only for {upgrade}"
+    search = f"If `apt-cache search postgresql-{major}-` lists its package, install that on every member"
+    return search if major >= 17 else f"{search}. Some exist only for {upgrade}"
 
 
 def _change_login(session: Session, name: str, before: Login | None, after: Login) -> None:

@@ -6,7 +6,9 @@ psql [ARGUMENT…]   runs psql on the primary, as the superuser
 exec PROGRAM…      the same for any client, such as pg_dump
 primary            prints the primary's name
 role               prints whether this node is `primary` or `standby`
-bindir             prints the directory of the server's programs"""
+bindir             prints the directory of the server's programs
+dump-kept NAME DATABASE [OPTION…]
+                   runs pg_dump on data that was replaced"""
 
 import inspect
 import os
@@ -14,7 +16,7 @@ import signal
 import sys
 from collections.abc import Callable
 
-from . import guard, membership, node, servers, settings, status, switchover
+from . import data, guard, kept, membership, node, servers, settings, slots, status, switchover, upgrade
 from .node import Failure, NotYet
 
 
@@ -35,6 +37,7 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "primary": lambda: print(servers.await_primary().name),
     "role": status.print_role,
     "bindir": lambda: print(node.programs()),
+    "dump-kept": kept.dump,
     # For component.yaml.
     "check": settings.check,
     "state": membership.state,
@@ -46,11 +49,19 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "watch-role": status.watch_role,
     "watch-lag": status.watch_lag,
     "watch-disk": status.watch_disk,
+    "watch-slots": slots.watch,
+    "drop-slot": slots.drop,
+    "erase-preview": data.preview_erasure,
+    "kept": kept.show,
+    "delete-kept": kept.delete,
+    "version-plan": upgrade.print_plan,
+    "version-step": upgrade.run_step,
     # For the units and Patroni.
     "before-start": settings.before_start,
     "configure": settings.configure,
     "before-stop": switchover.before_stop,
     "before-promotion": membership.before_promotion,
+    "switch-version": upgrade.switch,
     "guard": guard.main,
 }
 

@@ -16,6 +16,10 @@ HOME = Path("/var/lib/postgresql/windlass")
 DATA = HOME / "data"
 # A complete copy of the primary, until Patroni moves it to DATA.
 COPY = HOME / "copy"
+# New data is made in UNFINISHED, and waits in READY while the old data is moved away.
+UNFINISHED = HOME / "unfinished"
+READY = HOME / "ready"
+DISCARDED = HOME / "discarded"
 CA = "/etc/windlass/etcd/ca.crt"
 CERTIFICATE = "/etc/windlass/etcd/node.crt"
 KEY = "/etc/windlass/etcd/node.key"
@@ -175,6 +179,7 @@ def with_roster(shared: Json, members: set[str]) -> Json:
 
 
 def with_settings(shared: Json, config: Config) -> Json:
+    logical = {"type": "logical"}
     return shared | {
         # Patroni's minimum. A primary that is cut off steps down within loop_wait + 2 * retry_timeout.
         "ttl": 20,
@@ -188,6 +193,8 @@ def with_settings(shared: Json, config: Config) -> Json:
         # Without etcd, the primary goes on for as long as it reaches every other member.
         "failsafe_mode": True,
         "member_slots_ttl": 0,
+        # Patroni would drop a subscriber's slot whenever it is idle.
+        "ignore_slots": [*(entry for entry in shared.get("ignore_slots") or [] if entry != logical), logical],
         "max_timelines_history": 20,
         "postgresql": {"parameters": shared_settings(config) | {"wal_keep_size": "64MB"}},
     }

@@ -1,86 +1,116 @@
 """Creates the data directory. It is prepared under another name, so that half of one never counts as data."""
 
-import shutil
 import subprocess
+from contextlib import suppress
 from pathlib import Path
 
-from . import api, node, servers
-from .config_plan import COPY, DATA, HOME, MIB
-from .member_plan import disk_reserve
+from . import api, history, kept, node, replacement, servers
+from .config_plan import COPY, DATA, DISCARDED, HOME, MIB, UNFINISHED
+from .member_plan import OldData, disk_reserve, old_data_fate
 from .node import Failure
 from .progress import Progress, transferred
+from .replacement import Replacement
 from .servers import Primary
-
-UNFINISHED = HOME / "unfinished"
-DISCARDED = HOME / "discarded"
-
-
-def clean_up() -> None:
-    for folder in (UNFINISHED, DISCARDED):
-        if folder.exists():
-            shutil.rmtree(folder)
 
 
 def prepare() -> None:
     if DATA.is_symlink() or DATA.is_mount():
         raise Failure(f"{DATA} must be a plain directory, so mount its disk at {HOME.parent} instead")
-    HOME.mkdir(exist_ok=True)
     node.run("chown", "--no-dereference", "postgres:", HOME)
-    clean_up()
+    replacement.finish()
 
 
-def discard() -> None:
-    for folder in (COPY, DATA):
-        if folder.exists():
-            shutil.rmtree(folder.rename(DISCARDED))
+def has_files() -> bool:
+    return DATA.exists() and any(DATA.iterdir())
+
+
+def create_empty(programs: Path) -> None:
+    """Creates an empty cluster in UNFINISHED."""
+    prepare()
+    # C.UTF-8 sorts alike on every Debian release. Small segments make the backups' frequent log switches cheap.
+    options = ["--encoding=UTF8", "--locale=C.UTF-8", "--data-checksums", "--wal-segsize=4"]
+    node.run(programs / "initdb", *options, "--auth-local=peer", "--auth-host=reject", UNFINISHED, postgres=True)
 
 
 def initialise() -> None:
-    if DATA.exists() and any(DATA.iterdir()):
+    if has_files():
         raise Failure(f"{DATA} has files but no PG_VERSION, so repair it or move it away")
-    prepare()
-    # C.UTF-8 sorts alike on every Debian release. Small segments make the backups' frequent log switches cheap.
-    options = ["--encoding=UTF8", "--locale=C.UTF-8", "--data-checksums", "--wal-segsize=4", "--auth=reject"]
-    node.run(node.newest_programs() / "initdb", *options, UNFINISHED, postgres=True)
+    create_empty(node.newest_programs())
     node.IDENTITY.unlink(missing_ok=True)
     UNFINISHED.rename(DATA)
 
 
-def copy_from(primary: Primary, may_erase_first: bool) -> None:
-    """Stops the member, and replaces its data once the copy is complete."""
+def copy_from(primary: Primary, is_given_up: bool) -> None:
+    """Stops the member, and replaces its data once the copy is complete. The caller holds `node.data_lock`."""
     name = node.config().name
     if primary.name == name:
         raise Failure(f"{name} is the primary, so its data is not replaced")
     programs = node.programs_of(int(servers.query(primary.address, "SHOW server_version_num")) // 10000)
-    size = int(servers.query(primary.address, "SELECT sum(pg_database_size(oid)) FROM pg_database", timeout=300))
+    size = copy_size(primary, timeout=300)
     identity = node.poll(30, lambda: api.keys().get("id"))
     if not identity:
         raise Failure("etcd does not know the cluster yet")
     node.run("systemctl", "stop", node.UNIT)
     prepare()
-    make_room(size, may_erase_first)
-    node.report(f"copying {size // MIB} MiB from {primary.name}")
+    old_data = make_room(size, is_given_up)
+    node.report(f"copying {size // MIB} MiB from {primary.name} to {name}")
     try:
         base_backup(programs, primary)
-        discard()
-        node.LAST_NAME.unlink(missing_ok=True)
-        node.write(node.IDENTITY, identity)
-        UNFINISHED.rename(COPY)
-        node.run("sync", HOME)
+        replacement.stage(Replacement(UNFINISHED.name, old_data.name, identity, is_copy=True))
     finally:
-        clean_up()
+        replacement.finish()
 
 
-def make_room(size: int, may_erase: bool) -> None:
-    def missing() -> int:
-        total, free = node.disk()
-        return size + disk_reserve(total) - free
+def copy_size(primary: Primary, timeout: float) -> int:
+    return int(servers.query(primary.address, "SELECT sum(pg_database_size(oid)) FROM pg_database", timeout=timeout))
 
-    if missing() > 0 and may_erase:
-        discard()
-    if missing() > 0:
-        hint = f"; `windlass resync postgresql {node.config().name}` erases the old data first" if node.data_folder() else ""
-        raise Failure(f"a copy of the primary needs {missing() // MIB + 1} MiB more room in {HOME}{hint}")
+
+def preview_erasure() -> None:
+    """Prints what `make_room` would decide in a resync. Without a primary, this member's size stands for the copy's."""
+    if not has_files() or node.UNUSED.exists():
+        print("it has no data of its own")
+        return
+    own_size = size = kept.size(DATA)
+    with suppress(Failure):
+        if primary := servers.find_primary():
+            size = copy_size(primary, timeout=10)
+    missing = missing_room(size)
+    lack = f"{HOME} lacks {missing // MIB + 1} MiB for both the old and the new data"
+    match old_data_fate(missing, own_size, is_redundant=False, is_given_up=True, has_kept=bool(kept.folders())):
+        case OldData.KEEP:
+            print(f"a copy is kept in {HOME} if the new data fits beside it, as it does now; see {kept.LIST_COMMAND}")
+        case OldData.ERASE_FIRST:
+            print(f"NO copy is kept, because {lack}")
+        case _:
+            print(f"it will wait for room, because {lack}{kept.hint()}")
+
+
+def missing_room(size: int) -> int:
+    total, free = node.disk()
+    return size + disk_reserve(total) - free
+
+
+def make_room(size: int, is_given_up: bool) -> Path:
+    """Returns where the old data goes after the copy, and reports that."""
+    name = node.config().name
+    missing = missing_room(size)
+    lack = f"a copy of the primary needs {missing // MIB + 1} MiB more room in {HOME}"
+    is_redundant = not has_files() or node.UNUSED.exists() or (not is_given_up and history.is_shared())
+    match old_data_fate(missing, kept.size(DATA) + kept.size(COPY), is_redundant, is_given_up, bool(kept.folders())):
+        case OldData.KEEP:
+            path = kept.new_path(kept.Kind.REPLACED)
+            node.report(f"{name} keeps its former data in {path}")
+            return path
+        case OldData.ERASE_AFTERWARDS if has_files():
+            node.report(f"{name} keeps no copy of its former data, because the primary has all its acknowledged commits")
+        case OldData.ERASE_FIRST:
+            node.report(f"{name} keeps no copy of its former data, because {lack}")
+            kept.erase(COPY)
+            kept.erase(DATA)
+        case None:
+            resync = f"; `windlass resync postgresql {name}` erases the old data first"
+            raise Failure(lack + (kept.hint() or (resync if is_redundant and not is_given_up else "")))
+    return DISCARDED
 
 
 def base_backup(programs: Path, primary: Primary) -> None:

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-from . import api, node, servers, settings, switchover
+from . import api, history, node, servers, settings, slots, switchover
 from .config_plan import DATA, HANDING_OVER, MIB, PRIMARY_PORT, mebibytes, roster, slot_name, with_roster
 from .member_plan import disk_reserve, log_for_absent_standby
 from .node import Failure
@@ -123,12 +123,12 @@ class Guard:
 
 def renew_lost_slots() -> None:
     """In newer versions, a slot that has exceeded its limit never keeps log again."""
-    slots = [slot_name(member) for member in node.members()]
-    if len(slots) > 1 and servers.observe():
+    names = [slot_name(member) for member in node.members()]
+    if len(names) > 1 and servers.observe():
         servers.query(
             servers.LOCAL,
             f"""SELECT pg_drop_replication_slot(slot_name), pg_create_physical_replication_slot(slot_name, true)
-                FROM pg_replication_slots WHERE slot_name = ANY (ARRAY{slots}) AND wal_status = 'lost' AND NOT active""",
+                FROM pg_replication_slots WHERE slot_name = ANY (ARRAY{names}) AND wal_status = 'lost' AND NOT active""",
         )
 
 
@@ -171,6 +171,8 @@ def main() -> None:
         (guard.release_log, 10),
         (guard.leave_full_disk, 2),
         (renew_lost_slots, 30),
+        (slots.protect_disk, 5),
+        (history.record, 10),
     ]
     for job in jobs:
         threading.Thread(target=repeat, args=job, daemon=True).start()

@@ -2,11 +2,15 @@
 
 import json
 from dataclasses import dataclass
-from enum import Enum
+from enum import Enum, auto
 
-from .config_plan import LIMITS, MIB
+from .config_plan import LIMITS, MIB, Json
 
 LASTING_LAG_SECONDS = 300
+# This key names the member that has stopped to change the major version.
+RESERVATION = "reserved"
+# The component etcd changes this key with each manual override.
+ETCD_OVERRIDE = "etcd-override"
 
 
 class Role(Enum):
@@ -49,10 +53,40 @@ def may_lead(name: str, keys: dict[str, str]) -> bool:
     """A vacant lock is for the members that have every commit, or for the candidate of `patronictl failover`."""
     if "leader" in keys:
         return keys["leader"] == name
+    if RESERVATION in keys and keys[RESERVATION] != name:
+        return False
     sync, failover = (json.loads(keys.get(key) or "{}") for key in ("sync", "failover"))
     if not sync.get("leader") or (failover.get("member") == name and not failover.get("leader")):
         return True
     return name in [sync["leader"], *(sync.get("sync_standby") or "").split(",")]
+
+
+def founding_keys(name: str, system: str, identity: str, shared: Json) -> dict[str, str | None]:
+    """The keys with which the cluster continues from one member's data. `None` deletes a key."""
+    return {
+        **dict.fromkeys(["leader", "failover", "failsafe", "history", "status", RESERVATION]),
+        "id": identity,
+        "initialize": system,
+        "config": json.dumps(shared),
+        # Patroni promotes only the members that this key names.
+        "sync": json.dumps({"leader": name}),
+    }
+
+
+def shares_history(identity: str, seen_override: str, keys: dict[str, str]) -> bool:
+    """Whether only elections have moved the primary since a member was active. These lose no acknowledged commit."""
+    return keys.get("id") == identity and keys.get(ETCD_OVERRIDE, seen_override) == seen_override
+
+
+def newer_member(name: str, ranks: dict[str, int], keys: dict[str, str]) -> str | None:
+    """The running member to bootstrap from instead of this one. For a stopped member, only etcd can tell."""
+    best = max(ranks, key=ranks.__getitem__, default=None)
+    if best is None:
+        return None
+    if name in ranks:
+        return best if ranks[best] > ranks[name] else None
+    sync = {"sync": keys.get("sync", "")}
+    return best if may_lead(best, sync) and not may_lead(name, sync) else None
 
 
 def rank(timeline: int, lsn: str) -> int:
@@ -98,3 +132,36 @@ def disk_reserve(disk_size: int) -> int:
 def log_for_absent_standby(desired: int, disk_size: int, free: int) -> int:
     """On a nearly full disk, writes matter more than sparing the standby a new copy."""
     return max(64 * MIB, 0 if free < disk_reserve(disk_size) else min(desired, disk_size // 10))
+
+
+class OldData(Enum):
+    """What becomes of a member's data when it is copied again."""
+
+    KEEP = auto()
+    ERASE_AFTERWARDS = auto()
+    ERASE_FIRST = auto()
+
+
+def old_data_fate(missing_room: int, size: int, is_redundant: bool, is_given_up: bool, has_kept: bool) -> OldData | None:
+    """None if there is no room for the copy. While older data is kept, the owner chooses which to delete."""
+    if missing_room <= 0:
+        return OldData.ERASE_AFTERWARDS if is_redundant else OldData.KEEP
+    may_erase = is_given_up and (is_redundant or not has_kept)
+    return OldData.ERASE_FIRST if may_erase and size >= missing_room else None
+
+
+@dataclass(frozen=True)
+class Slot:
+    name: str
+    is_active: bool
+    is_lost: bool
+    kept_bytes: int
+
+
+def is_neglected(slot: Slot, disk_size: int) -> bool:
+    return slot.is_lost or (not slot.is_active and slot.kept_bytes > disk_reserve(disk_size))
+
+
+def slot_to_drop(slots: list[Slot]) -> Slot | None:
+    """For a nearly full disk. The last 64 MiB of log stay anyway."""
+    return max((slot for slot in slots if slot.kept_bytes > 64 * MIB), key=lambda slot: slot.kept_bytes, default=None)

@@ -5,11 +5,12 @@ import os
 import time
 from contextlib import suppress
 
-from . import api, data, node, servers, settings
+from . import api, data, history, node, replacement, servers, settings
 from .config_plan import DATA, roster, with_roster, with_settings
-from .member_plan import Role, rank
+from .member_plan import RESERVATION, Role, founding_keys, newer_member
 from .node import Failure, NotYet
 from .progress import Progress, recovery_marks
+from .upgrade_plan import is_superseded
 
 # Longer than an election that first waits for a lock to expire.
 IDLE_SECONDS = 45
@@ -25,16 +26,23 @@ def state() -> None:
     elif running and node.config().name in node.members() and node.poll(6, lambda: servers.local_role().is_active):
         print(f"in id={node.identity()} members={','.join(sorted(node.members()))}")
     else:
-        print(f"out id={node.identity()}{position() if running else ''}")
+        print(inactive_state(running))
 
 
-def position() -> str:
-    """Only if etcd has lost the cluster. Patroni then cannot know who has every commit, so Windlass compares all members."""
-    with suppress(Failure):
-        if api.keys(only_local=True).get("id") != node.identity():
-            _, timeline, lsn, _ = servers.query(servers.LOCAL, "IDENTIFY_SYSTEM", replication=True).split("|")
-            return f" position={rank(int(timeline), lsn)}"
-    return ""
+def inactive_state(running: bool) -> str:
+    identity = node.identity()
+    with suppress(NotYet):
+        found = api.keys(only_local=True)
+        if RESERVATION in found:
+            raise Failure(f"{found[RESERVATION]} is changing the major version")
+        if is_superseded(identity, found):
+            # Windlass then starts this member, which copies the new data.
+            return f"out id={found['id']}"
+        # If etcd has lost the cluster, Patroni cannot know who has every commit, so Windlass compares all members.
+        if running and found.get("id") != identity:
+            with suppress(Failure):
+                return f"out id={identity} position={servers.identify(servers.LOCAL)[1]}"
+    return f"out id={identity}"
 
 
 def before_promotion() -> None:
@@ -50,23 +58,39 @@ def bootstrap() -> None:
     node.programs()
     if not node.poll(30, etcd_responds):
         raise Failure("etcd has no quorum, so recover etcd first")
+    is_override = bool(os.environ.get("WINDLASS_GIVEN_UP"))
+    if is_override and node.data_folder():
+        refuse_older_data()
     node.run("systemctl", "stop", node.UNIT)
-    if node.data_folder() is None:
-        data.initialise()
+    with node.data_lock():
+        replacement.finish()
+        if node.data_folder() is None:
+            data.initialise()
     system = node.system_identifier()
-    keeps_identity = node.identity().startswith(system) and not os.environ.get("WINDLASS_GIVEN_UP")
-    node.write(node.IDENTITY, node.identity() if keeps_identity else f"{system}-{os.urandom(4).hex()}")
-    values = {
-        "id": node.identity(),
-        "initialize": system,
-        "config": json.dumps(with_roster(with_settings({}, config), {config.name})),
-        # Patroni promotes only the members that this key names.
-        "sync": json.dumps({"leader": config.name}),
-    }
-    api.store({**dict.fromkeys(["leader", "failover", "failsafe", "history", "status"]), **values}, [])
+    keeps_identity = node.identity().startswith(system) and not is_override
+    node.write(node.IDENTITY, node.identity() if keeps_identity else node.new_identity(system))
+    node.UNUSED.unlink(missing_ok=True)
+    shared = with_roster(with_settings({}, config), {config.name})
+    api.store(founding_keys(config.name, system, node.identity(), shared), [])
     start_units()
     if not becomes_active():
         raise start_failure()
+
+
+def refuse_older_data() -> None:
+    """Members report no position while etcd knows the cluster, so Windlass may have advised a standby that is behind."""
+    found = api.keys()
+    ranks = {}
+    for name, address in api.addresses(found).items():
+        with suppress(Failure):
+            system, rank = servers.identify(address)
+            if system == node.system_identifier():
+                ranks[name] = rank
+    if newer := newer_member(node.config().name, ranks, found):
+        raise Failure(
+            f"{newer} has newer data, so run `windlass bootstrap postgresql {newer}`."
+            " To give that data up instead, stop windlass-patroni there"
+        )
 
 
 def etcd_responds() -> bool:
@@ -80,7 +104,12 @@ def start() -> None:
     step = os.environ.get("WINDLASS_STEP", "apply")
     settings.load_units()
     if step == "join":
-        data.copy_from(servers.await_primary(), may_erase_first=True)
+        with node.data_lock():
+            data.copy_from(servers.await_primary(), is_given_up=True)
+    elif step == "start":
+        # Without etcd or a primary, the member is only started.
+        with suppress(NotYet):
+            replace_superseded_data()
     elif step == "apply":
         # Not in other steps, because a member that was away may have an old release.
         settings.publish()
@@ -92,6 +121,28 @@ def start() -> None:
         if step != "start":
             raise start_failure()
         copy_again()
+    enrol()
+
+
+def replace_superseded_data() -> None:
+    with node.data_lock():
+        replacement.finish()
+        if is_superseded(node.identity(), api.keys()):
+            data.copy_from(servers.await_primary(), is_given_up=False)
+
+
+def follow_version() -> None:
+    """Brings this member to the cluster's major version, unless it has that."""
+    replace_superseded_data()
+    node.run("systemctl", "start", node.UNIT)
+    if not becomes_active():
+        raise start_failure()
+    enrol()
+
+
+def enrol() -> None:
+    with suppress(NotYet):
+        history.record()
     name = node.config().name
     api.change_config(lambda shared: with_roster(shared, roster(shared) | {name}))
     node.poll(10, lambda: name in node.members())
@@ -105,7 +156,8 @@ def copy_again() -> None:
     if api.keys().get("id") != node.identity():
         raise Failure(f"{DATA} belongs to another cluster")
     node.report(f"this standby cannot catch up with {primary.name}")
-    data.copy_from(primary, may_erase_first=False)
+    with node.data_lock():
+        data.copy_from(primary, is_given_up=False)
     start_units()
     if not becomes_active():
         raise start_failure()

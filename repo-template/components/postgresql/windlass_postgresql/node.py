@@ -1,18 +1,20 @@
 """This node's files, programs and units."""
 
+import fcntl
 import json
 import os
 import shutil
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import fields
 from pathlib import Path
 from typing import TypeVar
 
-from .config_plan import COPY, DATA, HOME, Config, Json, roster
+from .config_plan import COPY, DATA, HOME, READY, Config, Json, roster
+from .member_plan import disk_reserve
 
 T = TypeVar("T")
 
@@ -20,6 +22,8 @@ ETC = Path("/etc/windlass/postgresql")
 VERSIONS = Path("/usr/lib/postgresql")
 IDENTITY = HOME / "id"
 LAST_NAME = HOME / "name"
+# Exists while the data is a copy that has not been active yet.
+UNUSED = HOME / "unused"
 UNIT = "windlass-patroni.service"
 GUARD = "windlass-postgresql-guard.service"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "TZ": "UTC"}
@@ -97,8 +101,20 @@ def write(path: Path, text: str) -> None:
     run("sync", path.parent)
 
 
+@contextmanager
+def data_lock() -> Iterator[None]:
+    """Held while data directories are made or moved. Patroni does not start meanwhile."""
+    HOME.mkdir(exist_ok=True)
+    descriptor = os.open(HOME, os.O_RDONLY)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)
+
+
 def data_folder() -> Path | None:
-    return next((folder for folder in (COPY, DATA) if (folder / "PG_VERSION").exists()), None)
+    return next((folder for folder in (COPY, DATA, READY) if (folder / "PG_VERSION").exists()), None)
 
 
 def programs_of(major: int) -> Path:
@@ -119,23 +135,29 @@ def newest_programs() -> Path:
 def programs() -> Path:
     """The data decides the major version, whatever else is installed."""
     folder = data_folder()
-    if folder is None:
-        return newest_programs()
+    return programs_of(major_of(folder)) if folder else newest_programs()
+
+
+def major_of(folder: Path) -> int:
     major = (folder / "PG_VERSION").read_text().strip()
     if not major.isdigit():
         raise Failure(f"{folder}/PG_VERSION is damaged")
-    return programs_of(int(major))
+    return int(major)
 
 
-def system_identifier() -> str:
+def system_identifier(folder: Path | None = None) -> str:
     # The first field of the control file, in every version.
-    control = ((data_folder() or DATA) / "global/pg_control").read_bytes()
+    control = ((folder or data_folder() or DATA) / "global/pg_control").read_bytes()
     return str(memoryview(control[:8].ljust(8, b"\0")).cast("Q")[0])
 
 
 def identity() -> str:
     """Names the data's history. Unlike the system identifier, it changes with a manual override."""
     return IDENTITY.read_text().strip() if IDENTITY.exists() else system_identifier()
+
+
+def new_identity(system: str) -> str:
+    return f"{system}-{os.urandom(4).hex()}"
 
 
 def cached_config() -> Json:
@@ -154,3 +176,8 @@ def disk() -> tuple[int, int]:
     """The size and free space of the data's disk."""
     usage = shutil.disk_usage(next(folder for folder in (DATA, *DATA.parents) if folder.exists()))
     return usage.total, usage.free
+
+
+def is_short_of_room() -> bool:
+    total, free = disk()
+    return free < disk_reserve(total)

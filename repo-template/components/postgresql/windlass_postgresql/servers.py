@@ -7,10 +7,12 @@ from typing import NamedTuple
 
 from . import api, node
 from .config_plan import PRIMARY_PORT, SHARED, TLS_LOGIN
-from .member_plan import Role, Server, role_of
+from .member_plan import Role, Server, rank, role_of
 from .node import Failure, NotYet
 
 LOCAL = "/run/postgresql"
+# These override whatever an application has set for its database.
+SESSION_OPTIONS = "-cstatement_timeout=0 -csearch_path=pg_catalog -crole=none -cdefault_transaction_read_only=off"
 OBSERVE = f"""
 SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
@@ -36,9 +38,32 @@ def conninfo(host: str) -> str:
     return " ".join(f"{key}={value}" for key, value in login(host).items())
 
 
-def query(host: str, statement: str, timeout: float = 8, replication: bool = False) -> str:
-    target = f"{conninfo(host)} dbname=postgres replication={int(replication)} options=-cstatement_timeout=0"
-    return node.run(node.newest_programs() / "psql", "-XwqAt", "-d", target, "-c", statement, postgres=True, timeout=timeout)
+def quoted(value: str) -> str:
+    """A value for a connection string or for postgresql.conf."""
+    return "'" + value.replace("\\", "\\\\").replace("'", "\\'") + "'"
+
+
+def target(host: str, database: str) -> str:
+    return f"{conninfo(host)} dbname={quoted(database)} options={quoted(SESSION_OPTIONS)}"
+
+
+def query(host: str, statement: str, timeout: float | None = 8, replication: bool = False, database: str = "postgres") -> str:
+    source = f"{conninfo(host)} replication=1" if replication else f"{target(host, database)} client_encoding=UTF8"
+    return node.run(node.newest_programs() / "psql", "-XwqAt", "-d", source, "-c", statement, postgres=True, timeout=timeout)
+
+
+def column(host: str, statement: str, database: str = "postgres") -> list[str]:
+    return list(json.loads(query(host, f"SELECT to_json(ARRAY({statement}))", timeout=300, database=database)))
+
+
+def databases(host: str) -> list[str]:
+    return column(host, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1")
+
+
+def identify(host: str) -> tuple[str, int]:
+    """The server's system identifier, and the rank of its data."""
+    system, timeline, lsn, _ = query(host, "IDENTIFY_SYSTEM", replication=True).split("|")
+    return system, rank(int(timeline), lsn)
 
 
 def observe(host: str = LOCAL) -> Server | None:

@@ -6,7 +6,7 @@ import tempfile
 from contextlib import suppress
 from pathlib import Path
 
-from . import api, config_plan, node, servers
+from . import api, config_plan, node, replacement, servers, slots
 from .config_plan import CA, CERTIFICATE, KEY, RUNTIME
 from .member_plan import Server, next_restart
 from .node import Failure, NotYet
@@ -46,6 +46,8 @@ def configure() -> None:
 
 
 def before_start() -> None:
+    with node.data_lock():
+        replacement.finish()
     if node.data_folder() is None:
         raise Failure(f"{config_plan.DATA} has no data; see `windlass status`")
     configure()
@@ -53,12 +55,17 @@ def before_start() -> None:
 
 
 def check() -> None:
+    try:
+        programs = node.programs()
+    except (Failure, OSError):
+        programs = node.newest_programs()
+    check_with(programs)
+
+
+def check_with(programs: Path) -> None:
     """Patroni would drop an invalid setting with no more than a warning."""
     config = node.config()
-    try:
-        postgres = node.programs() / "postgres"
-    except (Failure, OSError):
-        postgres = node.newest_programs() / "postgres"
+    postgres = programs / "postgres"
     options = [f"--{name}={value}" for name, value in config_plan.as_text(config.settings | config.live).items()]
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "postgresql.conf").touch()
@@ -97,7 +104,21 @@ def load_time() -> str | None:
     return None
 
 
+def refuse_stranded_slots() -> None:
+    """Not part of `check`, which reaches no server."""
+    present = node.cached_config().get("postgresql", {}).get("parameters", {})
+    if present.get("wal_level") != "logical" or node.config().settings.get("wal_level") == "logical":
+        return
+    for name, address in api.addresses(servers.known_keys()).items():
+        if servers.observe(address) and (found := slots.logical(address)):
+            raise Failure(
+                f"{name} would not start without `wal_level: logical`, because it has the slot {found[0].name}."
+                f" If no subscriber needs that, run `windlass run postgresql drop-slot {found[0].name}`"
+            )
+
+
 def publish() -> None:
+    refuse_stranded_slots()
     api.change_config(lambda shared: config_plan.with_settings(shared, node.config()))
 
 

@@ -7,9 +7,9 @@ from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 
-from . import api, node, servers
+from . import api, kept, node, servers, slots
 from .config_plan import HOME, MIB
-from .member_plan import LagMark, Role, disk_reserve, next_lag_mark, role_of
+from .member_plan import LagMark, Role, next_lag_mark, role_of
 from .node import Failure
 
 LAG_MARK = Path("/run/windlass-postgresql.lag")
@@ -24,6 +24,7 @@ def table() -> None:
     primary = servers.find_primary()
     ahead = servers.observe(primary.address) if primary else None
     rows = [["NODE", "ROLE", "TIMELINE", "POSITION", "LAG"]]
+    notes: list[str] = []
     for name, address in sorted(api.addresses(found).items()):
         row = [name, "not responding", "", "", ""]
         with suppress(Failure):
@@ -32,10 +33,13 @@ def table() -> None:
                 timeline = servers.query(address, "IDENTIFY_SYSTEM", replication=True).split("|")[1]
                 lag = f"{max(ahead.position - server.position, 0) / MIB:.1f} MiB" if ahead and server.in_recovery else ""
                 row = [name, role, timeline, str(server.position), lag]
+                notes += [f"{name}: {slots.describe(slot)}" for slot in slots.logical(address)]
         rows.append(row)
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     for row in rows:
         print("  ".join(map(str.ljust, row, widths)).rstrip())
+    for note in notes:
+        print(note)
 
 
 def print_role() -> None:
@@ -66,6 +70,5 @@ def watch_lag() -> int:
 
 
 def watch_disk() -> int:
-    total, free = node.disk()
-    print(f"{free // MIB} MiB are free in {HOME}")
-    return int(free < disk_reserve(total))
+    print(f"{node.disk()[1] // MIB} MiB are free in {HOME}{kept.hint()}")
+    return int(node.is_short_of_room())

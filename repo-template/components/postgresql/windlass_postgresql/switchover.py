@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from . import api, node, servers
 from .config_plan import HANDING_OVER
-from .member_plan import Role, role_of
+from .member_plan import RESERVATION, Role, role_of
 from .node import Failure
 from .servers import Primary
 
@@ -15,8 +15,10 @@ def before_stop() -> None:
     # systemd sets MAINPID only while Patroni lives.
     config = node.config()
     if "MAINPID" in os.environ and servers.is_primary(config.listen) and replicating(servers.LOCAL):
-        # After a rename, Patroni still runs under the former name.
-        hand_over(Primary(api.keys().get("leader", config.name), config.listen), "")
+        found = api.keys()
+        if RESERVATION not in found:
+            # After a rename, Patroni still runs under the former name.
+            hand_over(Primary(found.get("leader", config.name), config.listen), "")
 
 
 def replicating(host: str) -> list[str]:
