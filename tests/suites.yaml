@@ -329,6 +329,15 @@ suites:
       - worker/engine/src/acceptance.rs
       - worker/service/src/deploy/acceptance.rs
 
+  - name: maintenance
+    image: core
+    tests: ["windlass-tests::e2e regressions::rolls::maintenance_"]
+    inputs:
+      - repo-template/components/haproxy/haproxy.cfg.tera
+      - tests/tests/regressions
+      - worker/engine/src/roll/edited_lines.rs
+      - worker/render/src/gates/site_probes.rs
+
   - name: regressions-crash
     image: core
     needs: [broker]

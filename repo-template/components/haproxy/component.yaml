@@ -15,6 +15,7 @@ vars:
   hard_stop_after: 60s
   redirect_code: 302
   acme_server: ""
+  default_site: ""
   prometheus: false
   maintenance_text: We are working on it. Please try again in a minute.
   nameservers: []
@@ -45,8 +46,9 @@ var_types:
   acme_server:
     description: 'Where /.well-known/acme-challenge/ is answered: `acme.listen` of each worker. Empty: status 404.'
     list: { type: endpoint, empty: true, example: "198.51.100.20:8402" }
+  default_site: { description: "The site whose certificate clients get without a known server name (SNI). Empty: the first by name.", type: text, empty: true, example: www }
   prometheus: { description: 'Adds /metrics to 127.0.0.1:8404, which has /healthz and /stats.', type: boolean }
-  maintenance_text: { description: What visitors of a site without its own page see while no instance is healthy., type: lines }
+  maintenance_text: { description: What visitors of a site without its own page see while it is closed or no instance is healthy., type: lines }
   nameservers: { description: "Resolvers for targets that are names. Empty: those of the node's /etc/resolv.conf.", list: address }
   trusted_proxies:
     description: A CDN or load balancer in front of the edge, whose word on the visitor's address and scheme counts.

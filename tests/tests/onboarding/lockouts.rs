@@ -32,7 +32,7 @@ fn run(cases: &str) -> Result<()> {
 fn the_network_cannot_lock_the_owner_out() -> Result<()> {
     run(
         "first_roll deny_everyone deny_the_owner interface_rule replies_dropped port_redirected \
-         own_nftables worker_too ipv6_only route_lost hosts_deny new_address new_port",
+         own_nftables worker_too ipv6_only route_lost hosts_deny new_address port_in_one_step new_port",
     )
 }
 

@@ -114,6 +114,11 @@ accepted_key() {
         node 'for _ in $(seq 90); do [ -e /etc/ssh/authorized_keys.d/root ] || break; sleep 1; done; windlass status --wait' &&
         ! log_in && use old && log_in
 }
+port_in_one_step() {
+    git fetch && sed -i '/^  port:/d; s/^ssh:$/&\n  port: 2222/' nodes/*.yaml && git commit -qam 'Move SSH' || return
+    git push >~/pushed 2>&1
+    git reset --hard HEAD~ && grep -F 'listen: [22, 2222]' ~/pushed
+}
 new_port() {
     sed -i '/^  port:/d; s/^ssh:$/&\n  listen: [22, 2222]/' nodes/*.yaml && is_live && port=2222 &&
         sed -i 's/^  listen: .22.*/  port: 2222/' nodes/*.yaml && is_live

@@ -24,6 +24,14 @@ www() { echo "$1" >>sites/www.yaml; }
 backend() { www "vars: { haproxy: { backend: '$1' } }"; }
 frontend() { sed -i "/acl acme path_beg/i\\    $1" "$HAPROXY"; }
 site() { sed "s/www/$1/; s/8081/$2/" sites/www.yaml >"sites/$1.yaml"; }
+close_www() { sed -i /^maintenance:/d sites/www.yaml && www 'closed: true' && www 'maintenance: { text: Back at noon }'; }
+stop_www() { sed -i -e '/^units:/d' -e 's/if r.port]/if r.port and r.name != "www"]/' components/hello/component.yaml; }
+drop_edge() { swap nodes/vps2.yaml 'edge, ' '' && policy quorum '{}'; }
+
+hide_start_pages() {
+    sed -i -e '/^health:/d' -e '/^port:/a health: { path: /health }' sites/*.yaml
+    frontend 'http-request deny deny_status 404 if { path / } { ssl_fc }'
+}
 
 service() { # service NAME COMMAND: a component on vps1
     mkdir -p "components/$1"

@@ -209,3 +209,69 @@ fn time_added_to_a_turn_is_under_a_second() -> Result<()> {
     assert!(with - without < 1.0);
     Ok(())
 }
+
+#[test]
+#[ignore = "lab: needs root"]
+fn maintenance_closes_and_reopens_a_site() -> Result<()> {
+    let trial = Trial::rolled_out()?;
+    let says = |words: &[&str]| trial.cluster.says(words);
+    let visit = |request: &str| {
+        trial
+            .lab
+            .node("vps1")
+            .sh(&format!("curl -sik --connect-to ::127.0.0.1: {request}"))
+    };
+    let www = "https://www.example.org/";
+
+    trial.edit_base("backend 'http-request return status 503'")?;
+    says(&["diff", "base"])?.names(&["WL437", "closed: true"]);
+    let said = trial.roll()?.ended(1);
+    println!("{said}");
+    said.names(&["vars.haproxy.backend"])
+        .hides("this port")
+        .hides("Reloading");
+
+    trial.edit_base("close_www; sed -i s/route.closed/false/ $HAPROXY")?;
+    says(&["check"])?
+        .ended(1)
+        .names(&["ignores", "component update haproxy"]);
+
+    trial.edit_base("close_www")?;
+    trial.roll()?.ended(0).hides("regression");
+    let page = visit(www)?;
+    assert!(
+        page.contains(" 503") && page.contains("Back at noon"),
+        "{page}"
+    );
+    assert!(visit("https://shop.example.org/")?.contains("HTTP/2 200"));
+    let challenge = format!("--path-as-is {www}.well-known/acme-challenge/");
+    assert!(!visit(&format!("{challenge}token"))?.contains("Back at noon"));
+    assert!(visit(&format!("{challenge}../../"))?.contains("Back at noon"));
+
+    // The application may stop while the site is closed, but must run for it to reopen.
+    trial.edit("stop_www")?;
+    trial.roll()?.ended(0);
+    let status = says(&["status", "--full"])?;
+    println!("{status}");
+    trial.edit_base("stop_www")?;
+    trial.roll()?.ended(1).names(&["answered 503"]);
+    trial.edit_base(":")?;
+    trial.roll()?.ended(0).hides("regression");
+    assert!(visit(www)?.contains("HTTP/2 200"));
+
+    trial.edit("hide_start_pages")?;
+    let said = trial.roll()?.ended(1);
+    println!("{said}");
+    said.names(&["- site-broken", "# the same for"])
+        .hides("slow-client");
+
+    trial.edit_base("drop_edge; var sshd port 2222")?;
+    says(&["diff", "base"])?
+        .names(&["WL435", "retired: soon"])
+        .hides("running for");
+    let said = trial.roll()?.ended(1);
+    println!("{said}");
+    said.names(&["WL435", "WL273", "accept it with"]);
+    status.ended(0).names(&["closed"]);
+    Ok(())
+}

@@ -1,6 +1,7 @@
 //! `windlass check`: loads, cross-checks and renders everything, and runs the checks, which ask the
 //! real programs.
 
+use windlass_engine::plan::site_rules;
 use windlass_operations::checkout::bundle_of;
 use windlass_operations::console::Console as _;
 use windlass_report::report::check;
@@ -18,6 +19,16 @@ pub(super) async fn run(
     let mut warnings = stack_warnings::changed_since(session, &base, &prepared);
     if rev.is_none() {
         warnings.extend(stack_warnings::ignored(session, &prepared.snapshot));
+    }
+    if let Some(rendered) = &prepared.rendered
+        && rendered
+            .model
+            .sites
+            .values()
+            .any(|site| !site.vars.is_empty())
+        && let Some((before, _)) = session.last_sound_from(&base)
+    {
+        warnings.extend(site_rules::find(&before, &rendered.model));
     }
     prepared.findings.extend(warnings);
     let outdated = outdated::advise(files, &prepared.snapshot, &mut prepared.findings)?;

@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_adapters::git::merge::Merged;
 use windlass_engine::effects;
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{Inventory, Plan, harm, stray_names};
+use windlass_engine::plan::{Inventory, Plan, harm};
+use windlass_model::codes::plan::SILENCED;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Severity;
 use windlass_model::ids::NodeName;
@@ -61,12 +62,12 @@ pub(super) async fn run(
     };
     // A merge that repairs a broken base is accepted, although there is nothing to compare it with.
     let before = old.sound().unwrap_or(&rendered);
-    let plan = offline_plan::plan(before, &rendered, &new.snapshot.subject);
+    let mut plan = offline_plan::plan(before, &rendered, &new.snapshot.subject);
+    let result = (&*rendered.model, &*rendered.bundle);
+    harm::add_warnings(&mut plan, &before.model, result);
     let of_data = stack_warnings::changed_since(session, base, &new);
     new.findings.extend(of_data.clone());
     new.findings.extend(plan.findings.clone());
-    new.findings
-        .extend(stray_names::find(&before.model, &rendered.model));
     let added = without_warnings_of(new.findings.clone(), &old.findings);
     new.findings
         .extend(harm::predicted(&rendered.model, &added));
@@ -74,7 +75,9 @@ pub(super) async fn run(
     if new.findings.has_errors() {
         return refused(session, preview, &new);
     }
-    assemble::findings(&mut preview, &of_data, &new.snapshot);
+    let silenced = added.into_iter().filter(|found| found.code == SILENCED);
+    let leading = of_data.into_iter().chain(silenced).collect();
+    assemble::findings(&mut preview, &leading, &new.snapshot);
     let diffs = compared(&mut preview, before, &rendered, &plan);
     let mut message = Message {
         options: Vec::new(),

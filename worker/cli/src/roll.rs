@@ -10,6 +10,7 @@ use windlass_adapters::store::Store;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{Plan, PlanValueExt as _};
+use windlass_engine::roll::edited_lines::blame_edited_lines;
 use windlass_model::codes::plan::CANCELLED;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::NodeName;
@@ -178,7 +179,7 @@ pub(super) async fn carry_out(
         candidate.add_baseline(&mut plan, &driver.prober).await;
         candidate.narrow_reasons(session, &mut plan, &observed);
         let waiting = held_back(&plan, &observed);
-        let of = (bundle, begun.clone());
+        let of = (bundle, begun.clone(), session.rolled_before(&observed));
         let rolled = carry_out_plan(session, &driver, (&permit, &store), plan, of).await?;
         if let (true, Outcome::Refused { findings }) = (kept.has_changed(), &rolled.outcome) {
             return rest_refused(session, findings.clone(), &begun, &kept);
@@ -273,7 +274,7 @@ async fn carry_out_plan(
     driver: &CliDriver,
     (permit, store): (&RollPermit, &Store),
     plan: Plan,
-    (bundle, begun): (Arc<Bundle>, Begun),
+    (bundle, begun, last_commit): (Arc<Bundle>, Begun, Option<&str>),
 ) -> anyhow::Result<Rolled> {
     let progress = Arc::new(LiveProgress::new(session.output));
     let shown = Arc::clone(&progress);
@@ -287,7 +288,14 @@ async fn carry_out_plan(
     let (commit, subject) = (plan.commit.clone(), plan.subject.clone());
     let count = count_gates(&plan);
     let not_probed: Vec<Text> = plan.not_probed().map(|it| Text::told(it).ended()).collect();
-    let outcome = driver.drive(permit, plan, bundle, &holder()).await?;
+    let mut outcome = driver.drive(permit, plan, bundle, &holder()).await?;
+    if outcome.quarantines()
+        && last_commit.is_some()
+        && let Ok(before) = session.snapshot(last_commit)
+        && let Ok(now) = session.snapshot(Some(&commit))
+    {
+        blame_edited_lines(&mut outcome, &before, &now);
+    }
     history::store_report(session, store, of, outcome.clone()).await;
     let is_out = matches!(outcome, Outcome::RolledOut { .. });
     let gates = describe_gates(count, progress.excused())

@@ -119,6 +119,15 @@ fn check_harm(repository: &mut Repository, _: &Start, case: &Case) -> Result<(),
     Ok(())
 }
 
+/// The plan has exactly the warnings of `finds`, and waits for none.
+fn check_warnings(repository: &mut Repository, _: &Start, case: &Case) -> Result<(), String> {
+    let findings = repository.roll(&case.given, &case.edit, &[])?.plan.findings;
+    let codes = BTreeSet::from_iter(findings.iter().map(|found| found.code.to_string()));
+    (codes == case.finds)
+        .then_some(())
+        .ok_or_else(|| format!("found {findings:?}"))
+}
+
 fn check(table: &str) {
     check_each(table, check_case);
 }
@@ -158,4 +167,14 @@ fn machines() {
 #[test]
 fn harmful_definitions() {
     check_each("harm.yaml", check_harm);
+}
+
+#[test]
+fn published_addresses() {
+    check_each("addresses.yaml", check_harm);
+}
+
+#[test]
+fn warnings_of_a_change() {
+    check_each("warnings.yaml", check_warnings);
 }

@@ -22,6 +22,7 @@ mod edge;
 #[cfg(test)]
 mod effects;
 #[cfg(test)]
+mod failover;
 mod fixture;
 #[cfg(test)]
 mod gates;

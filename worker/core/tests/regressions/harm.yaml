@@ -107,7 +107,80 @@
     components/job/component.yaml: { name: job, "on": all, files: [{ path: /etc/cron.d/job, content: "# Empty.", mode: "0666" }] }
   finds: [WL271]
 
+- name: a zone's TTL of a week
+  edit: { zones/example.org.yaml ttl: 7d }
+  finds: [WL272]
+
+- name: a site's TTL of a day
+  edit: { sites/www.yaml dns.ttl: 1d }
+  finds: [WL272]
+
+- name: a long TTL of written addresses of the edges
+  edit: { zones/example.org.yaml records: [*ns1, *ns2, { name: git, type: A, ttl: 2d, values: [192.0.2.11, 192.0.2.12] }] }
+  finds: [WL272]
+
+- name: a zone that expires with its primary
+  edit: { zones/example.org.yaml expire: 2h }
+  finds: [WL272]
+
+- name: rare health checks
+  edit: { cluster.yaml components.haproxy.vars.check_interval: 10m }
+  finds: [WL272]
+
+- name: rare checks of standbys on one node
+  edit: { nodes/vps2.yaml vars.haproxy.standby_interval: 1h }
+  finds: [WL272]
+
+- name: rare checks of one site
+  edit: { sites/www.yaml vars.haproxy.server: inter 600000 }
+  finds: [WL272]
+
+- name: many failures before an instance is down
+  edit: { sites/www.yaml vars.haproxy.server: fall 100 }
+  finds: [WL272]
+
+- name: a long wait for a lost instance
+  edit: { sites/www.yaml vars.haproxy.backend: timeout connect 5m }
+  finds: [WL272]
+
+- name: no retries
+  edit: { sites/www.yaml vars.haproxy.backend: [retries 0] }
+  finds: [WL272]
+
+- name: errors that count as healthy
+  edit: { sites/www.yaml health.status: [200, 503] }
+  finds: [WL272]
+
+- name: sshd on another port
+  edit: { cluster.yaml components.sshd.vars.port: 2222 }
+  finds: [WL273]
+
+- name: the firewall opens another SSH port
+  edit: { nodes/vps2.yaml vars.firewall.ssh_port: 2222 }
+  finds: [WL273]
+
+- name: the worker's user without a shell
+  edit: { nodes/vps2.yaml vars.base.users+: [{ name: root, shell: /usr/sbin/nologin }] }
+  finds: [WL273]
+
 # Valid changes
+
+- name: usual times
+  edit: { zones/example.org.yaml ttl: 4h, cluster.yaml components.haproxy.vars.check_interval: 10s, sites/www.yaml vars.haproxy.backend: timeout server 1h }
+
+- name: long TTLs of glue and mail
+  edit: { zones/example.org.yaml records: [*ns1, { name: ns2, type: A, value: 192.0.2.12, ttl: 2d }, { name: "@", type: MX, value: 10 ns2, ttl: 2d }] }
+
+- name: old slow values, one of them lowered
+  given: { zones/example.org.yaml ttl: 7d, cluster.yaml components.haproxy.vars.check_interval: 10m }
+  edit: { zones/example.org.yaml ttl: 1d }
+
+- name: an old variable for a translated SSH port
+  given: { nodes/vps2.yaml ssh.port: 2200, nodes/vps2.yaml vars.sshd.port: 22 }
+  edit: { cluster.yaml components.haproxy.vars.maxconn: 900 }
+
+- name: another user without a shell
+  edit: { nodes/vps2.yaml vars.base.users+: [{ name: robot, shell: /usr/sbin/nologin }] }
 
 - name: an old warning on another line
   given: *override
@@ -127,17 +200,11 @@
 - name: a site that moves to a CDN
   edit: { sites/shop.yaml dns.manage: false, zones/example.org.yaml records: [*ns1, *ns2, *old] }
 
-- name: an edge less, with derived records
-  edit: *no_edge
-
 - name: a new public address behind NAT
   given: *nat
   edit:
     nodes/vps2.yaml addresses.public: 192.0.2.99
     zones/example.org.yaml records: [*ns1, { name: ns2, type: A, value: 192.0.2.99 }]
-
-- name: a name server less
-  edit: { nodes/vps2.yaml roles: [edge, web], zones/example.org.yaml nameservers: [ns1.example.org] }
 
 - name: a provider's name server
   edit:

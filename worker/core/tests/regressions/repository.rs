@@ -107,6 +107,7 @@ impl Repository {
         let change = DefinitionChange {
             before: &old.loaded,
             model: &new.model,
+            bundle: &new.bundle,
             components: &new.components,
             findings: &new.findings,
         };
@@ -186,8 +187,10 @@ fn secrets() -> RenderSecrets {
     let mut secrets = RenderSecrets::none(SecretText::new("stand-in"));
     let key = SecretText::new("bm90IGEga2V5IGJ1dCBhIGdvbGRlbiBvbmU=");
     secrets.secrets.insert("xfer_key".to_owned(), key);
-    let pem = SecretText::new("chain and key");
-    secrets.certificates.insert("wildcard".to_owned(), pem);
+    for name in ["wildcard", "other"] {
+        let pem = SecretText::new("chain and key");
+        secrets.certificates.insert(name.to_owned(), pem);
+    }
     secrets
 }
 

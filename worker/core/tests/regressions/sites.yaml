@@ -244,3 +244,13 @@
   after: [vps2 port 443 public from-vps1 = refused]
   during: vps1
   otherwise: [port-closed 443 public]
+
+- name: a site that is closed for maintenance
+  edit: { sites/www.yaml closed: true }
+  after: [https://www.example.org/ plain = 503]
+  otherwise: [site-broken https://www.example.org/]
+
+- name: a login that the health check expects
+  edit: { sites/www.yaml health.status: [200, 401] }
+  after: [https://www.example.org/ plain = 401]
+  otherwise: [site-broken https://www.example.org/]

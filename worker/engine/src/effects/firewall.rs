@@ -6,6 +6,7 @@ use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Release};
 
 use super::change::{Extent, PublicChange, PublicThing};
+use super::shown::closed_between;
 use super::surface::{Surface, between};
 
 const FIREWALL: &str = "firewall";
@@ -37,6 +38,7 @@ pub fn between_commits(base: (&Model, &Bundle), result: (&Model, &Bundle)) -> Ve
         },
     }));
     changes.sort();
+    changes.extend(closed_between(base.0, result.0));
     changes
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use windlass_model::ids::NodeName;
-use windlass_model::model::{Model, Node};
+use windlass_model::model::{DefinedExt as _, Model, host_keys};
 
 use super::change::SitePort;
 
@@ -12,7 +12,11 @@ use super::change::SitePort;
 pub fn new_ports(base: &Model, result: &Model) -> Vec<SitePort> {
     let renamed = base.renamed_in(result);
     let mut before: BTreeSet<(&NodeName, u16)> = BTreeSet::new();
-    for site in base.sites.values() {
+    for site in base
+        .sites
+        .values()
+        .filter(|site| !site.further().is_closed())
+    {
         let Some(port) = site.port else { continue };
         let nodes = base.instances(site).into_iter();
         let nodes = nodes.filter(|name| !is_replaced(base, result, name));
@@ -20,7 +24,7 @@ pub fn new_ports(base: &Model, result: &Model) -> Vec<SitePort> {
         before.extend(nodes.map(|name| (name, port.get())));
     }
     let sites = result.sites.iter().filter_map(|(name, site)| {
-        let port = site.port?.get();
+        let port = site.port.filter(|_| !site.further().is_closed())?.get();
         let nodes = result.instances(site).into_iter();
         let new = nodes.filter(|node| !before.contains(&(*node, port)));
         let nodes: Vec<NodeName> = new.cloned().collect();
@@ -38,12 +42,5 @@ fn is_replaced(base: &Model, result: &Model, name: &NodeName) -> bool {
     let (Some(old), Some(new)) = (base.nodes.get(name), result.nodes.get(name)) else {
         return false;
     };
-    keys(old).is_disjoint(&keys(new))
-}
-
-/// The keys without their comments.
-fn keys(node: &Node) -> BTreeSet<&str> {
-    let keys = node.ssh.host_keys.iter();
-    keys.filter_map(|key| key.split_whitespace().nth(1))
-        .collect()
+    host_keys(old).is_disjoint(&host_keys(new))
 }

@@ -1,5 +1,6 @@
-//! How two commits differ in `offers.shows`.
+//! How two commits differ in `offers.shows`, and in the sites that are closed.
 
+use windlass_model::model::{DefinedExt as _, Model};
 use windlass_model::release::{Remarks, ShownThing};
 
 use super::change::{PublicChange, ShownChange, ShownChangeKind};
@@ -36,6 +37,30 @@ pub fn shown_between(base: &Remarks, result: &Remarks) -> Vec<PublicChange> {
             Some(_) => {}
         }
     }
+    changes.stored()
+}
+
+pub(super) fn closed_between(base: &Model, result: &Model) -> Vec<PublicChange> {
+    let shows = result.sites.iter().filter_map(|(name, site)| {
+        let was_closed = base
+            .sites
+            .get(name)
+            .is_some_and(|was| was.further().is_closed());
+        let detail = match (was_closed, site.further().is_closed()) {
+            (false, true) => "open → closed",
+            (true, false) => "closed → open",
+            _ => return None,
+        };
+        Some(ShownChange {
+            what: format!("site {name}"),
+            change: ShownChangeKind::Changed,
+            detail: detail.to_owned(),
+        })
+    });
+    let changes = EffectsView {
+        shows: shows.collect(),
+        ..EffectsView::default()
+    };
     changes.stored()
 }
 

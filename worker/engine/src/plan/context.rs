@@ -90,6 +90,7 @@ impl PlanningContext {
         context.health = model
             .sites
             .iter()
+            .filter(|(_, site)| !site.further().is_closed())
             .filter_map(|(name, site)| Some((name.to_string(), site_check(model, site)?)))
             .collect_map();
         context

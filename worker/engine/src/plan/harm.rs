@@ -7,11 +7,12 @@ use windlass_model::codes::{Code, components, definitions, plan as codes};
 use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::model::regressions::{OnRegression, RegressionId, RegressionKind};
 use windlass_model::model::{DefinedExt as _, Loaded, Model, engine_changes, held_address};
+use windlass_model::release::Bundle;
 use windlass_render::component::Components;
 use windlass_render::render::{lame_delegations, variable_findings};
 
-use super::stray_names;
 use super::value::Plan;
+use super::{moved_defaults, silenced_addresses, site_rules, stray_names};
 
 /// Warnings of the definitions and of their variables.
 const HARMFUL: &[Code] = &[
@@ -27,12 +28,15 @@ const HARMFUL: &[Code] = &[
     definitions::CAA_FORBIDS,
     components::LOST_ENTRIES,
     components::LOCKS_OUT,
+    components::SLOW_FAILOVER,
+    components::ENDS_LOGIN,
 ];
 
 /// A commit, and the newest one on the nodes.
 pub struct DefinitionChange<'a> {
     pub before: &'a Loaded,
     pub model: &'a Model,
+    pub bundle: &'a Bundle,
     pub components: &'a Components,
     pub findings: &'a Findings,
 }
@@ -43,7 +47,7 @@ impl DefinitionChange<'_> {
         let Some(old) = self.before.model.as_deref() else {
             return;
         };
-        plan.findings.extend(stray_names::find(old, self.model));
+        add_warnings(plan, old, (self.model, self.bundle));
         let policy = self.model.cluster.further().regressions();
         if policy.on_regression != OnRegression::Refuse || plan.turns.is_empty() {
             return;
@@ -90,7 +94,7 @@ impl DefinitionChange<'_> {
         let node = nodes.find(|(_, node)| Some(&*node.file) == file);
         match (found.code, node) {
             _ if found.severity != Severity::Warning => false,
-            (codes::STRAY_NAME, _) => true,
+            (codes::STRAY_NAME | codes::SILENCED, _) => true,
             (codes::LEFT, _) => found.node.iter().any(|name| old.nodes.contains_key(name)),
             // In the place of another role it is a misspelling.
             (components::UNUSED_ROLE, Some((name, node))) => {
@@ -117,7 +121,34 @@ impl DefinitionChange<'_> {
     }
 }
 
+/// Adds the warnings that only the difference between two commits shows.
+pub fn add_warnings(plan: &mut Plan, old: &Model, (new, bundle): (&Model, &Bundle)) {
+    let silenced = silenced_addresses::find(old, (new, bundle), plan);
+    let is_repeated = |found: &Finding| {
+        found.code == codes::SUDDEN && silenced.iter().any(|it| it.node == found.node)
+    };
+    plan.findings = plan
+        .findings
+        .iter()
+        .filter(|found| !is_repeated(found))
+        .cloned()
+        .collect();
+    plan.findings.extend(silenced);
+    plan.findings.extend(stray_names::find(old, new));
+    plan.findings.extend(moved_defaults::find(old, new));
+    plan.findings.extend(site_rules::find(old, new));
+}
+
 fn is_harmful(found: &Finding) -> bool {
+    // The earlier components are unknown, so a line of a template may be old.
+    if found.code == components::SLOW_FAILOVER
+        && found
+            .at
+            .as_ref()
+            .is_some_and(|at| at.file.starts_with("components/"))
+    {
+        return false;
+    }
     // Without a record that overrides it, the host's DNS may simply be elsewhere.
     let is_overridden = found.code == definitions::HOST_WITHOUT_ZONE && !found.related.is_empty();
     found.severity == Severity::Warning && (is_overridden || HARMFUL.contains(&found.code))
@@ -157,6 +188,7 @@ pub fn predicted(model: &Model, added: &Findings) -> Findings {
         is_harmful(found)
             || [
                 codes::STRAY_NAME,
+                codes::SILENCED,
                 codes::LEFT,
                 components::UNSAFE_PERMISSIONS,
             ]

@@ -22,6 +22,7 @@ mod member_gates;
 mod members;
 #[cfg(test)]
 mod members_tests;
+mod moved_defaults;
 mod once;
 mod once_first;
 #[cfg(test)]
@@ -37,11 +38,14 @@ mod review;
 mod rollback;
 pub mod rolling_task;
 mod shared_ports;
+mod silenced_addresses;
 mod site_gates;
+pub mod site_rules;
 mod soaks;
-pub mod stray_names;
+mod stray_names;
 mod takeover;
 mod value;
+pub(crate) mod var_lists;
 mod waves;
 
 #[cfg(any(test, feature = "fixtures"))]

@@ -66,7 +66,7 @@ impl<'a> Published<'a> {
     }
 }
 
-pub fn find(old: &Model, new: &Model) -> Vec<Finding> {
+pub(super) fn find(old: &Model, new: &Model) -> Vec<Finding> {
     let (old, new) = (Published::new(old), Published::new(new));
     let mut found = abandoned_addresses(&old, &new);
     for (name, zone) in &new.model.zones {

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::model::SitesByHost;
+use windlass_model::model::{DefinedExt as _, SitesByHost};
 use windlass_model::release::ReleaseMeta;
 use windlass_model::stored::{ProbeView, WatchView};
 use windlass_render::render::shell_quote;
@@ -151,7 +151,7 @@ impl ProxyRequests {
             requests.routes.push(route);
         }
         let mut sites = Vec::from_iter(model.sites.values());
-        sites.retain(|site| site.redirect.url().is_none());
+        sites.retain(|site| site.redirect.url().is_none() && !site.further().is_closed());
         sites.sort_by_key(|site| !edited.contains(&*site.file));
         // A rule in a template may single out any site.
         let edits_template = edited.iter().any(|file| file.starts_with("components/"));

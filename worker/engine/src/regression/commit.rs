@@ -10,6 +10,7 @@ use windlass_model::release::{Bundle, Protocol};
 use windlass_render::component::{Components, FolderExt as _};
 use windlass_render::render;
 
+pub(super) use crate::plan::var_lists::{items, texts};
 use crate::plan::{FileChange, Plan};
 
 pub(super) struct Commit<'a> {
@@ -73,21 +74,4 @@ impl<'a> Commit<'a> {
             .map(|turn| turn.node.clone())
             .collect()
     }
-}
-
-/// Older components have no types, so a list may be written as its only item.
-pub(super) fn items(value: Option<&Value>) -> &[Value] {
-    match value {
-        None | Some(Value::Null) => &[],
-        Some(Value::Array(items)) => items,
-        Some(item) => std::slice::from_ref(item),
-    }
-}
-
-pub(super) fn texts(value: Option<&Value>) -> Vec<String> {
-    let text = |item: &Value| {
-        item.as_str()
-            .map_or_else(|| item.to_string(), str::to_owned)
-    };
-    items(value).iter().map(text).collect()
 }

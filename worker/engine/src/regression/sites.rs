@@ -8,7 +8,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::definitions::Client;
 use windlass_model::model::names::HostPattern;
 use windlass_model::model::regressions::RegressionKind as Kind;
-use windlass_model::model::{Defined, Site};
+use windlass_model::model::{Defined, DefinedExt as _, Site};
 use windlass_model::release::Protocol;
 
 use super::commit::Commit;
@@ -16,6 +16,7 @@ use super::difference::Regression;
 use super::expectation::ExpectedBehaviour;
 use super::intent::{Intents, NodeAddress};
 use super::query::{Behaviour, PageAnswer, PageClient, ProbeAnswer, ProbeQuery, ProbeRequest};
+use crate::plan::site_rules::expects_login;
 
 /// Those of edited sites come first.
 const MOST_HOSTS: usize = 64;
@@ -42,6 +43,8 @@ pub(super) struct WantedPage {
     #[serde(default)]
     file: String,
     is_guarded: bool,
+    #[serde(default)]
+    expects_login: bool,
     /// Whoever was refused still has to be.
     keeps_guard: bool,
     redirects: bool,
@@ -147,6 +150,7 @@ impl<'a> Visit<'a> {
                 port: site.port.map(|port| port.get()),
                 file: site.file.to_string(),
                 is_guarded: site.is_guarded(),
+                expects_login: expects_login(site),
                 keeps_guard: !is_alias && (site.auth.is_some() || keeps_allow),
                 redirects: is_alias || site.redirect.url().is_some(),
                 is_edited,
@@ -218,6 +222,7 @@ impl SiteExpectations {
         let changes_only_proxy = commit.changes().all(|it| commit.is_proxy(&it.component));
         let edited = commit.edited_files();
         let mut sites = Vec::from_iter(model.sites.values());
+        sites.retain(|site| !site.further().is_closed());
         sites.sort_by_key(|site| (!site.addresses().is_empty(), !edited.contains(&*site.file)));
         let hosts = sites
             .into_iter()
@@ -332,6 +337,7 @@ impl SiteExpectations {
             (401 | 403, 200..=399) if wanted.keeps_guard => return Some(Kind::SiteExposed),
             (300..=399, 200..300) if wanted.redirects => return Some(Kind::SiteExposed),
             (_, 401 | 403) if wanted.is_guarded => false,
+            (_, 401) if wanted.expects_login => false,
             (_, 408 | 500..) | (200..300, 400..) => true,
             // A redirect to https that the commit removes may have hidden an error.
             (300..=399, 400..) => wanted.redirects || is_untouched && url.starts_with("https:"),

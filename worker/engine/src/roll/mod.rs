@@ -9,6 +9,7 @@
 mod apply;
 mod attempt_status;
 mod blame;
+pub mod edited_lines;
 mod event;
 pub mod gate_evaluator;
 pub mod history;

@@ -77,6 +77,10 @@ super::codes! {
         "`deny` wins over `allow` and `open`, and applies to every port, including SSH and your sites. It cannot express \"everyone but these\", and need not: a port that only `allow` names is closed to all other sources. To limit SSH logins to some addresses, write `USER@ADDRESS` entries in sshd's `allow_users`, including one for the worker.";
     UNSAFE_PERMISSIONS = "WL271", "a file's mode or owner does harm",
         "Whoever can change a file that root runs or obeys, such as a unit, a crontab or a sudoers file, can become root. sshd, sudo and cron ignore such files, which can lock people out. A secret must not belong to a user or group that unrelated programs share. Without `mode` and `owner`, a file belongs to root, and only root can write it.";
+    SLOW_FAILOVER = "WL272", "a value defeats failover",
+        "The value works while all nodes are healthy, but makes the loss of one last far longer: a long TTL, check interval or timeout, a short `expire`, or HAProxy settings that switch checks or retries off. To keep it, write the comment `# accept: WL272` on its line or above it.";
+    ENDS_LOGIN = "WL273", "a variable would end the worker's SSH login",
+        "sshd's `port` and the firewall's `ssh_port` override the node's `ssh.listen`, and a shell such as `nologin` runs no commands. The worker could not confirm the turn, so SSH would fail until the node rolls back. `windlass help machines` shows how to change the port.";
     CAUTION = "WL280", "a component warns of what this change does",
         "The roll changes a file for which a component has an entry in `offers.cautions`, for example because a service is down while it is replaced. The text is the component's. This warning never stops a roll.";
     BAD_TASK = "WL290", "a mistake in `tasks`",

@@ -69,6 +69,12 @@ super::codes! {
         "The commit brings a new warning that names real harm, and `policy.on_regression` is `refuse`. Correct the definition. If the change is intended, accept it once the roll was refused: `windlass accept` with a worker, also as a comment in the pull request, or `windlass roll --accept` without one. `windlass help regressions` lists these warnings.";
     STRAY_NAME = "WL434", "a name would resolve to an address that does not serve it",
         "After this commit a record has the former address of a node, a name server is not one of the zone's servers, or a site's host resolves to a node without the edge's role. Change the records together with the node, and those at a registrar or DNS provider before it.";
+    SILENCED = "WL435", "a published address stops answering",
+        "The roll stops a site, name server or forward at an address that DNS has published until now. Resolvers keep the records for their TTL, and a delegation often for two days. First roll out a commit that only takes the address out of DNS, wait, and then stop the service. If no client uses the address, accept the commit. `windlass help machines` has the steps.";
+    DEFAULT_MOVES = "WL436", "an addition changes what other clients get",
+        "A client that sends no server name, or an unknown one, gets the certificate of the first site by name, unless haproxy's variable `default_site` chooses one. An older copy of haproxy gets that variable with `windlass component update haproxy`. A DNS wildcard stops answering for a name that has any record, or a name below it. This warning never stops a roll.";
+    RULE_FAILS = "WL437", "a site's own rule will fail the roll",
+        "A rule in the site's `vars.haproxy` answers its health path or start page with an error, which fails a gate or counts as a regression. The keys `closed`, `auth` and `allow` state that intent, and raise no alarm. Only conditions on the path, the host and credentials are evaluated.";
     NOT_LISTENING = "WL440", "nothing listens on a site's port",
         "The site is new on this node or has a new port, no program listens there, and no component offers the port. Unless the roll starts the application, the site's gate fails and the roll is rolled back. Start the application or correct `port`. If a component of yours starts it, list the port under that component's `offers.ports`.";
     STORAGE_LEFT = "WL441", "a service leaves its storage",

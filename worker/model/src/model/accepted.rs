@@ -3,7 +3,7 @@
 use crate::finding::{Finding, Findings, Severity};
 use crate::snapshot::Snapshot;
 
-pub(super) fn remove(findings: Findings, snapshot: &Snapshot) -> Findings {
+pub fn without_accepted(findings: Findings, snapshot: &Snapshot) -> Findings {
     findings
         .into_iter()
         .filter(|finding| is_accepted(finding, snapshot) != Some(true))

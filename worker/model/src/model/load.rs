@@ -57,7 +57,7 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
         let complete = !findings.has_errors();
         findings.extend(crosscheck::run(model, snapshot, complete));
     }
-    let findings = accepted::remove(findings, snapshot).sorted();
+    let findings = accepted::without_accepted(findings, snapshot).sorted();
     let model = model.filter(|_| !findings.has_errors()).map(Arc::new);
     Loaded { model, findings }
 }
@@ -82,7 +82,7 @@ pub fn ignored_inputs(
     let mut whole = snapshot.clone();
     whole.entries.append(&mut ignored);
     let findings = load_partly(&whole).map(|model| compose::ignored::findings(&model, snapshot));
-    accepted::remove(findings.unwrap_or_default(), snapshot)
+    accepted::without_accepted(findings.unwrap_or_default(), snapshot)
 }
 
 /// The name of a snapshot's cluster, even if the rest of the snapshot has errors.

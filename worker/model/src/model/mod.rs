@@ -55,6 +55,7 @@ mod unread_paths;
 pub mod written;
 pub mod zone;
 
+pub use accepted::without_accepted;
 pub use acme::{Acme, Authority, Challenge, Eab, KeyType};
 pub use addresses::*;
 pub use cache::ModelCache;
@@ -74,6 +75,7 @@ pub use load::{Loaded, cluster_name, ignored_inputs, load, load_cached, load_par
 pub use named_secrets::{ModelNamedSecretsExt, SECRET_KEYS};
 pub use placement::ModelPlacementExt;
 pub use recipient::Recipient;
+pub use renamed::host_keys;
 pub use retired::Retired;
 pub use unread_paths::UnreadPaths;
 pub use written::FurtherKeys;

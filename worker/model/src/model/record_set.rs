@@ -52,7 +52,7 @@ pub(super) fn is_delegated(owner: &str, is_delegation: impl Fn(&str) -> bool) ->
 }
 
 /// An owner, then each name above it up to `@`.
-pub(super) fn upwards(owner: &str) -> impl Iterator<Item = &str> {
+pub fn upwards(owner: &str) -> impl Iterator<Item = &str> {
     successors(Some(owner), |name| match name.split_once('.') {
         Some((_, parent)) => Some(parent),
         None => (*name != "@").then_some("@"),

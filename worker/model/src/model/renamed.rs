@@ -1,7 +1,7 @@
 //! Finds nodes that have another name in another commit. The host key that their files pin
 //! identifies them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Defined, Model, Node};
 use crate::collect::CollectMap as _;
@@ -43,4 +43,11 @@ fn alone_with_its_key<'a>(
     let mut same = others.iter().filter(|(_, other)| is_same(other));
     let first = same.next().copied();
     first.filter(|_| same.next().is_none())
+}
+
+/// A node's host keys without their comments.
+pub fn host_keys(node: &Node) -> BTreeSet<&str> {
+    let keys = node.ssh.host_keys.iter();
+    keys.filter_map(|key| key.split_whitespace().nth(1))
+        .collect()
 }

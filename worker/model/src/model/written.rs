@@ -88,6 +88,9 @@ extra_keys! {
     #[schemars(rename = "Site")]
     pub struct SiteKeys {
         on: Option<UpstreamForm>,
+        /// Closes the site for maintenance: visitors get its `maintenance` page with status 503.
+        #[schemars(default)]
+        closed: At<bool>,
     }
 }
 
@@ -163,6 +166,15 @@ impl FurtherKeys {
             .as_ref()
             .and_then(|node| node.ssh.extra.jump.get(1..));
         later.unwrap_or_default()
+    }
+
+    /// A site's `closed`, if it is true.
+    pub fn closed(&self) -> Option<&At<bool>> {
+        Some(&self.site.as_ref()?.closed).filter(|closed| closed.value)
+    }
+
+    pub fn is_closed(&self) -> bool {
+        self.closed().is_some()
     }
 
     pub(super) fn upstream(&self) -> Option<&UpstreamForm> {

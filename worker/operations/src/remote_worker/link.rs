@@ -72,7 +72,14 @@ impl WorkerLink {
                 Err(error) => reasons.push(format!("{error:#}")),
             }
         }
-        stopped.with_context(|| format!("no worker answers\n{}\n{MOVE_WORKER}", reasons.join("\n")))
+        stopped.with_context(|| {
+            let advice = workers::unpushed_port(session, &hosts);
+            format!(
+                "no worker answers\n{}\n{}",
+                reasons.join("\n"),
+                advice.as_deref().unwrap_or(MOVE_WORKER)
+            )
+        })
     }
 
     fn new(session: &Checkout, model: &Model, host: &WorkerHost) -> Result<Self> {

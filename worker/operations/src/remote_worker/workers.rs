@@ -8,6 +8,7 @@ use windlass_adapters::node::SshTarget;
 use windlass_model::ids::NodeName;
 use windlass_model::model::{self, Model};
 
+use super::git_remote::current_branch;
 use crate::checkout::Checkout;
 
 /// The component, and the role of nodes that run a worker.
@@ -80,6 +81,25 @@ pub(super) fn defined(model: &Model) -> Result<Vec<WorkerHost>> {
         hosts.push(WorkerHost { node: None, target });
     }
     Ok(hosts)
+}
+
+/// What to do if the checkout dials an SSH port that the last pushed commit does not open.
+pub(super) fn unpushed_port(session: &Checkout, hosts: &[WorkerHost]) -> Option<String> {
+    let branch = current_branch(session.repo()).ok()?;
+    let mut remotes = ["windlass", "origin"].into_iter();
+    let pushed =
+        remotes.find_map(|remote| session.defined(&format!("refs/remotes/{remote}/{branch}")))?;
+    hosts.iter().find_map(|host| {
+        let node = pushed.nodes.get(host.node.as_ref()?)?;
+        let (old, new) = (node.ssh.port.get(), host.target.port);
+        (old != new && !node.ssh.listens().contains(&new)).then(|| {
+            format!(
+                "{} has the SSH port {new}, but the last pushed commit has {old}. Change it in two steps: push \
+                 `port: {old}` with `listen: [{old}, {new}]`, and after that roll `port: {new}` alone.",
+                node.file
+            )
+        })
+    })
 }
 
 /// A mistake in the working tree must not cut the owner off from the worker.

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use windlass_model::gate::{HttpLeeway, HttpProbe, HttpProbeExt as _, Probe};
 use windlass_model::model::names::HostPattern;
-use windlass_model::model::{Defined, Site, SitesByHost};
+use windlass_model::model::{Defined, DefinedExt as _, Site, SitesByHost};
 
 use super::kind::ResolvedProbe;
 use super::node::GateNode;
@@ -42,6 +42,10 @@ impl SiteProbes<'_> {
     fn of_host(&self, site: &Defined<Site>, host: &HostPattern) -> ResolvedProbe {
         let (path, is_health) = self.path(site, host);
         let mut probe = self.request(site, host, &path);
+        if site.further().is_closed() {
+            probe.status = vec![503];
+            return ResolvedProbe::new(probe.url.clone(), Probe::Http(probe));
+        }
         let is_plain = probe.connect.port() == 80;
         if let Some(url) = site.redirect.url() {
             probe.status = REDIRECTS.to_vec();

@@ -12,7 +12,7 @@ use windlass_model::release::{Bundle, Release};
 
 use super::acme_reachability::{unanswered, unreachable_paths};
 use super::cache::{Compiled, Engines, RenderCache};
-use super::carriers::uncarried;
+use super::carriers::{uncarried, unclosed};
 use super::certificates::{missing, needing_action, pending, pending_hosts};
 use super::context::{NodeScope, SharedContext};
 use super::engine::Engine;
@@ -29,11 +29,13 @@ use super::placement_rules::{bare_edges, unread_internals};
 use super::release::NodeRelease;
 use super::roles::unused_roles;
 use super::secret_exposure::exposed;
+use super::slow_failover::slow_failover;
 use super::sources::{Places, sources};
 use super::typed_vars::typed;
 use super::unread::{how_to_update, unread};
 use super::users::unusable_users;
 use super::vars::{at_override, overrides};
+use super::worker_login::ended_logins;
 use super::{gate_values, zone_values};
 use crate::component::{Components, Folder};
 
@@ -121,11 +123,14 @@ fn before_rendering(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Findings {
     if inputs.components.is_complete() {
         findings.extend(at_risk(inputs));
         findings.extend(uncarried(inputs, engines));
+        findings.extend(unclosed(inputs));
         findings.extend(unclear(inputs));
         findings.extend(bare_edges(inputs));
         findings.extend(unused_roles(inputs));
     }
     findings.extend(lockouts(inputs));
+    findings.extend(ended_logins(inputs));
+    findings.extend(slow_failover(inputs));
     findings.extend(unusable_users(inputs));
     findings.extend(malformed(inputs));
     findings

@@ -56,6 +56,37 @@ pub(super) fn uncarried(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Vec<Findi
     findings
 }
 
+/// Errors for the closed sites that a proxy would leave open.
+pub(super) fn unclosed(inputs: &Inputs<'_>) -> Vec<Finding> {
+    let sites = inputs.model.sites.values();
+    let mut findings = Vec::new();
+    for at in sites.filter_map(|site| Some(site.place(site.further().closed()?))) {
+        for folder in inputs.components.iter() {
+            let name = folder.name().as_str();
+            // The oldest copies do not declare what they carry.
+            let is_proxy = name == "haproxy" || folder.definition.carries.contains(&Carried::Http);
+            if is_proxy
+                && !folder.mentions(".closed")
+                && folder.members(inputs.model).next().is_some()
+            {
+                let message = format!(
+                    "the component `{name}` ignores `closed`, and would leave the site open"
+                );
+                let hint = format!(
+                    "let it answer 503 for `route.closed`. For one of the starter's: {}",
+                    how_to_update(name)
+                );
+                findings.push(
+                    Finding::error(codes::UNREAD, message)
+                        .at(at.clone())
+                        .hint(hint),
+                );
+            }
+        }
+    }
+    findings
+}
+
 impl<'a> Carriers<'a> {
     fn of_forward(&self, forward: &Defined<Forward>) -> Vec<Finding> {
         let listening = self.inputs.model.nodes_of(&forward.on);

@@ -113,7 +113,7 @@ fn networks(value: Option<&Value>) -> Vec<IpNet> {
 }
 
 /// Older copies have no types, so a list may be written as its only item.
-fn items(value: Option<&Value>) -> &[Value] {
+pub(super) fn items(value: Option<&Value>) -> &[Value] {
     match value {
         None | Some(Value::Null) => &[],
         Some(Value::Array(items)) => items,

@@ -63,6 +63,7 @@ mod route_values;
 mod scripts;
 mod secret_exposure;
 mod shared_context;
+mod slow_failover;
 mod sources;
 mod tasks;
 #[cfg(test)]
@@ -73,6 +74,7 @@ mod unread;
 mod users;
 mod values;
 mod vars;
+mod worker_login;
 mod zone_values;
 
 pub use acme_reachability::proven_over_http;

@@ -537,6 +537,9 @@ fn site_route<'a>(
     if site.addresses().iter().any(|own| own.ip().is_none()) {
         set("by_name", Value::from(true));
     }
+    if site.further().is_closed() {
+        set("closed", Value::from(true));
+    }
     if site.strip_path.value {
         set("strip_path", Value::from(true));
     }

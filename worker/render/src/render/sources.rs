@@ -6,7 +6,7 @@ use rayon::prelude::*;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::gate::{Gate, Probe, Source, SourceKind, Sources};
-use windlass_model::model::SitesByHost;
+use windlass_model::model::{DefinedExt as _, SitesByHost};
 use windlass_model::release::Bundle;
 
 use super::inputs::Inputs;
@@ -65,6 +65,7 @@ fn of_definition(inputs: &Inputs<'_>, hosts: &SitesByHost<'_>, gate: &Gate) -> V
     let mut found = Vec::new();
     if let (Probe::Http(http), Some(port)) = (&gate.probe, &site.port)
         && http.leeway.location.is_none()
+        && !site.further().is_closed()
     {
         found.push(source(SourceKind::Port, site.place(port)));
         let text = inputs.snapshot.file(&site.file);

@@ -14,7 +14,9 @@ use windlass_model::snapshot::Snapshot;
 
 use super::inputs::Inputs;
 use super::lockouts::lockouts;
+use super::slow_failover::slow_failover;
 use super::values::lines_of;
+use super::worker_login::ended_logins;
 use crate::component::definition_vars::{DefinitionVars, LineRules};
 use crate::component::variables::{Layer, VarReader, findings_in};
 use crate::component::{Components, Folder, FolderExt as _};
@@ -85,10 +87,13 @@ fn without_files(model: &Model, components: &Components) -> (Model, Findings) {
         materials: &RenderSecrets::none(SecretText::new("")),
     };
     let (model, mut findings) = typed(&inputs);
-    findings.extend(lockouts(&Inputs {
+    let inputs = Inputs {
         model: &model,
         ..inputs
-    }));
+    };
+    findings.extend(lockouts(&inputs));
+    findings.extend(ended_logins(&inputs));
+    findings.extend(slow_failover(&inputs));
     (model.into_owned(), findings)
 }
 

@@ -13,6 +13,8 @@ use super::state::HealthState::{self, Degraded, Down, Unknown, Up};
 use super::state::state_of;
 use super::vitals::UnitActivity;
 use crate::report::escape::clean;
+use crate::report::message::Text;
+use crate::report::node_list::MOST_NAMES;
 use crate::report::terminal::Layout;
 
 /// Shown as a warning, without an alert.
@@ -255,6 +257,11 @@ impl HealthGrid {
         };
         let mut parts = vec![counted(facts.topology.order.len(), "node")];
         parts.extend((!facts.sites.is_empty()).then(|| counted(facts.sites.len(), "site")));
+        let closed = facts.sites.iter().filter(|site| site.is_closed());
+        let closed = Text::list(closed.map(|site| &site.name), MOST_NAMES);
+        parts.extend(
+            (!closed.is_empty()).then(|| format!("{} closed for maintenance", closed.plain())),
+        );
         for standing in facts.standings.iter().filter(|it| !it.machines.is_empty()) {
             let up = standing
                 .machines
@@ -319,7 +326,14 @@ impl HealthGrid {
         sites.sort_by_key(|(_, state)| **state);
         let shown = sites.iter().take(MOST_SITES);
         let mut rows: Vec<_> = shown
-            .map(|(name, state)| [(*name).clone(), state.word().to_owned()])
+            .map(|(name, state)| {
+                let site = facts.sites.iter().find(|site| site.name == **name);
+                [
+                    (*name).clone(),
+                    site.map_or_else(|| state.word(), |site| site.word())
+                        .to_owned(),
+                ]
+            })
             .collect();
         if sites.len() > MOST_SITES {
             rows.push([

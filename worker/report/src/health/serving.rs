@@ -116,8 +116,9 @@ pub fn site_addresses(facts: &HealthFacts) -> Vec<String> {
     let addresses = facts.sites.iter().filter_map(|status| {
         let site = facts.topology.model.sites.get(status.site.as_ref()?)?;
         let scheme = site.certificate().map_or("http", |_| "https");
+        let note = if status.is_closed() { " (closed)" } else { "" };
         matches!(status.state, HealthState::Up | HealthState::Degraded)
-            .then(|| format!("{scheme}://{}", status.name))
+            .then(|| format!("{scheme}://{}{note}", status.name))
     });
     addresses.collect()
 }

@@ -9,6 +9,7 @@ use windlass_model::gate::{Probe, ProbeResult};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::names::Label;
 use windlass_model::model::{Model, SitesByHost};
+use windlass_model::reason::ProbeFailure;
 
 use super::state::{HealthState, state_of};
 use super::topology::{HealthTopology, PublishedHosts};
@@ -127,6 +128,7 @@ impl SiteStatus {
                 it.state,
                 !it.mostly_fails,
                 it.failing().is_empty(),
+                !it.is_closed(),
             )
         });
         all.dedup_by(|later, first| later.name == first.name);
@@ -200,6 +202,22 @@ impl SiteStatus {
             _ if self.ipv6.values().flatten().any(|result| !result.ok) => HealthState::Degraded,
             best => best.unwrap_or(HealthState::Unknown),
         };
+    }
+
+    /// Whether the edges answer 503 as their gates expect, which they do for a site with `closed`.
+    pub fn is_closed(&self) -> bool {
+        let mut results = self.edges.values().flatten();
+        self.state == HealthState::Up
+            && results.any(|it| it.ok && ProbeFailure::parse(&it.seen) == ProbeFailure::Status(503))
+    }
+
+    /// The state for people. Programs get `up` for a closed site, because it is no fault.
+    pub fn word(&self) -> &'static str {
+        if self.is_closed() {
+            "closed"
+        } else {
+            self.state.word()
+        }
     }
 
     /// The edges at which it fails, with what they answer.

@@ -3,6 +3,7 @@
 use windlass_engine::effects::SitePort;
 use windlass_model::codes::Code;
 use windlass_model::codes::git::FAILED_BEFORE;
+use windlass_model::codes::plan::SILENCED;
 use windlass_model::codes::plan::{DATABASE_VERSION, FIRST_START_ONLY, STORAGE_LEFT};
 use windlass_model::finding::Severity;
 use windlass_model::ids::short_commit;
@@ -214,7 +215,11 @@ fn of_branch(preview: &Preview, is_told: bool) -> Vec<Step> {
 fn before(preview: &Preview) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
     steps.extend(start(&preview.silent, of_nodes(preview)).map(Step::new));
-    steps.extend(effects::advice(&preview.effects));
+    let keeps_serving = preview
+        .findings
+        .iter()
+        .all(|it| it.finding.code != SILENCED);
+    steps.extend(effects::advice_for(&preview.effects, keeps_serving));
     let is_alone = preview.held.is_none() && preview.broken.is_none() && preview.blocked.is_none();
     let is_told = is_alone && preview.effects.is_empty();
     steps.extend(by_hand::kept(preview, is_told).map(Step::new));

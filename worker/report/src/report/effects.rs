@@ -16,6 +16,7 @@ mod sites;
 mod zones;
 
 pub use advice::advice;
+pub(crate) use advice::advice_for;
 pub use fact::Tense;
 pub use lines::lines;
 

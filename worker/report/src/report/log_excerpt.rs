@@ -58,6 +58,16 @@ pub(super) fn around<'a>(lines: &'a [String], cause: &str, most: usize) -> &'a [
     &lines[end.saturating_sub(most)..end]
 }
 
+/// Leaves out the proxy's lines that report no error.
+pub(super) fn without_reload(lines: &[String]) -> Vec<String> {
+    let is_routine = |line: &str| line.to_lowercase().contains("haproxy") && rank(line).is_none();
+    lines
+        .iter()
+        .filter(|line| !is_routine(line))
+        .cloned()
+        .collect()
+}
+
 fn rank(line: &str) -> Option<usize> {
     let line = line.to_lowercase();
     [SEVERE, SUSPICIOUS]

@@ -1,5 +1,6 @@
 //! What `windlass retry` and `windlass accept-rewind` say: the worker does the rest.
 
+use windlass_engine::acceptance::is_implied;
 use windlass_model::model::regressions::RegressionId;
 
 use super::message::{Level, Message, Step, Text};
@@ -7,11 +8,12 @@ use super::message::{Level, Message, Step, Text};
 /// The reply to `windlass accept`.
 pub fn accepted(commit: &str, entries: &[RegressionId]) -> Message {
     let headline = Text::from("Accepted for ").join(Text::commit(commit, ""));
-    let message = Message::new(Level::Fine, headline.words(" only:"));
+    let message = Message::new(Level::Fine, headline.words(" only."));
     let lines = entries
         .iter()
-        .map(|entry| Text::fill("{}", [&entry.to_string()]));
-    lines.fold(message, Message::about)
+        .filter(|entry| !is_implied(entry, entries))
+        .map(|entry| Text::fill("- {}", [&entry.to_string()]));
+    lines.fold(message, Message::option)
 }
 
 /// `freed`: how many bundles had gone back; `last`: the commit of the one that did last.

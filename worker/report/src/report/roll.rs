@@ -1,14 +1,16 @@
 //! Says how a roll ended: what the nodes hold, whether a site is down, and what a person must do.
 
-use windlass_engine::acceptance::reported;
+use windlass_engine::acceptance::{entry_lines, reported};
 use windlass_engine::outcome::{Outcome, RollFailure, RollFailureExt as _, StuckNode};
 use windlass_engine::plan::Skipped;
 use windlass_engine::regression::Regression;
 use windlass_model::codes::nodes::FENCED;
 use windlass_model::ids::{NodeName, short_commit};
 
-use super::failure::{explained_action, explanation, failed, rolled_back, waiting};
-use super::log_excerpt::{about_site, around, excerpt};
+use super::failure::{
+    explained_action, explanation, failed, gate_name, http_answer, rolled_back, waiting,
+};
+use super::log_excerpt::{about_site, around, excerpt, without_reload};
 use super::message::{Level, Message, Step, Text};
 use super::node_list::{MOST_NAMES, part_with_verb, with_verb};
 use super::refusal::{hinted, refusal};
@@ -77,7 +79,7 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
                 _ => of.release(),
             };
             let mut message = refusal(what.words(" was not rolled out"), findings, of.retry);
-            message.steps.extend(acceptance(outcome, of));
+            offer_acceptance(&mut message, acceptance(outcome, of));
             // A newer roll may have taken over from one that had begun.
             match findings.iter().any(|found| found.code == FENCED) {
                 true => message,
@@ -251,12 +253,42 @@ pub fn acceptance(outcome: &Outcome, of: &RollSubject<'_>) -> Option<Step> {
         None => "windlass accept",
     };
     let command = format!("{command} {}", short_commit(of.commit));
-    let entries = outcome.failure().map(|failure| failure.log.clone());
+    let entries = grouped_by_cause(&entry_lines(outcome));
     let step = Step::new("If this is intended, accept it for this commit:");
-    Some(
-        step.command(command.trim_end())
-            .evidence(entries.unwrap_or_default()),
-    )
+    Some(step.command(command.trim_end()).evidence(entries))
+}
+
+/// Several steps of a refusal are its numbered reasons, and the command is not one of them.
+fn offer_acceptance(refusal: &mut Message, step: Option<Step>) {
+    match step.as_ref().and_then(|step| step.command.as_ref()) {
+        Some(command) if refusal.steps.len() > 1 => {
+            refusal.about.push(Text::fill(
+                "If this is intended, accept it with {}.",
+                [command],
+            ));
+        }
+        _ => refusal.steps.extend(step),
+    }
+}
+
+/// Of entries that differ only in their host, the first is shown, and the other hosts are listed.
+fn grouped_by_cause(entries: &[String]) -> Vec<String> {
+    let mut groups: Vec<(String, &String, Vec<&str>)> = Vec::new();
+    for entry in entries {
+        let url = entry.split_once("://").map_or("", |(_, rest)| rest);
+        let host = url.split('/').next().unwrap_or_default();
+        let cause = entry.replace(&format!("://{host}/"), ":///");
+        match groups.iter_mut().find(|(known, ..)| *known == cause) {
+            Some((.., hosts)) => hosts.push(host),
+            None => groups.push((cause, entry, Vec::new())),
+        }
+    }
+    let mut lines = Vec::new();
+    for (_, entry, hosts) in groups {
+        lines.push(entry.clone());
+        lines.extend((!hosts.is_empty()).then(|| format!("  # the same for {}", hosts.join(", "))));
+    }
+    lines
 }
 
 /// What a failed action printed, then as much of its units' journal as a report shows beside it.
@@ -281,6 +313,12 @@ fn failure_log(failure: &RollFailure) -> Vec<String> {
     match site.map(|site| about_site(&failure.log, site)) {
         Some(lines) if !lines.is_empty() => {
             readable(&excerpt(&lines, MOST_SITE_LINES), failure.log.len())
+        }
+        // The edge has answered, so the log of its reload explains nothing.
+        Some(_)
+            if http_answer(gate_name(&failure.what, &failure.node), &failure.message).is_some() =>
+        {
+            service_log(&without_reload(&failure.log))
         }
         _ => service_log(&failure.log),
     }

@@ -351,6 +351,7 @@ impl<F: Fleet> Reconciler<F> {
 
     fn reports(&self) -> Reports<'_> {
         Reports {
+            source: &self.pipeline.source,
             cluster: &self.cluster,
             store: &self.store,
         }

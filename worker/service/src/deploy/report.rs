@@ -2,6 +2,7 @@
 //! share. A sweep that finds the same again adds none.
 
 use jiff::Timestamp;
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::latest_roll::ReportExt as _;
 use windlass_adapters::store::reports::Report;
@@ -28,6 +29,7 @@ const LONGEST_VALUE: usize = 300;
 pub(super) struct Reports<'a> {
     pub(super) cluster: &'a ClusterName,
     pub(super) store: &'a Store,
+    pub(super) source: &'a GitSource,
 }
 
 impl Reports<'_> {
@@ -85,7 +87,9 @@ impl Reports<'_> {
         }
         if ended.outcome.quarantines() {
             let earlier = UnresolvedRolls::read(self.store, self.cluster, None).await?;
-            earlier.trace_causes(&ended.commit, &mut ended.outcome);
+            earlier
+                .trace_causes(self.source, &ended.commit, &mut ended.outcome)
+                .await;
         }
         quarantine::settle(self.store, self.cluster, &ended).await?;
         if let Some(bundle) = ended.bundle

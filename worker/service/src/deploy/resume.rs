@@ -19,7 +19,7 @@ pub(super) async fn resume<F: Fleet>(
     pipeline: &Pipeline,
     reports: Reports<'_>,
 ) -> Result<(), EventError> {
-    let Reports { cluster, store } = reports;
+    let Reports { cluster, store, .. } = reports;
     let journal = StoreJournal::new(store.clone());
     if let Some(unreported) = journal.unreported(cluster).await? {
         let ended = ReportDraft::of_plan(&unreported.plan, unreported.outcome);

@@ -88,7 +88,7 @@ impl ReviewGate {
         &self,
         context: &PlanContext<'_, N>,
     ) -> Result<Findings, EventError> {
-        let (plan, Reports { cluster, store }) = (context.plan, context.reports);
+        let (plan, Reports { cluster, store, .. }) = (context.plan, context.reports);
         let record = store.cluster(cluster).await?;
         // This commit was rolled out already; the plan is for nodes that were unreachable.
         let is_settled = record.rolled.as_ref() == Some(&plan.commit);
@@ -201,7 +201,7 @@ impl<N: NodeReader> PlanContext<'_, N> {
         request: u64,
         released: Option<Digest>,
     ) -> Result<bool, EventError> {
-        let Reports { cluster, store } = self.reports;
+        let Reports { cluster, store, .. } = self.reports;
         let latest = store.latest_preview(cluster, request).await?;
         let latest = latest.and_then(|latest| latest.reviewable());
         Ok(latest
@@ -229,7 +229,7 @@ impl<N: NodeReader> PlanContext<'_, N> {
         shown: Shown<'_>,
         address: Option<&str>,
     ) -> Result<(), EventError> {
-        let Reports { cluster, store } = self.reports;
+        let Reports { cluster, store, .. } = self.reports;
         let mut kept: Option<Preview> = None;
         for brought in &shown.brought {
             let number = brought.merge.request;

@@ -97,7 +97,7 @@ impl<F: Fleet> Rollback<'_, F> {
         request: &RollbackRequest,
         shown: &ShownRollback<'_>,
     ) -> Result<Outcome, EventError> {
-        let Reports { cluster, store } = self.reports;
+        let Reports { cluster, store, .. } = self.reports;
         let latest = store.latest_roll(cluster).await?;
         let latest = latest.filter(|it| it.report.roll.as_ref() == Some(&request.roll));
         // A worker that does not know the roll yet goes by the nodes alone.
@@ -162,7 +162,7 @@ impl<F: Fleet> Rollback<'_, F> {
         request: &RollbackRequest,
         latest: Option<&LatestRoll>,
     ) -> Result<(), EventError> {
-        let Reports { cluster, store } = self.reports;
+        let Reports { cluster, store, .. } = self.reports;
         let before = latest.and_then(|latest| latest.before.as_ref());
         let before = before.map(|before| before.commit.as_str());
         store.taken_back_to(cluster, before).await?;

@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::store::reports::Report;
 use windlass_adapters::store::{Store, StoreError};
 use windlass_engine::outcome::Outcome;
-use windlass_engine::roll::history::{fails_alike, is_rejection};
+use windlass_engine::roll::edited_lines::blame_edited_lines;
+use windlass_engine::roll::history::{ChangeFate, fails_alike, is_rejection};
 use windlass_model::codes::git::REWOUND;
 use windlass_model::codes::plan::{DIVERGED, HELD};
 use windlass_model::finding::{Finding, Severity};
@@ -72,12 +74,29 @@ impl UnresolvedRolls {
         obstacle(&latest.outcome)
     }
 
-    /// Where an earlier commit failed in the same way, puts the causes first that both have, and
-    /// names that commit.
-    pub(super) fn trace_causes(&self, commit: &str, outcome: &mut Outcome) {
-        let first = self
+    /// Puts the edited lines first. Where this commit keeps the change of an earlier one that failed
+    /// in the same way, puts the causes first that both have, and names that commit.
+    pub(super) async fn trace_causes(
+        &self,
+        source: &GitSource,
+        commit: &str,
+        outcome: &mut Outcome,
+    ) {
+        let mut first = self
             .first_like(outcome)
             .filter(|first| first.commit != commit);
+        if let Some(rolled) = &self.rolled
+            && let Ok(live) = source.snapshot(rolled).await
+            && let Ok(now) = source.snapshot(commit).await
+        {
+            blame_edited_lines(outcome, &live, &now);
+            if let Some(report) = first
+                && let Ok(failed) = source.snapshot(&report.commit).await
+                && ChangeFate::of(&live, &failed, &now) != ChangeFate::Kept
+            {
+                first = None;
+            }
+        }
         let (Some(first), Outcome::RolledBack { failure, .. }) = (first, outcome) else {
             return;
         };

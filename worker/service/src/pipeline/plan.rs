@@ -81,6 +81,7 @@ pub fn object_to_harm(
         let change = DefinitionChange {
             before,
             model: &rendered.model,
+            bundle: &rendered.bundle,
             components: &rendered.components,
             findings: &prepared.findings,
         };

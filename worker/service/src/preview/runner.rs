@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use windlass_adapters::git::merge::Merged;
 use windlass_adapters::secrets;
 use windlass_engine::observed::Observed;
-use windlass_engine::plan::{Inventory, Plan, PlanCautionsExt as _, stray_names};
+use windlass_engine::plan::{Inventory, Plan, PlanCautionsExt as _, harm};
 use windlass_engine::roll::history::narrow_reasons;
 use windlass_model::codes::checks;
 use windlass_model::finding::{Finding, Findings, Severity};
@@ -237,8 +237,8 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         let mut plan = of_request(&model, &kept, snapshot, &observed, &inventory);
         narrow_reasons(&mut plan, &base.snapshot, snapshot);
         plan.add_cautions(rendered.remarks);
+        harm::add_warnings(&mut plan, old, (&model, head));
         findings.extend(plan.findings.clone());
-        findings.extend(stray_names::find(old, &model));
         findings.extend(live.data_warnings(&model, snapshot));
         let before = Before {
             base,

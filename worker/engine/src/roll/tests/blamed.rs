@@ -9,6 +9,7 @@ use super::*;
 use crate::outcome::{Cause, RollFailure};
 use crate::plan::FileChange;
 use crate::roll::blame::{of_action, of_gate, of_turn};
+use crate::roll::edited_lines::reordered;
 use crate::roll::history::{ChangeFate, narrow_reasons};
 
 const SITE: &str = "sites/blog.yaml";
@@ -207,4 +208,31 @@ fn a_change_is_followed_through_other_edits_of_its_file() {
     let (none, both) = (files(&[]), files(&[("a", "1"), ("b", "1")]));
     assert_eq!(ChangeFate::of(&none, &both, &none), Reverted);
     assert_eq!(ChangeFate::of(&none, &both, &files(&[("a", "1")])), Edited);
+}
+
+#[test]
+fn an_edited_line_comes_before_an_unchanged_port() {
+    let old = "on: { role: web }\nport: 8083\nhealth: { path: /up }\n";
+    let guess = [Cause {
+        at: Location::new(SITE, 2, 7),
+        why: "the port".to_owned(),
+    }];
+    for (new, lines) in [
+        (
+            format!("{old}vars: {{ haproxy: {{ backend: deny }} }}\n"),
+            &[4][..],
+        ),
+        (old.replace("/up", "/down"), &[3]),
+        (old.replace("web", "edge"), &[1, 2]),
+        (old.replace("8083", "8084").replace("/up", "/down"), &[2]),
+        (format!("{old}# A comment.\n"), &[2]),
+    ] {
+        let causes = reordered(&guess, &files(&[(SITE, old)]), &files(&[(SITE, &new)]));
+        let causes = causes.unwrap_or_else(|| guess.to_vec());
+        assert_eq!(
+            Vec::from_iter(causes.iter().map(|it| it.at.line)),
+            lines,
+            "{new}"
+        );
+    }
 }

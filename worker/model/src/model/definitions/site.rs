@@ -88,7 +88,8 @@ pub struct Site {
     pub timeout: Option<At<Seconds>>,
     #[serde(default)]
     pub backend: At<Backend>,
-    /// What visitors see while no instance is healthy. Default: the cluster's page.
+    /// What visitors see while the site is `closed` or no instance is healthy. Default: the
+    /// cluster's page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<Maintenance>,
     /// The site's DNS records.

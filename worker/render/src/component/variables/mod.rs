@@ -21,5 +21,6 @@ pub use overlay::spellings;
 pub(crate) use overlay::{Layer, like_default};
 pub(crate) use problem::findings_in;
 pub(crate) use reader::VarReader;
+pub(crate) use scalar::milliseconds;
 pub use table::table;
 pub(crate) use var_type::VarTypes;

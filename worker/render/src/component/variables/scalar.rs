@@ -223,7 +223,7 @@ fn is_numeric(character: char) -> bool {
     character.is_ascii_digit() || character == '.'
 }
 
-fn milliseconds(text: &str) -> Option<i128> {
+pub(crate) fn milliseconds(text: &str) -> Option<i128> {
     let unit = if text.chars().all(is_numeric) {
         "s"
     } else {

@@ -18,6 +18,11 @@ const MOST_NAMES: usize = 3;
 /// What to do first, then what to know: "Keep mail.example.net running for another hour: senders
 /// remember the old record that long."
 pub fn advice(changes: &[PublicChange]) -> Vec<Step> {
+    advice_for(changes, true)
+}
+
+/// Without `keeps_serving`, the commit itself stops an old address, so nobody can keep it running.
+pub(crate) fn advice_for(changes: &[PublicChange], keeps_serving: bool) -> Vec<Step> {
     let view = EffectsView::of(changes);
     let sets = changed_sets(&view);
     let sites = SiteChanges::new(&view.effects);
@@ -31,7 +36,7 @@ pub fn advice(changes: &[PublicChange]) -> Vec<Step> {
     let steps = [
         delegate(&sets),
         keep(mail, "senders cache the old record"),
-        keep(addresses, "resolvers cache the old address"),
+        keep(addresses, "resolvers cache the old address").filter(|_| keeps_serving),
         leave(&sets, &sites),
         wait(&sets, &sites),
         errors(&sets, &sites),

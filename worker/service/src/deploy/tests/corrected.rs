@@ -194,3 +194,17 @@ async fn two_workers_try_a_correction_and_the_revert_of_a_revert() {
     ];
     assert_eq!(words, wanted);
 }
+
+#[tokio::test]
+async fn an_earlier_failure_is_named_only_while_its_change_is_kept() {
+    for (port, is_named) in [("8085", true), ("8086", false)] {
+        let world = DeployFixture::failed().await;
+        world.site(port, "bad");
+        let other = "{ name: other, on: all, files: [{ path: /etc/other, content: x }] }";
+        world.write("components/other/component.yaml", other);
+        world.commit("Add another component");
+        let outcome = world.run(Moved).await.unwrap().outcome;
+        let causes = format!("{:?}", outcome.failure().unwrap().causes);
+        assert_eq!(causes.contains("in the same way"), is_named, "{causes}");
+    }
+}

@@ -135,7 +135,7 @@ fn site(view: &PageView, health: &HealthSnapshot, status: &SiteStatus) -> Value 
     let state = if health.tracker.is_deploying(status) {
         GridCell::new(HealthState::Unknown, "deploying", "")
     } else {
-        GridCell::new(status.state, status.state.word(), &status.reason().plain())
+        GridCell::new(status.state, status.word(), &status.reason().plain())
     };
     let strip = health
         .availability

@@ -163,7 +163,7 @@ fn healths(view: &PageView) -> Healths<'_> {
     let sites = fresh
         .flat_map(|health| &health.facts.sites)
         .filter_map(|status| {
-            let (state, reason) = (status.state.word(), status.reason().plain());
+            let (state, reason) = (status.word(), status.reason().plain());
             let words = if reason.is_empty() {
                 state.to_owned()
             } else {

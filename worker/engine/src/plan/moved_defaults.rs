@@ -1,0 +1,86 @@
+//! Finds fallbacks that an added definition takes from other clients.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+use windlass_model::codes::plan::DEFAULT_MOVES;
+use windlass_model::finding::Finding;
+use windlass_model::model::http_routing::{Routing, reach};
+use windlass_model::model::names::Label;
+use windlass_model::model::record_set::upwards;
+use windlass_model::model::{Defined, Model, Site, derive};
+
+pub(super) fn find(old: &Model, new: &Model) -> Vec<Finding> {
+    let mut found = hidden_wildcards(old, new);
+    found.extend(default_certificate(old, new));
+    found
+}
+
+fn secure_sites(model: &Model) -> impl Iterator<Item = (&Label, &Defined<Site>)> {
+    let sites = model.sites.iter();
+    sites.filter(|(_, site)| site.certificate().is_some() && site.held().next().is_some())
+}
+
+fn has_default_site(model: &Model) -> bool {
+    let haproxy = model.cluster.components.get("haproxy");
+    let name = haproxy.and_then(|it| it.vars.get("default_site"));
+    name.is_some_and(|name| !name.is_null() && *name != "")
+}
+
+/// The certificate, and options such as `verify required`.
+fn handshake(site: &Site) -> (Option<&Label>, Option<&Value>) {
+    let options = site.vars.get("haproxy").and_then(|it| it.get("crt_list"));
+    (
+        site.certificate().map(|it| &it.value),
+        options.map(|it| &it.value),
+    )
+}
+
+/// HAProxy falls back on the first line of its crt-list, which is sorted by the sites' names.
+fn default_certificate(old: &Model, new: &Model) -> Option<Finding> {
+    let (former_name, _) = secure_sites(old).next()?;
+    let (_, former) = secure_sites(new).find(|(name, _)| *name == former_name)?;
+    let (name, site) = secure_sites(new).next()?;
+    if has_default_site(old) || has_default_site(new) || handshake(site) == handshake(former) {
+        return None;
+    }
+    let message = format!(
+        "the default certificate, for clients without a known server name (SNI), moves from the site {former_name} to {name}"
+    );
+    let hint = format!(
+        "to keep it, set `components: {{ haproxy: {{ vars: {{ default_site: {former_name} }} }} }}` in cluster.yaml"
+    );
+    let at = site.place(site.tls.as_ref()?);
+    Some(Finding::warning(DEFAULT_MOVES, message).at(at).hint(hint))
+}
+
+/// A wildcard stops answering for a name that gets any record, or a name below it (RFC 4592).
+fn hidden_wildcards(old: &Model, new: &Model) -> Vec<Finding> {
+    let mut records = new.zones.values().flat_map(|zone| &zone.records);
+    if !records.any(|record| record.name.starts_with('*')) {
+        return Vec::new();
+    }
+    let (before, after) = (derive::zones(old), derive::zones(new));
+    let mut found = Vec::new();
+    for (zone, sets) in &after {
+        let Some(old_sets) = before.get(zone) else {
+            continue;
+        };
+        let mut known = BTreeSet::from_iter(old_sets.iter().flat_map(|set| upwards(&set.name)));
+        for set in sets {
+            for owner in upwards(&set.name).filter(|owner| !owner.contains(['_', '*'])) {
+                if known.insert(owner)
+                    && let Ok(host) = format!("{owner}.{zone}").parse()
+                    && reach(new, &after, &host) == Routing::Nowhere
+                    && reach(old, &before, &host) != Routing::Nowhere
+                {
+                    let message =
+                        format!("this hides the wildcard from {host}, which loses its address");
+                    let finding = Finding::warning(DEFAULT_MOVES, message).at(set.from.clone());
+                    found.push(finding.hint("if the name is in use, give it address records"));
+                }
+            }
+        }
+    }
+    found
+}
