@@ -2,48 +2,33 @@
 
 use std::collections::BTreeMap;
 
-use windlass_model::model::compose_syntax::expanded;
+use windlass_model::model::compose_syntax::{ImageName, expanded};
 
 const PROXIES: &str = "caddy haproxy httpd nginx nginx-unprivileged traefik varnish";
 const BACKENDS: &str = "clickhouse-server elasticsearch mariadb memcached mongo mysql opensearch \
                         pgvector postgis postgres postgresql rabbitmq redis valkey";
-
-/// Without tag and digest.
-pub(super) fn repository(image: &str) -> &str {
-    let tagged = image.split('@').next().unwrap_or(image);
-    match tagged.rsplit_once(':') {
-        Some((repository, tag)) if !tag.contains('/') => repository,
-        _ => tagged,
-    }
-}
-
-pub(super) fn short_name(image: &str) -> &str {
-    repository(image).rsplit('/').next().unwrap_or(image)
-}
-
-pub(super) fn registry(image: &str) -> &str {
-    match image.split_once('/') {
-        Some((host, _)) if host.contains(['.', ':']) || host == "localhost" => host,
-        _ => "docker.io",
-    }
-}
 
 pub(super) fn is_reference(text: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-/:@".contains(c);
     text.starts_with(char::is_alphanumeric)
         && !text.ends_with(['/', ':', '@'])
         && text.chars().all(is_allowed)
-        && !short_name(text).contains(char::is_uppercase)
+        && !ImageName::parse(text).base.contains(char::is_uppercase)
 }
 
 /// A database, cache or queue.
 pub(super) fn is_backend(image: &str) -> bool {
-    BACKENDS.split(' ').any(|name| name == short_name(image))
+    BACKENDS
+        .split(' ')
+        .any(|name| name == ImageName::parse(image).base)
 }
 
 /// Whether it usually runs beside an application.
 pub(super) fn is_companion(image: &str) -> bool {
-    is_backend(image) || PROXIES.split(' ').any(|name| name == short_name(image))
+    is_backend(image)
+        || PROXIES
+            .split(' ')
+            .any(|name| name == ImageName::parse(image).base)
 }
 
 #[derive(Debug, Clone, Default)]

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use windlass_model::model::compose_syntax::ImageName;
 use windlass_model::model::compose_syntax::{COMPOSE_FILES, expanded, variables_in};
 use windlass_model::yaml::Written;
 use windlass_report::report::escape::clean;
@@ -94,7 +95,9 @@ impl ReleasedStack {
             let image = compose
                 .origin(service)
                 .filter(|_| !is_built(service) && version.contains(':'));
-            image.is_some_and(|image| image::repository(&image) == image::repository(version))
+            image.is_some_and(|image| {
+                ImageName::parse(&image).repository == ImageName::parse(version).repository
+            })
         });
         let is_one_image = services
             .windows(2)
@@ -289,11 +292,11 @@ fn copy_again(
 }
 
 fn next_image(old: &str, version: &str, may_rename: bool) -> Result<String> {
-    let repository = image::repository(old);
-    let tag = version.split('@').next().unwrap_or(version);
+    let repository = ImageName::parse(old).repository;
+    let given = ImageName::parse(version);
     let new = if version.trim_start_matches('@').starts_with("sha256:") {
         format!("{repository}@{}", version.trim_start_matches('@'))
-    } else if tag.contains(['/', ':']) || tag == repository {
+    } else if given.owner.is_some() || given.tag.is_some() || given.repository == repository {
         version.to_owned()
     } else {
         format!("{repository}:{version}")
@@ -303,7 +306,7 @@ fn next_image(old: &str, version: &str, may_rename: bool) -> Result<String> {
         "`{version}` is no tag, digest or image with a tag"
     );
     ensure!(
-        may_rename || image::repository(&new) == repository,
+        may_rename || ImageName::parse(&new).repository == repository,
         "the application's image is {repository}: to replace it with {version}, give --service"
     );
     Ok(new)

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use windlass_model::model::compose_syntax::COMPOSE_FILES;
+use windlass_model::model::compose_syntax::ImageName;
 use windlass_model::model::names::Label;
 
 use super::git_source::GitContext;
@@ -80,7 +81,7 @@ impl AppSource {
                     .trim_end_matches(".git")
                     .to_owned()
             }
-            Self::Image(image) => image::short_name(image).to_owned(),
+            Self::Image(image) => ImageName::parse(image).base.to_owned(),
         };
         label(&name)
     }

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use anyhow::{Context as _, Result, ensure};
+use windlass_model::model::compose_syntax::ImageName;
 use windlass_model::yaml::Written;
 use windlass_report::report::message::Text;
 
 use super::compose_file::{ComposeFile, flow, items, list, literal, map};
 use super::draft::StackDraft;
-use super::image::{self, BuildStage};
+use super::image::BuildStage;
 use super::options::AppDatabase;
 use super::source::label;
 use crate::setup::yaml_edit::{self, scalar};
@@ -166,7 +167,7 @@ pub(super) fn registry(draft: &StackDraft<'_>, compose: &ComposeFile) -> Result<
         .iter()
         .find_map(|(_, service)| compose.field(service, "image"));
     let image = image.context("--registry-user needs an image, but the application is built")?;
-    Ok(image::registry(&image).to_owned())
+    Ok(ImageName::parse(&image).registry.to_owned())
 }
 
 /// Compose runs no shell, which `a && b` needs. Other commands must work in images without one.

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::image_name::ImageName;
 use super::keys;
 use super::reader::{StackReader, short};
 use super::servers::{
@@ -10,7 +11,7 @@ use super::servers::{
     known_image,
 };
 use super::stack::{Mount, Service, ServiceKind, Stack, Storage};
-use super::units::{TARGET, is_within, name_and_tag};
+use super::units::{TARGET, is_within};
 use crate::codes::definitions as codes;
 use crate::collect::CollectMap as _;
 use crate::finding::{Finding, Findings};
@@ -177,12 +178,11 @@ fn report_old_postgres_path(
     service: &Service,
     server: &DatabaseServer,
 ) -> bool {
-    let image = service
-        .image
-        .trim_start_matches("docker.io/")
-        .trim_start_matches("library/");
-    let is_newest =
-        server.major.is_none() && image.starts_with("postgres:") && !image.contains('@');
+    let image = ImageName::parse(&service.image);
+    let is_newest = server.major.is_none()
+        && image.is_official()
+        && image.base == "postgres"
+        && image.digest.is_none();
     let is_new = is_newest || server.major >= Some(18) && server.layout.mount == POSTGRES_SINCE_18;
     let Some(mount) = service
         .mounts
@@ -196,11 +196,11 @@ fn report_old_postgres_path(
     }
     let message = format!(
         "`{}` is PostgreSQL 18 or later, which does not start with a mount at {POSTGRES_BEFORE_18}",
-        short(image)
+        short(&service.image)
     );
     let hint = format!(
         "change the target to `{POSTGRES_SINCE_18}`; if an older `{}` has written data there, name that version in the tag instead",
-        name_and_tag(image).0
+        image.base
     );
     reader.warn(codes::STACK_PLACEMENT, &mount.written, &message, &hint);
     true

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::image_name::ImageName;
 use super::mounted_files::{self, FileSources};
 use super::networks::{self, Networks};
 use super::reader::{StackReader, short};
 use super::stack::{Constraint, Service, ServiceKind, Stack};
 use super::text::{Interpolated, PRIVATE};
-use super::units::{Unit, is_name, name_and_tag};
+use super::units::{Unit, is_name};
 use super::volumes::{self, Volumes};
 use super::{
     addresses, build, data_folders, databases, dependencies, deploy, environment, extends, keys,
@@ -309,12 +310,8 @@ fn version(services: &BTreeMap<String, Service>) -> String {
         .values()
         .min_by_key(rank)
         .map_or("", |it| &it.image);
-    let digest = image
-        .split_once("@sha256:")
-        .and_then(|(_, digest)| digest.get(..12));
-    name_and_tag(image)
-        .1
-        .or(digest)
+    ImageName::parse(image)
+        .version()
         .unwrap_or_default()
         .to_owned()
 }

@@ -39,6 +39,7 @@ pub(super) mod folder;
 mod forwards;
 mod host_names;
 pub(super) mod ignored;
+mod image_name;
 mod keys;
 mod mounted_files;
 mod mounts;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use super::image_name::ImageName;
 use super::keys;
 use super::reader::{StackReader, items, short};
 use super::servers::known_image;
 use super::stack::{Constraint, Service, ServiceKind};
-use super::units::name_and_tag;
 use crate::codes::definitions as codes;
 use crate::ids::NodeName;
 use crate::model::Model;
@@ -185,7 +185,7 @@ fn keep_with_data(
 }
 
 fn check_database(reader: &mut StackReader<'_>, service: &Service) {
-    let (image, _) = name_and_tag(&service.image);
+    let image = ImageName::parse(&service.image).base;
     let is_server = matches!(service.kind, ServiceKind::Internal | ServiceKind::Published);
     if !is_server || !keys::has(SINGLE, image) {
         return;
@@ -241,7 +241,7 @@ fn check_shared(reader: &mut StackReader<'_>, model: &Model, service: &Service) 
 
 /// In the node's network the file names no ports, but some images are known for theirs.
 fn check_host_network(reader: &mut StackReader<'_>, model: &Model, service: &Service) {
-    let port = match name_and_tag(&service.image).0 {
+    let port = match ImageName::parse(&service.image).base {
         _ if !service.has_host_network() => return,
         "caddy"
         | "traefik"

@@ -6,13 +6,12 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::environment::options;
+use super::image_name::ImageName;
 use super::keys;
 use super::reader::{StackReader, items, short};
 use super::stack::{ExtraHost, Healthcheck, Logging, Service, Ulimit};
 use super::text::{Interpolated, PRIVATE};
-use super::units::{
-    COUNT, LIMIT, MILLISECONDS, SWITCH, Unit, Unsplittable, is_name, name_and_tag, words,
-};
+use super::units::{COUNT, LIMIT, MILLISECONDS, SWITCH, Unit, Unsplittable, is_name, words};
 use crate::codes::definitions as codes;
 use crate::yaml::{At, Written};
 
@@ -113,7 +112,7 @@ pub(super) fn image(
     };
     let mut image = reader.value(node, "image", &IMAGE)?;
     if let Some(build) = node.get("build")
-        && !image.contains('/')
+        && ImageName::parse(&image).owner.is_none()
     {
         let message = format!(
             "with `image`, Windlass builds nothing, so `{image}` would come from Docker Hub's official images"
@@ -122,8 +121,8 @@ pub(super) fn image(
             "to build it, add `pull_policy: build`; if the official image is meant, remove `build`";
         reader.warn(codes::STACK_IGNORED, build, &message, hint);
     }
-    let (_, tag) = name_and_tag(&image);
-    if !image.contains('@') && tag.is_none_or(|tag| tag == "latest") {
+    let ImageName { tag, digest, .. } = ImageName::parse(&image);
+    if digest.is_none() && tag.is_none_or(|tag| tag == "latest") {
         if tag.is_none() {
             image.push_str(":latest");
         }

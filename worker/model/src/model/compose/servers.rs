@@ -9,8 +9,8 @@ use self::DatabaseEngine::{
     Cassandra, Clickhouse, Couchdb, Elasticsearch, Influxdb, Mariadb, Mongo, Mssql, Mysql, Neo4j,
     Postgres, Redis,
 };
+use super::image_name::ImageName;
 use super::keys;
-use super::units::name_and_tag;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -181,8 +181,13 @@ pub(super) struct KnownImage {
 }
 
 pub(super) fn known_image(image: &str) -> Option<KnownImage> {
-    let (name, tag) = name_and_tag(image);
-    let owner = match image.rsplit('/').nth(1).unwrap_or_default() {
+    let ImageName {
+        owner,
+        base: name,
+        tag,
+        ..
+    } = ImageName::parse(image);
+    let owner = match owner.unwrap_or_default() {
         "bitnamilegacy" | "bitnamisecure" => "bitnami",
         owner => owner,
     };

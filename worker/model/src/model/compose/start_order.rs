@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use super::image_name::ImageName;
 use super::reader::StackReader;
 use super::servers::DatabaseEngine;
 use super::stack::{Service, ServiceKind, Stack};
 use super::text::Interpolated;
-use super::units::name_and_tag;
 use crate::codes::definitions as codes;
 
 pub(super) fn check(reader: &mut StackReader<'_>, stack: &Stack) {
@@ -43,7 +43,7 @@ fn needed<'s>(stack: &Stack, client: &Service, later: &[&'s Service]) -> Vec<&'s
     let in_command = hosts_in(stack, client.arguments());
     let is_job = client.kind == ServiceKind::Job;
     // nginx exits if an upstream's name does not resolve.
-    let needs_any = is_job || name_and_tag(&client.image).0 == "nginx";
+    let needs_any = is_job || ImageName::parse(&client.image).base == "nginx";
     let mut dependants = BTreeSet::from([client.name.value.as_str()]);
     let mut found = Vec::new();
     for &other in later {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+pub use super::image_name::ImageName;
 use super::text::{self, Interpolated};
 use super::{dotenv, folder, variables};
 

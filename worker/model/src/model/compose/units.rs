@@ -89,14 +89,6 @@ pub(super) fn normalized(path: &str) -> Option<String> {
     Some(parts.join("/"))
 }
 
-/// An image's name without registry and owner, and its tag.
-pub(super) fn name_and_tag(image: &str) -> (&str, Option<&str>) {
-    let named = image.split('@').next().unwrap_or(image);
-    let last = named.rsplit('/').next().unwrap_or(named);
-    last.split_once(':')
-        .map_or((last, None), |(name, tag)| (name, Some(tag)))
-}
-
 /// Whether the path is this folder or below it.
 pub(super) fn is_within(path: &str, folder: &str) -> bool {
     path.strip_prefix(folder)

@@ -8,8 +8,8 @@ use super::storage_text::describe;
 use super::view::Deployed;
 use crate::codes::plan::DATABASE_VERSION;
 use crate::finding::Finding;
+use crate::model::compose::image_name::ImageName;
 use crate::model::compose::reader::short;
-use crate::model::compose::units::name_and_tag;
 
 enum ServerChange {
     Engine,
@@ -28,7 +28,9 @@ fn series(deployed: Deployed<'_>) -> Option<u32> {
         "postgres" => major < 10,
         _ => false,
     };
-    let tag = name_and_tag(&deployed.service.image).1.filter(|_| counts)?;
+    let tag = ImageName::parse(&deployed.service.image)
+        .tag
+        .filter(|_| counts)?;
     let rest = tag.strip_prefix(&format!("{major}."))?;
     rest.split(['.', '-']).next()?.parse().ok()
 }

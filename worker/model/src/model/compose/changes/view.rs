@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use crate::model::Model;
-use crate::model::compose::units::name_and_tag;
+use crate::model::compose::image_name::ImageName;
 
 #[derive(Deserialize)]
 pub(super) struct StackView {
@@ -88,7 +88,7 @@ impl<'a> Deployed<'a> {
     }
 
     pub(super) fn image_name(self) -> &'a str {
-        name_and_tag(&self.service.image).0
+        ImageName::parse(&self.service.image).base
     }
 
     pub(super) fn title(self) -> String {
