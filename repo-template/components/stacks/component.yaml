@@ -42,7 +42,7 @@ var_types:
     list: { type: text, example: vps3 }
   build_memory: { description: 'The memory for the steps of a build; with 0, three quarters of what is available.', type: size, unit: B }
   build_cache: { description: Docker's build cache is trimmed to this size after each build., type: size, unit: B }
-  build_reserve: { description: The disk space that pulls, builds and copies of images leave free., type: size, unit: B }
+  build_reserve: { description: 'The disk space that pulls, builds and copies of images leave free.', type: size, unit: B }
 
 secrets: [stacks.*, registries.password, offers.registries.secret]
 

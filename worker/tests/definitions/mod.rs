@@ -23,6 +23,7 @@ mod edge;
 mod effects;
 #[cfg(test)]
 mod failover;
+#[cfg(test)]
 mod fixture;
 #[cfg(test)]
 mod gates;
