@@ -329,6 +329,15 @@ suites:
       - worker/engine/src/acceptance.rs
       - worker/service/src/deploy/acceptance.rs
 
+  - name: maintenance
+    image: core
+    tests: ["windlass-tests::e2e regressions::rolls::maintenance_"]
+    inputs:
+      - repo-template/components/haproxy/haproxy.cfg.tera
+      - tests/tests/regressions
+      - worker/engine/src/roll/edited_lines.rs
+      - worker/render/src/gates/site_probes.rs
+
   - name: regressions-crash
     image: core
     needs: [broker]
@@ -975,6 +984,34 @@ suites:
       - tests/tests/members/galera.rs
       - tests/tests/members/steps.sh
 
+  - name: galera-advice
+    image: members
+    debian_13: true
+    tests:
+      - "windlass-tests::e2e members::galera::advice_"
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera
+      - worker/cli/src/recovery
+
+  - name: galera-defaults
+    image: members
+    tests:
+      - "windlass-tests::e2e members::galera::defaults_"
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera
+
+  - name: galera-conversions
+    image: core
+    needs: [mariadb]
+    tests:
+      - "windlass-tests::e2e members::galera::conversions_"
+    inputs:
+      - repo-template/components/galera/windlass_galera/
+      - tests/components/galera_conversions.py
+      - tests/components/mariadb_fixture.py
+
   - name: galera-only-member
     image: members
     tests:
@@ -1125,6 +1162,24 @@ suites:
       - tests/lab/images/
       - tests/tests/applications/data
       - worker/report/src/report/failure.rs
+
+  - name: applications-pulls
+    image: stack
+    tests:
+      - "windlass-tests::e2e applications::data::only_a_lasting_fault_of_an_image_fails_its_roll"
+    inputs:
+      - repo-template/components/stacks/
+      - repo-template/components/swarm/
+      - tests/tests/applications/data
+
+  - name: applications-resync
+    image: stack
+    tests:
+      - "windlass-tests::e2e applications::data::a_resync_keeps_files_and_volumes"
+    inputs:
+      - repo-template/components/gluster/
+      - repo-template/components/swarm/
+      - tests/tests/applications/data
 
   - name: applications-handover
     image: stack
@@ -1409,6 +1464,20 @@ suites:
     on_demand: true
     tests:
       - "windlass-tests::e2e members::postgresql::patroni_"
+    inputs: [repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
+
+  - name: postgresql-advice
+    image: core
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e members::postgresql::advice_"
+    inputs: [repo-template/components/etcd/, repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
+
+  - name: postgresql-versions
+    image: core
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e members::postgresql::major_version_"
     inputs: [repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
 
   - name: postgresql-site
