@@ -18,6 +18,7 @@ server received unexpected HTTP status: 503 Service Unavailable
 server failed to authorize: failed to fetch anonymous token: unexpected status: 522
 server error parsing HTTP 408 response body: invalid character '<'
 network Get "https://r/v2/": dial tcp: lookup r on 127.0.0.1:53: server misbehaving
+server invalid character '<' looking for beginning of value
 network Get "https://r/v2/": net/http: TLS handshake timeout
 network error pulling image configuration: download failed after attempts=6: unexpected EOF
 no_host Get "https://r/v2/": dial tcp: lookup r: no such host
@@ -67,6 +68,7 @@ class Names(Tables):
 class Failures(Tables):
     def test_causes(self) -> None:
         rows = [(error, error, 20, Cause(cause)) for cause, error in (line.split(" ", 1) for line in ERRORS.splitlines())]
+        rows.append(("a name that has resolved before", "lookup r: no such host", 20, True, Cause.NETWORK))
         self.check(pull_plan.cause_of, [*rows, ("Debian 13 reads zstd", "archive/tar: invalid tar header", 26, Cause.FORMAT)])
 
     def test_when_the_roll_fails(self) -> None:
@@ -109,7 +111,8 @@ class Failures(Tables):
 class OtherNodes(Tables):
     def test_what_a_reply_means_before_the_node_s_turn(self) -> None:
         self.enterContext(mock.patch.object(pulls, "FAILURES", Path(self.enterContext(tempfile.TemporaryDirectory()))))
-        self.enterContext(mock.patch.object(pulls, "node", return_value={"vars": {"image_wait": 60, "build_reserve": 1}}))
+        self.enterContext(mock.patch.object(pulls, "node", return_value={"vars": {"image_wait": 60}}))
+        self.enterContext(mock.patch.object(prefetch, "reserve_of", return_value=1))
         self.enterContext(mock.patch.object(pulls, "login_for", return_value=""))
         self.enterContext(mock.patch.object(prefetch, "progress"))
 

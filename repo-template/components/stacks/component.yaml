@@ -42,7 +42,7 @@ var_types:
     list: { type: text, example: vps3 }
   build_memory: { description: 'The memory for the steps of a build; with 0, three quarters of what is available.', type: size, unit: B }
   build_cache: { description: Docker's build cache is trimmed to this size after each build., type: size, unit: B }
-  build_reserve: { description: The disk space that pulls, builds and copies of images leave free., type: size, unit: B }
+  build_reserve: { description: 'The disk space that pulls, builds and copies of images leave free.', type: size, unit: B }
 
 secrets: [stacks.*, registries.password, offers.registries.secret]
 
@@ -55,6 +55,8 @@ offers:
       when: node.name in service.value.nodes
       port: "{{ port.published }}/{{ port.protocol }}"
       for: all
+  # A node pulls and builds before its turn has brought it this setting.
+  disk_reserves: [{ bytes: "{{ vars.build_reserve }}" }]
   # For consul-dns. It probes only Galera, but Consul's minority has no primary either if etcd runs on the same nodes.
   database_clients:
     - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from . import build_image, build_peers, build_plan, build_transfer, log_plan, logs, progress, records, verdicts
 from .build_plan import PREFIX, Build, Copy, Peer
 from .build_work import Report
-from .definitions import FOLDER, Service, Stack, is_rollback, node, read, version_of
+from .definitions import FOLDER, Service, Stack, is_rollback, node, read, reserve_of, version_of
 from .docker import Json
 from .errors import ContainerError, RetryLater, StepError
 
@@ -37,6 +37,8 @@ def provide_here(service: Service) -> None:
 
 def perform(message: Json, report: Report) -> Json:
     """For this node or another. Returns what the node has of `images` afterwards."""
+    # This node may still have the settings of the last release.
+    node()["vars"].update(message.get("vars", {}))
     match message["verb"]:
         case "build":
             build_image.build(message["recipe"], report)
@@ -94,8 +96,9 @@ def _reporter(service: Service) -> Report:
 def _build(service: Service, name: str) -> Peer:
     image = service.compose["image"]
     progress.step(f"{service.stack}: building {version_of(image)} on {name}")
+    settings = {"build_reserve": reserve_of(name), "image_wait": node()["vars"]["image_wait"]}
     try:
-        return _on(name, {"verb": "build", "images": [image], "recipe": _recipe(service)}, _reporter(service))
+        return _on(name, {"verb": "build", "images": [image], "recipe": _recipe(service), "vars": settings}, _reporter(service))
     except RetryLater as error:
         output = [logs.shown(service, line)[-logs.LONGEST_LINE :] for line in error.output[-10:]]
         raise RetryLater(f"{service.stack}: {logs.shown(service, str(error))}", output) from error

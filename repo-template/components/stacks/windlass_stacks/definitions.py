@@ -38,6 +38,11 @@ def node() -> Json:
     return read("node.json")
 
 
+def reserve_of(node_name: str) -> int:
+    """That node's `build_reserve` in this node's release."""
+    return int(node()["reserves"].get(node_name, node()["vars"]["build_reserve"]))
+
+
 def is_rollback() -> bool:
     return bool(os.environ.get("WINDLASS_ROLLBACK"))
 

@@ -8,7 +8,7 @@ from functools import partial
 
 from . import build_peers, extra_images, helpers, images, progress, pull_plan, pulls
 from .build_work import Report
-from .definitions import Stack, short_image
+from .definitions import Stack, reserve_of, short_image
 from .docker import Json
 from .errors import RetryLater, StepError
 from .pull_plan import Cause, Failure
@@ -33,7 +33,7 @@ def deliver(now: list[tuple[str, str]], later: list[tuple[str, str]]) -> None:
 
     def to_node(name: str) -> None:
         needed = sorted({image for other, image in now if other == name})
-        has_pulled = _pull_on(name, needed, set(Cause))
+        has_pulled = _pull_on(name, needed, is_required=True)
         for image in needed:
             if images.is_built(image) or not has_pulled:
                 progress.step(f"pulling {short_image(image)} on {name}")
@@ -46,21 +46,24 @@ def deliver(now: list[tuple[str, str]], later: list[tuple[str, str]]) -> None:
 
 def try_on(name: str, wanted: list[str]) -> bool:
     """Returns whether the node has the images now. Raises only if they would fail in its turn too."""
-    return _pull_on(name, wanted, pull_plan.OUTLASTS_TURN)
+    return _pull_on(name, wanted, is_required=False)
 
 
-def _pull_on(name: str, wanted: list[str], raised: set[Cause]) -> bool:
+def _pull_on(name: str, wanted: list[str], is_required: bool) -> bool:
     try:
         return _ask(name, wanted, partial(progress.follow, suffix=f" on {name}"))
     except PullError as error:
-        if error.failure.cause in raised:
+        if is_required or error.failure.cause in pull_plan.OUTLASTS_TURN:
             raise pulls.verdict(error.failure, "the image") from error
-        return False
+    except RetryLater:
+        if is_required:
+            raise
+    return False
 
 
 def _ask(name: str, wanted: list[str], report: Report, is_untried: bool = False) -> bool:
     """Returns False if the node takes no such request: it is new, or has an older copy of the component."""
-    orders = [asdict(pulls.of(image)) for image in wanted if not images.is_built(image)]
+    orders = [asdict(Pull(image, pulls.login_for(image), reserve_of(name))) for image in wanted if not images.is_built(image)]
     if not orders:
         return True
     has_begun = False

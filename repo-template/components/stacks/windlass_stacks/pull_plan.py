@@ -57,7 +57,7 @@ _PATTERNS = {
 _ADVICE = {
     Cause.RATE_LIMIT: "the registry limits pulls; a login in registries/ may raise the limit",
     Cause.SERVER: "the registry has an outage",
-    Cause.NETWORK: "the registry is unreachable",
+    Cause.NETWORK: "the registry is unreachable; if that lasts, check its address",
     Cause.NO_HOST: "the registry's name does not resolve; correct it",
     Cause.UNTRUSTED: "the registry has no trusted certificate; give it one, or list it in `insecure_registries`",
     Cause.MISSING: "push it, or correct its name",
@@ -71,8 +71,13 @@ _ADVICE = {
 }
 
 
-def cause_of(error: str, docker_version: int) -> Cause:
+def cause_of(error: str, docker_version: int, is_known_registry: bool = False) -> Cause:
     cause = next((cause for cause, pattern in _PATTERNS.items() if re.search(pattern, error, re.IGNORECASE)), Cause.UNKNOWN)
+    if cause is Cause.NO_HOST and is_known_registry:
+        return Cause.NETWORK
+    # A maintenance page in the place of JSON.
+    if cause is Cause.UNKNOWN and "invalid character '<'" in error:
+        return Cause.SERVER
     return Cause.FORMAT if cause is Cause.ZSTD and docker_version >= FIRST_DOCKER_WITH_ZSTD else cause
 
 

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from . import docker, pull_plan
 from .build_work import IN_MEMORY, POLL, Report, workspace
-from .definitions import REBUILDING, node, read
+from .definitions import REBUILDING, is_rollback, node, read
 from .docker import DockerError
 from .errors import RetryLater, StepError
 from .image_name import HUB, ImageName
@@ -26,6 +26,8 @@ from .pull_plan import Cause, Failure
 FAILURES = Path("/run/windlass-stacks.pulls")
 # Seconds: the longest silence of a pull.
 SILENCE = 300
+# The release that is rolled back may have filled the disk.
+ROLLBACK_RESERVE = 100 * pull_plan.MIB
 
 
 @dataclass(frozen=True)
@@ -55,7 +57,8 @@ def login_for(image: str, logins: list[list[str]] | None = None) -> str:
 
 
 def of(image: str, platform: str = "", logins: list[list[str]] | None = None) -> Pull:
-    return Pull(image, login_for(image, logins), node()["vars"]["build_reserve"], platform)
+    reserve = node()["vars"]["build_reserve"]
+    return Pull(image, login_for(image, logins), min(reserve, ROLLBACK_RESERVE) if is_rollback() else reserve, platform)
 
 
 def is_present(image: str) -> bool:
@@ -127,7 +130,8 @@ def explained(image: str) -> Iterator[None]:
 
 def error_of(image: str, detail: str) -> PullError:
     version = int(docker.call("GET", "/version")["Version"].partition(".")[0])
-    return _error(image, pull_plan.cause_of(detail, version), detail)
+    pulled = {ImageName.parse(name).registry for found in docker.find("images/json") for name in found["RepoDigests"] or []}
+    return _error(image, pull_plan.cause_of(detail, version, ImageName.parse(image).registry in pulled | HUB), detail)
 
 
 def _error(image: str, cause: Cause, detail: str = "") -> PullError:
