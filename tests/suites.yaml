@@ -329,6 +329,15 @@ suites:
       - worker/engine/src/acceptance.rs
       - worker/service/src/deploy/acceptance.rs
 
+  - name: maintenance
+    image: core
+    tests: ["windlass-tests::e2e regressions::rolls::maintenance_"]
+    inputs:
+      - repo-template/components/haproxy/haproxy.cfg.tera
+      - tests/tests/regressions
+      - worker/engine/src/roll/edited_lines.rs
+      - worker/render/src/gates/site_probes.rs
+
   - name: regressions-crash
     image: core
     needs: [broker]
@@ -865,7 +874,7 @@ suites:
   - name: app-add
     tests:
       - "windlass::integration definitions::app::"
-    inputs: [worker/operations/src/app/, worker/operations/src/setup/, worker/cli/src/app.rs, worker/model/src/model/compose/, worker/tests/definitions/app]
+    inputs: [worker/operations/src/app/, worker/operations/src/backup/, worker/operations/src/setup/, worker/cli/src/app.rs, worker/model/src/model/compose/, worker/tests/definitions/app]
 
   - name: definitions
     image: core
@@ -974,6 +983,34 @@ suites:
       - repo-template/components/galera/
       - tests/tests/members/galera.rs
       - tests/tests/members/steps.sh
+
+  - name: galera-advice
+    image: members
+    debian_13: true
+    tests:
+      - "windlass-tests::e2e members::galera::advice_"
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera
+      - worker/cli/src/recovery
+
+  - name: galera-defaults
+    image: members
+    tests:
+      - "windlass-tests::e2e members::galera::defaults_"
+    inputs:
+      - repo-template/components/galera/
+      - tests/tests/members/galera
+
+  - name: galera-conversions
+    image: core
+    needs: [mariadb]
+    tests:
+      - "windlass-tests::e2e members::galera::conversions_"
+    inputs:
+      - repo-template/components/galera/windlass_galera/
+      - tests/components/galera_conversions.py
+      - tests/components/mariadb_fixture.py
 
   - name: galera-only-member
     image: members
@@ -1191,6 +1228,17 @@ suites:
     inputs:
       - repo-template/components/backup
       - repo-template/components/galera/galera.cnf.tera
+      - tests/tests/backups
+
+  - name: backups-commands
+    image: stack
+    tests:
+      - "windlass-tests::e2e backups::rebuild::commands_"
+    inputs:
+      - repo-template/components/backup
+      - worker/cli/src/backup.rs
+      - worker/operations/src/backup/
+      - worker/operations/src/task/chain.rs
       - tests/tests/backups
 
   - name: backups-restore
@@ -1416,6 +1464,20 @@ suites:
     on_demand: true
     tests:
       - "windlass-tests::e2e members::postgresql::patroni_"
+    inputs: [repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
+
+  - name: postgresql-advice
+    image: core
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e members::postgresql::advice_"
+    inputs: [repo-template/components/etcd/, repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
+
+  - name: postgresql-versions
+    image: core
+    on_demand: true
+    tests:
+      - "windlass-tests::e2e members::postgresql::major_version_"
     inputs: [repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
 
   - name: postgresql-site

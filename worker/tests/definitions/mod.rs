@@ -22,6 +22,8 @@ mod edge;
 #[cfg(test)]
 mod effects;
 #[cfg(test)]
+mod failover;
+#[cfg(test)]
 mod fixture;
 #[cfg(test)]
 mod gates;
