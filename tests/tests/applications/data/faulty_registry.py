@@ -93,6 +93,10 @@ class Registry(BaseHTTPRequestHandler):
             self.answer(200, "application/json", b"{}")
         else:
             name, _, key = self.path.split("/")[-3:]
+            # Another node may have resolved the tag.
+            for tag in "12":
+                if ":" in key and key not in stored:
+                    image(name, tag)
             self.answer(200, *stored[key if ":" in key else image(name, key)], is_cut=fault == "cut")
 
     do_HEAD = do_GET

@@ -11,7 +11,7 @@ downloads() { on vps2 'grep -c /large/ requests'; }
 again() { windlass roll --yes; }
 is_quarantined() {
     fails again
-    names quarantine
+    names WL407
 }
 
 on vps2 'mkdir -p /var/lib/docker && mount -t tmpfs -o size=400m small /var/lib/docker'
@@ -37,7 +37,7 @@ is "$before" containers vps1
 step "a broken connection in that node's own turn is no bad commit either"
 fault vps2 'manifests cut'
 fails again
-names 'vps2 waits' unreachable
+names 'Waiting on vps2' unreachable
 on vps2 'rm fault'
 again
 is $'app:2\n3000' inside vps2 'shop web' 'cat /version; ulimit -n'
@@ -71,7 +71,7 @@ step "the wait for a missing image ends"
 sed -i 's/image_wait: 1h/image_wait: 1s/' cluster.yaml
 use absent:1
 fails roll
-names 'vps1 waits' 'push it'
+names 'Waiting on vps1' 'push it'
 fails again
 names 'push it'
 is_quarantined
@@ -86,7 +86,7 @@ printf '%s\n' "# syntax=$registry/syntax:1" "FROM $registry/base:1" "COPY --from
 for name in syntax base part; do
     fault vps2 "/$name/ 503"
     fails roll
-    names 'vps1 waits' "$name:1 cannot be pulled on vps2 (the registry has an outage"
+    names 'Waiting on vps1' "$name:1 cannot be pulled on vps2 (the registry has an outage"
     sed -i /syntax/d $recipe
 done
 on vps2 'rm fault'
