@@ -55,6 +55,8 @@ offers:
       when: node.name in service.value.nodes
       port: "{{ port.published }}/{{ port.protocol }}"
       for: all
+  # A node pulls and builds before its turn has brought it this setting.
+  disk_reserves: [{ bytes: "{{ vars.build_reserve }}" }]
   # For consul-dns. It probes only Galera, but Consul's minority has no primary either if etcd runs on the same nodes.
   database_clients:
     - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
