@@ -150,6 +150,13 @@ class Conversions(unittest.TestCase):
             self.first.run("INSERT INTO shop.v VALUES ('')")
             self.everywhere("SELECT note FROM shop.t ORDER BY id", " bä;\\")
 
+    def test_a_table_restored_from_during_a_conversion_becomes_writable(self):
+        self.fill("(id INT PRIMARY KEY) ENGINE = MyISAM", "(1)", "")
+        table = Table("shop", "t")
+        swap.Swap("windlass_convert_0", table, table, []).refuse_writes(self.first, table)
+        self.convert()
+        self.second.run("INSERT INTO shop.t VALUES (2)")
+
     @contextmanager
     def writing(self):
         """Inserts on both members meanwhile, and then requires every acknowledged row on both."""

@@ -57,6 +57,8 @@ class Plans(unittest.TestCase):
             (Behaviour(), "--log-bin=/srv/bin --expire_logs_days=10", "log-bin=/srv/bin expire_logs_days=10"),
             (Behaviour(), "--disable-log-bin --loose-default-time-zone=CET", "disable-log-bin loose-default-time-zone=CET"),
         ]:
-            before, after = defaults_plan.around([*earlier.split(), *ours, "--log_bin=later"], ours)
-            self.assertEqual(after, ["--log_bin=later"])
-            self.assertEqual(defaults_plan.exceptions(behaviour, "Asia/Tokyo", before, ours), expected.split())
+            before, after = defaults_plan.around([*earlier.split(), *ours, "--later"], ours)
+            self.assertEqual(after, ["--later"])
+            self.assertEqual(defaults_plan.exceptions(behaviour, "Asia/Tokyo", before, ours, after), expected.split())
+        with_own_log = defaults_plan.exceptions(Behaviour(), "", ["--expire_logs_days=10"], ours, ["--log_bin=mine"])
+        self.assertEqual(with_own_log, ["expire_logs_days=10"])

@@ -89,6 +89,15 @@ units: [mariadb]
 
 files:
   - { path: /etc/mysql/mariadb.conf.d/51-windlass-defaults.cnf, source: defaults.cnf }
+  # It only repeats defaults, so it needs no restart. Backups must not end because of a forgotten file on the node.
+  - path: /etc/mysql/mariadb.conf.d/90-windlass-backups.cnf
+    when: '[o for o in offers.binary_logs if o.node == node.name] | length > 0'
+    content: |
+      [mariadbd]
+      log_bin = mariadb-bin
+      log_slave_updates = ON
+      sync_binlog = 1
+      binlog_expire_logs_seconds = 259200
   - path: /etc/mysql/mariadb.conf.d/91-windlass-galera.cnf
     template: galera.cnf.tera
   # Read at the next start: a node that joins or leaves restarts nobody.
@@ -204,6 +213,7 @@ members:
 
 apply:
   - when:
+      - /etc/mysql/mariadb.conf.d/90-windlass-backups.cnf
       - /etc/mysql/mariadb.conf.d/92-windlass-peers.cnf
       - /etc/mysql/mariadb.conf.d/93-windlass-live.cnf
       - /etc/systemd/system/mariadb.service.d/windlass-only-member.conf

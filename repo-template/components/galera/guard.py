@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 SETTINGS = Path("/etc/windlass/galera/guard.json")
+BACKUP_OPTIONS = Path("/etc/mysql/mariadb.conf.d/90-windlass-backups.cnf")
 # Each holds a sentence for the owner while it applies.
 SHORTAGE = Path("/run/windlass-galera-guard/shortage")
 STOPPED = Path("/run/windlass-galera-guard/stopped")
@@ -34,6 +35,8 @@ LEAST_BYTES = 64 * MIB
 LEAST_INODES = 64
 # It returns with so many times as much, because it needs room to catch up.
 RETURN_MARGIN = 4
+# Backups may not have copied a binary log yet, so it is deleted early only with less than this free.
+AMPLE_BYTES = 2048 * MIB
 
 # In seconds.
 DISK_INTERVAL = 2
@@ -150,7 +153,10 @@ def find_shortage(folders: list[Path], margin: int) -> str | None:
 def trim_logs(data: Path) -> None:
     """MariaDB 10.11 expires logs only by age. Logs with another name are the owner's."""
     sizes = {log.name: log.stat().st_size for log in data.glob("mariadb-bin.*") if log.suffix[1:].isdecimal()}
-    if sizes and (oldest := oldest_log_to_keep(sizes, shutil.disk_usage(data).free)) and unit_state() == "active":
+    free = shutil.disk_usage(data).free
+    if free > AMPLE_BYTES and BACKUP_OPTIONS.exists():
+        return
+    if (oldest := oldest_log_to_keep(sizes, free)) and unit_state() == "active":
         print(f"deleting the binary logs before {oldest} to keep room", flush=True)
         sql(f"PURGE BINARY LOGS TO '{oldest}'")
 

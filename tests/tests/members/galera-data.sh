@@ -121,12 +121,21 @@ binary_logs_leave_room() {
     eventually on vps1 "test ! -e $oldest"
 }
 
+backups_restart_nothing() {
+    local run='systemctl show --property=InvocationID mariadb' before
+    before=$(on vps1 "$run")
+    sed -i 's/^offers:/&\n  binary_logs: [{ purpose: backups }]/' components/galera/component.yaml
+    roll 'Ask for binary logs, as the component backups does'
+    [ "$(on vps1 "test -e /etc/mysql/mariadb.conf.d/90-windlass-backups.cnf && $run")" = "$before" ] || fail restarted
+}
+
 advice() {
     a_new_cluster_has_the_defaults
     myisam_is_converted
     a_member_that_is_voted_out_keeps_its_rows
     an_abandoned_member_keeps_its_rows
     binary_logs_leave_room
+    backups_restart_nothing
 }
 
 # vps1 is the only member at first, with the component of 0.4.0, local time, and an account that needs lookups.

@@ -54,8 +54,8 @@ def _read() -> State:
 def _save(state: State) -> None:
     _write(STATE, json.dumps(asdict(state)))
     ours = configured_options(DEFAULTS)
-    earlier, _ = plan.around(configured_options(), ours)
-    lines = plan.exceptions(state.behaviour, _machine_zone(), earlier, ours)
+    earlier, later = plan.around(configured_options(), ours)
+    lines = plan.exceptions(state.behaviour, _machine_zone(), earlier, ours, later)
     _write(EXCEPTIONS, "\n".join([f"# Written by Windlass for {DEFAULTS.name}.", "[mariadbd]", *lines, ""]))
 
 
@@ -94,7 +94,8 @@ def _observed(server: Server, has_data: bool) -> State:
 
 def before_stop(server: Server, has_data: bool, is_joining: bool) -> None:
     if is_joining:
-        _save(State(Stage.TO_FOLLOW))
+        # A former member most likely joins the same cluster, and then needs no second start.
+        _save(State(Stage.TO_FOLLOW, _read().behaviour if STATE.exists() else Behaviour()))
     elif not has_data or not STATE.exists():
         _save(_observed(server, has_data))
 
@@ -104,16 +105,19 @@ def before_start(server: Server, has_data: bool) -> None:
 
 
 def follow(server: Server, order: list[str]) -> None:
-    """Runs before the proxies use a member that has joined."""
-    if _read().stage is not Stage.TO_FOLLOW:
+    """Runs before the proxies use a member that has joined, because its health report starts after MariaDB's unit."""
+    state = _read()
+    if state.stage is not Stage.TO_FOLLOW:
         return
     rows = server.select("node, zone, resolves_names", RECORD.sql) if server.has(RECORD) else []
     behaviour = plan.followed({node: Behaviour(zone, bool(resolves)) for node, zone, resolves in rows}, order)
     # MariaDB would not start with a zone that it does not know.
     if server.select(f"CONVERT_TZ(NOW(), '{UTC}', {text(behaviour.zone)})") == [[None]]:
         behaviour = replace(behaviour, zone=_machine_zone())
-    _save(State(Stage.SETTLED, behaviour))
-    server.run(f"SET GLOBAL time_zone = {text(plan.zone_of(configured_options()))}")
+    # Members with an earlier release record their behaviour later.
+    _save(State(Stage.SETTLED if rows else Stage.TO_FOLLOW, behaviour))
+    if behaviour != state.behaviour:
+        server.run(f"SET GLOBAL time_zone = {text(plan.zone_of(configured_options()))}")
 
 
 def record(cluster: Server) -> None:

@@ -50,14 +50,14 @@ def around(options: list[str], ours: list[str]) -> tuple[list[str], list[str]]:
     return options[:start], options[start + len(ours) :]
 
 
-def exceptions(behaviour: Behaviour, machine_zone: str, earlier: list[str], ours: list[str]) -> list[str]:
+def exceptions(behaviour: Behaviour, machine_zone: str, earlier: list[str], ours: list[str], later: list[str]) -> list[str]:
     """The lines of an option file that follows defaults.cnf."""
     lines = []
     if behaviour.zone != UTC:
         lines.append(f"{ZONE}={'SYSTEM' if behaviour.zone == machine_zone else behaviour.zone}")
     if behaviour.resolves_names:
         lines.append("skip_name_resolve=OFF")
-    has_own_log = "log_bin" in map(setting, earlier)
+    has_own_log = "log_bin" in map(setting, earlier + later)
     overridden = [option for option in earlier if setting(option) in map(setting, ours)]
     return lines + [option.removeprefix("--") for option in overridden if has_own_log or option != DEBIANS_EXPIRY]
 

@@ -78,13 +78,15 @@ def _move(doomed: list[Path]) -> None:
     """Continues an interrupted move. Files that MariaDB has created since then do not replace the old ones."""
     PARTIAL.mkdir(exist_ok=True)
     for path in doomed:
-        if not (PARTIAL / path.name).exists() and path.name != "lost+found" and not any(map(path.match, UNNEEDED)):
+        # What MariaDB's user cannot read, such as lost+found, is not its data.
+        if not (PARTIAL / path.name).exists() and os.access(path, os.R_OK) and not any(map(path.match, UNNEEDED)):
             try:
                 path.rename(PARTIAL / path.name)
             except OSError:
                 # Another file system. The transfer deletes the original.
                 subprocess.run(["rm", "-rf", PARTIAL / ".next"], check=True)
-                subprocess.run(["cp", "-a", path, PARTIAL / ".next"], check=True)
+                if subprocess.run(["cp", "-a", path, PARTIAL / ".next"], check=False).returncode:
+                    raise Failure(f"cannot copy {path} to {PARTIAL.resolve()}; check the room and the permissions") from None
                 (PARTIAL / ".next").rename(PARTIAL / path.name)
     # These point to tables outside the data directory, which the live server uses.
     for link in PARTIAL.glob("*/*.isl"):

@@ -103,6 +103,10 @@ def begin(server: Server, live: Table, kept: Table) -> Swap:
 
 
 def finish_all(server: Server) -> None:
+    # A restored backup may have such triggers without their journal. They are listed first, to spare a swap that begins now.
+    ours = "information_schema.triggers WHERE trigger_name REGEXP '^windlass_convert_'"
+    refusing = server.select("trigger_schema, trigger_name", ours)
     for (entry,) in server.run(f"SELECT swap FROM {JOURNAL.sql}") if server.has(JOURNAL) else []:
         prefix, live, kept, triggers = json.loads(entry)
         Swap(prefix, Table(*live), Table(*kept), [Trigger(*trigger) for trigger in triggers]).finish(server)
+    server.run(*(f"DROP TRIGGER IF EXISTS {identifier(*names)}" for names in refusing))
