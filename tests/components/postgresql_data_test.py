@@ -5,6 +5,7 @@ import sys
 import tempfile
 import unittest
 from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import replace
 from itertools import count, product
 from pathlib import Path
 from unittest.mock import Mock, patch
@@ -157,10 +158,18 @@ class Decisions(unittest.TestCase):
         self.assertFalse(is_superseded("first", back | {"id": "overridden"}))
 
     def test_logical_slots_are_ignored_beside_the_owners(self):
-        shared = config_plan.with_settings(config_plan.with_settings({"ignore_slots": [{"name": "x"}]}, CONFIG), CONFIG)
+        logical = replace(CONFIG, settings={"wal_level": "logical"})
+        shared = config_plan.with_settings(config_plan.with_settings({"ignore_slots": [{"name": "x"}]}, logical), logical)
         self.assertEqual(shared["ignore_slots"], [{"name": "x"}, {"type": "logical"}])
+        self.assertEqual(config_plan.with_settings(shared, CONFIG)["ignore_slots"], [{"name": "x"}])
 
-    def test_a_full_disk_costs_only_the_slot_that_keeps_most(self):
-        slots = [Slot(str(size), is_active=True, is_lost=False, kept_bytes=size * MIB) for size in (64, 900, 100)]
-        self.assertEqual(slot_to_drop(slots), slots[1])
-        self.assertIsNone(slot_to_drop(slots[:1]))
+    def test_a_full_disk_costs_an_idle_slot_first(self):
+        for free, idle, active, dropped in [
+            (300, 5000, 5000, None),
+            (200, 64, 900, None),
+            (200, 65, 5000, "idle"),
+            (200, 9, 5000, "active"),
+        ]:
+            slots = [Slot("idle", False, False, idle * MIB), Slot("active", True, False, active * MIB)]
+            chosen = slot_to_drop(slots, 20_000 * MIB, free * MIB)
+            self.assertEqual(chosen and chosen.name, dropped)

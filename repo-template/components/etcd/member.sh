@@ -45,18 +45,23 @@ start() { # SETTING…: for this start only
 
 report() { echo "$*" | tee -a "${WINDLASS_PROGRESS:-/dev/null}" || true; }
 
-# What a failed join has left must not replace the kept copy.
-has_own_data() { [ -d $data/member ] && [ ! -e $data/joining ]; }
+# What a failed join or bootstrap has left must not replace the kept copy.
+mark_unfinished() { install -d -m 700 -o etcd -g etcd $data && touch $data/unfinished; }
+is_worth_keeping() { [ -d $data/member ] && { [ ! -e $data/unfinished ] || [ ! -d $data.left ]; }; }
 
 preview() {
-    if has_own_data; then echo "a copy is kept in $data.left, in place of any earlier one"; else echo "it has no data of its own"; fi
+    if is_worth_keeping; then
+        echo "a copy is kept in $data.left, in place of any earlier one"
+    else
+        echo "no copy is kept, because it has no data from a completed join"
+    fi
 }
 
 # One copy is kept.
 put_data_aside() {
     stop
     rm -f /etc/systemd/system/multi-user.target.wants/windlass-etcd.service
-    if has_own_data; then
+    if is_worth_keeping; then
         rm -rf $data.left
         mv $data $data.left
         report "etcd keeps its former data in $data.left"
@@ -115,11 +120,13 @@ bootstrap() {
         patiently "etcd does not start" windlass-etcdctl put /windlass/postgresql/etcd-override "$id"
     else
         put_data_aside
+        mark_unfinished
         start ETCD_INITIAL_CLUSTER_STATE=new "ETCD_INITIAL_CLUSTER_TOKEN=$id"
     fi
     patiently "etcd does not start" windlass-etcdctl get health
     follow_address
     save id "$id"
+    rm -f $data/unfinished
 }
 
 invite() {
@@ -134,15 +141,14 @@ join() {
     read -r id inviter peers oldest
     [ "$(dpkg-query -W -f ' ${Version}\n' etcd-server | minor_version)" -ge "$oldest" ] ||
         fail "all members run etcd 3.$oldest, which an older etcd cannot join. Upgrade Debian on this node: windlass help node-upgrades"
-    install -d -m 700 -o etcd -g etcd $data
-    touch $data/joining
+    mark_unfinished
     start "ETCD_INITIAL_CLUSTER=$peers"
     patiently "etcd does not reach the other members" own_id
     member=$output
     save address "$(setting ADDRESS)"
     save id "$id"
     patiently "etcd does not catch up" promote "$inviter" "$member"
-    rm $data/joining
+    rm $data/unfinished
 }
 
 forget() {

@@ -197,7 +197,7 @@ watch:
     command: /usr/local/sbin/windlass-postgresql watch-disk
   - label: logical replication slots are read
     when: vars.settings.wal_level | default(value="") == "logical"
-    impact: The slot keeps log until the disk runs short, and then its subscriber must start anew. The task drop-slot removes a slot that nothing needs.
+    impact: The slot keeps log until the disk runs short, and then its subscriber must start anew.
     advice: windlass run postgresql status
     command: /usr/local/sbin/windlass-postgresql watch-slots
   - label: automatic failover is on
@@ -251,7 +251,7 @@ tasks:
     confirm: Writes that exist only in this data are lost. Without the data from before an upgrade, there is no downgrade.
     run: /usr/local/sbin/windlass-postgresql delete-kept "$name"
   drop-slot:
-    description: Drops a logical replication slot on every member.
+    description: Drops an idle logical replication slot.
     args: { name: { type: text, required: true } }
     on_each: true
     confirm: The slot's subscriber loses the changes that it has not read.

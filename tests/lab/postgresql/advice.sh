@@ -21,9 +21,9 @@ writing() {
 # keeps NODE TEXT: its newest kept data has this row.
 keeps() { on "$1" "cd $PG_HOME && windlass-postgresql dump-kept \$(ls -d kept-* | tail -n 1) notes" | grep -Fx "$2"; }
 
-# with_full_disk NODE COMMAND...: a little less than the reserve is free.
+# with_full_disk NODE COMMAND...: a fiftieth of it is free.
 with_full_disk() {
-    on "$1" "fallocate -l \$(df -m --output=size,avail $PG_HOME | awk 'END { print int(\$2 - \$1 / 10 + 10) }')M $PG_HOME/filler"
+    on "$1" "fallocate -l \$(df -m --output=size,avail $PG_HOME | awk 'END { print int(\$2 - \$1 / 50) }')M $PG_HOME/filler"
     "${@:2}"
     on "$1" "rm $PG_HOME/filler"
 }

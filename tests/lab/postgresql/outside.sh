@@ -20,7 +20,7 @@ silent_resolver() {
 has_slots() { [ "$(sql notes "SELECT count(*) FROM pg_replication_slots WHERE slot_name = '$2'")" = "$1" ]; }
 create_slot() { sql notes "SELECT pg_create_logical_replication_slot('$1', 'test_decoding')"; }
 
-# On one node, whose data moves to a small disk for the last part.
+# On one node, whose data moves to a small disk meanwhile.
 logical_slots() {
     with_vars 'settings: { wal_level: logical }'
     create_slot idle
@@ -37,6 +37,9 @@ logical_slots() {
     contains 'idle logical slot idle' fails windlass status
     create_slot recent
     with_full_disk vps1 eventually 60 has_slots 0 idle
+    eventually 30 contains 'drop-slot idle --node vps1' fails on vps1 'windlass-postgresql watch-slots'
+    windlass run postgresql drop-slot idle --node vps1 --yes
+    on vps1 'windlass-postgresql watch-slots'
     has_slots 1 recent
     windlass run postgresql drop-slot recent --yes
     has_slots 0 recent

@@ -180,6 +180,7 @@ def with_roster(shared: Json, members: set[str]) -> Json:
 
 def with_settings(shared: Json, config: Config) -> Json:
     logical = {"type": "logical"}
+    ignored = [entry for entry in shared.get("ignore_slots") or [] if entry != logical]
     return shared | {
         # Patroni's minimum. A primary that is cut off steps down within loop_wait + 2 * retry_timeout.
         "ttl": 20,
@@ -194,7 +195,7 @@ def with_settings(shared: Json, config: Config) -> Json:
         "failsafe_mode": True,
         "member_slots_ttl": 0,
         # Patroni would drop a subscriber's slot whenever it is idle.
-        "ignore_slots": [*(entry for entry in shared.get("ignore_slots") or [] if entry != logical), logical],
+        "ignore_slots": [*ignored, logical] if config.settings.get("wal_level") == "logical" else ignored,
         "max_timelines_history": 20,
         "postgresql": {"parameters": shared_settings(config) | {"wal_keep_size": "64MB"}},
     }

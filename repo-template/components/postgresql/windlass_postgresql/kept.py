@@ -1,9 +1,12 @@
 """Data directories that were replaced. Only the owner deletes them."""
 
+import fcntl
+import os
 import shutil
 import subprocess
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from enum import Enum
 from pathlib import Path
 
@@ -30,6 +33,20 @@ def new_path(kind: Kind) -> Path:
 def folders(kind: Kind | None = None) -> list[Path]:
     """The kept directories, the oldest first."""
     return sorted(HOME.glob(f"kept-*Z-{kind.value if kind else '*'}"))
+
+
+@contextmanager
+def claimed(folder: Path) -> Iterator[Path]:
+    """Keeps a dump, a deletion and a downgrade from using one directory at once."""
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise Failure(f"another command is using {folder.name}") from None
+        yield folder
+    finally:
+        os.close(descriptor)
 
 
 def size(folder: Path) -> int:
@@ -61,7 +78,8 @@ def delete(name: str = "") -> None:
     with node.data_lock():
         chosen = [folder for folder in folders() if name in ("", folder.name)]
         for folder in chosen:
-            erase(folder)
+            with claimed(folder):
+                erase(folder)
         print(f"deleted {', '.join(folder.name for folder in chosen) or 'nothing'}")
 
 
@@ -77,6 +95,6 @@ def dump(name: str, database: str, *options: str) -> int:
     folder = HOME / name
     if folder not in folders():
         raise Failure(f"this node keeps no {name}; see {LIST_COMMAND}")
-    with scratch.server(folder) as socket:
+    with claimed(folder), scratch.server(folder) as socket:
         command = [str(node.programs_of(node.major_of(folder)) / "pg_dump"), servers.target(socket, database), *options]
         return subprocess.call(command, cwd="/", env=node.ENVIRONMENT, **node.as_postgres())

@@ -162,6 +162,8 @@ def is_neglected(slot: Slot, disk_size: int) -> bool:
     return slot.is_lost or (not slot.is_active and slot.kept_bytes > disk_reserve(disk_size))
 
 
-def slot_to_drop(slots: list[Slot]) -> Slot | None:
-    """For a nearly full disk. The last 64 MiB of log stay anyway."""
-    return max((slot for slot in slots if slot.kept_bytes > 64 * MIB), key=lambda slot: slot.kept_bytes, default=None)
+def slot_to_drop(slots: list[Slot], disk_size: int, free: int) -> Slot | None:
+    """Only just before the disk is full, and idle slots first. Some lag is normal for an active slot."""
+    reserve = disk_reserve(disk_size)
+    large = [slot for slot in slots if slot.kept_bytes > max(64 * MIB, reserve if slot.is_active else 0)]
+    return max(large, key=lambda slot: (not slot.is_active, slot.kept_bytes), default=None) if free < reserve // 4 else None

@@ -10,7 +10,7 @@ from .config_plan import DATA, roster, with_roster, with_settings
 from .member_plan import RESERVATION, Role, founding_keys, newer_member
 from .node import Failure, NotYet
 from .progress import Progress, recovery_marks
-from .upgrade_plan import is_superseded
+from .upgrade_plan import is_superseded, last_change
 
 # Longer than an election that first waits for a lock to expire.
 IDLE_SECONDS = 45
@@ -86,7 +86,13 @@ def refuse_older_data() -> None:
             system, rank = servers.identify(address)
             if system == node.system_identifier():
                 ranks[name] = rank
-    if newer := newer_member(node.config().name, ranks, found):
+    newer = newer_member(node.config().name, ranks, found)
+    if (change := last_change(found)) and is_superseded(node.identity(), found):
+        node.report(f"this data lacks all writes since {change.node} changed to PostgreSQL {change.major}")
+        with suppress(Failure, KeyError):
+            api.patroni(api.addresses(found)[change.node], "/liveness")
+            newer = change.node
+    if newer:
         raise Failure(
             f"{newer} has newer data, so run `windlass bootstrap postgresql {newer}`."
             " To give that data up instead, stop windlass-patroni there"

@@ -3,10 +3,12 @@
 import json
 
 from . import node, servers
-from .config_plan import MIB
+from .config_plan import HOME, MIB
 from .member_plan import Slot, is_neglected, slot_to_drop
 from .node import Failure
 
+# The slots that `protect_disk` has dropped, until the owner drops them too.
+DROPPED = HOME / "dropped-slots"
 LOGICAL = """
 SELECT json_build_object('name', slot_name, 'is_active', active, 'is_lost', wal_status IS NOT DISTINCT FROM 'lost', 'kept_bytes',
     coalesce(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn, 0))
@@ -23,29 +25,48 @@ def describe(slot: Slot) -> str:
     return f"the {'active' if slot.is_active else 'idle'} logical slot {slot.name} {state}"
 
 
+def dropped() -> set[str]:
+    return set(DROPPED.read_text().split()) if DROPPED.exists() else set()
+
+
 def watch() -> int:
     try:
-        neglected = [slot for slot in logical() if is_neglected(slot, node.disk()[0])]
+        present = logical()
     except Failure:
         # A stopped server has an alert of its own.
         return 0
-    print("; ".join(map(describe, neglected)))
-    return int(bool(neglected))
+    problems = {name: f"the logical slot {name} was dropped on a full disk" for name in dropped() - {it.name for it in present}}
+    problems |= {slot.name: describe(slot) for slot in present if is_neglected(slot, node.disk()[0])}
+    if not problems:
+        return 0
+    # After a switchover, the new primary may have a slot of the same name that is needed.
+    name = min(problems)
+    print(f"{problems[name]}; if nothing needs it: windlass run postgresql drop-slot {name} --node {node.config().name}")
+    return 1
 
 
 def drop(name: str) -> None:
-    if name not in [slot.name for slot in logical()]:
+    """PostgreSQL refuses this for an active slot."""
+    if name in dropped():
+        node.write(DROPPED, " ".join(dropped() - {name}))
+    # A slot's name has only letters, digits and underscores.
+    if name in [slot.name for slot in logical()]:
+        servers.query(servers.LOCAL, f"SELECT pg_drop_replication_slot('{name}')")
+        print(f"dropped the slot {name}")
+    else:
         print("this member has no such slot")
-        return
-    # PostgreSQL allows only letters, digits and underscores in the name.
-    disconnect = f"SELECT pg_terminate_backend(active_pid, 5000) FROM pg_replication_slots WHERE slot_name = '{name}'"
-    servers.query(servers.LOCAL, f"{disconnect}; SELECT pg_drop_replication_slot('{name}')")
-    print(f"dropped the slot {name}", flush=True)
 
 
 def protect_disk() -> None:
     """`max_slot_wal_keep_size` is a share of the whole disk, which may have less free."""
-    if node.is_short_of_room() and (slot := slot_to_drop(logical())):
-        print(f"the disk is nearly full, and {describe(slot)}", flush=True)
-        drop(slot.name)
-        servers.query(servers.LOCAL, "CHECKPOINT", timeout=600)
+    if node.is_short_of_room() and (slot := slot_to_drop(logical(), *node.disk())):
+        print(f"the disk is nearly full, and {describe(slot)}, so it is dropped", flush=True)
+        servers.query(
+            servers.LOCAL,
+            f"""SELECT pg_terminate_backend(active_pid, 5000), pg_drop_replication_slot(slot_name)
+                FROM pg_replication_slots WHERE slot_name = '{slot.name}'""",
+        )
+        try:
+            node.write(DROPPED, " ".join(dropped() | {slot.name}))
+        finally:
+            servers.query(servers.LOCAL, "CHECKPOINT", timeout=600)

@@ -94,7 +94,8 @@ def switch(task: str) -> None:
                     conversion.convert()
                     commit(UNFINISHED, Kind.BEFORE_UPGRADE)
                 else:
-                    commit(kept.folders(Kind.BEFORE_UPGRADE)[-1], Kind.BEFORE_DOWNGRADE)
+                    with kept.claimed(kept.folders(Kind.BEFORE_UPGRADE)[-1]) as source:
+                        commit(source, Kind.BEFORE_DOWNGRADE)
         finally:
             replacement.finish()
 
@@ -139,7 +140,7 @@ def commit(source: Path, kind: Kind) -> None:
 def report() -> None:
     version = servers.query(servers.await_primary().address, "SHOW server_version").split()[0]
     print(f"PostgreSQL {version} runs on {', '.join(node.config().members)}. {kept.LIST_COMMAND} lists the former data.")
-    if kept.folders() and Path("/var/backups/windlass-postgresql").exists():
+    if kept.folders() and upgrade_checks.BACKUPS.exists():
         print(
             "Backups continue with a new base backup. The store reports the data as started anew, and keeps the earlier"
             " backups until you run `windlass run backup-store accept 'postgresql/*'`."

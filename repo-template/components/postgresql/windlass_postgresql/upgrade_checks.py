@@ -4,9 +4,12 @@ from pathlib import Path
 
 from . import conversion, data, kept, node, replacement, servers, settings, slots
 from .config_plan import DATA, HOME, MIB
+from .member_plan import disk_reserve
 from .node import Failure
 from .upgrade_plan import NEW_MAJOR, Direction
 
+# Where the component backups writes a base backup, if it is enabled.
+BACKUPS = Path("/var/backups/windlass-postgresql")
 LEFT_BEHIND = """
 SELECT format('the unlogged table %s is emptied', oid::regclass) FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'
 UNION ALL SELECT format('the subscription %I is disabled, and loses its position', subname)
@@ -25,7 +28,8 @@ def check_member(direction: Direction) -> None:
     if node.cached_config().get("pause"):
         raise Failure("Patroni is paused; `windlass-patronictl resume` on a member ends the pause")
     needs_copy = direction is Direction.UP or not kept.folders(kept.Kind.BEFORE_UPGRADE)
-    if needs_copy and (missing := data.missing_room(kept.size(DATA / "base"))) > 0:
+    # The new data also needs room for its log.
+    if needs_copy and (missing := data.missing_room(kept.size(DATA / "base") + disk_reserve(node.disk()[0]))) > 0:
         raise Failure(f"{name} needs {missing // MIB + 1} MiB more room in {HOME}, because the present data stays{kept.hint()}")
 
 
@@ -60,7 +64,10 @@ def preview_upgrade() -> None:
             conversion.rehearse()
         finally:
             replacement.finish()
-    print(f"{node.config().name} will convert {kept.size(DATA / 'base') // MIB} MiB to PostgreSQL {NEW_MAJOR}")
+    size = kept.size(DATA / "base")
+    print(f"{node.config().name} will convert {size // MIB} MiB to PostgreSQL {NEW_MAJOR}")
+    if BACKUPS.exists() and BACKUPS.stat().st_dev == HOME.stat().st_dev and (missing := data.missing_room(2 * size)) > 0:
+        print(f"warning: backups stop until a new base backup fits on this disk, which may lack up to {missing // MIB + 1} MiB")
     for slot in slots.logical():
         print(f"warning: the logical slot {slot.name} is lost")
     for database in servers.databases(servers.LOCAL):
