@@ -134,7 +134,12 @@ impl Candidate {
             .rolled_before(&observed)
             .filter(|commit| *commit != self.prepared.snapshot.commit)
         {
-            let snapshot = checkout::snapshot_rev(session.repo(), commit).ok();
+            // No node names a commit that was rolled without a turn.
+            let unchanged =
+                history::last_unchanged(session, &self.rendered.model.cluster.name).await;
+            let both = BTreeSet::from([commit, unchanged.as_deref().unwrap_or(commit)]);
+            let newest = checkout::newest(session.repo(), &both).unwrap_or(commit);
+            let snapshot = checkout::snapshot_rev(session.repo(), newest).ok();
             self.before = snapshot.map(|snapshot| model::load(&snapshot));
             self.warnings.extend(stack_warnings::changed_since(
                 session,

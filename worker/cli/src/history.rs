@@ -98,6 +98,23 @@ pub(super) async fn was_rolled_last(store: &Store, rendered: &RenderedCommit) ->
     })
 }
 
+/// The commit of the last manual roll that was not refused or rolled back, if it changed no node.
+pub(super) async fn last_unchanged(session: &Session<'_>, cluster: &ClusterName) -> Option<String> {
+    const RECENT: u32 = 50;
+    let state = session
+        .existing_state()
+        .filter(|it| it.join(BY_HAND).is_file())?;
+    let store = open(&state).ok()?;
+    let mut reports = store.reports(Some(cluster), RECENT).await.ok()?.into_iter();
+    let last = reports.find(|it| {
+        !matches!(
+            it.outcome,
+            Outcome::Refused { .. } | Outcome::RolledBack { .. }
+        )
+    })?;
+    matches!(last.outcome, Outcome::Unchanged { .. }).then_some(last.commit)
+}
+
 /// An unreadable history is only printed as an error, so that `status` still shows the nodes.
 pub(super) async fn read(session: &Session<'_>, cluster: &ClusterName) -> History {
     let history = match session.existing_state() {

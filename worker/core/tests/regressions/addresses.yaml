@@ -33,7 +33,7 @@
   finds: [WL435]
 
 - name: the proxy listens only in a private network
-  edit: { nodes/vps2.yaml vars.haproxy.listen: 10.0.0.12 }
+  edit: { nodes/vps2.yaml vars.haproxy.listen=: 10.0.0.12 }
   finds: [WL435]
 
 - name: the proxy's own placement leaves an edge out
@@ -67,10 +67,29 @@
 
 - name: DNS failover ends together with its aliases
   given: { cluster.yaml edge.aliases: site.example.net, nodes/vps2.yaml roles: [edge, web, dns-secondary, consul-dns] }
-  edit: { cluster.yaml edge.aliases: null, nodes/vps2.yaml roles: [edge, web, dns-secondary] }
+  edit: { cluster.yaml edge.aliases: null, cluster.yaml components.haproxy.vars.maxconn: 900, nodes/vps2.yaml roles: [edge, web, dns-secondary] }
+  finds: [WL435]
+
+- name: a node is retired at once under a provider's records
+  given: &provider { zones/example.org.yaml: null, nodes/homelab.yaml roles: [], nodes/vps1.yaml roles: [edge, web], nodes/vps2.yaml roles: [edge, web] }
+  edit: { nodes/vps2.yaml retired: true, forwards/mail.yaml: null }
+  finds: [WL435]
+
+- name: both steps at once under a provider's records
+  given: *provider
+  edit: { nodes/vps1.yaml retired: soon, nodes/vps1.yaml roles: [web] }
+  finds: [WL435]
+
+- name: a forward moves under a provider's records
+  given: *provider
+  edit: { forwards/mail.yaml on.nodes: [vps1] }
   finds: [WL435]
 
 # Valid changes
+
+- name: two machines swap their addresses
+  given: { forwards/mail.yaml: null }
+  edit: { nodes/vps1.yaml addresses.public: 192.0.2.12, nodes/vps2.yaml addresses.public: 192.0.2.11 }
 
 - name: an edge leaves DNS
   edit: { nodes/vps1.yaml retired: soon }
@@ -99,8 +118,8 @@
 - name: a lost machine is replaced
   edit: { nodes/vps2.yaml addresses.public: 192.0.2.99, zones/example.org.yaml records: [{ name: ns1, type: A, value: 192.0.2.11 }, { name: ns2, type: A, value: 192.0.2.99 }], nodes/vps2.yaml ssh.host_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPxe0TE9sf+0ZEKn8nb7GuqMrKEUutLebAZrj5YqAHdd] }
 
-- name: a retirement whose first step changed no file
-  given: { zones/example.org.yaml: null, nodes/homelab.yaml roles: [], nodes/vps1.yaml roles: [edge, web], nodes/vps2.yaml roles: [edge, web], forwards/mail.yaml: null }
+- name: the second step of a retirement under a provider's records
+  given: { nodes/vps2.yaml retired: soon, zones/example.org.yaml: null, nodes/homelab.yaml roles: [], nodes/vps1.yaml roles: [edge, web], nodes/vps2.yaml roles: [edge, web], forwards/mail.yaml: null }
   edit: { nodes/vps2.yaml retired: true }
 
 - name: an edge loses its instances

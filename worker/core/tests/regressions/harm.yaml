@@ -65,15 +65,15 @@
 
 - name: an address removed under its glue
   edit: { nodes/vps1.yaml addresses.public6: null }
-  finds: [WL434]
+  finds: [WL434, WL435]
 
 - name: a name server without its role
   edit: { nodes/vps2.yaml roles: [edge, web] }
-  finds: [WL149]
+  finds: [WL149, WL435]
 
 - name: a name server that is retired under its glue
   edit: { nodes/vps2.yaml retired: true, forwards/mail.yaml: null }
-  finds: [WL434]
+  finds: [WL434, WL435]
 
 - name: a node's file deleted
   edit: { nodes/vps2.yaml: null, forwards/mail.yaml: null, cluster.yaml order: [homelab, vps1] }
@@ -88,19 +88,19 @@
     sites/shop.yaml dns.manage: false
     zones/example.org.yaml records: [*ns1, *ns2, { name: shop, type: A, value: 192.0.2.11 }]
   edit: &no_edge { nodes/vps1.yaml roles: [web, dns-secondary] }
-  finds: [WL434]
+  finds: [WL434, WL435]
 
 - name: an edge removed under an alias of its node
   given:
     sites/shop.yaml dns.manage: false
     zones/example.org.yaml records: [*ns1, *ns2, { name: shop, type: CNAME, value: ns1 }]
   edit: *no_edge
-  finds: [WL434]
+  finds: [WL434, WL435]
 
 - name: an edge removed under a provider's records
   given: &elsewhere { sites/other.yaml: { hosts: [www.example.net], "on": { role: web }, port: 8090 } }
   edit: *no_edge
-  finds: [WL434]
+  finds: [WL434, WL435]
 
 - name: a file of root's that everyone may write
   edit:
@@ -141,6 +141,10 @@
 
 - name: a long wait for a lost instance
   edit: { sites/www.yaml vars.haproxy.backend: timeout connect 5m }
+  finds: [WL272]
+
+- name: an interval and a count that are slow together
+  edit: { sites/www.yaml vars.haproxy.server: inter 20s fall 10 }
   finds: [WL272]
 
 - name: no retries

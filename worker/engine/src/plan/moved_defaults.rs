@@ -8,7 +8,15 @@ use windlass_model::finding::Finding;
 use windlass_model::model::http_routing::{Routing, reach};
 use windlass_model::model::names::Label;
 use windlass_model::model::record_set::upwards;
-use windlass_model::model::{Defined, Model, Site, derive};
+use windlass_model::model::{Defined, Model, RecordType, Site, derive};
+
+/// A name with one of these needs no wildcard.
+const ANSWERING: [RecordType; 4] = [
+    RecordType::A,
+    RecordType::Aaaa,
+    RecordType::Cname,
+    RecordType::Ns,
+];
 
 pub(super) fn find(old: &Model, new: &Model) -> Vec<Finding> {
     let mut found = hidden_wildcards(old, new);
@@ -21,10 +29,17 @@ fn secure_sites(model: &Model) -> impl Iterator<Item = (&Label, &Defined<Site>)>
     sites.filter(|(_, site)| site.certificate().is_some() && site.held().next().is_some())
 }
 
-fn has_default_site(model: &Model) -> bool {
-    let haproxy = model.cluster.components.get("haproxy");
-    let name = haproxy.and_then(|it| it.vars.get("default_site"));
-    name.is_some_and(|name| !name.is_null() && *name != "")
+/// haproxy's variable, as the cluster or any node sets it.
+fn default_site(model: &Model) -> Option<&str> {
+    let of_cluster = model.cluster.components.get("haproxy").map(|it| &it.vars);
+    let of_nodes = model
+        .nodes
+        .values()
+        .filter_map(|node| node.vars.get("haproxy")?.as_object());
+    let name = of_nodes
+        .chain(of_cluster)
+        .find_map(|vars| vars.get("default_site")?.as_str());
+    name.filter(|name| !name.is_empty())
 }
 
 /// The certificate, and options such as `verify required`.
@@ -38,10 +53,12 @@ fn handshake(site: &Site) -> (Option<&Label>, Option<&Value>) {
 
 /// HAProxy falls back on the first line of its crt-list, which is sorted by the sites' names.
 fn default_certificate(old: &Model, new: &Model) -> Option<Finding> {
-    let (former_name, _) = secure_sites(old).next()?;
+    let chosen = default_site(old);
+    let (former_name, _) =
+        secure_sites(old).find(|(name, _)| chosen.is_none_or(|it| it == name.as_str()))?;
     let (_, former) = secure_sites(new).find(|(name, _)| *name == former_name)?;
     let (name, site) = secure_sites(new).next()?;
-    if has_default_site(old) || has_default_site(new) || handshake(site) == handshake(former) {
+    if default_site(new).is_some() || handshake(site) == handshake(former) {
         return None;
     }
     let message = format!(
@@ -71,7 +88,10 @@ fn hidden_wildcards(old: &Model, new: &Model) -> Vec<Finding> {
             for owner in upwards(&set.name).filter(|owner| !owner.contains(['_', '*'])) {
                 if known.insert(owner)
                     && let Ok(host) = format!("{owner}.{zone}").parse()
-                    && reach(new, &after, &host) == Routing::Nowhere
+                    && !sets
+                        .iter()
+                        .any(|it| it.name == owner && ANSWERING.contains(&it.kind))
+                    && reach(new, &after, &host) != Routing::Elsewhere
                     && reach(old, &before, &host) != Routing::Nowhere
                 {
                     let message =

@@ -62,7 +62,8 @@ pub(super) fn find(old: &Model, (new, bundle): (&Model, &Bundle), plan: &Plan) -
     let mut services = vec![Service::Sites, Service::Failover];
     let zones = old.zones.keys().filter(|it| new.zones.contains_key(*it));
     services.extend(zones.map(Service::Zone));
-    let ports = new.forwards.values().flat_map(|it| it.listen.iter());
+    let ports = old.forwards.values().flat_map(|it| it.listen.iter());
+    let ports = ports.filter(|ports| !listeners(new, ports.value).is_empty());
     services.extend(ports.map(|ports| Service::Forward(ports.value)));
     let renamed = old.renamed_in(new);
     let mut found = Vec::new();
@@ -169,9 +170,12 @@ impl Machine<'_> {
 }
 
 fn listeners(model: &Model, ports: PortRange) -> Vec<&NodeName> {
+    let overlaps = |other: PortRange| {
+        other.protocol == ports.protocol && other.first <= ports.last && ports.first <= other.last
+    };
     let forwards = model.forwards.values();
     forwards
-        .filter(|forward| forward.listen.iter().any(|it| it.value == ports))
+        .filter(|forward| forward.listen.iter().any(|it| overlaps(it.value)))
         .flat_map(|forward| model.nodes_of(&forward.on))
         .collect()
 }
@@ -196,6 +200,7 @@ impl<'a> Transition<'a> {
             let held = held_address(new.node, network).filter(|_| is_kept);
             if old.listens(service, was_held)
                 && !(stays && new.listens(service, held.unwrap_or(was_held)))
+                && !self.is_taken_over(service, address.value)
                 && self.is_published(service, address.value)
             {
                 lost.push(address.value);
@@ -209,6 +214,17 @@ impl<'a> Transition<'a> {
         );
         let finding = Finding::warning(SILENCED, message).on(new.name);
         Some(finding.at(new.node.whole()).hint(hint))
+    }
+
+    /// Whether the address moves to another node with the service.
+    fn is_taken_over(&self, service: Service<'_>, address: IpAddr) -> bool {
+        let model = self.new.model;
+        model.nodes.iter().any(|(name, node)| {
+            let other = Machine { model, name, node };
+            name != self.new.name
+                && node.addresses.values().any(|it| it.value == address)
+                && other.has(service)
+        })
     }
 
     /// The component is deleted or placed elsewhere, and no other takes its port.
@@ -242,15 +258,14 @@ impl<'a> Transition<'a> {
         }
     }
 
-    /// Whether the old commit sent the service's clients to the address. With DNS at a provider,
-    /// `retired: soon` may have changed no file, and so be missing from the commit on the nodes.
+    /// Whether the old commit sent the service's clients to the address.
     fn is_published(&self, service: Service<'_>, address: IpAddr) -> bool {
         let (old, new) = (self.old.model, self.new.model);
         let was_edge = derive::edge_addresses(old).contains(&address);
         match service {
             Service::Sites => {
-                // `stray_names` reports a provider's records of a node without the edge's role.
-                let at_provider = was_edge && self.new.has(service) && !self.new.node.is_leaving();
+                // `stray_names` reports a provider's records of a node that only loses the role.
+                let at_provider = was_edge && (self.new.has(service) || self.new.node.is_leaving());
                 let mut hosts = new.sites.values().flat_map(|site| site.held());
                 !old.sites.is_empty()
                     && hosts.any(|host| {
@@ -297,9 +312,11 @@ impl<'a> Transition<'a> {
                 && all.iter().all(|ip| owner(ip).is_some())
                 && (nodes.len() == 1 || all.iter().any(|ip| owner(ip) != Some(self.old.name)))
         };
-        let edges = (!self.new.node.is_leaving()).then(|| derive::edge_addresses(model));
+        let mut edges = derive::edge_addresses(model);
+        // A provider's records are unknown, and may have a name for the only listener.
+        edges.retain(|ip| !model.zones.is_empty() || nodes.len() > 1 || *ip == address);
         let sets = self.zones().values().flatten().map(addresses);
-        !self.old.node.is_leaving() && sets.chain(edges).any(is_usable)
+        !self.old.node.is_leaving() && sets.chain([edges]).any(is_usable)
     }
 
     fn two_steps(&self, service: Service<'_>, loss: Loss, address: IpAddr) -> String {

@@ -8,7 +8,8 @@ use ipnet::IpNet;
 use serde_json::Value;
 use windlass_model::encrypted_secrets::{path_of, public_path_of};
 use windlass_model::ids::NodeName;
-use windlass_model::model::{Model, Node};
+use windlass_model::model::http_routing::{Routing, reach};
+use windlass_model::model::{Model, Node, derive};
 use windlass_render::component;
 use windlass_report::report::message::{Level, Message, Step};
 
@@ -159,6 +160,12 @@ fn without_worker(text: &str, name: &NodeName, node: &Node) -> Result<String> {
 
 /// Returns whether a zone listed the node.
 fn leave_name_servers(change: &mut RepoChange, model: &Model, name: &NodeName) -> Result<bool> {
+    let records = derive::zones(model);
+    let resolves_to_node = |host: &str| match host.parse().map(|host| reach(model, &records, &host))
+    {
+        Ok(Routing::Ways(ways)) => ways.iter().all(|way| way.node.as_ref() == Some(name)),
+        _ => false,
+    };
     let mut was_listed = false;
     for zone in model
         .zones
@@ -167,7 +174,9 @@ fn leave_name_servers(change: &mut RepoChange, model: &Model, name: &NodeName) -
     {
         for host in &zone.nameservers {
             let (label, domain) = host.as_str().split_once('.').unwrap_or_default();
-            if label == name.as_str() && model.zones.contains_key(domain) {
+            if label == name.as_str() && model.zones.contains_key(domain)
+                || resolves_to_node(host.as_str())
+            {
                 change.edit(&zone.file, |text| {
                     yaml_edit::remove_item(text, &["nameservers"], host.as_str())
                 })?;

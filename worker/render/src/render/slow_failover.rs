@@ -18,7 +18,7 @@ use crate::component::variables::milliseconds;
 const LONGEST_TTL: Seconds = Seconds::new(4 * 3600);
 const SHORTEST_EXPIRY: Seconds = Seconds::new(24 * 3600);
 const STAYS_IN_DNS: &str = "keeps sending clients to a lost node";
-const STAYS_IN_USE: &str = "keeps sending requests to a failed instance";
+const STAYS_IN_USE: &str = "delays or prevents the failover between instances";
 
 /// Component, variable, the setting within it (empty: the variable itself), limit in seconds, harm.
 const LIMITS: [(&str, &str, &str, u32, &str); 7] = [
@@ -181,7 +181,12 @@ fn sites(model: &Model) -> Vec<Finding> {
     let mut found = Vec::new();
     for site in model.sites.values() {
         let mut settings = Vec::new();
-        if let Some(status) = site.health.status.iter().find(|it| it.value >= 500) {
+        if let Some(status) = site
+            .health
+            .status
+            .iter()
+            .find(|it| matches!(it.value, 500 | 502..=504))
+        {
             settings.push((format!("a healthy status of {status}"), site.place(status)));
         }
         for (key, prefix) in [("backend", ""), ("server", "server ")] {
@@ -234,22 +239,27 @@ fn slow_setting(line: &str) -> Option<String> {
         ["retries", "0"]
         | ["retry-on", "none"]
         | ["option", "persist"]
-        | ["no", "option", "redispatch"]
+        | ["no", "option", "redispatch" | "httpchk"]
         | ["option", "redispatch", "0"] => Some(format!("`{}`", words.join(" "))),
         ["server", ..] if words.contains(&"no-check") => Some("`no-check`".to_owned()),
-        ["server" | "default-server", options @ ..] => {
-            options.windows(2).find_map(|pair| match pair[0] {
-                "inter" | "fastinter" if is_long(pair[1]) => {
-                    Some(format!("`{}` above 30s", pair[0]))
-                }
-                "fall" if pair[1].parse::<u32>().is_ok_and(|count| count > 20) => {
-                    Some("`fall` above 20".to_owned())
-                }
-                _ => None,
-            })
-        }
+        ["server" | "default-server", options @ ..] => slow_checks(options),
         _ => None,
     }
+}
+
+/// A server changes its state after a number of checks, so their product counts.
+fn slow_checks(options: &[&str]) -> Option<String> {
+    let value = |name: &str| proxy_time(options.windows(2).rfind(|pair| pair[0] == name)?[1]);
+    let pairs = [
+        ("inter", "fall", 2),
+        ("fastinter", "fall", 2),
+        ("downinter", "rise", 1),
+    ];
+    pairs.into_iter().find_map(|(interval, count, default)| {
+        let each = value(interval).or_else(|| value("inter")).unwrap_or(2000);
+        let delay = each.saturating_mul(value(count).unwrap_or(default));
+        (delay > 90_000).then(|| format!("`{interval}` times `{count}` above 90s"))
+    })
 }
 
 /// In milliseconds, which is also HAProxy's unit for a plain number.

@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 
 use serde_json::json;
+use windlass_adapters::git::mirror::BranchMove;
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::accepted::Acceptance;
 use windlass_adapters::store::{Store, StoreError};
@@ -89,7 +91,7 @@ pub(super) async fn examine(
     if plan.turns.is_empty() || rolled.as_ref() == Some(&plan.commit) {
         return Ok(());
     }
-    if let Some(held) = newest_held(&pipeline.source, observed).await
+    if let Some(held) = last_rolled(&pipeline.source, observed, rolled).await
         && let Ok(snapshot) = pipeline.source.snapshot(&held).await
     {
         let before = tokio::task::spawn_blocking(move || model::load(&snapshot)).await?;
@@ -97,4 +99,19 @@ pub(super) async fn examine(
         object_to_harm(plan, &before, prepared, &accepted);
     }
     Ok(())
+}
+
+/// No node names a commit that changed no file, such as `retired: soon` with DNS at a provider.
+async fn last_rolled(
+    source: &GitSource,
+    observed: &Observed,
+    rolled: Option<String>,
+) -> Option<String> {
+    let held = newest_held(source, observed).await?;
+    if let Some(rolled) = rolled
+        && matches!(source.step(&held, &rolled).await, Ok(BranchMove::Forward))
+    {
+        return Some(rolled);
+    }
+    Some(held)
 }

@@ -14,6 +14,8 @@ use crate::report::message::{Step, Text};
 
 /// Further names are counted.
 const MOST_NAMES: usize = 3;
+const TWO_COMMITS: &str =
+    "Use two commits: first take the address out of DNS, and stop serving there after the TTL.";
 
 /// What to do first, then what to know: "Keep mail.example.net running for another hour: senders
 /// remember the old record that long."
@@ -37,6 +39,7 @@ pub(crate) fn advice_for(changes: &[PublicChange], keeps_serving: bool) -> Vec<S
         delegate(&sets),
         keep(mail, "senders cache the old record"),
         keep(addresses, "resolvers cache the old address").filter(|_| keeps_serving),
+        (!keeps_serving).then(|| Text::from(TWO_COMMITS)),
         leave(&sets, &sites),
         wait(&sets, &sites),
         errors(&sets, &sites),
