@@ -314,3 +314,47 @@ fixes:
     after: "0.3.0"
     kind: other
     problem: upgrades neither stop the component postgresql first, nor protect its major version and sort orders
+  - id: galera-repairs
+    components: [galera]
+    after: "0.4.0"
+    kind: data
+    problem: the advice on MyISAM tables loses their rows, and a resync keeps no copy
+    action: The Galera members restart one at a time.
+  - id: galera-defaults
+    components: [galera]
+    after: "0.4.0"
+    kind: other
+    problem: named time zones are unknown, each member uses its local time, and a silent resolver blocks logins
+  - id: differing-members
+    components: [backups]
+    after: "0.4.0"
+    kind: data
+    problem: Galera members with different rows go unnoticed, and a restore may choose one that lacks rows
+    action: If you use Galera, run `windlass backup verify` after the roll, which compares the members.
+  - id: last-good-backup
+    components: [backup-store]
+    after: "0.4.0"
+    kind: data
+    problem: accepting a loss lets the last backup before it expire
+  - id: pulls-fill-disks
+    components: [stacks]
+    after: "0.4.0"
+    kind: data
+    problem: a pull can fill every node's disk, and a registry's outage fails a build
+    action: Roll this update out before you change an image.
+  - id: open-files
+    components: [swarm]
+    after: "0.4.0"
+    kind: other
+    problem: on Debian 13, a limit of a billion open files makes some containers hang
+  - id: postgresql-kept-data
+    components: [postgresql]
+    after: "0.4.0"
+    kind: data
+    problem: logical replication slots are dropped, and a resync keeps no copy
+    action: The PostgreSQL members restart one at a time.
+  - id: closed-sites
+    components: [haproxy]
+    after: "0.4.0"
+    kind: other
+    problem: a site cannot be `closed`, and a new site can change the default certificate
