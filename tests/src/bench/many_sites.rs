@@ -78,7 +78,7 @@ fn repository(lab: &Lab, sites: u16) -> Result<Cluster> {
     // on this one.
     cluster.append(
         "cluster.yaml",
-        "components: { haproxy: { vars: { check_interval: 10m, standby_interval: 10m } } }\n",
+        "components: { haproxy: { vars: { check_interval: 10m, standby_interval: 10m } } } # accept: WL272\n",
     )?;
     for folder in ["sites", "components/hello"] {
         fs::remove_dir_all(cluster.checkout().join(folder))?;

@@ -88,7 +88,7 @@ def is_accepted(status: int, accepted: list[int | str]) -> bool:
 def why_stopped(existing: Json) -> str | None:
     stack = existing["Spec"]["Labels"][STACK]
     if PAUSED in existing["Spec"]["Labels"]:
-        return f"is stopped for a restore; `windlass run backups resume {stack}` starts it"
+        return f"is stopped for a restore; once that has ended, `windlass run backups resume {stack}` starts it"
     if MOVING in existing["Spec"]["Labels"]:
         return f"is stopped for a move of its data; `windlass run stacks move {stack}` completes it"
     return f"is stopped; `windlass run stacks restart {stack}` starts it" if is_stopped(existing["Spec"]) else None

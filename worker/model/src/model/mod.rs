@@ -64,8 +64,8 @@ pub use cluster::{
 };
 pub use compose::changes::{engine_changes, stack_changes};
 pub use compose::dockerignore::DockerIgnore;
-pub use compose::is_confidential_line;
 pub use compose::syntax as compose_syntax;
+pub use compose::{is_confidential_line, is_system_path};
 pub use crosscheck::caa_exclusions;
 pub use definition_secrets::SecretRecipe;
 pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placement, Site, Target};

@@ -1,10 +1,8 @@
 //! Where a cluster's data and backups are, according to its definitions.
 
-use std::path::Path;
-
 use serde_json::Value;
 use windlass_model::ids::NodeName;
-use windlass_model::model::Model;
+use windlass_model::model::{Model, is_system_path};
 use windlass_model::snapshot::Snapshot;
 use windlass_render::component::{self, Folder};
 
@@ -12,9 +10,6 @@ pub(super) const BACKUPS: &str = "backups";
 /// The component, and its role.
 pub(super) const STORE: &str = "backup-store";
 pub(super) const OFFSITE: &str = "backup-offsite";
-/// The component `backups` skips mounts from these folders.
-const SYSTEM_FOLDERS: &str =
-    "/dev /proc /sys /run /var/run /tmp /lib/modules /var/lib/docker /etc/localtime /etc/timezone";
 
 pub(super) struct OwnedData {
     /// A database cluster, `stack/NAME` or `folder/NODE_NAME`.
@@ -102,10 +97,7 @@ fn volumes(model: &Model) -> Vec<OwnedData> {
 
 fn is_data(mount: &Value) -> bool {
     let source = mount["source"].as_str().unwrap_or_default();
-    let is_within = |folder| Path::new(source).starts_with(folder);
-    let is_system =
-        source == "/" || source.ends_with(".sock") || SYSTEM_FOLDERS.split(' ').any(is_within);
     let file_system = mount["options"]["type"].as_str();
     let is_local = mount["driver"].is_null() && file_system.is_none_or(|kind| kind == "none");
-    !source.is_empty() && mount["read_only"] != true && is_local && !is_system
+    !source.is_empty() && mount["read_only"] != true && is_local && !is_system_path(source)
 }

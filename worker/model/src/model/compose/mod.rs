@@ -17,6 +17,7 @@ use crate::finding::{Finding, Findings, Location, Severity};
 use crate::snapshot::Snapshot;
 use reader::{Collected, StackReader};
 use stack::Stack;
+pub use mounts::is_system_path;
 pub use text::is_confidential_line;
 
 mod addresses;

@@ -302,7 +302,8 @@ fn absolute(reader: &mut StackReader<'_>, request: &Request, service: &mut Servi
     Some(())
 }
 
-pub(super) fn is_system_path(path: &str) -> bool {
+/// Whether a node's path holds no application's data, so that backups skip it.
+pub fn is_system_path(path: &str) -> bool {
     path == "/"
         || path.ends_with(".sock")
         || SYSTEM.split(' ').any(|folder| is_within(path, folder))
