@@ -204,6 +204,21 @@ impl ReleaseMeta {
 
 #[easy_ext::ext(ReleaseMetaExt)]
 impl ReleaseMeta {
+    /// The JSON can have megabytes. Its code is compiled in this crate, which `cargo install`
+    /// optimizes, and not in the caller's.
+    #[inline(never)]
+    pub fn to_json(&self) -> serde_json::Result<Vec<u8>> {
+        serde_json::to_vec(self)
+    }
+
+    #[inline(never)]
+    pub fn from_json(json: &[u8]) -> serde_json::Result<Self>
+    where
+        Self: Sized,
+    {
+        serde_json::from_slice(json)
+    }
+
     /// The files whose change calls for one of the component's `once` actions.
     pub fn once_files(&self, name: &ComponentName) -> BTreeMap<&NodePath, &FileMeta> {
         let actions = self.component(name).into_iter().flat_map(|it| &it.apply);

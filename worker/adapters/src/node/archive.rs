@@ -10,7 +10,7 @@ use flate2::write::GzEncoder;
 use windlass_engine::members::Job;
 use windlass_engine::plan::Turn;
 use windlass_model::ids::NodePath;
-use windlass_model::release::{Questions, Release};
+use windlass_model::release::{Questions, Release, ReleaseMetaExt as _};
 
 use super::manifest;
 use crate::secrets::registry;
@@ -21,7 +21,7 @@ type Tar = tar::Builder<GzEncoder<Vec<u8>>>;
 pub(super) fn pack(release: &Release, turn: &Turn) -> io::Result<Vec<u8>> {
     let manifest = manifest::manifest(release).map_err(io::Error::other)?;
     let turn_text = manifest::turn(release, turn).map_err(io::Error::other)?;
-    let meta = serde_json::to_vec(&release.meta)?;
+    let meta = release.meta.to_json()?;
     let mut tar = Tar::new(GzEncoder::new(Vec::new(), Compression::fast()));
     add(&mut tar, "manifest", manifest.as_bytes(), 0o600)?;
     add(&mut tar, "turn", turn_text.as_bytes(), 0o600)?;

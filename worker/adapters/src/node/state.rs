@@ -11,7 +11,7 @@ use windlass_engine::observed::{
 };
 use windlass_engine::stored::set_rolling_task;
 use windlass_model::ids::{ComponentName, Digest};
-use windlass_model::release::{Questions, ReleaseMeta};
+use windlass_model::release::{Questions, ReleaseMeta, ReleaseMetaExt as _};
 
 use super::response::{AgentResponse, bytes_of, exit_of, text_of};
 
@@ -181,7 +181,7 @@ fn release(value: &str, known: &mut Option<KnownRelease>) -> Result<ReleaseMeta,
     let bytes = unpack(&packed, MAX_RELEASE_MIB)?;
     let digest = Digest::of(&bytes);
     *known = Some(KnownRelease { digest, packed });
-    serde_json::from_slice(&bytes).map_err(|error| format!("release.json: {error}"))
+    ReleaseMeta::from_json(&bytes).map_err(|error| format!("release.json: {error}"))
 }
 
 fn unpack(packed: &[u8], max_mib: u64) -> Result<Vec<u8>, String> {

@@ -28,9 +28,10 @@ use crate::shell_word::quoted;
 const NO_SSH: &str = "cannot run `ssh` (Debian package openssh-client)";
 /// The exit status of `ssh` for its own failures.
 const SSH_FAILED: i32 = 255;
+/// Compression shrinks the upload of the worker's program to a third.
 const OPTIONS: &str = "BatchMode yes\nStrictHostKeyChecking yes\nUpdateHostKeys no\nCheckHostIP no
 GlobalKnownHostsFile /dev/null\nPreferredAuthentications publickey\nLogLevel ERROR
-ConnectTimeout 15\nServerAliveInterval 15\n";
+ConnectTimeout 15\nServerAliveInterval 15\nCompression yes\n";
 const AUTHORIZE: &str = r#"set -e; umask 077; cd; mkdir -p .ssh; file=.ssh/authorized_keys; touch $file
 [ -z "$(tail -c 1 $file)" ] || echo >>$file
 while read -r key; do [ -z "$key" ] || grep -qxF -- "$key" $file || printf '%s\n' "$key" >>$file; done"#;

@@ -16,9 +16,17 @@ pub(crate) fn write<'a>(
     value: &impl Serialize,
     members: impl IntoIterator<Item = &'a [u8]>,
 ) -> Result<()> {
+    write_encoded(pipe, &serde_json::to_vec(value)?, members)
+}
+
+pub(super) fn write_encoded<'a>(
+    pipe: impl Write,
+    json: &[u8],
+    members: impl IntoIterator<Item = &'a [u8]>,
+) -> Result<()> {
     let mut pipe = BufWriter::with_capacity(BUFFER_BYTES, pipe);
     let members = Vec::from_iter(members);
-    write_part(&mut pipe, &serde_json::to_vec(value)?)?;
+    write_part(&mut pipe, json)?;
     pipe.write_all(&(members.len() as u64).to_be_bytes())?;
     for member in members {
         write_part(&mut pipe, member)?;
@@ -32,8 +40,14 @@ fn write_part(pipe: &mut impl Write, bytes: &[u8]) -> Result<()> {
 }
 
 /// Reads one message. If `input` is untrusted, the caller must limit its size.
-pub(crate) fn read<T: DeserializeOwned>(mut input: impl Read) -> Result<(T, Vec<Vec<u8>>)> {
-    let value = read_part(&mut input)?;
+pub(crate) fn read<T: DeserializeOwned>(input: impl Read) -> Result<(T, Vec<Vec<u8>>)> {
+    let (json, members) = read_encoded(input)?;
+    // Parsed last, so that the sender can encode its next message meanwhile.
+    Ok((serde_json::from_slice(&json)?, members))
+}
+
+pub(super) fn read_encoded(mut input: impl Read) -> Result<(Vec<u8>, Vec<Vec<u8>>)> {
+    let json = read_part(&mut input)?;
     let count = read_number(&mut input)?;
     if count > MAX_MEMBERS {
         return Err(ErrorKind::InvalidData.into());
@@ -41,8 +55,7 @@ pub(crate) fn read<T: DeserializeOwned>(mut input: impl Read) -> Result<(T, Vec<
     let members = (0..count)
         .map(|_| read_part(&mut input))
         .collect::<Result<Vec<_>>>()?;
-    // Parsed last, so that the sender can encode its next message meanwhile.
-    Ok((serde_json::from_slice(&value)?, members))
+    Ok((json, members))
 }
 
 fn read_number(input: &mut impl Read) -> Result<u64> {

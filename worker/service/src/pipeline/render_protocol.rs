@@ -11,7 +11,7 @@ use windlass_model::finding::{Finding, Findings};
 use windlass_model::gate::Sources;
 use windlass_model::ids::Digest;
 use windlass_model::model;
-use windlass_model::release::{Bundle, OfferedPort, Release, ReleaseMeta};
+use windlass_model::release::{Bundle, OfferedPort, Release, ReleaseMeta, ReleaseMetaExt as _};
 use windlass_model::secrets::{CertificateFacts, RenderSecrets, SecretText};
 use windlass_model::snapshot::{Snapshot, SnapshotEntry};
 use windlass_render::component;
@@ -177,7 +177,7 @@ fn write_result(mut output: impl Write, result: &RenderResult) -> Result<()> {
         .flat_map(|bundle| bundle.releases.values())
     {
         let contents = release.contents.values().map(|bytes| &**bytes);
-        ipc::write(&mut output, &release.meta, contents)?;
+        ipc::write_encoded(&mut output, &release.meta.to_json()?, contents)?;
     }
     Ok(())
 }
@@ -192,7 +192,8 @@ fn read_bundle(mut input: impl Read, head: BundleHead) -> Result<Bundle> {
     let mut releases = BTreeMap::new();
     let mut shared: BTreeMap<Digest, Arc<[u8]>> = BTreeMap::new();
     for _ in 0..head.releases {
-        let (meta, members) = ipc::read::<ReleaseMeta>(&mut input)?;
+        let (json, members) = ipc::read_encoded(&mut input)?;
+        let meta = ReleaseMeta::from_json(&json)?;
         if members.len() != meta.files.len() {
             return Err(ErrorKind::InvalidData.into());
         }

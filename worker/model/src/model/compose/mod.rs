@@ -15,9 +15,9 @@ use super::{Defined, Model};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location, Severity};
 use crate::snapshot::Snapshot;
+pub use mounts::is_system_path;
 use reader::{Collected, StackReader};
 use stack::Stack;
-pub use mounts::is_system_path;
 pub use text::is_confidential_line;
 
 mod addresses;
