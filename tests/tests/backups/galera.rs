@@ -186,9 +186,6 @@ fn awkward_tables_return_on_every_member_that_has_room() -> Result<()> {
     let it = BackedUp::new(&["vps1", "vps2", "homelab"], "galera", &[])?;
     it.roll()?;
     let script = |name| it.sql("vps1", &fs::read_to_string(file(name))?);
-    it.lab.node("vps1").sh(
-        "mariadb-tzinfo-to-sql /usr/share/zoneinfo/Europe/Berlin Europe/Berlin | mariadb mysql",
-    )?;
     it.sql("vps1", NEW_SHOP)?;
     script("shop.sql")?;
     script("awkward.sql")?;
