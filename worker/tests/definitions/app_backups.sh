@@ -22,6 +22,7 @@ backup_on_one_node_and_then_off_site() {
     [ "$(state)" = "$before" ]
     enable_backups --credentials - <<<KEY=hunter2
     secret offsite_login KEY=hunter2
+    refused 'give --credentials again' enable_backups --offsite b2:other
     cmp password cluster/secrets/backup_offsite.age
 }
 
@@ -57,7 +58,10 @@ backup_completes_a_manual_start() {
 backup_refusals_change_and_quote_nothing() {
     refused 'no node vps9' enable_backups --store vps9
     for repository in '' backups s3: https://example.org/b; do refused 'takes a restic repository' enable_backups --offsite "$repository"; done
-    refused 'omit the password' enable_backups --offsite rest:https://me:hunter/2@example.org/b
+    for repository in rest:https://me{:hunter/2,@example.org:hunter}@example.org/b rclone::s3,secret_access_key=hunter:b; do
+        refused 'omit the password' enable_backups --offsite "$repository"
+    done
+    for repository in / local:/tmp/b; do refused 'folder of its own' enable_backups --offsite "$repository"; done
     refused 'needs --offsite' enable_backups --credentials - <<<KEY=hunter
     refused 'cannot read' enable_backups --offsite b2:b --credentials KEY=hunter
     refused 'line 2' enable_backups --offsite b2:b --credentials - <<<$'ID=1\nhunter'

@@ -41,6 +41,13 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &BackupSetup) -> Resu
     }
     if let Some(repository) = &args.offsite {
         offsite::set_repository(&mut change, repository)?;
+        let is_moving = before.offsite.as_ref().is_some_and(|old| old != repository);
+        ensure!(
+            !is_moving
+                || args.credentials.is_some()
+                || offsite::credentials_secret(&change)?.is_none(),
+            "the stored credentials may still name the former repository: give --credentials again, or remove `credentials` from cluster.yaml"
+        );
     }
     if let Some(credentials) = &args.credentials {
         let has_repository = args.offsite.is_some() || before.offsite.is_some();

@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 use windlass_adapters::secrets::age;
 use windlass_model::encrypted_secrets::path_of;
+use windlass_model::model::is_system_path;
 use windlass_model::secrets::SecretText;
 
 use super::layout::OFFSITE;
@@ -25,13 +26,33 @@ pub(super) fn set_repository(change: &mut RepoChange, repository: &str) -> Resul
         (is_remote || is_path(repository)) && !repository.contains(char::is_control),
         "--offsite takes a restic repository, such as s3:s3.example.org/backups, sftp:user@host:/backups or an absolute path"
     );
-    let address = place.split_once("//").map_or(place, |(_, rest)| rest);
-    let login = address.split_once('@').map_or("", |(login, _)| login);
     ensure!(
-        !login.contains(':'),
+        !is_path(repository) || !is_system_path(repository.trim_start_matches("local:")),
+        "--offsite needs a lasting folder of its own, such as /mnt/backups"
+    );
+    ensure!(
+        !has_password(backend, place),
         "omit the password from --offsite, and put the whole address in the file of --credentials, as RESTIC_REPOSITORY"
     );
     set(change, "repository", repository)
+}
+
+fn has_password(backend: &str, place: &str) -> bool {
+    let login = match place.split_once("//") {
+        // The user name may be a mail address.
+        Some((_, address)) => address.rsplit_once('@'),
+        None => place.split_once('@'),
+    };
+    // rclone takes its settings, keys included, as `NAME=VALUE` in the remote's name.
+    login.is_some_and(|(login, _)| login.contains(':'))
+        || backend == "rclone" && place.contains('=')
+}
+
+/// The name of the secret that the cluster uses.
+pub(super) fn credentials_secret(change: &RepoChange) -> Result<Option<String>> {
+    let name = yaml_edit::get(&change.text(CLUSTER)?, &path("credentials"));
+    let name = name.as_ref().and_then(Value::as_str);
+    Ok(name.filter(|it| !it.is_empty()).map(str::to_owned))
 }
 
 pub(super) fn set_credentials(
@@ -41,9 +62,8 @@ pub(super) fn set_credentials(
 ) -> Result<()> {
     let credentials = age::usable(credentials.reveal()).context("the credentials")?;
     validate(credentials.reveal())?;
-    let name = yaml_edit::get(&change.text(CLUSTER)?, &path("credentials"));
-    let name = name.as_ref().and_then(Value::as_str);
-    let name = name.filter(|it| !it.is_empty()).unwrap_or("offsite_login");
+    let name = credentials_secret(change)?;
+    let name = name.as_deref().unwrap_or("offsite_login");
     // Each encryption yields other bytes, which would make a commit of every repetition.
     let stored = change.snapshot().file(&path_of(name));
     let stored = stored.and_then(|armored| age::open(armored, session.age_identities()).ok());
