@@ -124,11 +124,11 @@
   finds: [WL272]
 
 - name: rare health checks
-  edit: { cluster.yaml components.haproxy.vars.check_interval: 10m }
+  edit: { cluster.yaml components.haproxy.vars.check_interval: 30s }
   finds: [WL272]
 
 - name: rare checks of standbys on one node
-  edit: { nodes/vps2.yaml vars.haproxy.standby_interval: 1h }
+  edit: { nodes/vps2.yaml vars.haproxy.standby_interval: 2m }
   finds: [WL272]
 
 - name: rare checks of one site
@@ -136,11 +136,11 @@
   finds: [WL272]
 
 - name: many failures before an instance is down
-  edit: { sites/www.yaml vars.haproxy.server: fall 100 }
+  edit: { sites/www.yaml vars.haproxy.server: fall 30 }
   finds: [WL272]
 
 - name: a long wait for a lost instance
-  edit: { sites/www.yaml vars.haproxy.backend: timeout connect 5m }
+  edit: { sites/www.yaml vars.haproxy.backend: timeout connect 30s }
   finds: [WL272]
 
 - name: an interval and a count that are slow together

@@ -24,6 +24,15 @@
   given: { zones/example.org.yaml records: [*ns1, *ns2, *any] }
   edit: { zones/example.org.yaml records: [*ns1, *ns2, *any, { name: a._domainkey, type: TXT, value: x }, { name: git, type: A, value: 192.0.2.12 }] }
 
+- name: an address hides a wildcard for mail
+  given: { zones/example.org.yaml records: [*ns1, *ns2, &mail { name: "*", type: MX, value: 10 ns1 }] }
+  edit: { zones/example.org.yaml records: [*ns1, *ns2, *mail, &git { name: git, type: A, value: 192.0.2.12 }] }
+  finds: [WL436]
+
+- name: the name gets its own mail route
+  given: { zones/example.org.yaml records: [*ns1, *ns2, *mail] }
+  edit: { zones/example.org.yaml records: [*ns1, *ns2, *mail, *git, { name: git, type: MX, value: 10 ns1 }] }
+
 # A site's own rules
 
 - name: 503 for everything

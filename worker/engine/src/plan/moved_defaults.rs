@@ -7,7 +7,7 @@ use windlass_model::codes::plan::DEFAULT_MOVES;
 use windlass_model::finding::Finding;
 use windlass_model::model::http_routing::{Routing, reach};
 use windlass_model::model::names::Label;
-use windlass_model::model::record_set::upwards;
+use windlass_model::model::record_set::{RecordSet, upwards};
 use windlass_model::model::{Defined, Model, RecordType, Site, derive};
 
 /// A name with one of these needs no wildcard.
@@ -83,6 +83,7 @@ fn hidden_wildcards(old: &Model, new: &Model) -> Vec<Finding> {
         let Some(old_sets) = before.get(zone) else {
             continue;
         };
+        found.extend(hidden_mail_routes(zone.as_str(), old_sets, sets));
         let mut known = BTreeSet::from_iter(old_sets.iter().flat_map(|set| upwards(&set.name)));
         for set in sets {
             for owner in upwards(&set.name).filter(|owner| !owner.contains(['_', '*'])) {
@@ -100,6 +101,31 @@ fn hidden_wildcards(old: &Model, new: &Model) -> Vec<Finding> {
                     found.push(finding.hint("if the name is in use, give it address records"));
                 }
             }
+        }
+    }
+    found
+}
+
+/// A new name no longer gets the MX records of the wildcard at its closest existing ancestor.
+fn hidden_mail_routes(zone: &str, old: &[RecordSet], new: &[RecordSet]) -> Vec<Finding> {
+    let routed = |sets: &[RecordSet]| -> BTreeSet<String> {
+        let sets = sets.iter().filter(|set| set.kind == RecordType::Mx);
+        sets.map(|set| set.name.clone()).collect()
+    };
+    let (routed_before, mut settled) = (routed(old), routed(new));
+    let known = BTreeSet::from_iter(old.iter().flat_map(|set| upwards(&set.name)));
+    let mut found = Vec::new();
+    for set in new {
+        let name = set.name.as_str();
+        if known.contains(name) || name.contains(['_', '*']) || set.kind == RecordType::Ns {
+            continue;
+        }
+        let ancestor = upwards(name).find(|it| *it != "@" && known.contains(it));
+        let wildcard = ancestor.map_or_else(|| "*".to_owned(), |it| format!("*.{it}"));
+        if routed_before.contains(&wildcard) && settled.insert(name.to_owned()) {
+            let message = format!("this hides the wildcard's MX records from {name}.{zone}");
+            let finding = Finding::warning(DEFAULT_MOVES, message).at(set.from.clone());
+            found.push(finding.hint("if the name receives mail, give it MX records"));
         }
     }
     found

@@ -325,7 +325,9 @@ impl<'a> Transition<'a> {
             (Service::Zone(_), Loss::Service) => {
                 "take it out of `nameservers` and the delegation".to_owned()
             }
-            (Service::Sites, Loss::Service) => "take it out of DNS with `retired: soon`".to_owned(),
+            (Service::Sites, Loss::Service) => {
+                "take it out of DNS with `retired: soon`, and out of any `nameservers`".to_owned()
+            }
             (Service::Forward(_), Loss::Service) => {
                 "keep it in the forward's `on` and take it out of DNS, as `retired: soon` does"
                     .to_owned()

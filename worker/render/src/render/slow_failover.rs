@@ -22,8 +22,8 @@ const STAYS_IN_USE: &str = "delays or prevents the failover between instances";
 
 /// Component, variable, the setting within it (empty: the variable itself), limit in seconds, harm.
 const LIMITS: [(&str, &str, &str, u32, &str); 7] = [
-    ("haproxy", "check_interval", "", 30, STAYS_IN_USE),
-    ("haproxy", "standby_interval", "", 120, STAYS_IN_USE),
+    ("haproxy", "check_interval", "", 20, STAYS_IN_USE),
+    ("haproxy", "standby_interval", "", 60, STAYS_IN_USE),
     ("consul-dns", "ttl", "", 300, STAYS_IN_DNS),
     ("home-dns", "ttl", "", LONGEST_TTL.get(), STAYS_IN_DNS),
     (
@@ -231,10 +231,10 @@ fn proxy_template(inputs: &Inputs<'_>) -> Vec<Finding> {
 /// Names the setting in a line of haproxy.cfg that delays or prevents a failover.
 fn slow_setting(line: &str) -> Option<String> {
     let words = Vec::from_iter(line.split('#').next()?.split_whitespace());
-    let is_long = |time: &str| proxy_time(time) > Some(30_000);
+    let is_long = |time: &str| proxy_time(time) > Some(20_000);
     match words.as_slice() {
         ["timeout", name @ ("connect" | "check"), time] if is_long(time) => {
-            Some(format!("`timeout {name}` above 30s"))
+            Some(format!("`timeout {name}` above 20s"))
         }
         ["retries", "0"]
         | ["retry-on", "none"]
@@ -258,7 +258,7 @@ fn slow_checks(options: &[&str]) -> Option<String> {
     pairs.into_iter().find_map(|(interval, count, default)| {
         let each = value(interval).or_else(|| value("inter")).unwrap_or(2000);
         let delay = each.saturating_mul(value(count).unwrap_or(default));
-        (delay > 90_000).then(|| format!("`{interval}` times `{count}` above 90s"))
+        (delay > 45_000).then(|| format!("`{interval}` times `{count}` above 45s"))
     })
 }
 
