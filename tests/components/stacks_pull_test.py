@@ -22,6 +22,8 @@ server invalid character '<' looking for beginning of value
 network Get "https://r/v2/": net/http: TLS handshake timeout
 network error pulling image configuration: download failed after attempts=6: unexpected EOF
 no_host Get "https://r/v2/": dial tcp: lookup r: no such host
+refused Get "https://r:500/v2/": dial tcp 192.0.2.1:500: connect: connection refused
+refused Get "https://r/v2/": remote error: tls: certificate required
 untrusted Get "https://r/v2/": x509: certificate signed by unknown authority
 missing manifest for r:500/timeout/denied:429 not found: manifest unknown
 denied pull access denied for shop, repository does not exist or may require 'docker login'
@@ -69,6 +71,7 @@ class Failures(Tables):
     def test_causes(self) -> None:
         rows = [(error, error, 20, Cause(cause)) for cause, error in (line.split(" ", 1) for line in ERRORS.splitlines())]
         rows.append(("a name that has resolved before", "lookup r: no such host", 20, True, Cause.NETWORK))
+        rows.append(("a port that has worked before", "connect: connection refused", 20, True, Cause.NETWORK))
         self.check(pull_plan.cause_of, [*rows, ("Debian 13 reads zstd", "archive/tar: invalid tar header", 26, Cause.FORMAT)])
 
     def test_when_the_roll_fails(self) -> None:

@@ -17,6 +17,7 @@ class Cause(StrEnum):
     SERVER = auto()
     NETWORK = auto()
     NO_HOST = auto()
+    REFUSED = auto()
     UNTRUSTED = auto()
     MISSING = auto()
     DENIED = auto()
@@ -43,6 +44,7 @@ _PATTERNS = {
     Cause.SERVER: rf"{_STATUS}(?:5\d\d|408)(?: |$)|unavailable: |service unavailable|internal server error|bad gateway"
     r"|certificate has expired",
     Cause.NO_HOST: r"no such host",
+    Cause.REFUSED: r"connect: connection refused|tls: (?:certificate required|bad certificate|unrecognized name)",
     Cause.UNTRUSTED: r"x509: |HTTP response to HTTPS client",
     Cause.NETWORK: r"(?:dial|read|write) (?:tcp|udp)|connection (?:refused|reset)|(?:i/o|handshake) timeout|timeout exceeded"
     r"|timeout awaiting|deadline exceeded|request canceled|(?:^| )EOF$|stream error|http2: |remote error: tls",
@@ -59,6 +61,7 @@ _ADVICE = {
     Cause.SERVER: "the registry has an outage",
     Cause.NETWORK: "the registry is unreachable; if that lasts, check its address",
     Cause.NO_HOST: "the registry's name does not resolve; correct it",
+    Cause.REFUSED: "the registry refuses connections; start it, or correct its address",
     Cause.UNTRUSTED: "the registry has no trusted certificate; give it one, or list it in `insecure_registries`",
     Cause.MISSING: "push it, or correct its name",
     Cause.DENIED: "push it, or correct its name or its login in registries/",
@@ -73,7 +76,7 @@ _ADVICE = {
 
 def cause_of(error: str, docker_version: int, is_known_registry: bool = False) -> Cause:
     cause = next((cause for cause, pattern in _PATTERNS.items() if re.search(pattern, error, re.IGNORECASE)), Cause.UNKNOWN)
-    if cause is Cause.NO_HOST and is_known_registry:
+    if cause in (Cause.NO_HOST, Cause.REFUSED) and is_known_registry:
         return Cause.NETWORK
     # A maintenance page in the place of JSON.
     if cause is Cause.UNKNOWN and "invalid character '<'" in error:
