@@ -33,7 +33,7 @@ class Plans(unittest.TestCase):
             ("shop/t.frm", False, False, Verdict.NO_ROOM),
             ("shop/t.frm", True, True, Verdict.CLUSTER_HAS_ALL),
             ("shop/t.MYD", True, True, Verdict.KEEP),
-            ("windlass_replaced_1/t.MYD", True, True, Verdict.CLUSTER_HAS_ALL),
+            ("windlass_replaced_1/t.frm", True, True, Verdict.KEEP),
         ]:
             self.assertEqual(kept_plan.verdict(kept_plan.table_files([Path(file)]), is_only_behind, has_room), expected)
 

@@ -33,7 +33,7 @@ windlass() {
 }
 names() { for pattern; do [[ $said =~ $pattern ]] || fail "no $pattern"; done; }
 hides() { [[ ! $said =~ $1 ]] || fail "unexpected $1"; }
-roll() { git add --all && git -c user.name=Owner -c user.email=owner@example.org commit -qm "$1" && windlass 0 roll --yes; }
+roll() { git add --all && git -c user.name=Owner -c user.email=owner@example.org commit -qm "$1" && windlass "${2:-0}" roll --yes; }
 set_zone() { on "$1" "ln -sf /usr/share/zoneinfo/$2 /etc/localtime"; }
 add_settings() { sed -i "s|^  settings: {|& $1,|" components/galera/component.yaml; }
 
@@ -64,8 +64,10 @@ a_new_cluster_has_the_defaults() {
 myisam_is_converted() {
     sql vps2 'CREATE DATABASE shop; USE shop; CREATE TABLE visits (id INT PRIMARY KEY) ENGINE = MyISAM;
         INSERT INTO visits SELECT * FROM seq_1_to_201; CREATE TABLE log (line INT); INSERT INTO log VALUES (1), (1)'
+    # A backup from during a conversion has such a trigger.
+    sql vps2 "CREATE TRIGGER shop.windlass_convert_0 BEFORE INSERT ON shop.log FOR EACH ROW SIGNAL SQLSTATE '45000'"
     windlass 1 status
-    names 'Start with: windlass run galera convert' shop.visits shop.log
+    names 'being converted' 'windlass run galera convert' shop.visits shop.log
     windlass 0 run galera convert --yes
     names '0 on vps1, 201 on vps2, 0 on vps3'
     windlass 0 run galera convert shop.log key=row_id merge=true --yes
@@ -159,7 +161,8 @@ an_update_changes_no_behaviour() {
 a_new_member_follows_and_keeps_its_own_tables() {
     on vps2 'systemctl start mariadb && mariadb -e "CREATE DATABASE blog; CREATE TABLE blog.posts SELECT 7 AS id"'
     sed -i 's/roles: \[/&galera, /' nodes/vps2.yaml
-    roll 'Add a member'
+    roll 'Add a member' 1
+    names 'belongs to another cluster'
     resync vps2
     eventually gives vps2 "$SETTINGS" 'Europe/Berlin 0 1 259200'
     on vps2 'mariadb -h 127.0.0.1 -u shop -ptea -e "DO 1"'

@@ -30,7 +30,8 @@ def needed_room(size: int, disk_size: int) -> int:
 def verdict(tables: list[PurePath], is_only_behind: bool, has_room: bool) -> Verdict:
     if not tables:
         return Verdict.NO_TABLES
-    live = [file for file in tables if not file.parent.name.startswith("windlass_replaced_")]
-    if is_only_behind and not any(file.suffix in UNREPLICATED for file in live):
+    # After a repair, the replaced tables are the ones that differ between the members.
+    may_differ = any(file.suffix in UNREPLICATED or file.parent.name.startswith("windlass_replaced_") for file in tables)
+    if is_only_behind and not may_differ:
         return Verdict.CLUSTER_HAS_ALL
     return Verdict.KEEP if has_room else Verdict.NO_ROOM
