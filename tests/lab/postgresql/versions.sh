@@ -68,7 +68,7 @@ during_conversion() {
     node=$(primary)
     upgrade &
     task=$!
-    on "$node" 'timeout 200 sh -c "until pkill -STOP -x pg_restore; do sleep 0.05; done"'
+    on "$node" 'timeout 200 sh -c "until pkill -STOP -f ^/usr/lib/postgresql/17/bin/pg_restore.+--dbname; do sleep 0.05; done"'
     "$@"
     fails wait $task
 }

@@ -105,7 +105,7 @@ the_advice_repairs_it() {
     windlass backup now
     windlass backup restore shop.legacy latest --from vps1 --yes
     windlass backup verify
-    says 'are equal on vps1, vps2, vps3' 'databases with'
+    says 'are equal on vps1, vps2, vps3' 'restored 1 database with'
     on vps2 'systemctl is-active load && systemctl stop load'
     sql vps1 'UPDATE shop.legacy SET id = -id'
     same "$(on_members 'SELECT COUNT(*) FROM shop.legacy WHERE id < 0')" '201 201 201'
