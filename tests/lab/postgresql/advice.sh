@@ -42,11 +42,11 @@ harmless_commands() { writing pause_and_resume; }
 resync_both() {
     stop_unit "$1"
     contains 'a copy is kept' windlass run postgresql erase-preview --node "$1"
-    windlass resync postgresql "$1" --confirm postgresql
+    windlass resync postgresql "$1" --confirm "$1"
     keeps "$1" 'old 100000'
     on "$1" 'systemctl stop windlass-etcd'
     contains 'a copy is kept' windlass run etcd erase-preview --node "$1"
-    windlass resync etcd "$1" --confirm etcd
+    windlass resync etcd "$1" --confirm "$1"
     on "$1" 'grep -c /windlass/postgresql/id /var/lib/windlass-etcd.left/member/snap/db'
     windlass run postgresql delete-kept --yes
     on "$1" "windlass-patronictl reinit --force --wait postgresql $1"

@@ -3,7 +3,7 @@
 # shellcheck source=tests/tests/applications/data/owner.sh
 . "$(dirname "$0")/owner.sh"
 
-resync() { windlass resync "$1" vps3 --confirm "$1"; }
+resync() { windlass resync "$1" vps3 --confirm vps3; }
 has_page() { [ "$(on vps3 'windlass-stacks exec wiki web sh -c "cat /a/file"')" = page ]; }
 
 windlass component add gluster >/dev/null
