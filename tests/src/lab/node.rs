@@ -282,11 +282,16 @@ impl Node {
     /// Boots it again after [`Node::kill`] or [`Node::stop`], and waits until it can be logged in
     /// to.
     pub fn start(&self) -> Result<()> {
+        self.power_on()?;
+        self.wait_ssh(START)
+    }
+
+    /// Like [`Node::start`] without the wait, which needs sshd on port 22.
+    pub fn power_on(&self) -> Result<()> {
         if self.is_running() {
             bail!("{} is running already", self.name);
         }
-        boot::launch(self)?;
-        self.wait_ssh(START)
+        boot::launch(self)
     }
 
     /// Shuts it down in order.

@@ -128,8 +128,9 @@ fn a_scheduled_upgrade_reboots_the_only_node(
     // nspawn exits when its machine reboots, and the delayed link goes with it.
     drop(link);
     node.kill()?;
-    node.start()?;
-    node.sh("umount /proc/kmsg")?;
+    node.power_on()?;
+    let uncover = "test -e /var/lib/windlass/rolling && umount /proc/kmsg";
+    wait_until(PATIENCE, || node.sh(uncover).is_ok())?;
     let is_closed = "sleep 1; grep -qx closed /var/lib/windlass/rolling/run/phase";
     wait_until(PATIENCE, || node.sh(is_closed).is_ok()).with_context(journal)?;
     node.sh("! cat /var/lib/windlass/rolling/*.failed")?;
