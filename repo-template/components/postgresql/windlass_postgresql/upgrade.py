@@ -8,6 +8,7 @@ import json
 import os
 import subprocess
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -26,9 +27,12 @@ RESERVATION_SECONDS = 45
 
 
 def print_plan(task: str) -> None:
-    keys = api.keys()
-    if RESERVATION in keys:
-        raise Failure(f"{keys[RESERVATION]} is still changing the version; see {LOG} there, and repeat the task afterwards")
+    # A conversion that was killed keeps its reservation until the lease ends.
+    deadline = time.monotonic() + RESERVATION_SECONDS + 5
+    while RESERVATION in (keys := api.keys()):
+        if time.monotonic() > deadline:
+            raise Failure(f"{keys[RESERVATION]} is still changing the version; see {LOG} there, and repeat the task afterwards")
+        time.sleep(1)
     major = node.major_of(node.data_folder() or DATA)
     print(json.dumps(upgrade_plan.task_plan(Direction(task), list(node.config().members), major, keys)))
 
