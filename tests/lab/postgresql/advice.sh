@@ -66,7 +66,9 @@ stale_standby_refused() {
     sql notes "INSERT INTO notes_note VALUES ('newest')"
     stop_unit "$other"
     contains "$newest has newer data" fails windlass bootstrap postgresql "$stale" --confirm postgresql
-    windlass bootstrap postgresql "$newest" --confirm postgresql
+    contains 'stays stopped' fails windlass bootstrap postgresql "$newest" --confirm postgresql
+    on "$other" 'systemctl start --no-block windlass-patroni'
+    eventually 120 windlass roll --yes
     settled
     contains newest sql notes "SELECT text FROM notes_note WHERE text = 'newest'"
 }

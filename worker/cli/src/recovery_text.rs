@@ -20,7 +20,7 @@ pub(super) enum ErasePreview {
 
 pub(super) fn copy(component: &ComponentName, node: &NodeName, preview: &ErasePreview) -> Text {
     match preview {
-        ErasePreview::Reported(line) => Text::told(&format!("{node}: {line}")),
+        ErasePreview::Reported(line) => Text::told(&format!("{node}: {}.", line.trim_end_matches('.'))),
         ErasePreview::Failed(line) => Text::told(&format!(
             "{node}: Expect no copy, because the check for one failed: {line}"
         )),
