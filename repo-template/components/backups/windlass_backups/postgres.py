@@ -23,19 +23,20 @@ exec "$@"
 """
 PSQL = ("psql", "-XqAtw", "--set=ON_ERROR_STOP=1")
 # Tables of extensions are left out, as pg_dump leaves out their rows.
+# After pg_upgrade, a table and a function can share an OID.
 CHECKSUMS = r"""
 SET timezone = UTC; SET datestyle = ISO; SET intervalstyle = postgres; SET extra_float_digits = 3; SET bytea_output = hex;
 SET search_path = pg_catalog; SET lc_monetary = 'C';
 SELECT format($$SELECT json_build_array(%L, count(*), sum(('x' || left(md5(ROW(t.*)::text), 15))::bit(60)::bigint))
     FROM ONLY %s t$$, c.oid::regclass, c.oid::regclass)
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND nspname !~ '^(pg_|information_schema$)'
-    AND NOT EXISTS (SELECT FROM pg_depend WHERE objid = c.oid AND deptype = 'e') \gexec
+    AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') \gexec
 """
 # Before the snapshot, in which a table that a migration rewrites afterwards would appear empty.
 BEGIN = r"""
 SELECT coalesce('LOCK ' || string_agg(c.oid::regclass::text, ', ') || ' IN ACCESS SHARE MODE', '') AS lock_tables
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND nspname !~ '^(pg_|information_schema$)'
-    AND NOT EXISTS (SELECT FROM pg_depend WHERE objid = c.oid AND deptype = 'e') \gset
+    AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') \gset
 BEGIN ISOLATION LEVEL REPEATABLE READ; :lock_tables; SELECT pg_export_snapshot();
 """
 DUMP_SESSIONS = "pg_stat_activity WHERE application_name = 'windlass-backups' AND pid != pg_backend_pid()"

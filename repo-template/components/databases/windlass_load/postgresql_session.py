@@ -14,7 +14,7 @@ OPTIONS = (
     "-c statement_timeout=0 -c idle_session_timeout=0 -c idle_in_transaction_session_timeout=0"
 )
 # Lower numbers belong to PostgreSQL itself.
-USER_OBJECT = "oid >= 16384 AND oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')"
+USER_OBJECT = "oid >= 16384 AND (tableoid, oid) NOT IN (SELECT classid, objid FROM pg_depend WHERE deptype = 'e')"
 
 
 def _print_exception(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:

@@ -34,7 +34,8 @@ exec "$@"
 PSQL = ("psql", "-XqAtw", "--set=ON_ERROR_STOP=1")
 # Without those of PostgreSQL and of extensions.
 RELATIONS = (
-    "pg_class c WHERE oid >= 16384 AND relpersistence != 't' AND oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')"
+    "pg_class c WHERE oid >= 16384 AND relpersistence != 't'"
+    " AND (tableoid, oid) NOT IN (SELECT classid, objid FROM pg_depend WHERE deptype = 'e')"
 )
 # Lists one query for each table and sequence, and one for the large objects. The cluster runs the same text.
 # Columns are sorted, because a dump can change their order. Before version 12, floats had other digits.
