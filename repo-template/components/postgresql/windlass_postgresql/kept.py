@@ -15,6 +15,10 @@ from .config_plan import DISCARDED, HOME, MIB
 from .node import Failure
 
 LIST_COMMAND = "`windlass run postgresql kept`"
+# A standby accepts connections before the end of its log.
+IS_REPLAYING = """
+SELECT 1 FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event IS DISTINCT FROM 'RecoveryRetrieveRetryInterval'
+"""
 
 
 class Kind(Enum):
@@ -95,6 +99,10 @@ def dump(name: str, database: str, *options: str) -> int:
     folder = HOME / name
     if folder not in folders():
         raise Failure(f"this node keeps no {name}; see {LIST_COMMAND}")
-    with claimed(folder), scratch.server(folder) as socket:
+    # A standby may have fetched the history of a later timeline, which lacks its own last commits.
+    timeline = max((int(segment.name[:8], 16) for segment in folder.glob("pg_wal/" + "[0-9A-F]" * 24)), default=1)
+    with claimed(folder), scratch.server(folder, f"--recovery_target_timeline={timeline}") as socket:
+        while servers.query(socket, IS_REPLAYING):
+            time.sleep(0.5)
         command = [str(node.programs_of(node.major_of(folder)) / "pg_dump"), servers.target(socket, database), *options]
         return subprocess.call(command, cwd="/", env=node.ENVIRONMENT, **node.as_postgres())
