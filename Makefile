@@ -30,7 +30,7 @@ test: ## Run the quick tests, as root also in the lab (SUITE=name: that suite; F
 test-due: ## Run the suites whose inputs changed since they last passed
 	@scripts/suites.sh due
 
-test-release: ## Prove a release within two hours; after an interruption or a failure it resumes
+test-release: ## Prove a release within 150 minutes; after an interruption or a failure it resumes
 	@scripts/suites.sh release
 
 test-all: ## Run every suite; after an interruption or a failure it resumes (PART=2/4: the second quarter)

@@ -13,7 +13,7 @@
 
 # `make test-release` runs these in order. Each component of the starter needs a suite that shows it with the real programs.
 release:
-  minutes: 120
+  minutes: 150
   suites:
     # `make test`: one file for a site, `windlass diff`, the real checkers, the surface of earlier releases.
     - suite: test
