@@ -59,7 +59,7 @@ members:
     - label: create the volume
       run: sh member.sh bootstrap {{ node.addresses[vars.network] | default(value="") }}
       timeout: 5m
-  invite: gluster --mode=script peer probe "$WINDLASS_ADDRESS" >&2
+  invite: sh member.sh invite "$WINDLASS_ADDRESS" >&2
   join: sh member.sh join {{ node.addresses[vars.network] | default(value="") }}
   forget: sh member.sh forget "$WINDLASS_ADDRESS"
   settle: 60s

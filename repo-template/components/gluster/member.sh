@@ -1,5 +1,5 @@
 #!/bin/sh
-# member.sh bootstrap|join|forget ADDRESS, or drain|restart|reload|remove|erase_preview: the steps that change the pool or this brick.
+# member.sh bootstrap|invite|join|forget ADDRESS, or drain|restart|reload|remove|erase_preview: the steps that change the pool or this brick.
 set -eu
 # Otherwise each `gluster` starts Python to detect geo-replication, which takes most of its time.
 export PYTHON=/bin/false
@@ -232,6 +232,12 @@ forget() {
     retry 60 detach "$1"
 }
 
+# After a resync the pool may still list the node's former identity, and would then ignore the probe.
+invite() {
+    if has_brick "$1"; then forget "$1"; fi
+    gluster --mode=script peer probe "$1"
+}
+
 remove() {
     leave_pool
     # systemd may have forgotten the unit's file by now, and with it how to unmount.
@@ -240,7 +246,7 @@ remove() {
 }
 
 case $1 in
-bootstrap | join | forget) "$1" "${2:?}" ;;
+bootstrap | invite | join | forget) "$1" "${2:?}" ;;
 drain | restart | reload | remove | erase_preview) "$1" ;;
 *) exit 2 ;;
 esac
