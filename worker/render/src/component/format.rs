@@ -156,8 +156,9 @@ pub struct FileEntry {
     /// An inline template.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<At<String>>,
-    /// A file to copy from the component's folder. Text gets LF line endings, unless
-    /// `.gitattributes` marks it `-text`.
+    /// A file to copy from the component's folder. A name that ends in `/` copies all files of that
+    /// subfolder, up to 2,000, into `path`. Text gets LF line endings, unless `.gitattributes` marks
+    /// it `-text`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<At<String>>,
     /// A download of up to 2 GiB (template), which the node fetches while staging. It requires

@@ -15,7 +15,7 @@ use windlass_model::yaml;
 use super::folder::Folder;
 use super::format::Carried;
 use super::keys::WrittenComponent;
-use super::{order, validate, variables};
+use super::{order, source_folders, validate, variables};
 use crate::component::FolderExt as _;
 
 /// Records what a folder is a copy of. It is no part of the component, so it changes no release.
@@ -177,6 +177,7 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
             .at(definition.name.location(&file))
             .hint(format!("write `name: {name}`, or rename the folder"))]));
     }
+    definition.files = source_folders::expand(definition.files, &file, &files)?;
     let var_types = variables::declare(&file, bytes, &mut definition, &keys.var_types)?;
     let (tasks, gate_templates) = keys.take_tasks_and_gates(&file, bytes, &mut definition)?;
     let parts = files

@@ -15,6 +15,7 @@ mod order;
 pub mod placed_value;
 pub mod secret_entry;
 pub(crate) mod secret_sources;
+mod source_folders;
 pub mod tasks;
 pub mod test_case;
 #[cfg(test)]

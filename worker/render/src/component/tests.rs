@@ -177,3 +177,41 @@ fn offers_are_read_with_their_mistakes() {
         assert!(found[0].contains(" 4 "), "{bad}: {found:?}");
     }
 }
+
+#[test]
+fn a_source_folder_stands_for_each_file_below_it() {
+    let with = |entries: &str, name: &str| {
+        let text = format!("name: web\non: all\nfiles: [{entries}]");
+        let path = format!("components/web/lib/{name}");
+        load(&Snapshot::of_texts(
+            "test",
+            [
+                ("components/web/component.yaml", text.as_str()),
+                ("components/web/lib/a.py", ""),
+                ("components/web/library.py", ""),
+                (&path, ""),
+            ],
+        ))
+    };
+    let entry = "{ path: /opt/web/, source: lib/, mode: '0755' },";
+    let (components, _) = with(entry, "sub/b.py");
+    let files = components.get("web").unwrap().definition.files.iter();
+    let files = files.map(|file| {
+        assert_eq!(file.mode.as_ref().unwrap().as_str(), "0755");
+        format!("{} {}", file.source.as_ref().unwrap(), file.path)
+    });
+    assert_eq!(
+        Vec::from_iter(files),
+        ["lib/a.py /opt/web/a.py", "lib/sub/b.py /opt/web/sub/b.py"]
+    );
+    for (entries, name, expected) in [
+        ("{ path: /a, source: li/ }", "b", "no files in `li/`"),
+        ("{ path: /a, source: ../ }", "b", "no files in `../`"),
+        ("{ path: /a, source: lib }", "b", "write `source: lib/`"),
+        (entry, "{{ secrets }}", "has a brace"),
+        (&entry.repeat(1001), "b", "more than 2000 files"),
+    ] {
+        let found = lines(&with(entries, name).1);
+        assert!(found.len() == 1 && found[0].contains(expected), "{found:?}");
+    }
+}

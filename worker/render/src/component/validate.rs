@@ -467,11 +467,15 @@ impl View<'_> {
         }
         let path = self.folder.path_of(name);
         let finding = Finding::error(codes::FILE_MISSING, format!("there is no file {path}"));
-        let known = self.folder.files.keys().map(String::as_str);
-        let hint = nearest(name, known).map_or_else(
-            || "add it, or correct its name".to_owned(),
-            |near| format!("did you mean `{near}`?"),
-        );
+        let mut known = self.folder.files.keys().map(String::as_str);
+        let folder = format!("{name}/");
+        let hint = match nearest(name, known.clone()) {
+            _ if known.any(|file| file.starts_with(&folder)) => {
+                format!("to copy the whole folder, write `source: {folder}`")
+            }
+            Some(near) => format!("did you mean `{near}`?"),
+            None => "add it, or correct its name".to_owned(),
+        };
         self.push(name, finding.hint(hint));
     }
 }
