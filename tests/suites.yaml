@@ -27,7 +27,7 @@ release:
     - suite: whole-stack
       components: [
         backup-store, backups, base, bind-primary, bind-secondary, consul, consul-dns, container-firewall, databases, db-proxy, fail2ban,
-        firewall, galera, gluster, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
+        firewall, galera, gluster, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, python-library, registry,
         registry-trust, sshd, stacks, swarm, tinc, windlass-worker, xinetd,
         ]
     # The Django site under write load: PostgreSQL grows to three nodes, loses its primary and all power, and gets a table back.

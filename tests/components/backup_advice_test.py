@@ -6,16 +6,11 @@ galera_restores.py, wal_restores.py and the lab's rebuild.sh do the same for the
 import os
 import re
 import shutil
-import sys
 import time
 import unittest
 from unittest.mock import Mock, patch
 
-from backup_machine import TODAY
 from backup_transfer_test import PULL, WithMachine
-
-sys.path.insert(0, str(TODAY))
-
 from windlass_backups import dumps, servers, system
 from windlass_backups.units import stamp
 

@@ -7,14 +7,16 @@ import sys
 import tarfile
 from pathlib import Path
 
+from import_paths import LIBRARY
+
 CHECKOUT = Path(__file__).resolve().parents[2]
 TODAY = CHECKOUT / "repo-template/components/backups"
-LAUNCHER = """
+LAUNCHER = f"""
 import sys
 from pathlib import Path
 
 root = Path(__file__).parent
-sys.path.insert(0, sys.argv[1])
+sys.path[:0] = [sys.argv[1], "{LIBRARY}"]
 from windlass_backups import system
 
 system.ETC, system.SPOOL, system.STATE, system.RUN = (root / name for name in ("etc", "spool", "state", "run"))

@@ -9,13 +9,12 @@ import unittest
 from pathlib import Path
 from unittest.mock import patch
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
-
+import import_paths  # noqa: F401
 from windlass_backups import datasets, inventory, order, spool, store, stream, system, volumes
 from windlass_backups.chains import chains
-from windlass_backups.errors import Failure
 from windlass_backups.system import save_json
 from windlass_backups.units import parse_time, stamp
+from windlass_lib.errors import Failure
 
 START, DAY, MIB = parse_time("2026-01-01"), 86400, 1 << 20
 

@@ -1,19 +1,17 @@
 """Which backup serves a restore. Times are seconds after `START`."""
 
-import sys
 import unittest
 from dataclasses import replace
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
-
+import import_paths  # noqa: F401
 from windlass_backups import choice
 from windlass_backups.chains import Chain, Listing
 from windlass_backups.choice import History, LogsEndEarlier, NoBackup, NoLoss, NotCovered, Point, Request, UnacceptedLoss
-from windlass_backups.errors import Failure
 from windlass_backups.store import Loss, Measurement, Shrank, Snapshot, StartedAnew, find_losses
 from windlass_backups.targets import Keyword, Kind, Target, parse_until
 from windlass_backups.units import stamp
+from windlass_lib.errors import Failure
 
 # 2026-01-01 00:00:00 UTC
 START, MIB = 1767225600, 1 << 20

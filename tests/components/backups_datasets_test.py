@@ -1,12 +1,9 @@
 """Which data of a stack is dumped, copied or named as unsafe."""
 
-import sys
 import unittest
-from pathlib import Path
 from unittest.mock import patch
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
-
+import import_paths  # noqa: F401
 from windlass_backups import datasets, live_files
 
 HOME = "/var/lib/postgresql"

@@ -1,12 +1,9 @@
 """What a restore does to Galera. The suite `backups-tables` shows that MariaDB accepts the statements."""
 
-import sys
 import unittest
 from dataclasses import replace
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
-
+import import_paths  # noqa: F401
 from windlass_backups import galera_plan as plan
 from windlass_backups.galera_damage import Damage, Fault, Statement
 from windlass_backups.galera_plan import Databases, Evidence, Export, ForeignKey, KeyFate, Sql, Trigger

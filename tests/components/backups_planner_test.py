@@ -9,9 +9,9 @@ from unittest.mock import patch
 from backups_choice_test import START, snapshot
 from windlass_backups import datasets, planner, rebuild, recovery, stream, survivors, volumes
 from windlass_backups.choice import History, Point
-from windlass_backups.errors import Failure
 from windlass_backups.planner import Search
 from windlass_backups.targets import Keyword, Target
+from windlass_lib.errors import Failure
 
 OLD, NEW = Target("volume/shop_old"), Target("volume/shop_new")
 TIMES = {OLD.name: 10, NEW.name: 50, "shop": 50}

@@ -1,11 +1,8 @@
 """What a restore does to PostgreSQL. The suite `backups` shows that the server accepts the statements."""
 
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
-
+import import_paths  # noqa: F401
 from windlass_backups import postgres_plan as plan
 from windlass_backups.postgres_plan import Load, OnFailure, Sql
 

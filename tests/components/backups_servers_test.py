@@ -2,20 +2,18 @@
 
 import io
 import os
-import sys
 import unittest
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import Mock, patch
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
-
+import import_paths  # noqa: F401
 from windlass_backups import dumps, frozen, mysql_plan, recovery, servers_plan, stream, swarm, volumes
 from windlass_backups.datasets import Dataset
 from windlass_backups.engine import Access, undoing
-from windlass_backups.errors import Failure
 from windlass_backups.store import Snapshot
 from windlass_backups.system import save_json
+from windlass_lib.errors import Failure
 
 
 def totals(statements: str) -> list[int]:

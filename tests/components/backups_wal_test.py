@@ -1,17 +1,15 @@
 """The decisions about the PostgreSQL cluster's logs and base backups."""
 
-import sys
 import unittest
 from dataclasses import asdict, replace
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/backups"))
-
+import import_paths  # noqa: F401
 from windlass_backups import choice
 from windlass_backups import wal_plan as plan
-from windlass_backups.errors import Failure
 from windlass_backups.store import Snapshot
 from windlass_backups.wal_plan import Archive, Base, Due, Mark
+from windlass_lib.errors import Failure
 
 # Four of these fill one value of a name's middle part.
 SEGMENT = 1 << 30

@@ -16,14 +16,14 @@ import unittest
 from contextlib import ExitStack
 from pathlib import Path
 
-import stacks_fixture  # noqa: F401
+from import_paths import COMPONENTS, LIBRARY
 from mariadb_fixture import Member, free_port, wait_until
 from windlass_stacks.database_source import Source, turn_away_writers
 
 HERE = Path(__file__).resolve().parent
 PROGRAM = f"""
 import pathlib, sys
-sys.path.insert(0, "{HERE.parents[1]}/repo-template/components/databases")
+sys.path[:0] = ["{COMPONENTS}/databases", "{LIBRARY}"]
 from windlass_load import cli, mariadb
 cli.FOLDER = mariadb.STATE = pathlib.Path(sys.argv[1])
 # The members listen on no port.

@@ -3,7 +3,6 @@
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
@@ -11,14 +10,14 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from unittest.mock import patch
 
-from mariadb_fixture import COMPONENT, Member, free_port, wait_until
-
-sys.path.append(str(COMPONENT.with_name("galera")))
-
-from windlass_galera import convert, defaults, rows, swap, zones  # noqa: E402
-from windlass_galera.convert_plan import Request  # noqa: E402
-from windlass_galera.server import UNREPLICATED, Server  # noqa: E402
-from windlass_galera.sql import Failure, Table, identifier  # noqa: E402
+from import_paths import COMPONENTS
+from mariadb_fixture import Member, free_port, wait_until
+from windlass_galera import convert, defaults, rows, swap, zones
+from windlass_galera.convert_plan import Request
+from windlass_galera.server import UNREPLICATED, Server
+from windlass_galera.sql import Table
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import identifier
 
 # A column's type, and an awkward value.
 VALUES = {
@@ -191,7 +190,7 @@ class Conversions(unittest.TestCase):
     def test_the_manuals_online_schema_change_loses_nothing(self):
         self.fill("(id INT PRIMARY KEY, customer INT INVISIBLE)", "", "")
         self.first.run("GRANT ALL ON shop.* TO shop IDENTIFIED BY 'tea'")
-        (command,) = re.findall(r"(?m)^pt-online.*\n.*", (COMPONENT.parents[2] / "docs/databases.md").read_text())
+        (command,) = re.findall(r"(?m)^pt-online.*\n.*", (COMPONENTS.parents[1] / "docs/databases.md").read_text())
         command = command.replace("t=orders", f"t=t,P={self.first.select('@@port')[0][0]}")
         with self.writing():
             subprocess.run(command, shell=True, input=b"tea\n", check=True)

@@ -1,11 +1,9 @@
 """What windlass-galera decides. The suites `galera-advice`, `-defaults` and `-conversions` have the real MariaDB."""
 
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "repo-template/components/galera"))
-
+import import_paths  # noqa: F401
 from windlass_galera import convert_plan, defaults_plan, kept_plan  # noqa: E402
 from windlass_galera.convert_plan import Choice, Refusal, Request  # noqa: E402
 from windlass_galera.defaults_plan import Account, Behaviour  # noqa: E402

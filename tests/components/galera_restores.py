@@ -13,12 +13,13 @@ from unittest.mock import patch
 
 from mariadb_fixture import COMPONENT, Backups, Member, wait_until
 from windlass_backups import chains, divergence_plan, galera_backup, galera_restore, galera_snapshot, sandbox
-from windlass_backups.errors import DiskFull, Failure
+from windlass_backups.errors import DiskFull
 from windlass_backups.galera_plan import ZONE_TABLES
 from windlass_backups.galera_restore import Incomplete
-from windlass_backups.mariadb import identifier
-from windlass_backups.system import run
 from windlass_backups.targets import Target
+from windlass_lib.errors import Failure
+from windlass_lib.process import run
+from windlass_lib.sql.mariadb import identifier
 
 ROOT = COMPONENT.parents[2]
 # Release 0.3.0's own code writes a chain.

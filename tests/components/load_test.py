@@ -1,14 +1,9 @@
 """How dumps are split and adapted. `dump_loads.py` loads them into real servers."""
 
-import sys
-from pathlib import Path
-
+import import_paths  # noqa: F401
 from stacks_fixture import Tables
-
-sys.path.append(str(Path(__file__).resolve().parents[2] / "repo-template/components/databases"))
-
+from windlass_lib.errors import Failure
 from windlass_load import mariadb_plan, postgresql_plan
-from windlass_load.load_plan import Failure
 from windlass_load.statements import Script
 
 SIZES = (1, 2, 7, 255, 300, 1 << 20)

@@ -9,20 +9,18 @@ import os
 import shutil
 import socket
 import subprocess
-import sys
 import time
 from contextlib import ExitStack
 from pathlib import Path
 from unittest.mock import patch
 
-COMPONENT = Path(__file__).resolve().parents[2] / "repo-template/components/backups"
-sys.path.append(str(COMPONENT))
-os.environ["PATH"] += ":/usr/sbin"
+from import_paths import LIBRARY
+from windlass_backups import chains, galera_backup, galera_restore, system
+from windlass_backups.mariadb import Server
+from windlass_backups.targets import Target
+from windlass_lib.errors import Failure, last_line
 
-from windlass_backups import chains, galera_backup, galera_restore, system  # noqa: E402
-from windlass_backups.errors import Failure, last_line  # noqa: E402
-from windlass_backups.mariadb import Server  # noqa: E402
-from windlass_backups.targets import Target  # noqa: E402
+os.environ["PATH"] += ":/usr/sbin"
 
 # As in Debian's packages and the component galera.
 SETTINGS = """
@@ -103,9 +101,9 @@ class Backups:
         command = ["bwrap", "--unshare-all", "--die-with-parent", "--uid", "65534", "--ro-bind", "/", "/", "--dev", "/dev"]
         command += ["--ro-bind", os.environ.get("WINDLASS_STORE_USR", "/usr"), "/usr", "--proc", "/proc", "--tmpfs", "/mnt"]
         command += ["--bind", work, "/mnt/work", "--ro-bind", self.chain, f"/mnt/backup/{self.chain.name}"]
-        command += ["--ro-bind", program, "/mnt/program", "--chdir", "/mnt/program"]
+        command += ["--ro-bind", program, "/mnt/program", "--ro-bind", LIBRARY, "/mnt/library", "--chdir", "/mnt/program"]
         command += ["python3", "-Bc", "from windlass_backups.cli import main; exit(main(['scratch']))"]
-        environment = {"PATH": "/usr/bin:/usr/sbin", "TZ": "UTC", "TMPDIR": "/mnt/work"}
+        environment = {"PATH": "/usr/bin:/usr/sbin", "TZ": "UTC", "TMPDIR": "/mnt/work", "PYTHONPATH": "/mnt/library"}
         done = subprocess.run(command, env=environment, capture_output=True, check=False)
         assert b"Traceback" not in done.stderr, done.stderr.decode()
         if done.returncode:

@@ -1,7 +1,6 @@
 """How the component postgresql replaces a member's data, and changes its major version."""
 
 import json
-import sys
 import tempfile
 import unittest
 from contextlib import ExitStack, contextmanager, suppress
@@ -10,8 +9,7 @@ from itertools import count, product
 from pathlib import Path
 from unittest.mock import Mock, patch
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/postgresql"))
-
+import import_paths  # noqa: F401
 from windlass_postgresql import api, config_plan, data, history, kept, node, replacement, servers
 from windlass_postgresql.config_plan import HOME, MIB, Config
 from windlass_postgresql.member_plan import OldData, Slot, may_lead, newer_member, old_data_fate, shares_history, slot_to_drop

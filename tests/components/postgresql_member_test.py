@@ -1,13 +1,10 @@
 """What the component postgresql decides. Its suites have the real Patroni."""
 
-import sys
 import unittest
 from dataclasses import replace
-from pathlib import Path
 from unittest.mock import patch
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/postgresql"))
-
+import import_paths  # noqa: F401
 from windlass_postgresql import config_plan
 from windlass_postgresql.config_plan import MIB, Config
 from windlass_postgresql.member_plan import (

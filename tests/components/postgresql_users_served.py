@@ -12,10 +12,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/postgresql-databases"))
-
+import import_paths  # noqa: F401
+from windlass_lib.errors import Failure
 from windlass_pg_databases import server
-from windlass_pg_databases.server import Failure
 from windlass_pg_databases.user_plan import Database, User
 
 COMPONENT = Path(server.__file__).parents[1]

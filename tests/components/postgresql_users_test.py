@@ -1,12 +1,9 @@
 """Which passwords a user has after each half of a roll. `postgresql_users_served.py` has the real server."""
 
-import sys
 import unittest
 from dataclasses import replace
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/postgresql-databases"))
-
+import import_paths  # noqa: F401
 from windlass_pg_databases.user_plan import Login, Obstacle, User, granted, obstacle, revoked
 
 # The password and salt of RFC 7677's example.

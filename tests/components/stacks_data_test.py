@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 from stacks_fixture import ALL, NODE, Tables, bind, built, service, shop, volume
+from windlass_lib.docker import Json
 from windlass_stacks import records, refusals, retention, volume_plan
 from windlass_stacks.definitions import Service
-from windlass_stacks.docker import Json
 from windlass_stacks.volume_plan import SHARED
 
 ROLL, ROLLBACK = False, True

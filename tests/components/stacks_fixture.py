@@ -1,15 +1,12 @@
 """Services as Windlass renders them, and as Docker reports them."""
 
-import sys
 import unittest
 from collections.abc import Callable
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "repo-template/components/stacks"))
-
+import import_paths  # noqa: F401
+from windlass_lib.docker import Json
 from windlass_stacks import spec
 from windlass_stacks.definitions import Service, Stack
-from windlass_stacks.docker import Json
 
 ALL = ["vps1", "vps2", "vps3"]
 NODE = {"members": ALL, "shared_folder": "/srv/shared", "db_hosts": {"single": "172.17.0.1"}}

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from stacks_fixture import Tables
+from windlass_lib.docker import Json
 from windlass_stacks import drain_plan, spec, verdicts
-from windlass_stacks.docker import Json
 from windlass_stacks.verdicts import Progress, Verdict
 
 STARTING = Progress(wanted=1, up=0, crashes=0, stable_for=0, has_probe=False, probe_fails=False, is_new=False, is_late=False)

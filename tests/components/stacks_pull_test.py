@@ -1,13 +1,12 @@
-"""The parts of an image's name, and what a failed pull means for its roll."""
+"""What a failed pull means for its roll."""
 
 import tempfile
 from pathlib import Path
 from unittest import mock
 
 from stacks_fixture import Tables, built, service, volume
-from windlass_stacks import build_peers, build_plan, helpers, image_name, prefetch, pull_plan, pulls, spec, storage_plan
+from windlass_stacks import build_peers, build_plan, helpers, prefetch, pull_plan, pulls, spec, storage_plan
 from windlass_stacks.errors import RetryLater, StepError
-from windlass_stacks.image_name import ImageName
 from windlass_stacks.pull_plan import MIB, Cause, Failure
 
 # A cause and an error of Docker or BuildKit on each line.
@@ -37,25 +36,6 @@ unknown something new"""
 
 
 class Names(Tables):
-    def test_parts(self) -> None:
-        def parts(text: str) -> str:
-            name = ImageName.parse(text)
-            return f"{name.registry} {name.path} {name.short} {name.version} {name.stored}"
-
-        rows = [
-            ("redis", "docker.io redis redis latest redis:latest"),
-            ("me/app:1.2", "docker.io me/app app:1.2 1.2 me/app:1.2"),
-            ("r:5000/pg@sha256:ab", "r:5000 pg pg ab r:5000/pg@sha256:ab"),
-            ("[::1]:5000/a/pg:17@sha256:ab", "[::1]:5000 a/pg pg:17 17 [::1]:5000/a/pg@sha256:ab"),
-            ("localhost/app", "localhost app app latest localhost/app:latest"),
-            ("localhost:5000", "docker.io localhost localhost:5000 5000 localhost:5000"),
-        ]
-        self.check(parts, [(text, text, expected) for text, expected in rows])
-
-    def test_the_registry_has_the_same_module(self) -> None:
-        own = Path(image_name.__file__)
-        self.assertEqual(own.read_text(), (own.parents[2] / "registry/windlass_registry/image_name.py").read_text())
-
     def test_a_registry_s_port_hides_no_change_of_repository(self) -> None:
         def data(image: str) -> str:
             database = service("db", mounts=[volume("a", "/var/lib/postgresql/data")])

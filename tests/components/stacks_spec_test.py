@@ -1,9 +1,9 @@
 """What Swarm is told about a service."""
 
 from stacks_fixture import CACHE, IMAGE, MIGRATE, NIGHTLY, NODE, WEB, Tables, bind, built, service, volume
+from windlass_lib.docker import Json
 from windlass_stacks import adjustments, spec, update_plan
 from windlass_stacks.definitions import Service
-from windlass_stacks.docker import Json
 
 PORT = {"protocol": "tcp", "target": 8000, "published": 9001}
 MARKER = "/var/lib/windlass-stacks/data-is-here/shop"

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from stacks_fixture import Tables, bind, built, service, volume
+from windlass_lib.docker import Json
 from windlass_stacks import password_plan, refusals, spec, storage_plan
-from windlass_stacks.docker import Json
 from windlass_stacks.storage_plan import Layout, name_of
 
 PG, ABOVE = "/var/lib/postgresql/data", "/var/lib/postgresql"

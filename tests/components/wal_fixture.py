@@ -12,6 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from backup_machine import LAUNCHER, TODAY, Machine
+from import_paths import LIBRARY
 
 BIN = max(Path("/usr/lib/postgresql").glob("*/bin"))
 AS_POSTGRES = "setpriv --reuid=postgres --regid=postgres --init-groups --pdeathsig=QUIT"
@@ -23,7 +24,7 @@ wal_member.ARCHIVE, wal_member.DATA, wal_member.SOCKETS = root / "pg/archive", r
 # In place of systemd's sandbox. Its user has no name either, and it hides this machine's PostgreSQL and pgBackRest.
 SANDBOX = f"""
 mount -t tmpfs tmpfs /mnt
-for word in "$@" --property=BindPaths={TODAY}:/mnt/program; do
+for word in "$@" --property=BindPaths={TODAY}:/mnt/program --property=BindPaths={LIBRARY}:/mnt/library; do
     [[ $word =~ ^--property=Bind[A-Za-z]*=(.*):(.*) ]] || continue
     (umask 22; mkdir -p "${{BASH_REMATCH[2]}}")
     mount --bind "${{BASH_REMATCH[1]}}" "${{BASH_REMATCH[2]}}"
@@ -31,7 +32,7 @@ done
 for folder in /usr/lib/postgresql /usr/share/postgresql /tmp /dev/shm; do mount -t tmpfs -o ro tmpfs $folder; done
 mount --bind /dev/null /usr/bin/pgbackrest
 cd /mnt/program
-TMPDIR=/mnt/work exec setpriv --reuid=61999 --regid=61999 --clear-groups {sys.executable} -Bc \\
+PYTHONPATH=/mnt/library TMPDIR=/mnt/work exec setpriv --reuid=61999 --regid=61999 --clear-groups {sys.executable} -Bc \\
     'import sys, windlass_backups.cli as cli; sys.exit(cli.main(sys.argv[1:]))' "${{@: -1}}"
 """
 

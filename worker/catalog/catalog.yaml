@@ -12,6 +12,7 @@ init:
   - haproxy
   - hello
   - netfilter
+  - python-library
   - sshd
   - tinc
   - wireguard
@@ -23,7 +24,7 @@ init_node: [upgrades]
 examples:
   stack: [
     backup-store, backups, base, bind-primary, bind-secondary, consul, consul-dns, container-firewall, databases, db-proxy, fail2ban,
-    firewall, galera, gluster, gre, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, registry,
+    firewall, galera, gluster, gre, haproxy, hello, home-dns, icinga2, icinga2-agent, netfilter, openvpn, python-library, registry,
     registry-trust, sshd, stacks, swarm, tinc, upgrades, windlass-worker, xinetd,
     ]
 

@@ -1,7 +1,7 @@
 name: backups
 description: Dumps databases, lets the store read them and the volumes, and restores them. `windlass help backups` says how to begin.
 on: { roles: [galera, postgresql, swarm, backup, backup-store] }
-after: [base, sshd]
+after: [base, sshd, python-library]
 wants: [galera, postgresql]
 # A stack that waits for its image must not hold up the first backup.
 precedes: [stacks]
@@ -36,6 +36,7 @@ var_types:
 secrets: [{ name: backups, make: ssh, each: node }]
 
 offers:
+  python_imports: [{ package: windlass_lib }]
   supported_engines: [{ engine: mariadb }, { engine: postgresql }]
   binary_logs: [{ when: &galera '"galera" in node.roles', purpose: backups }]
   backup_folders: [{ each: folder in vars.folders, name: "{{ folder.key }}", path: "{{ folder.value }}" }]
@@ -45,73 +46,7 @@ packages: [python3, sudo]
 
 files:
   - { path: /usr/local/sbin/windlass-backups, source: windlass-backups, mode: "0755" }
-  - { path: /usr/local/lib/windlass/windlass_backups/__init__.py, source: windlass_backups/__init__.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/chains.py, source: windlass_backups/chains.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/choice.py, source: windlass_backups/choice.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/cli.py, source: windlass_backups/cli.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/connection.py, source: windlass_backups/connection.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/container.py, source: windlass_backups/container.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/datasets.py, source: windlass_backups/datasets.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/dispatch.py, source: windlass_backups/dispatch.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/divergence.py, source: windlass_backups/divergence.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/divergence_plan.py, source: windlass_backups/divergence_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/drill.py, source: windlass_backups/drill.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/dumps.py, source: windlass_backups/dumps.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/engine.py, source: windlass_backups/engine.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/errors.py, source: windlass_backups/errors.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/frozen.py, source: windlass_backups/frozen.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_backup.py, source: windlass_backups/galera_backup.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_binlog.py, source: windlass_backups/galera_binlog.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_checksums.py, source: windlass_backups/galera_checksums.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_damage.py, source: windlass_backups/galera_damage.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_drill.py, source: windlass_backups/galera_drill.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_export.py, source: windlass_backups/galera_export.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_marks.py, source: windlass_backups/galera_marks.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_plan.py, source: windlass_backups/galera_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_replay.py, source: windlass_backups/galera_replay.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_restore.py, source: windlass_backups/galera_restore.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_snapshot.py, source: windlass_backups/galera_snapshot.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/galera_swap.py, source: windlass_backups/galera_swap.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/inventory.py, source: windlass_backups/inventory.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/live_files.py, source: windlass_backups/live_files.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/mariadb.py, source: windlass_backups/mariadb.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/mysql.py, source: windlass_backups/mysql.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/mysql_plan.py, source: windlass_backups/mysql_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/offsite.py, source: windlass_backups/offsite.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/order.py, source: windlass_backups/order.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/planner.py, source: windlass_backups/planner.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/postgres.py, source: windlass_backups/postgres.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/postgres_plan.py, source: windlass_backups/postgres_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/pull.py, source: windlass_backups/pull.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/rebuild.py, source: windlass_backups/rebuild.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/recovery.py, source: windlass_backups/recovery.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/reports.py, source: windlass_backups/reports.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/restore.py, source: windlass_backups/restore.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/restore_plan.py, source: windlass_backups/restore_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/retry.py, source: windlass_backups/retry.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/sandbox.py, source: windlass_backups/sandbox.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/scratch.py, source: windlass_backups/scratch.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/serve.py, source: windlass_backups/serve.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/servers.py, source: windlass_backups/servers.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/servers_plan.py, source: windlass_backups/servers_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/spool.py, source: windlass_backups/spool.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/sqlite.py, source: windlass_backups/sqlite.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/steps.py, source: windlass_backups/steps.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/store.py, source: windlass_backups/store.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/stream.py, source: windlass_backups/stream.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/survivors.py, source: windlass_backups/survivors.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/swarm.py, source: windlass_backups/swarm.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/system.py, source: windlass_backups/system.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/targets.py, source: windlass_backups/targets.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/units.py, source: windlass_backups/units.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/volumes.py, source: windlass_backups/volumes.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/wal_database.py, source: windlass_backups/wal_database.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/wal_member.py, source: windlass_backups/wal_member.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/wal_plan.py, source: windlass_backups/wal_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/wal_programs.py, source: windlass_backups/wal_programs.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/wal_pull.py, source: windlass_backups/wal_pull.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/wal_restore.py, source: windlass_backups/wal_restore.py }
-  - { path: /usr/local/lib/windlass/windlass_backups/wal_scratch.py, source: windlass_backups/wal_scratch.py }
+  - { path: /usr/local/lib/windlass/windlass_backups, source: windlass_backups/ }
   - when: &postgresql '"postgresql" in node.roles'
     path: /usr/local/lib/windlass/archive-wal
     template: archive-wal.tera
@@ -146,7 +81,7 @@ checks:
 apply:
   # Health checks start the program often. Python ignores bytecode whose source has another hash.
   - label: compile the program
-    when: /usr/local/lib/windlass/windlass_backups/*
+    when: /usr/local/lib/windlass/windlass_backups/**
     run: python3 -m compileall -f -q --invalidation-mode checked-hash /usr/local/lib/windlass/windlass_backups
   - label: let the store log in
     when: /etc/ssh/sshd_config.d/*
@@ -251,7 +186,8 @@ tasks:
 
 # Dumps and snapshots stay.
 remove:
-  - { label: remove the bytecode, run: rm -rf /usr/local/lib/windlass/windlass_backups/__pycache__ }
+  - label: remove the bytecode
+    run: rm -rf /usr/local/lib/windlass/windlass_backups/__pycache__ /usr/local/lib/windlass/windlass_backups/*/__pycache__
   - label: lock the store out
     run: |
       rm -f /etc/systemd/system/mariadb.service.wants/windlass-backups-dump.service

@@ -1,6 +1,7 @@
 name: databases
 description: Reads databases/, and creates those of Galera with their users. It never drops data. `windlass help databases` describes the setup.
 on: { roles: [galera, postgresql] }
+after: [python-library]
 wants: [galera]
 
 vars:
@@ -16,6 +17,7 @@ var_types:
 secrets: [databases.*]
 
 offers:
+  python_imports: [{ package: windlass_lib }]
   supported_engines: [{ engine: mariadb }]
   shows:
     - each: database in definitions.databases
@@ -27,20 +29,7 @@ packages: [python3]
 
 files:
   - { path: /usr/local/sbin/windlass-load, source: windlass-load, mode: "0755" }
-  - { path: /usr/local/lib/windlass/windlass_load/__init__.py, source: windlass_load/__init__.py }
-  - { path: /usr/local/lib/windlass/windlass_load/cli.py, source: windlass_load/cli.py }
-  - { path: /usr/local/lib/windlass/windlass_load/load_plan.py, source: windlass_load/load_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_load/loading.py, source: windlass_load/loading.py }
-  - { path: /usr/local/lib/windlass/windlass_load/mariadb.py, source: windlass_load/mariadb.py }
-  - { path: /usr/local/lib/windlass/windlass_load/mariadb_client.py, source: windlass_load/mariadb_client.py }
-  - { path: /usr/local/lib/windlass/windlass_load/mariadb_definitions.py, source: windlass_load/mariadb_definitions.py }
-  - { path: /usr/local/lib/windlass/windlass_load/mariadb_plan.py, source: windlass_load/mariadb_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_load/postgresql.py, source: windlass_load/postgresql.py }
-  - { path: /usr/local/lib/windlass/windlass_load/postgresql_plan.py, source: windlass_load/postgresql_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_load/postgresql_session.py, source: windlass_load/postgresql_session.py }
-  - { path: /usr/local/lib/windlass/windlass_load/postgresql_swap.py, source: windlass_load/postgresql_swap.py }
-  - { path: /usr/local/lib/windlass/windlass_load/statements.py, source: windlass_load/statements.py }
-  - { path: /usr/local/lib/windlass/windlass_load/stream.py, source: windlass_load/stream.py }
+  - { path: /usr/local/lib/windlass/windlass_load, source: windlass_load/ }
   - path: /usr/local/sbin/windlass-databases
     when: &member '"galera" in node.roles'
     source: databases.py

@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -I
+#!/usr/bin/python3 -IB
 """Makes Galera's databases and users match the files in /etc/windlass/databases. It never drops data.
 
 grant         adds what is missing; whatever worked before still works
@@ -12,12 +12,18 @@ import hashlib
 import json
 import os
 import re
-import subprocess
 import sys
 from collections import defaultdict
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+sys.path.insert(0, "/usr/local/lib/windlass")
+
+from windlass_lib import systemd
+from windlass_lib.errors import Failure
+from windlass_lib.process import attempt
+from windlass_lib.sql.mariadb import identifier, text
 
 FOLDER = Path("/etc/windlass/databases")
 # The fingerprint of a delayed `revoke`.
@@ -38,10 +44,6 @@ WRITE = READ | {"INSERT", "UPDATE", "DELETE", "EXECUTE", "LOCK TABLES", "CREATE 
 SCHEMA = {"CREATE", "DROP", "ALTER", "INDEX", "REFERENCES", "CREATE VIEW", "CREATE ROUTINE", "ALTER ROUTINE"}
 # An owner gets ALL, which is more than this and differs between MariaDB versions.
 PRIVILEGES = {"read-only": READ, "read-write": WRITE, "owner": WRITE | SCHEMA | {"EVENT", "TRIGGER"}}
-
-
-class Failure(Exception):
-    """A message for the operator."""
 
 
 @dataclass(frozen=True)
@@ -108,14 +110,6 @@ def node_setting(name: str) -> str:
     return str(json.loads((FOLDER / "node.json").read_bytes())[name])
 
 
-def text(value: str) -> str:
-    return "'" + value.replace("\\", "\\\\").replace("'", "''") + "'"
-
-
-def identifier(name: str) -> str:
-    return "`" + name.replace("`", "``") + "`"
-
-
 def account(user: str) -> str:
     return f"{text(user)}@'%'"
 
@@ -139,7 +133,7 @@ def run_sql(statements: list[str], purpose: str) -> str:
     # Waits for what other members have written, whose turn may have ended a moment ago.
     script = ";\n".join(["SET SESSION sql_mode = 'NO_AUTO_CREATE_USER', wsrep_sync_wait = 1", *statements, ""])
     client = ["mariadb", "--connect-timeout=10", "--default-character-set=utf8mb4", "--raw", "-NB"]
-    done = subprocess.run(client, input=script, capture_output=True, encoding="utf-8", errors="replace", check=False)
+    done = attempt(*client, given=script)
     if done.returncode != 0:
         raise Failure(f"cannot {purpose}: {complaint(done.stderr)}")
     return done.stdout
@@ -269,7 +263,7 @@ def fingerprint(statements: list[str]) -> str:
 
 
 def revoke() -> None:
-    subprocess.run(["systemctl", "stop", f"{TIMER}.timer", f"{TIMER}.service"], capture_output=True, check=False)
+    systemd.unschedule(TIMER)
     statements = revocations()
     if not statements:
         return
@@ -279,10 +273,7 @@ def revoke() -> None:
         return
     DUE.touch(mode=0o600)
     DUE.write_text(fingerprint(statements))
-    timer = ["--quiet", "--collect", f"--unit={TIMER}", f"--on-active={delay}", "--timer-property=AccuracySec=1s"]
-    service = ["--uid=root", "--property=Restart=on-failure", "--property=RestartSec=1min"]
-    if subprocess.run(["systemd-run", *timer, *service, __file__, "revoke-due"], check=False).returncode != 0:
-        raise Failure(f"cannot start {TIMER}.timer")
+    systemd.schedule(TIMER, delay, __file__, "revoke-due")
     print(f"old passwords and removed users stay valid for {delay} seconds")
 
 
@@ -308,7 +299,7 @@ def client_environment(user: User) -> dict[bytes, bytes]:
 def login(name: str) -> None:
     for user in read_database(name).users:
         command = [*client_command(user), "--execute=DO 1"]
-        done = subprocess.run(command, env=client_environment(user), capture_output=True, text=True, check=False)
+        done = attempt(*command, env=client_environment(user))
         if done.returncode != 0:
             raise Failure(f"the user {user.name} cannot log in: {complaint(done.stderr)}")
 

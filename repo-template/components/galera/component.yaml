@@ -1,7 +1,7 @@
 name: galera
 description: A MariaDB Galera cluster of three or more nodes. `windlass help galera` describes the setup.
 on: { role: galera }
-after: [base, firewall]
+after: [base, firewall, python-library]
 
 vars:
   network: mesh
@@ -69,6 +69,7 @@ var_types:
       - { pattern: '(?i)wsrep.provider.o', hint: 'move it to `settings`, where it is joined with the options of the component' }
 
 offers:
+  python_imports: [{ package: windlass_lib }]
   ports:
     - { port: [4444, 4567, 4568], on: "{{ vars.network }}" }
     - { port: 3306, on: "{{ vars.network }}", for: all }
@@ -120,21 +121,7 @@ files:
   - { path: /usr/local/lib/windlass/galera/transfer.sh, source: transfer.sh }
   - { path: /usr/local/lib/windlass/galera/guard.py, source: guard.py }
   - { path: /usr/local/sbin/windlass-galera, source: windlass-galera, mode: "0755" }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/__init__.py, source: windlass_galera/__init__.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/cli.py, source: windlass_galera/cli.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/convert.py, source: windlass_galera/convert.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/convert_plan.py, source: windlass_galera/convert_plan.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/defaults.py, source: windlass_galera/defaults.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/defaults_plan.py, source: windlass_galera/defaults_plan.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/kept.py, source: windlass_galera/kept.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/kept_plan.py, source: windlass_galera/kept_plan.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/members.py, source: windlass_galera/members.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/rows.py, source: windlass_galera/rows.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/rows_plan.py, source: windlass_galera/rows_plan.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/server.py, source: windlass_galera/server.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/sql.py, source: windlass_galera/sql.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/swap.py, source: windlass_galera/swap.py }
-  - { path: /usr/local/lib/windlass/galera/windlass_galera/zones.py, source: windlass_galera/zones.py }
+  - { path: /usr/local/lib/windlass/galera/windlass_galera, source: windlass_galera/ }
   - path: /etc/windlass/galera/members.json
     content: |
       {{ [m.name for m in members] | json }}

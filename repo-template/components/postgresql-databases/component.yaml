@@ -1,7 +1,7 @@
 name: postgresql-databases
 description: 'A database and its users for each file in databases/ with `engine: postgresql`. It never drops data. `windlass help databases` describes the setup.'
 on: { role: postgresql }
-after: [postgresql, databases, db-proxy]
+after: [postgresql, databases, db-proxy, python-library]
 
 vars:
   revoke_delay: 30m
@@ -16,6 +16,7 @@ var_types:
 secrets: [databases.*]
 
 offers:
+  python_imports: [{ package: windlass_lib }]
   supported_engines: [{ engine: postgresql }]
   shows:
     - each: database in definitions.databases
@@ -27,12 +28,7 @@ packages: [libpam-modules, python3, python3-psycopg2]
 
 files:
   - { path: /usr/local/sbin/windlass-pg-databases, source: windlass-pg-databases, mode: "0755" }
-  - { path: /usr/local/lib/windlass/windlass_pg_databases/__init__.py, source: windlass_pg_databases/__init__.py }
-  - { path: /usr/local/lib/windlass/windlass_pg_databases/cli.py, source: windlass_pg_databases/cli.py }
-  - { path: /usr/local/lib/windlass/windlass_pg_databases/passwords.py, source: windlass_pg_databases/passwords.py }
-  - { path: /usr/local/lib/windlass/windlass_pg_databases/privileges.py, source: windlass_pg_databases/privileges.py }
-  - { path: /usr/local/lib/windlass/windlass_pg_databases/server.py, source: windlass_pg_databases/server.py }
-  - { path: /usr/local/lib/windlass/windlass_pg_databases/user_plan.py, source: windlass_pg_databases/user_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_pg_databases, source: windlass_pg_databases/ }
   - path: /etc/pam.d/windlass-postgresql
     content: |
       # Written by Windlass (component postgresql-databases), for database users that have two passwords.

@@ -1,7 +1,7 @@
 name: postgresql
 description: PostgreSQL with automatic failover by Patroni, on one node or more. `windlass help postgresql` describes the setup.
 on: { role: postgresql }
-after: [base, firewall, etcd]
+after: [base, firewall, etcd, python-library]
 
 vars:
   network: mesh
@@ -67,6 +67,7 @@ var_types:
         hint: move it to `settings`, because it needs a restart
 
 offers:
+  python_imports: [{ package: windlass_lib }]
   ports:
     # 8009 is open only on the primary, and carries no data.
     - { port: [5432, 8009], on: "{{ vars.network }}", for: all, when: vars.network in node.addresses }
@@ -110,29 +111,7 @@ files:
       exec setpriv --reuid postgres --regid postgres --groups etcd --reset-env patronictl -c /run/windlass-patroni/patroni.yml "$@"
   - { path: /usr/local/lib/windlass/windlass-patroni, source: windlass-patroni, mode: "0755" }
   - { path: /usr/local/sbin/windlass-postgresql, source: windlass-postgresql, mode: "0755" }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/__init__.py, source: windlass_postgresql/__init__.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/api.py, source: windlass_postgresql/api.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/cli.py, source: windlass_postgresql/cli.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/config_plan.py, source: windlass_postgresql/config_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/conversion.py, source: windlass_postgresql/conversion.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/data.py, source: windlass_postgresql/data.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/guard.py, source: windlass_postgresql/guard.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/history.py, source: windlass_postgresql/history.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/kept.py, source: windlass_postgresql/kept.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/member_plan.py, source: windlass_postgresql/member_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/membership.py, source: windlass_postgresql/membership.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/node.py, source: windlass_postgresql/node.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/progress.py, source: windlass_postgresql/progress.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/replacement.py, source: windlass_postgresql/replacement.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/scratch.py, source: windlass_postgresql/scratch.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/servers.py, source: windlass_postgresql/servers.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/settings.py, source: windlass_postgresql/settings.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/slots.py, source: windlass_postgresql/slots.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/status.py, source: windlass_postgresql/status.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/switchover.py, source: windlass_postgresql/switchover.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/upgrade.py, source: windlass_postgresql/upgrade.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/upgrade_checks.py, source: windlass_postgresql/upgrade_checks.py }
-  - { path: /usr/local/lib/windlass/windlass_postgresql/upgrade_plan.py, source: windlass_postgresql/upgrade_plan.py }
+  - { path: /usr/local/lib/windlass/windlass_postgresql, source: windlass_postgresql/ }
 
 checks:
   - label: postgres reads its settings
@@ -164,7 +143,7 @@ apply:
       - /etc/apt/apt.conf.d/*
       - /etc/postgresql-common/createcluster.d/*
       - /usr/local/sbin/*
-      - /usr/local/lib/windlass/windlass_postgresql/*
+      - /usr/local/lib/windlass/windlass_postgresql/**
     alone: true
     label: reload PostgreSQL
     run: /usr/local/sbin/windlass-postgresql reload

@@ -1,7 +1,7 @@
 name: registry
 description: A private Docker registry with TLS, and optionally a mirror of Docker Hub. `windlass help registry` describes the setup.
 on: { role: registry }
-after: [base, firewall, registry-trust]
+after: [base, firewall, registry-trust, python-library]
 
 vars:
   network: mesh
@@ -49,6 +49,7 @@ secrets:
   - { name: registry_mirror, make: random }
 
 offers:
+  python_imports: [{ package: windlass_lib }]
   ports:
     # It asks for a password, and people push from machines that are no nodes.
     - { port: "{{ vars.port }}", on: "{{ vars.network }}", for: everyone }
@@ -97,8 +98,6 @@ files:
   - path: /usr/local/sbin/windlass-registry-gc
     source: windlass-registry-gc
     mode: "0755"
-  - { path: /usr/local/lib/windlass/windlass_registry/__init__.py, source: windlass_registry/__init__.py }
-  - { path: /usr/local/lib/windlass/windlass_registry/image_name.py, source: windlass_registry/image_name.py }
   # Replaces Debian's unit, which would listen on all addresses.
   - path: /etc/systemd/system/docker-registry.service
     template: docker-registry.service.tera

@@ -1,7 +1,7 @@
 name: stacks
 description: Runs the Compose files of stacks/ in the swarm. `windlass help applications` describes the setup.
 on: { role: swarm }
-after: [swarm]
+after: [swarm, python-library]
 wants: [galera, databases, postgresql, postgresql-databases, db-proxy, gluster, registry, registry-trust]
 precedes: [haproxy]
 
@@ -47,6 +47,7 @@ var_types:
 secrets: [stacks.*, registries.password, offers.registries.secret]
 
 offers:
+  python_imports: [{ package: windlass_lib }]
   supported_engines: [{ engine: mariadb }, { engine: postgresql }]
   ports:
     # Nodes copy built images from each other, ask each other to pull, and ask how much memory is available.
@@ -108,85 +109,7 @@ units: [windlass-stacks, windlass-stacks-images.socket, windlass-stacks-addresse
 
 files:
   - { path: /usr/local/sbin/windlass-stacks, source: windlass-stacks, mode: "0755" }
-  - { path: /usr/local/lib/windlass/windlass_stacks/__init__.py, source: windlass_stacks/__init__.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/address_plan.py, source: windlass_stacks/address_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/addresses.py, source: windlass_stacks/addresses.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/adjustments.py, source: windlass_stacks/adjustments.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/build_image.py, source: windlass_stacks/build_image.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/build_limits.py, source: windlass_stacks/build_limits.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/build_peers.py, source: windlass_stacks/build_peers.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/build_plan.py, source: windlass_stacks/build_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/build_server.py, source: windlass_stacks/build_server.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/build_sources.py, source: windlass_stacks/build_sources.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/build_transfer.py, source: windlass_stacks/build_transfer.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/build_work.py, source: windlass_stacks/build_work.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/builds.py, source: windlass_stacks/builds.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/cli.py, source: windlass_stacks/cli.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/consent.py, source: windlass_stacks/consent.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/crash_plan.py, source: windlass_stacks/crash_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/crashes.py, source: windlass_stacks/crashes.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/database_guard.py, source: windlass_stacks/database_guard.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/database_move.py, source: windlass_stacks/database_move.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/database_plan.py, source: windlass_stacks/database_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/database_source.py, source: windlass_stacks/database_source.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/definitions.py, source: windlass_stacks/definitions.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/deploy.py, source: windlass_stacks/deploy.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/docker.py, source: windlass_stacks/docker.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/drain.py, source: windlass_stacks/drain.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/drain_plan.py, source: windlass_stacks/drain_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/errors.py, source: windlass_stacks/errors.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/events.py, source: windlass_stacks/events.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/extra_images.py, source: windlass_stacks/extra_images.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/guard.py, source: windlass_stacks/guard.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/handover.py, source: windlass_stacks/handover.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/handover_plan.py, source: windlass_stacks/handover_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/health.py, source: windlass_stacks/health.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/helpers.py, source: windlass_stacks/helpers.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/image_facts.py, source: windlass_stacks/image_facts.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/image_name.py, source: windlass_stacks/image_name.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/images.py, source: windlass_stacks/images.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/instances.py, source: windlass_stacks/instances.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/jobs.py, source: windlass_stacks/jobs.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/lock.py, source: windlass_stacks/lock.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/log_plan.py, source: windlass_stacks/log_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/logs.py, source: windlass_stacks/logs.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/manual.py, source: windlass_stacks/manual.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/move.py, source: windlass_stacks/move.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/move_copy.py, source: windlass_stacks/move_copy.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/move_folders.py, source: windlass_stacks/move_folders.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/move_guard.py, source: windlass_stacks/move_guard.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/move_plan.py, source: windlass_stacks/move_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/move_steps_plan.py, source: windlass_stacks/move_steps_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/memory.py, source: windlass_stacks/memory.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/password_plan.py, source: windlass_stacks/password_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/passwords.py, source: windlass_stacks/passwords.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/patience.py, source: windlass_stacks/patience.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/port_plan.py, source: windlass_stacks/port_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/ports.py, source: windlass_stacks/ports.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/prefetch.py, source: windlass_stacks/prefetch.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/processes.py, source: windlass_stacks/processes.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/progress.py, source: windlass_stacks/progress.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/pull_plan.py, source: windlass_stacks/pull_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/pulls.py, source: windlass_stacks/pulls.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/queries.py, source: windlass_stacks/queries.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/records.py, source: windlass_stacks/records.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/references.py, source: windlass_stacks/references.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/refusals.py, source: windlass_stacks/refusals.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/retention.py, source: windlass_stacks/retention.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/roll_plan.py, source: windlass_stacks/roll_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/services.py, source: windlass_stacks/services.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/sockets.py, source: windlass_stacks/sockets.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/spec.py, source: windlass_stacks/spec.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/standby.py, source: windlass_stacks/standby.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/status.py, source: windlass_stacks/status.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/status_socket.py, source: windlass_stacks/status_socket.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/storage_plan.py, source: windlass_stacks/storage_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/trial.py, source: windlass_stacks/trial.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/update_plan.py, source: windlass_stacks/update_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/updates.py, source: windlass_stacks/updates.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/verdicts.py, source: windlass_stacks/verdicts.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/volume_plan.py, source: windlass_stacks/volume_plan.py }
-  - { path: /usr/local/lib/windlass/windlass_stacks/volumes.py, source: windlass_stacks/volumes.py }
+  - { path: /usr/local/lib/windlass/windlass_stacks, source: windlass_stacks/ }
   - { path: /etc/systemd/system/windlass-stacks-addresses.service, source: windlass-stacks-addresses.service }
   - { path: /etc/systemd/system/windlass-stacks-images.socket, template: images.socket.tera }
   - { path: /etc/systemd/system/windlass-stacks-images@.service, source: images.service }
@@ -247,13 +170,16 @@ checks:
 apply:
   # Health checks start the program often. Python ignores bytecode whose source has another hash.
   - label: compile the program
-    when: /usr/local/lib/windlass/windlass_stacks/*
+    when: /usr/local/lib/windlass/windlass_stacks/**
     run: python3 -m compileall -f -q --invalidation-mode checked-hash /usr/local/lib/windlass/windlass_stacks
   # An older copy leaves these units running without files. Only a reload lets systemd load them again, and it asks for none.
   - { when: /etc/systemd/system/windlass-stacks-*, run: systemctl daemon-reload }
   - when: /etc/systemd/system/windlass-stacks.service
     start: windlass-stacks
-  - when: [/etc/systemd/system/windlass-stacks-addresses.service, /usr/local/lib/windlass/windlass_stacks/*]
+  - when:
+      - /etc/systemd/system/windlass-stacks-addresses.service
+      - /usr/local/lib/windlass/windlass_lib/**
+      - /usr/local/lib/windlass/windlass_stacks/**
     restart: windlass-stacks-addresses
   - when: /etc/systemd/system/windlass-stacks-images*
     restart: windlass-stacks-images.socket
@@ -263,7 +189,7 @@ apply:
       - /etc/windlass/stacks/*/**
       - /etc/windlass/stacks/node.json
       - /etc/windlass/stacks/logins.json
-      - /usr/local/lib/windlass/windlass_stacks/*
+      - /usr/local/lib/windlass/windlass_stacks/**
     once: first
     run: windlass-stacks prepare
     finding: &finding '(?m)^error: (?<message>.+)'
@@ -373,7 +299,8 @@ tasks:
 
 # Volumes and images stay.
 remove:
-  - { label: remove the bytecode, run: rm -rf /usr/local/lib/windlass/windlass_stacks/__pycache__ }
+  - label: remove the bytecode
+    run: rm -rf /usr/local/lib/windlass/windlass_stacks/__pycache__ /usr/local/lib/windlass/windlass_stacks/*/__pycache__
   - stop: windlass-stacks-images.socket
   - stop: windlass-stacks-addresses
   - stop: windlass-stacks

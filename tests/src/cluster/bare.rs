@@ -15,7 +15,8 @@ pub fn bare(lab: &Lab, kept: &[&str]) -> Result<Cluster> {
     }
     for entry in fs::read_dir(cluster.checkout().join("components"))? {
         let entry = entry?;
-        if !kept.iter().any(|name| entry.file_name() == *name) {
+        let is_needed = entry.file_name() == "python-library" && kept.contains(&"galera");
+        if !is_needed && !kept.iter().any(|name| entry.file_name() == *name) {
             fs::remove_dir_all(entry.path())?;
         }
     }

@@ -5,6 +5,8 @@ import signal
 import sys
 from collections.abc import Callable
 
+from windlass_lib.errors import Failure, NotHere, printable
+
 from . import (
     datasets,
     dispatch,
@@ -24,7 +26,7 @@ from . import (
     wal_member,
     wal_scratch,
 )
-from .errors import EXPECTED, Failure, NotHere, Unreplayable, printable
+from .errors import EXPECTED, Unreplayable
 from .retry import despite_upgrades
 from .system import read_json, settings
 

@@ -10,7 +10,9 @@ from contextlib import contextmanager, suppress
 from itertools import chain, islice
 from typing import Any
 
-from .errors import ProcessFailure, Stalled, last_line
+from windlass_lib.errors import last_line
+
+from .errors import ProcessFailure, Stalled
 from .system import ETC, PROGRAM, settings
 
 SSH_OPTIONS = (

@@ -10,8 +10,12 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from .errors import Failure, HalfReplaced
-from .system import Json, process, run
+from windlass_lib import docker
+from windlass_lib.errors import Failure
+from windlass_lib.process import attempt
+
+from .errors import HalfReplaced
+from .system import Json, process
 from .units import parse_time
 
 SCRATCH = "windlass-backups-scratch"
@@ -49,7 +53,7 @@ class Container:
 
     @cached_property
     def facts(self) -> Json:
-        return dict(json.loads(run("docker", "container", "inspect", self.id))[0])
+        return dict(docker.call_patiently("GET", f"/containers/{self.id}/json"))
 
     @property
     def age(self) -> float:
@@ -70,21 +74,17 @@ class Container:
         return any(script.endswith(("docker-entrypoint.sh", "/setup.sh")) for script in scripts)
 
 
-def _filters(stack: str, service: str) -> list[str]:
-    return [f"--filter=label=windlass.stack={stack}", f"--filter=label=windlass.service={service}"]
+def _labels(stack: str, service: str) -> list[str]:
+    return [f"windlass.stack={stack}", f"windlass.service={service}"]
 
 
 def running(stack: str, service: str, data: str) -> Container | None:
-    found = run("docker", "ps", "--quiet", *_filters(stack, service))
-    return Container(found.split()[0], data) if found else None
-
-
-def docker_root() -> Path:
-    return Path(run("docker", "info", "--format={{.DockerRootDir}}"))
+    found = docker.call_patiently("GET", "/containers/json", {"filters": json.dumps({"label": _labels(stack, service)})})
+    return Container(found[0]["Id"], data) if found else None
 
 
 def _discard_scratch() -> None:
-    subprocess.run(["docker", "rm", "--force", "--volumes", SCRATCH], capture_output=True, check=False)
+    attempt("docker", "rm", "--force", "--volumes", SCRATCH)
 
 
 @contextmanager
@@ -109,7 +109,8 @@ def scratch(image: str, environment: list[str], data: Path | None) -> Iterator[C
 def in_place_of(stack: str, service: str) -> Iterator[None]:
     """Ends the scratch container if the stopped service returns. PostgreSQL's lock file does not work across containers."""
     has_returned = threading.Event()
-    command = ["docker", "events", f"--since={time.time():f}", "--filter=event=create", *_filters(stack, service)]
+    command = ["docker", "events", f"--since={time.time():f}", "--filter=event=create"]
+    command += [f"--filter=label={label}" for label in _labels(stack, service)]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as events:
 
         def watch() -> None:

@@ -8,7 +8,9 @@ from fnmatch import fnmatchcase
 from functools import cache
 from posixpath import normpath
 
-from .errors import EXPECTED, Failure, printable
+from windlass_lib.errors import Failure, printable
+
+from .errors import EXPECTED
 from .system import Json, settings
 
 ENGINES = ("postgres", "mariadb", "mysql")

@@ -4,7 +4,6 @@ A timer does not start a unit that is still running. Scheduled pulls therefore r
 leaves the slow ones behind. Each run of the task reports how the last pull of every data set ended.
 """
 
-import fcntl
 import os
 import subprocess
 import time
@@ -13,11 +12,15 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass
 from fnmatch import fnmatchcase
 
+from windlass_lib import locks
+from windlass_lib.errors import Failure, printable
+from windlass_lib.process import run
+
 from . import datasets, pull, store, wal_pull
 from .connection import UNAVAILABLE
 from .datasets import Dataset
-from .errors import EXPECTED, Failure, ProcessFailure, printable
-from .system import PROGRAM, lock, read_json, run, runtime_file, save_json
+from .errors import EXPECTED, ProcessFailure
+from .system import PROGRAM, lock, read_json, runtime_file, save_json
 
 # This many pulls run at a time, not counting the slow ones.
 PARALLEL = 4
@@ -39,7 +42,7 @@ class Outcome:
 
 def pull_one(name: str) -> None:
     # Version 0.3.0 holds the first lock for all data sets, and may still be running.
-    with lock("pull", fcntl.LOCK_SH), lock(f"pull.{name}"):
+    with lock("pull", locks.SHARED), lock(f"pull.{name}"):
         try:
             outcome = Outcome(wal_pull.pull_cluster() if name == datasets.POSTGRESQL else pull.pull(datasets.find(name)))
         except EXPECTED as error:
@@ -49,7 +52,7 @@ def pull_one(name: str) -> None:
 
 
 def is_running(name: str) -> bool:
-    with suppress(BlockingIOError), lock(f"pull.{name}", fcntl.LOCK_SH | fcntl.LOCK_NB):
+    with suppress(BlockingIOError), lock(f"pull.{name}", locks.SHARED | locks.AT_ONCE):
         return False
     return True
 

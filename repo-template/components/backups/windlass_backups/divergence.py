@@ -2,11 +2,13 @@
 
 from contextlib import suppress
 
+from windlass_lib.errors import Failure, printable
+
 from . import datasets, store
 from . import divergence_plan as plan
 from .chains import chains
 from .divergence_plan import Checksum, Difference, RowCount, Tables
-from .errors import EXPECTED, Failure, printable
+from .errors import EXPECTED
 from .store import Series
 from .system import STATE, read_json, reading, save_json
 from .units import moment

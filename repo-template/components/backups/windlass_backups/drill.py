@@ -3,10 +3,12 @@
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 
+from windlass_lib.errors import Failure
+
 from . import datasets, divergence, dumps, live_files, sandbox
 from .datasets import Dataset
 from .divergence_plan import Tables
-from .errors import Failure, ProcessFailure, Unreplayable
+from .errors import ProcessFailure, Unreplayable
 from .recovery import points, verify
 from .store import Series, Snapshot
 from .system import holding, reading, save_json

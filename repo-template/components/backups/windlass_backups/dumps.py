@@ -7,9 +7,10 @@ failure/   failure.json, while the database cannot be dumped
 import re
 from pathlib import Path
 
+from windlass_lib.errors import NotHere
+
 from . import datasets
 from .datasets import Dataset
-from .errors import NotHere
 from .system import SPOOL, read_json, settings
 from .units import STAMP
 

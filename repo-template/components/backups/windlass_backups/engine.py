@@ -10,8 +10,10 @@ from enum import IntEnum, auto
 from pathlib import Path
 from typing import ClassVar, Self, TypeVar
 
+from windlass_lib.errors import Failure
+
 from .container import Container
-from .errors import EXPECTED, Failure, HalfReplaced, ProcessFailure
+from .errors import EXPECTED, HalfReplaced, ProcessFailure
 from .system import Json, process
 
 T = TypeVar("T")

@@ -1,15 +1,9 @@
-"""Failures that the operator sees as one line."""
+"""The failures of backups and restores."""
 
 import subprocess
 import zlib
 
-
-class Failure(Exception):
-    """A message for the operator."""
-
-
-class NotHere(Failure):
-    """`windlass run` tries the next node."""
+from windlass_lib.errors import Failure
 
 
 class DiskFull(Failure):
@@ -50,14 +44,3 @@ EXPECTED = (
     zlib.error,
     subprocess.SubprocessError,
 )
-
-
-def printable(text: object) -> str:
-    """For text from another machine: one short line without control characters."""
-    return "".join(c if c.isprintable() else " " for c in str(text)[:1000])
-
-
-def last_line(output: bytes) -> str:
-    lines = output.decode(errors="replace").strip().splitlines()
-    errors = [line for line in lines if line.startswith("ERROR") or "error: " in line]
-    return printable((errors or lines or ["no message"])[-1].removeprefix("error: "))

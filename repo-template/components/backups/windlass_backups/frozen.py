@@ -8,7 +8,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from .errors import Failure, last_line
+from windlass_lib.errors import Failure, last_line
+
 from .system import chunks, require_room
 
 LONGEST_PAUSE = 10

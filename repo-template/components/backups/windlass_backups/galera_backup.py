@@ -1,6 +1,5 @@
 """Dumps, binary logs and checksums on a member of Galera."""
 
-import fcntl
 import gzip
 import shutil
 import time
@@ -8,14 +7,19 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+from windlass_lib import locks
+from windlass_lib.errors import Failure, NotHere, printable
+from windlass_lib.process import run
+from windlass_lib.sql.mariadb import text
+
 from . import galera_marks, galera_snapshot, spool
 from .chains import DEFAULTS, RULES, Chain, chains, log_number, marks_file
-from .errors import EXPECTED, Failure, NotHere, printable
+from .errors import EXPECTED
 from .galera_binlog import DECODER
 from .galera_checksums import INNODB, WITHOUT_SNAPSHOT
-from .mariadb import GALERA, USER_DATA, Table, compressed, text
+from .mariadb import GALERA, USER_DATA, Table, compressed
 from .retry import patiently
-from .system import SPOOL, Json, chunks, lock, output, publish, read_json, run, save, save_json, settings, workspace
+from .system import SPOOL, Json, chunks, lock, output, publish, read_json, save, save_json, settings, workspace
 from .units import moment, stamp
 
 FOLDER = SPOOL / "galera"
@@ -147,7 +151,7 @@ def _record_checksums(folder: Path) -> None:
 
 def _record_new_tables() -> bool:
     """Returns whether it recorded checksums. If it cannot, the drill names the tables that it did not compare."""
-    with suppress(BlockingIOError, Failure), lock("dump", fcntl.LOCK_EX | fcntl.LOCK_NB):
+    with suppress(BlockingIOError, Failure), lock("dump", locks.EXCLUSIVE | locks.AT_ONCE):
         chain = chains(FOLDER)[-1]
         last = read_json(path) if (path := chain.checksums()) else {}
         if last.get("seconds", QUICK_SECONDS) >= QUICK_SECONDS:

@@ -11,7 +11,8 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from .errors import Failure
+from windlass_lib.errors import Failure
+
 from .mariadb import Table
 from .system import Readable
 

@@ -2,14 +2,16 @@
 
 from pathlib import Path
 
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import identifier, text
+
 from . import galera_checksums, galera_export, galera_plan
 from .chains import RULES, log_number
-from .errors import Failure
 from .galera_binlog import Position
 from .galera_checksums import INNODB
 from .galera_replay import Replay
 from .galera_swap import Restore
-from .mariadb import Table, identifier, text
+from .mariadb import Table
 from .system import Json, read_json, workspace
 from .targets import Target
 from .units import counted

@@ -4,14 +4,16 @@ from collections.abc import Iterable
 from dataclasses import asdict
 from pathlib import Path
 
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import identifier, text
+
 from . import galera_checksums
 from .divergence_plan import RowCount, rows_elsewhere
-from .errors import Failure
 from .galera_checksums import INNODB, WITHOUT_SNAPSHOT
 from .galera_damage import Fault, Unreadable
 from .galera_plan import Export
 from .galera_replay import Replay
-from .mariadb import Server, Table, compressed, identifier, text, within
+from .mariadb import Server, Table, compressed, within
 from .system import Json, save, save_json
 from .targets import Target
 

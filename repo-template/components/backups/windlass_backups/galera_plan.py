@@ -5,7 +5,9 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from itertools import count
 
-from .mariadb import Table, identifier, text
+from windlass_lib.sql.mariadb import identifier, text
+
+from .mariadb import Table
 from .system import Json
 from .targets import Target
 from .units import counted, stamp

@@ -7,9 +7,10 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from windlass_lib.errors import Failure
+
 from . import galera_binlog as binlog
 from .chains import Chain
-from .errors import Failure
 from .galera_binlog import DECODER, Event, Position
 from .galera_checksums import WITHOUT_SNAPSHOT
 from .galera_damage import Damage, Fault, Statement, Unreadable, in_dump

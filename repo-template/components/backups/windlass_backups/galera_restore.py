@@ -7,12 +7,15 @@ from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 
+from windlass_lib.errors import Failure, NotHere
+from windlass_lib.sql.mariadb import identifier, text
+
 from . import galera_backup
 from . import galera_plan as plan
-from .errors import DiskFull, Failure, NotHere, ProcessFailure
+from .errors import DiskFull, ProcessFailure
 from .galera_plan import Databases, Export
 from .galera_swap import Outcome, Restore, foreign_keys, read_export
-from .mariadb import GALERA, Table, identifier, text
+from .mariadb import GALERA, Table
 from .retry import patiently
 from .system import STATE, read_json, save, save_json, settings, uninterrupted
 from .targets import Target

@@ -13,11 +13,14 @@ from itertools import accumulate, groupby
 from pathlib import Path
 from typing import IO
 
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import identifier, text
+
 from . import galera_checksums
 from .chains import log_number
-from .errors import Failure, ProcessFailure
+from .errors import ProcessFailure
 from .galera_checksums import INNODB, WITHOUT_SNAPSHOT
-from .mariadb import USER_DATA, Server, Table, compressed, identifier, text
+from .mariadb import USER_DATA, Server, Table, compressed
 from .system import Json, process, save
 
 # These bound how long writes wait. Beyond them tables are read without the lock, and the drill names them.

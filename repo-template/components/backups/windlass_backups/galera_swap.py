@@ -4,12 +4,14 @@ import gzip
 from dataclasses import dataclass, field, fields
 from pathlib import Path
 
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import identifier, text
+
 from . import galera_checksums
 from . import galera_plan as plan
-from .errors import Failure
 from .galera_damage import in_dump
 from .galera_plan import Databases, Evidence, Export, ForeignKey, KeyFate, Load, Sql, Step, Trigger
-from .mariadb import Server, Table, compare, compressed, identifier, text
+from .mariadb import Server, Table, compare, compressed
 from .retry import patiently
 from .system import read_json, save
 from .targets import Target

@@ -12,8 +12,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from .errors import Failure, ProcessFailure, last_line
-from .system import CHUNK, Json, chunks, process, run
+from windlass_lib.errors import Failure, last_line
+from windlass_lib.process import run
+from windlass_lib.sql.mariadb import identifier, text
+
+from .errors import ProcessFailure
+from .system import CHUNK, Json, chunks, process
 
 USER_DATA = "table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
 # Whatever the owner has made the default.
@@ -25,14 +29,6 @@ LARGEST_PACKET = 1 << 30
 COMMON = ("--default-character-set=utf8mb4", f"--max-allowed-packet={LARGEST_PACKET}")
 DATA = ("--single-transaction", "--hex-blob", "--dump-history", "--skip-add-locks")
 CLIENT_ERRORS = range(2000, 3000)
-
-
-def text(value: str) -> str:
-    return "'" + value.replace("\\", "\\\\").replace("'", "''") + "'"
-
-
-def identifier(*names: str) -> str:
-    return ".".join("`" + name.replace("`", "``") + "`" for name in names)
 
 
 def within(database: str) -> str:

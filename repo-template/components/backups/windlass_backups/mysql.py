@@ -11,11 +11,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from windlass_lib.errors import Failure, last_line
+from windlass_lib.process import attempt_bytes, run
+from windlass_lib.sql.mariadb import identifier, text
+
 from . import mysql_plan as plan
 from .engine import KEPT, Access, Engine, Setup, compare, retried, undoing, yielding
-from .errors import Failure, last_line
-from .mariadb import compressed, identifier, text
-from .system import Json, chunks, output, process, read_json, run, save, save_json, settings
+from .mariadb import compressed
+from .system import Json, chunks, output, process, read_json, save, save_json, settings
 
 # Exists only while the scratch container runs the server.
 ACCOUNT = "windlass_backups"
@@ -91,7 +94,7 @@ done
     def _try(self, *statements: str) -> "subprocess.CompletedProcess[bytes]":
         """Goes on after errors."""
         script = ";\n".join([SESSION, *statements, ""]).encode()
-        return subprocess.run(self._command(CLIENT, "--force"), input=script, capture_output=True, check=False)
+        return attempt_bytes(*self._command(CLIENT, "--force"), given=script)
 
     def sql(self, *statements: str) -> str:
         return run(*self._command(CLIENT), given=";\n".join([SESSION, *statements, ""]).encode())

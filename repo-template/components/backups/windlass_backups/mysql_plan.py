@@ -5,9 +5,10 @@ import zlib
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import identifier
+
 from .engine import KEPT, Access
-from .errors import Failure
-from .mariadb import identifier
 from .system import Json
 
 SYSTEM = ("mysql", "sys", "information_schema", "performance_schema")

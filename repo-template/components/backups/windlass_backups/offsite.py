@@ -9,10 +9,13 @@ import tempfile
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
+from windlass_lib.errors import Failure
+from windlass_lib.process import run
+
 from . import datasets, store
 from .datasets import KINDS
-from .errors import Failure, ProcessFailure
-from .system import ETC, STATE, Watchdog, holding, lock, read_json, reading, run, save_json, settings, workspace
+from .errors import ProcessFailure
+from .system import ETC, STATE, Watchdog, holding, lock, read_json, reading, save_json, settings, workspace
 from .units import STAMP, counted
 
 TAG = "--tag=windlass"

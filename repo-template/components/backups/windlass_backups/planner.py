@@ -5,9 +5,11 @@ import math
 import sys
 from dataclasses import dataclass, replace
 
+from windlass_lib.errors import Failure, printable
+
 from . import choice, datasets, recovery, restore_plan, sandbox, stream, wal_pull
 from .choice import Choice, History, NoLoss, Point, Refusal, Request
-from .errors import EXPECTED, Failure, printable
+from .errors import EXPECTED
 from .restore_plan import Part
 from .system import Json, read_json, reading, settings
 from .targets import Keyword, Kind, Target, parse_until

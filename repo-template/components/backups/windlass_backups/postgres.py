@@ -6,10 +6,12 @@ import time
 from functools import partial
 from pathlib import Path
 
+from windlass_lib.errors import Failure, last_line
+from windlass_lib.process import attempt_bytes, run
+
 from . import postgres_plan as plan
 from .engine import KEPT, Access, Engine, Setup, compare, retried, undoing, yielding
-from .errors import Failure, last_line
-from .system import Json, output, process, read_json, run, save, settings
+from .system import Json, output, process, read_json, save, settings
 
 # The server notes its port and its socket's folder in postmaster.pid.
 CONNECT = """
@@ -82,7 +84,7 @@ pg_ctl -w -t 86400 -D "$PWD/data" -l log -o "-k $PWD -c config_file=$PWD/server.
         return run(*self.command(*PSQL, database=database), given=script.encode())
 
     def access(self) -> Access:
-        probe = subprocess.run(self.command("pg_isready"), input=b"", capture_output=True, check=False)
+        probe = attempt_bytes(*self.command("pg_isready"))
         if probe.returncode > 2:
             raise Failure(f"pg_isready failed: {last_line(probe.stdout + probe.stderr)}")
         if probe.returncode:

@@ -3,6 +3,8 @@
 import re
 from dataclasses import dataclass
 
+from windlass_lib.sql.postgresql import identifier
+
 
 @dataclass(frozen=True)
 class Sql:
@@ -25,10 +27,6 @@ class Load:
 Step = Sql | OnFailure | Load
 
 
-def _identifier(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'
-
-
 def _disconnect(name: str) -> str:
     """The statement that ends the sessions of a database."""
     literal = f"convert_from(decode('{name.encode().hex()}', 'hex'), 'UTF8')"
@@ -43,7 +41,7 @@ def missing_roles(dumped: str, existing: list[str]) -> list[str]:
 
 def replace(database: str, index: int, prefix: str, existing: list[str]) -> list[Step]:
     """The index keeps the kept names distinct when PostgreSQL truncates them."""
-    name, kept, disconnect = _identifier(database), _identifier(f"{prefix}{index}_{database}"), _disconnect(database)
+    name, kept, disconnect = identifier(database), identifier(f"{prefix}{index}_{database}"), _disconnect(database)
     steps: list[Step] = []
     if database in existing:
         steps.append(Sql(f"{disconnect} ALTER DATABASE {name} RENAME TO {kept}"))

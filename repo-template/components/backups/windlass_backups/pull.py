@@ -9,11 +9,13 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
+from windlass_lib.errors import Failure
+
 from . import dumps, inventory, store, stream
 from .chains import chains
 from .connection import connect
 from .datasets import Dataset
-from .errors import EXPECTED, DiskFull, Failure
+from .errors import EXPECTED, DiskFull
 from .order import position
 from .store import Series
 from .system import Json, lock, publish, remove, require_room, save_json, settings, workspace

@@ -6,9 +6,10 @@ from contextlib import redirect_stdout
 from dataclasses import dataclass
 from pathlib import Path
 
+from windlass_lib.errors import Failure
+
 from . import datasets, dispatch, offsite, planner, reports, restore_plan, store
 from .datasets import Dataset
-from .errors import Failure
 from .planner import Search, nodes_of, parts_of, tell
 from .restore_plan import Step, Verb
 from .store import Series

@@ -5,11 +5,13 @@ import sys
 from contextlib import ExitStack
 from dataclasses import replace
 
+from windlass_lib.errors import Failure, printable
+
 from . import choice, divergence, dumps, sandbox, store, stream
 from .chains import chains
 from .choice import History, Point, Refusal, Request
 from .datasets import ENGINES, POSTGRESQL
-from .errors import EXPECTED, Failure, printable
+from .errors import EXPECTED
 from .restore_plan import Step
 from .store import Snapshot
 from .system import holding, reading, settings

@@ -3,9 +3,10 @@
 import time
 from fnmatch import fnmatchcase
 
+from windlass_lib.errors import Failure, printable
+
 from . import datasets, dispatch, dumps, live_files, offsite, store
 from .choice import LogsHaveGap
-from .errors import Failure, printable
 from .recovery import points
 from .store import Series
 from .system import STATE, reading, save_json, settings

@@ -6,9 +6,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from windlass_lib.errors import Failure, NotHere, printable
+from windlass_lib.process import run
+
 from . import datasets, galera_restore, servers, stream, survivors, volumes, wal_restore
-from .errors import Failure, NotHere, printable
-from .system import PROGRAM, STATE, Json, lock, read_json, remove, run, save_json, settings
+from .system import PROGRAM, STATE, Json, lock, read_json, remove, save_json, settings
 from .targets import Kind, Target
 from .units import moment
 

@@ -6,7 +6,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from .errors import EXPECTED, Failure, NotHere, printable
+from windlass_lib.errors import Failure, NotHere, printable
+
+from .errors import EXPECTED
 
 # Every node has this record during a rolling task, whichever node's turn it is.
 ROLLING = Path("/var/lib/windlass/rolling/run")

@@ -7,10 +7,13 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 
+from windlass_lib import systemd
+from windlass_lib.errors import Failure, last_line
+
 from . import datasets, pull, store
 from .chains import Chain
 from .divergence_plan import Checksum, Tables
-from .errors import Failure, ProcessFailure, last_line
+from .errors import ProcessFailure
 from .scratch import BACKUP, WORK
 from .store import Snapshot
 from .system import CHUNK, PROGRAM, Json, Watchdog, lock, read_json, require_room, settings, workspace
@@ -36,15 +39,11 @@ PROPERTIES = (
 )
 
 
-def _stop() -> None:
-    subprocess.run(["systemctl", "stop", UNIT], capture_output=True, check=False)
-
-
 @contextmanager
 def _run(verb: str, backup: Path, request: Json) -> Iterator[tuple[Path, str]]:
     """The folder with the exported files, and the last line. By then no process of the sandbox is left."""
     with lock("scratch"):
-        _stop()
+        systemd.stop(UNIT)
         with workspace(store.root() / ".scratch") as folder, (folder / "log").open("w+b") as log:
             work, locales = folder / "work", folder / "locales"
             for writable in (work, locales):
@@ -59,7 +58,7 @@ def _run(verb: str, backup: Path, request: Json) -> Iterator[tuple[Path, str]]:
             try:
                 status = _supervise(subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log), folder)
             finally:
-                _stop()
+                systemd.stop(UNIT)
             log.seek(0)
             line = last_line(log.read(CHUNK))
             if status:

@@ -9,14 +9,16 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from windlass_lib.errors import Failure, last_line
+from windlass_lib.process import run
+
 from . import galera_drill, galera_export
 from .chains import DEFAULTS, chains
 from .divergence_plan import RowCount
-from .errors import Failure, last_line
 from .galera_plan import WORK_PREFIXES
 from .galera_replay import Replay
 from .mariadb import SESSION, Server
-from .system import Json, run, save_json
+from .system import Json, save_json
 from .targets import Target
 
 BACKUP, WORK = Path("/mnt/backup"), Path("/mnt/work")

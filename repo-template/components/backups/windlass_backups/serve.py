@@ -8,9 +8,10 @@ import threading
 import time
 from collections.abc import Iterator
 
+from windlass_lib.errors import Failure
+
 from . import datasets, dumps, galera_backup, inventory, spool, sqlite, stream, volumes, wal_member
 from .datasets import Dataset
-from .errors import Failure
 from .system import Json, settings
 
 CLEANUP_SECONDS = 10

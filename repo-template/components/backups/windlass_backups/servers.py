@@ -11,15 +11,19 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from windlass_lib import docker
+from windlass_lib.errors import Failure, NotHere, printable
+from windlass_lib.process import run
+
 from . import container, datasets, dumps, frozen, spool, swarm, volumes
 from . import servers_plan as plan
 from .container import Container
 from .datasets import Dataset
 from .engine import Access, Engine, Setup
-from .errors import EXPECTED, Failure, NotHere, printable
+from .errors import EXPECTED
 from .mysql import Mysql
 from .postgres import Postgres
-from .system import Json, lock, publish, read_json, remove, require_room, run, save_json, settings, uninterrupted, workspace
+from .system import Json, lock, publish, read_json, remove, require_room, save_json, settings, uninterrupted, workspace
 from .units import moment, parse_time, stamp
 
 ENGINES: dict[str, type[Engine]] = {"postgres": Postgres, "mariadb": Mysql, "mysql": Mysql}
@@ -92,7 +96,7 @@ def _dump_into(folder: Path, dataset: Dataset, live: Live) -> Json:
         with suppress(Failure):
             facts = live.server.dump(folder, live.access)
             return facts | {"warnings": [*facts["warnings"], "logins other than the application's are not included"]}
-    with workspace(container.docker_root() / container.SCRATCH) as private:
+    with workspace(docker.root_folder() / container.SCRATCH) as private:
         try:
             frozen.copy(live.server.container.id, _data_folder(dataset), private / "data", settings()["reserve"])
         except Failure as error:
@@ -116,7 +120,7 @@ def _table_names(dump: Path) -> set[tuple[str, str]]:
 def _test(live: Live, dump: Path) -> None:
     """The steps of a restore. Here rather than on the store, which has neither this version nor its extensions."""
     facts = read_json(dump / "dump.json")
-    require_room(container.docker_root(), settings()["reserve"] + facts["size"])
+    require_room(docker.root_folder(), settings()["reserve"] + facts["size"])
     with _in_scratch(live, None) as server:
         try:
             facts["warnings"] += server.rehearse(dump)

@@ -15,7 +15,9 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import IO
 
-from .errors import EXPECTED, Failure
+from windlass_lib.errors import Failure
+
+from .errors import EXPECTED
 from .stream import SINGLE_FILE, Item, OpenFile
 from .system import CHUNK, chunks, require_room
 

@@ -13,10 +13,11 @@ from functools import cache, cached_property
 from itertools import pairwise
 from pathlib import Path
 
+from windlass_lib.errors import Failure
+
 from . import stream
 from .chains import chains
 from .datasets import KINDS, POSTGRESQL
-from .errors import Failure
 from .system import STATE, Json, empty_trash, expire, read_json, remove, save_json, settings, trash, unused
 from .units import STAMP, moment, parse_time, size
 

@@ -20,7 +20,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
-from .errors import Failure
+from windlass_lib.errors import Failure
+
 from .order import Cursor, position, sorted_names
 from .system import CHUNK, Json, chunks, remove, require_room, save
 

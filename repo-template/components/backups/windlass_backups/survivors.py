@@ -1,9 +1,12 @@
 """Recognises data that a rebuild must not replace: its disk has outlived the system, or it was restored already."""
 
+from windlass_lib.errors import Failure
+from windlass_lib.process import run
+from windlass_lib.sql.mariadb import text
+
 from . import datasets, volumes, wal_restore
-from .errors import Failure
-from .mariadb import GALERA, text
-from .system import STATE, Json, read_json, run, save_json, settings
+from .mariadb import GALERA
+from .system import STATE, Json, read_json, save_json, settings
 from .targets import Kind, Target
 
 # `windlass rebuild` keeps it on the machines that it found empty, until it has finished.

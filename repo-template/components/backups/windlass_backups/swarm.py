@@ -1,54 +1,19 @@
-"""Stops the services of stacks while their data is replaced, and waits until they are back.
+"""Chooses the services that stop while their data is replaced. `windlass-stacks` stops and starts them."""
 
-The pause is written into the Swarm service, so it outlasts a crash, and any manager can end it.
-"""
-
-import copy
-import time
+import subprocess
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
-from functools import partial
+from contextlib import contextmanager
 
-from .errors import Failure, HalfReplaced
+from windlass_lib import docker
+from windlass_lib.errors import Failure, last_line
+
+from .errors import HalfReplaced
 from .system import Json
 
-# Only nodes with stacks have this package.
-with suppress(ImportError):
-    from windlass_stacks import definitions, docker, health, services
-    from windlass_stacks.errors import StepError
-
 STACK, SERVICE, KIND = "windlass.stack", "windlass.service", "windlass.kind"
-# Its value is the number of replicas to return to.
 PAUSED = "windlass.paused"
-# This also stops global services, and jobs that a timer starts.
-NOWHERE = "node.id==paused"
+STACKS = "/usr/local/sbin/windlass-stacks"
 User = tuple[str, str]
-
-
-def paused(spec: Json) -> Json:
-    spec = copy.deepcopy(spec)
-    mode, placement = spec["Mode"].get("Replicated", {}), spec["TaskTemplate"].setdefault("Placement", {})
-    # A job that was running is not started again.
-    spec["Labels"][PAUSED] = str(0 if spec["Labels"][KIND] == "scheduled" else mode.get("Replicas", 0))
-    mode["Replicas"] = 0
-    placement["Constraints"] = [*placement.get("Constraints", []), NOWHERE]
-    return spec
-
-
-def resumed(spec: Json) -> Json:
-    spec = copy.deepcopy(spec)
-    spec["Mode"].get("Replicated", {})["Replicas"] = int(spec["Labels"].pop(PAUSED))
-    placement = spec["TaskTemplate"]["Placement"]
-    placement["Constraints"] = [entry for entry in placement.get("Constraints", []) if entry != NOWHERE]
-    return spec
-
-
-@contextmanager
-def _as_failure() -> Iterator[None]:
-    try:
-        yield
-    except StepError as error:
-        raise Failure(str(error)) from error
 
 
 def _user(service: Json) -> User:
@@ -65,49 +30,37 @@ def _find(is_affected: Callable[[User], bool]) -> list[Json]:
     return [service for service in lasting if is_affected(_user(service))]
 
 
-def _await_stop(service: Json) -> None:
-    deadline = time.monotonic() + service["Spec"]["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0) / 1e9 + 60
-    while True:
-        ready, tasks = services.ready_nodes(), docker.find("tasks", service=service["ID"])
-        if not any(task["Status"]["State"] in ("starting", "running") and task.get("NodeID") in ready for task in tasks):
-            return
-        if time.monotonic() > deadline:
-            raise Failure(f"{service['Spec']['Name']} does not stop")
-        time.sleep(0.2)
+def _stacks(*words: str) -> None:
+    """Its progress passes through. The log that it prints before an error stays out of the failure."""
+    done = subprocess.run([STACKS, *words], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, check=False)
+    if done.returncode:
+        message = (b"\n" + done.stderr).partition(b"\nerror: ")[2].decode(errors="replace").strip()
+        raise Failure(message or f"windlass-stacks failed: {last_line(done.stderr)}")
 
 
-@_as_failure()
 def pause(is_affected: Callable[[User], bool]) -> None:
-    """Chooses by stack and service. Published services go first, so that visitors do not meet half an application."""
-    found = _find(is_affected)
-    for is_published in (True, False):
-        batch = [service for service in found if (service["Spec"]["Labels"][KIND] == "published") == is_published]
-        for service in batch:
-            if not _is_paused(service):
-                services.apply(paused(service["Spec"]), service)
-        for service in batch:
-            _await_stop(service)
+    """Chooses by stack and service."""
+    if ids := [service["ID"] for service in _find(is_affected)]:
+        _stacks("pause", *ids)
 
 
-@_as_failure()
 def resume(is_affected: Callable[[User], bool]) -> None:
-    """Dependencies first."""
-    found = [service for service in _find(is_affected) if _is_paused(service)]
-    defined = {(stack.name, service.name): service for stack in definitions.load_all() for service in stack.services}
-    order = {user: index for index, user in enumerate(defined)}
-    for service in sorted(found, key=lambda service: order.get(_user(service), 0)):
-        services.apply(resumed(service["Spec"]), service)
-        if (definition := defined.get(_user(service))) and definition.kind == "internal":
-            # The others start in any case; `await_stack` reports the failure.
-            with suppress(StepError):
-                services.await_healthy(definition, service["Spec"]["Name"], False)
+    if ids := [service["ID"] for service in _find(is_affected) if _is_paused(service)]:
+        _stacks("resume", *ids)
+
+
+def await_stack(stack: str) -> None:
+    _stacks("await-stack", stack)
+
+
+def await_edges() -> None:
+    _stacks("await-edges")
 
 
 @contextmanager
 def stopped(is_affected: Callable[[User], bool], *, always_resume: bool = False) -> Iterator[None]:
     """What was paused before stays paused, and so does everything if the data is left half replaced."""
-    with _as_failure():
-        running = {_user(service) for service in _find(is_affected) if not _is_paused(service)}
+    running = {_user(service) for service in _find(is_affected) if not _is_paused(service)}
     try:
         pause(is_affected)
         yield
@@ -120,24 +73,3 @@ def stopped(is_affected: Callable[[User], bool], *, always_resume: bool = False)
         ) from None
     finally:
         resume(running.__contains__)
-
-
-@_as_failure()
-def await_stack(stack: str) -> None:
-    """Until this node's instances pass the health checks of their sites."""
-    for service in definitions.load(stack).services:
-        if service.kind not in ("published", "internal") or not service.may_run_here:
-            continue
-        name = service.swarm_name(definitions.node()["name"])
-        if not (existing := services.deployed(name)):
-            raise Failure(f"{service} is not deployed; run `windlass run stacks restart {stack}`")
-        if _is_paused(existing):
-            raise Failure(
-                f"{service} was stopped by another restore; once that has ended, run `windlass run backups resume {stack}`"
-            )
-        services.await_healthy(service, name, True, partial(health.problem, service) if health.sites_of(service) else None)
-
-
-def await_edges() -> None:
-    """They send requests to an instance only once their own checks have passed."""
-    time.sleep(definitions.node()["vars"]["notice"])

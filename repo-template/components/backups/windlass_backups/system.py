@@ -1,6 +1,5 @@
 """Settings, programs, locks, and files that are either complete or absent."""
 
-import fcntl
 import json
 import os
 import signal
@@ -10,12 +9,16 @@ import tempfile
 import time
 import uuid
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 from typing import IO, Any, Protocol
 
-from .errors import EXPECTED, DiskFull, Failure, ProcessFailure, Stalled, last_line, printable
+from windlass_lib import locks
+from windlass_lib.errors import last_line, printable
+from windlass_lib.process import run
+
+from .errors import EXPECTED, DiskFull, ProcessFailure, Stalled
 from .units import size
 
 Json = dict[str, Any]
@@ -45,13 +48,6 @@ def read_json(path: Path) -> Json:
 @cache
 def settings(name: str = "node") -> Json:
     return read_json(ETC / f"{name}.json")
-
-
-def run(*command: str | Path, given: bytes = b"", name: str = "") -> str:
-    done = subprocess.run(command, input=given, capture_output=True, check=False)
-    if done.returncode:
-        raise Failure(f"{name or command[0]} failed: {last_line(done.stderr)}")
-    return done.stdout.decode(errors="replace").rstrip("\n")
 
 
 @contextmanager
@@ -103,35 +99,28 @@ def runtime_file(name: str) -> Path:
     return RUN / f"windlass-backups.{name.replace('/', '.')}"
 
 
-@contextmanager
-def lock(name: str, mode: int = fcntl.LOCK_EX) -> Iterator[None]:
-    with runtime_file(name).open("w") as file:
-        fcntl.flock(file, mode)
-        yield
+def lock(name: str, mode: int = locks.EXCLUSIVE) -> AbstractContextManager[object]:
+    return locks.on_file(runtime_file(name), mode)
 
 
 @contextmanager
 def reading(name: str) -> Iterator[None]:
     """Nothing expires meanwhile, so this is for listing and choosing. Long reads are `holding` their folder."""
-    with lock(name, fcntl.LOCK_SH):
+    with lock(name, locks.SHARED):
         yield
 
 
 @contextmanager
-def holding(folder: Path, mode: int = fcntl.LOCK_SH) -> Iterator[None]:
+def holding(folder: Path, mode: int = locks.SHARED) -> Iterator[None]:
     """Keeps one dump or snapshot from expiring."""
-    handle = os.open(folder, os.O_RDONLY)
-    try:
-        fcntl.flock(handle, mode)
+    with locks.on_folder(folder, mode):
         yield
-    finally:
-        os.close(handle)
 
 
 @contextmanager
 def unused(name: str, folder: Path) -> Iterator[None]:
     """Keeps readers out. Raises BlockingIOError if there is one."""
-    exclusive = fcntl.LOCK_EX | fcntl.LOCK_NB
+    exclusive = locks.EXCLUSIVE | locks.AT_ONCE
     # The first lock keeps one expiry from taking another for a reader.
     with lock(f"{name}-expiry"), lock(name, exclusive), holding(folder, exclusive):
         yield

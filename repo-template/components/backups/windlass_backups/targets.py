@@ -4,6 +4,8 @@ import re
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from windlass_lib.sql.mariadb import identifier
+
 from .units import parse_time
 
 SYSTEM_DATABASES = ("mysql", "sys", "information_schema", "performance_schema")
@@ -47,7 +49,7 @@ class Target:
 
     @staticmethod
     def of_database(name: str) -> "Target":
-        return Target(name if re.fullmatch(r"[\w-]+", name) else "`" + name.replace("`", "``") + "`")
+        return Target(name if re.fullmatch(r"[\w-]+", name) else identifier(name))
 
     @staticmethod
     def of_postgresql(database: str) -> "Target":

@@ -2,7 +2,7 @@
 
 from datetime import UTC, datetime
 
-from .errors import Failure
+from windlass_lib.errors import Failure
 
 STAMP = r"2[0-9]{7}T[0-9]{6}Z"
 

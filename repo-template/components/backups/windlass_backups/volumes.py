@@ -11,11 +11,14 @@ from dataclasses import dataclass, field
 from itertools import groupby, islice
 from pathlib import Path
 
+from windlass_lib import docker
+from windlass_lib.errors import Failure, NotHere
+from windlass_lib.process import run
+
 from . import stream, swarm
 from .datasets import Dataset
-from .errors import Failure, NotHere
 from .order import Position, position
-from .system import Json, remove, require_room, run, settings, uninterrupted
+from .system import Json, remove, require_room, settings, uninterrupted
 from .units import counted, stamp
 
 GLUSTER_VOLUME = Path("/var/lib/glusterd/vols/shared/info")
@@ -28,8 +31,8 @@ def locate(dataset: Dataset, create: bool = False) -> Path:
         raise NotHere(f"{shared} is not mounted")
     if not path.is_absolute():
         if create:
-            run("docker", "volume", "create", dataset.source)
-        path = Path(run("timeout", "60", "docker", "info", "--format={{.DockerRootDir}}"), "volumes", dataset.source, "_data")
+            docker.call_patiently("POST", "/volumes/create", body={"Name": dataset.source})
+        path = Path(docker.root_folder(timeout=60), "volumes", dataset.source, "_data")
         if not path.is_absolute():
             raise Failure("Docker does not respond")
     if path.exists() and not path.is_dir() and not path.is_file():

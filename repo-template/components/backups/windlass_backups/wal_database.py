@@ -5,10 +5,12 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
+from windlass_lib.process import run
+
 from .engine import compare
 from .postgres import CHECKSUMS, PSQL, parse_checksums
 from .postgres_plan import missing_roles
-from .system import Json, chunks, process, read_json, run, save_json
+from .system import Json, chunks, process, read_json, save_json
 from .wal_plan import APPLICATION_DATABASES
 
 DUMP, FACTS, ROLES = "database.dump", "database.json", "roles.sql"

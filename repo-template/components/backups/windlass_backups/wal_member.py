@@ -3,7 +3,6 @@
 Standbys archive too, so after a failover the new primary has the logs that the store could not pull from the old one.
 """
 
-import fcntl
 import glob
 import hashlib
 import json
@@ -19,11 +18,15 @@ from dataclasses import asdict, replace
 from itertools import takewhile
 from pathlib import Path
 
+from windlass_lib import locks
+from windlass_lib.errors import Failure, NotHere
+from windlass_lib.process import run
+
 from . import datasets, stream, wal_programs
 from . import wal_plan as plan
-from .errors import Failure, NotHere, Stalled
+from .errors import Stalled
 from .postgres import INHERITED, PSQL
-from .system import STATE, Json, Watchdog, lock, process, read_json, require_room, run, runtime_file, save_json, settings
+from .system import STATE, Json, Watchdog, lock, process, read_json, require_room, runtime_file, save_json, settings
 from .units import moment
 from .wal_plan import Base, Mark
 
@@ -105,7 +108,7 @@ def _delete_base() -> None:
 
 
 def _expire_base(stored_label: str = "") -> None:
-    with suppress(BlockingIOError), lock("base", fcntl.LOCK_EX | fcntl.LOCK_NB):
+    with suppress(BlockingIOError), lock("base", locks.EXCLUSIVE | locks.AT_ONCE):
         if not (base := _kept_base()) or base.label == stored_label or base.time < time.time() - settings()["keep"]:
             _delete_base()
 
@@ -266,7 +269,7 @@ def items(request: Json) -> Iterator[stream.Item]:
         if wanted := {logs[name] for name in takewhile(logs.__contains__, request["logs"])}:
             yield from stream.walk(repository, omit={"./backup", "./lock", *logs.values()} - wanted)
         return
-    with lock("base", fcntl.LOCK_SH):
+    with lock("base", locks.SHARED):
         if not (found := _kept_base()) or found.label != request["label"]:
             raise NotHere("its base backup was deleted meanwhile")
         for entry, content in stream.walk(repository, skip=(), omit=NOT_OF_A_BASE):

@@ -8,7 +8,8 @@ from dataclasses import dataclass, fields
 from enum import Enum, auto
 from typing import Self, get_origin
 
-from .errors import Failure
+from windlass_lib.errors import Failure
+
 from .system import Json
 
 PGBACKREST = ("pgbackrest", "--no-config", "--stanza=windlass", "--log-level-file=off")

@@ -11,8 +11,10 @@ import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
-from .errors import Failure
-from .system import output, run
+from windlass_lib.errors import Failure
+from windlass_lib.process import run
+
+from .system import output
 
 NAMES = ("postgres", "psql", "pg_dump", "pg_dumpall", "pg_restore", "pg_waldump")
 LOCALES = Path("/usr/lib/locale")

@@ -14,11 +14,13 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import IO
 
+from windlass_lib.errors import Failure
+
 from . import datasets, inventory, pull, store, stream
 from . import wal_plan as plan
 from .connection import UNAVAILABLE, connect
 from .datasets import POSTGRESQL
-from .errors import EXPECTED, DiskFull, Failure, ProcessFailure, Stalled
+from .errors import EXPECTED, DiskFull, ProcessFailure, Stalled
 from .store import Series, Snapshot
 from .system import Json, lock, publish, remove, require_room, save_json, settings, workspace
 from .units import moment, size, stamp

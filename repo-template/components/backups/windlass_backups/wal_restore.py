@@ -4,9 +4,12 @@ import hashlib
 from contextlib import suppress
 from pathlib import Path
 
+from windlass_lib.errors import Failure, NotHere
+from windlass_lib.process import run
+
 from . import datasets, wal_member
-from .errors import DiskFull, Failure, NotHere
-from .system import read_json, run, settings
+from .errors import DiskFull
+from .system import read_json, settings
 from .targets import Target
 from .units import counted, size
 from .wal_database import FACTS, Server

@@ -8,11 +8,14 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
+from windlass_lib.errors import Failure
+from windlass_lib.process import attempt, run
+
 from . import wal_plan as plan
 from . import wal_programs
-from .errors import Failure, Unreplayable
+from .errors import Unreplayable
 from .scratch import BACKUP, WORK, require_isolation
-from .system import Json, run, save_json, workspace
+from .system import Json, save_json, workspace
 from .units import counted, moment
 from .wal_database import Server
 from .wal_plan import Archive
@@ -80,7 +83,7 @@ def _before_drop(archive: Archive, oid: str) -> str:
     end = re.findall(r"redo done at (\w+/\w+)", _log())[-1]
     log = WORK / plan.log_at(archive.mark, plan.parse_position(end))
     run(*PGBACKREST, "archive-get", log.name, log)
-    records = subprocess.run(["pg_waldump", "--rmgr=Database", log], capture_output=True, text=True, check=False).stdout
+    records = attempt("pg_waldump", "--rmgr=Database", log).stdout
     drops = re.findall(rf"lsn: (\w+/\w+),.* DROP dir.*/{oid}\b", records)
     if not drops:
         raise Failure("the database was being dropped at that time; name an earlier time")

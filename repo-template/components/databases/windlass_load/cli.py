@@ -10,8 +10,9 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+from windlass_lib.errors import Failure, NotHere
+
 from . import load_plan, loading
-from .load_plan import Failure, NotHere
 from .loading import Engine, tell
 from .mariadb import MariaDB
 from .mariadb_client import Login

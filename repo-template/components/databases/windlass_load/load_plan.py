@@ -6,20 +6,10 @@ from collections.abc import Container
 from dataclasses import dataclass, field
 from itertools import count
 
+from windlass_lib.errors import Failure
+
 LONGEST_NAME = 63
 LARGEST_RESERVE = 2 << 30
-
-
-class Failure(Exception):
-    """A message for the operator."""
-
-    status = 1
-
-
-class NotHere(Failure):
-    """Windlass tries the task on the next node."""
-
-    status = 75
 
 
 def loader_name(database: str) -> str:

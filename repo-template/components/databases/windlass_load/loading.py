@@ -12,8 +12,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Protocol
 
+from windlass_lib.errors import Failure
+
 from . import load_plan
-from .load_plan import Failure
 from .stream import Input
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)

@@ -7,9 +7,12 @@ from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
+from windlass_lib.errors import Failure, NotHere
+from windlass_lib.sql.mariadb import identifier, text
+
 from . import load_plan, mariadb_definitions, mariadb_plan
-from .load_plan import Failure, NotHere, listed
-from .mariadb_client import Login, as_root, identifier, select, text
+from .load_plan import listed
+from .mariadb_client import Login, as_root, select
 from .statements import Script, Statement
 
 STATE = Path("/var/lib/windlass-load")

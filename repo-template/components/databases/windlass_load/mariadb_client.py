@@ -10,7 +10,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from .load_plan import Failure
+from windlass_lib.errors import Failure
+from windlass_lib.process import attempt_bytes
+
 from .statements import Statement
 from .stream import unprivileged
 
@@ -23,14 +25,6 @@ OPTIONS = (
 ESCAPES = {b"n": b"\n", b"t": b"\t", b"0": b"\0"}
 
 
-def text(value: str) -> str:
-    return "'" + value.replace("\\", "\\\\").replace("'", "''") + "'"
-
-
-def identifier(*names: str) -> str:
-    return ".".join("`" + name.replace("`", "``") + "`" for name in names)
-
-
 def _complaint(log: bytes) -> str:
     """The client also prints the whole statement."""
     lines = log.decode(errors="replace").splitlines()
@@ -38,7 +32,7 @@ def _complaint(log: bytes) -> str:
 
 
 def as_root(*statements: str) -> list[list[bytes]]:
-    done = subprocess.run(["mariadb", *OPTIONS], input=";\n".join(statements).encode(), capture_output=True, check=False)
+    done = attempt_bytes("mariadb", *OPTIONS, given=";\n".join(statements).encode())
     if done.returncode:
         raise Failure(_complaint(done.stderr))
     rows = (row.split(b"\t") for row in done.stdout.split(b"\n") if row)

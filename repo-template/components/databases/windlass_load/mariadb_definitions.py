@@ -3,9 +3,11 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import identifier, text
+
 from . import mariadb_plan
-from .load_plan import Failure
-from .mariadb_client import Login, as_root, identifier, select, text
+from .mariadb_client import Login, as_root, select
 from .statements import Statement
 
 CATALOGS = (

@@ -3,7 +3,9 @@
 import re
 from collections.abc import Iterable, Iterator
 
-from .load_plan import Failure, Sections
+from windlass_lib.errors import Failure
+
+from .load_plan import Sections
 from .statements import Statement
 
 SYSTEM = ("mysql", "sys", "performance_schema", "information_schema", "windlass")

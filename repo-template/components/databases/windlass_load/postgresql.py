@@ -11,11 +11,13 @@ from types import SimpleNamespace
 from typing import Any, TypeVar
 
 import psycopg2  # type: ignore[import-untyped]
+from windlass_lib.errors import Failure
+from windlass_lib.sql.postgresql import identifier
 
 from . import load_plan, postgresql_plan, postgresql_swap
-from .load_plan import Failure, listed
+from .load_plan import listed
 from .postgresql_plan import Action, Step, unquoted
-from .postgresql_session import USER_OBJECT, Session, complaint, identifier
+from .postgresql_session import USER_OBJECT, Session, complaint
 from .statements import Script
 
 INSUFFICIENT_PRIVILEGE = "42501"

@@ -5,7 +5,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from .load_plan import Failure, Sections
+from windlass_lib.errors import Failure
+
+from .load_plan import Sections
 from .statements import Statement
 
 NAME = rb'(?:(?:"[^"]*")+|[^\s";]+)'

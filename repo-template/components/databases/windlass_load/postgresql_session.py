@@ -5,8 +5,7 @@ from types import TracebackType
 from typing import Any
 
 import psycopg2  # type: ignore[import-untyped]
-
-from .load_plan import Failure
+from windlass_lib.errors import Failure
 
 # These override whatever a dump or an application has set for its database.
 OPTIONS = (
@@ -24,10 +23,6 @@ def _print_exception(kind: type[BaseException], error: BaseException, trace: Tra
 
 
 sys.excepthook = _print_exception
-
-
-def identifier(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'
 
 
 def complaint(error: Any) -> str:

@@ -5,9 +5,12 @@ import threading
 import time
 from contextlib import closing, suppress
 
+from windlass_lib.errors import Failure
+from windlass_lib.process import require
+from windlass_lib.sql.postgresql import identifier
+
 from . import load_plan
-from .load_plan import Failure
-from .postgresql_session import USER_OBJECT, Session, identifier
+from .postgresql_session import USER_OBJECT, Session
 
 
 def swap(admin: Session, live: str, loaded: str) -> list[str]:
@@ -17,8 +20,8 @@ def swap(admin: Session, live: str, loaded: str) -> list[str]:
         raise Failure(f"the loaded copy of {live} is gone, so nothing was replaced")
     kept = load_plan.kept_name(live, time.time(), existing)
     _rename(admin, {old: new for old, new in ((live, kept), (loaded, live)) if old in existing})
-    if subprocess.run(["windlass-pg-databases", "grant"], stdout=subprocess.DEVNULL, check=False).returncode:
-        raise Failure(f"{live} has the new data, but its users may lack access. Run `windlass-pg-databases grant` on a member")
+    problem = f"{live} has the new data, but its users may lack access. Run `windlass-pg-databases grant` on a member"
+    require("windlass-pg-databases", "grant", problem=problem, stdout=subprocess.DEVNULL)
     return [f"The replaced data is in the database {kept}."] if live in existing and not _drop_if_empty(admin, kept) else []
 
 

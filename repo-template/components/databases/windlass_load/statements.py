@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from .load_plan import Failure
+from windlass_lib.errors import Failure
 
 # Longer than any token, so that the end of a chunk cuts none.
 MARGIN = 256

@@ -13,7 +13,7 @@ from itertools import chain
 from pathlib import Path
 from typing import IO
 
-from .load_plan import Failure
+from windlass_lib.errors import Failure
 
 CHUNK = 1 << 18
 HEAD = 4096

@@ -1,19 +1,19 @@
 """Usage: windlass-galera COMMAND. Windlass and systemd call it; `windlass run galera` lists the tasks."""
 
-import fcntl
 import json
 import os
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 from pathlib import Path
+
+from windlass_lib import locks
+from windlass_lib.errors import Failure
 
 from . import convert, defaults, defaults_plan, kept, zones
 from .convert_plan import Request
 from .server import UNREPLICATED, Server, configured_options, private_server
-from .sql import Failure
 
 CLUSTER = Server()
 MEMBER = Server(session=UNREPLICATED)
@@ -32,14 +32,8 @@ def _members() -> list[str]:
     return list(json.loads(Path("/etc/windlass/galera/members.json").read_text()))
 
 
-@contextmanager
-def _alone(job: str) -> Iterator[None]:
-    with open(f"/run/windlass-galera-{job}.lock", "a") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise Failure(f"`{job}` is already running on this node") from None
-        yield
+def _alone(job: str) -> AbstractContextManager[object]:
+    return locks.on_file(f"/run/windlass-galera-{job}.lock", busy=f"`{job}` is already running on this node")
 
 
 def _before_start(data: Path) -> None:

@@ -3,11 +3,14 @@
 import shlex
 from concurrent.futures import ThreadPoolExecutor
 
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import identifier
+
 from . import convert_plan, members, rows, rows_plan, swap
 from .convert_plan import Choice, Refusal, Request
 from .rows_plan import Column, Content
 from .server import Server
-from .sql import Failure, Table, identifier
+from .sql import Table
 
 # As in unreplicated.sh.
 UNREPLICATED = """engine NOT IN ('InnoDB', 'BLACKHOLE', 'FEDERATED', 'SPIDER', 'S3')

@@ -11,10 +11,12 @@ from dataclasses import asdict, dataclass, replace
 from enum import StrEnum, auto
 from pathlib import Path
 
+from windlass_lib.sql.mariadb import text
+
 from . import defaults_plan as plan
 from .defaults_plan import LOOKUPS, UTC, ZONE, Account, Behaviour
 from .server import Server, configured_options
-from .sql import Table, text
+from .sql import Table
 
 DEFAULTS = Path("/etc/mysql/mariadb.conf.d/51-windlass-defaults.cnf")
 EXCEPTIONS = Path("/etc/mysql/windlass-exceptions.cnf")

@@ -7,15 +7,17 @@ DATADIR.kept/TIME.none  why there is no copy
 import os
 import re
 import shutil
-import subprocess
 from contextlib import suppress
 from pathlib import Path
+
+from windlass_lib.errors import Failure
+from windlass_lib.process import attempt, require
 
 from . import kept_plan, rows, rows_plan
 from .defaults_plan import setting
 from .kept_plan import Verdict
 from .server import Server, configured_options, private_server
-from .sql import Failure, Table
+from .sql import Table
 
 # Links to the folder of the copies, which is beside the data so that keeping is a rename.
 FOLDER = Path("/var/lib/windlass-galera/kept")
@@ -51,7 +53,7 @@ def before_start(data: Path) -> None:
 def _size(folder: Path) -> int:
     command = ["du", "--summarize", "--block-size=1", *(f"--exclude={pattern}" for pattern in UNNEEDED), f"{folder}/"]
     # It fails for a file that vanishes, and still prints the sum.
-    return int(subprocess.run(command, capture_output=True, check=False).stdout.split()[0])
+    return int(attempt(*command).stdout.split()[0])
 
 
 def _judge(data: Path, is_only_behind: bool) -> tuple[Verdict, str]:
@@ -84,14 +86,14 @@ def _move(doomed: list[Path]) -> None:
                 path.rename(PARTIAL / path.name)
             except OSError:
                 # Another file system. The transfer deletes the original.
-                subprocess.run(["rm", "-rf", PARTIAL / ".next"], check=True)
-                if subprocess.run(["cp", "-a", path, PARTIAL / ".next"], check=False).returncode:
-                    raise Failure(f"cannot copy {path} to {PARTIAL.resolve()}; check the room and the permissions") from None
+                require("rm", "-rf", PARTIAL / ".next")
+                problem = f"cannot copy {path} to {PARTIAL.resolve()}; check the room and the permissions"
+                require("cp", "-a", path, PARTIAL / ".next", problem=problem)
                 (PARTIAL / ".next").rename(PARTIAL / path.name)
     # These point to tables outside the data directory, which the live server uses.
     for link in PARTIAL.glob("*/*.isl"):
         link.unlink()
-    subprocess.run(["sync", "--file-system", PARTIAL], check=True)
+    require("sync", "--file-system", PARTIAL)
 
 
 def keep(data: Path, donor_state: str, doomed: list[Path]) -> None:
@@ -161,7 +163,7 @@ def salvage(cluster: Server, what: str, name: str) -> None:
 
 def delete(name: str) -> None:
     entries = [entry for entry in _entries() if entry.stem == name]
-    subprocess.run(["rm", "-rf", "--one-file-system", *entries], check=True)
+    require("rm", "-rf", "--one-file-system", *entries)
     print(f"Deleted {', '.join(map(str, entries))}.")
 
 

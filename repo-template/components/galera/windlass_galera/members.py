@@ -6,8 +6,11 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import text
+
 from .server import Server
-from .sql import Failure, Table, text
+from .sql import Table
 
 READER = "windlass_convert"
 # For a member to apply the CREATE USER.

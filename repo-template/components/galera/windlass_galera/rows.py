@@ -7,10 +7,13 @@ import time
 from collections.abc import Iterable, Iterator
 from contextlib import closing
 
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import identifier
+
 from . import rows_plan
 from .rows_plan import Column, Content
 from .server import Server
-from .sql import Failure, Table, identifier
+from .sql import Table
 
 # A copy fills all members' disks at once, so it ends well before the guard takes them out.
 LEAST_FREE_BYTES = 512 * 2**20

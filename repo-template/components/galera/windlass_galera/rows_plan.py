@@ -3,7 +3,10 @@
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from .sql import Failure, Table, identifier
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import identifier
+
+from .sql import Table
 
 BATCH_BYTES = 2**20
 BATCH_ROWS = 5000

@@ -13,7 +13,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from .sql import SYSTEM_DATABASES, Failure, Table
+from windlass_lib.errors import Failure
+
+from .sql import SYSTEM_DATABASES, Table
 
 OPTIONS = (
     *("--binary-mode", "--comments", "--skip-reconnect", "--quick", "-NB", "--connect-timeout=20"),

@@ -1,20 +1,10 @@
-"""Names and values as SQL writes them."""
+"""Tables as SQL and operators name them."""
 
 from typing import NamedTuple
 
+from windlass_lib.sql.mariadb import identifier, text
+
 SYSTEM_DATABASES = ("mysql", "sys", "performance_schema", "information_schema")
-
-
-class Failure(Exception):
-    """A message for the operator."""
-
-
-def text(value: str) -> str:
-    return "'" + value.replace("\\", "\\\\").replace("'", "''") + "'"
-
-
-def identifier(*names: str) -> str:
-    return ".".join("`" + name.replace("`", "``") + "`" for name in names)
 
 
 class Table(NamedTuple):

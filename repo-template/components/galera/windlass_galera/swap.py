@@ -9,8 +9,10 @@ import secrets
 from dataclasses import astuple, dataclass
 from typing import NamedTuple
 
+from windlass_lib.sql.mariadb import identifier, text
+
 from .server import Server
-from .sql import Table, identifier, text
+from .sql import Table
 
 JOURNAL = Table("windlass", "conversions")
 EVENTS = ("INSERT", "UPDATE", "DELETE")

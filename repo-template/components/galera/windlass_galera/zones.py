@@ -9,8 +9,11 @@ import re
 import subprocess
 from pathlib import Path
 
+from windlass_lib.errors import Failure
+from windlass_lib.sql.mariadb import text
+
 from .server import Server
-from .sql import Failure, Table, text
+from .sql import Table
 
 ZONEINFO = Path("/usr/share/zoneinfo")
 # With their columns besides the zone's number. The names come last, because they tell which zones are missing.

@@ -11,12 +11,14 @@ sql NAME      opens psql as the database's owner; further words are options for 
 import hashlib
 import json
 import os
-import subprocess
 import sys
 from pathlib import Path
 
+from windlass_lib import systemd
+from windlass_lib.errors import Failure
+
 from . import passwords, server
-from .server import Failure, Session
+from .server import Session
 from .user_plan import OWNER, Database, User
 
 PROGRAM = "/usr/local/sbin/windlass-pg-databases"
@@ -56,13 +58,10 @@ def fingerprint(session: Session) -> str:
 
 
 def revoke_later(session: Session, delay: str) -> None:
-    subprocess.run(["systemctl", "stop", f"{TIMER}.timer", f"{TIMER}.service"], capture_output=True, check=False)
+    systemd.unschedule(TIMER)
     DUE.touch(mode=0o600)
     DUE.write_text(fingerprint(session))
-    timer = ["--quiet", "--collect", f"--unit={TIMER}", f"--on-active={delay}", "--timer-property=AccuracySec=1s"]
-    service = ["--uid=root", "--property=Restart=on-failure", "--property=RestartSec=1min"]
-    if subprocess.run(["systemd-run", *timer, *service, PROGRAM, "revoke-due"], check=False).returncode != 0:
-        raise Failure(f"cannot start {TIMER}.timer")
+    systemd.schedule(TIMER, delay, PROGRAM, "revoke-due")
     print(f"any old passwords and removed users stay valid for {delay} seconds")
 
 

@@ -1,5 +1,7 @@
 """The statements that give a further user its access, and the queries that find where it differs. No I/O."""
 
+from windlass_lib.sql.postgresql import identifier
+
 from .user_plan import User
 
 READ_ONLY = {"DATABASE": ["CONNECT"], "SCHEMA": ["USAGE"], "TABLE": ["SELECT"], "SEQUENCE": ["SELECT"]}
@@ -29,10 +31,6 @@ SELECT kind, name, ARRAY(
 """
 
 Held = tuple[str, str | None, list[str]]
-
-
-def identifier(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'
 
 
 def _statement(verb: str, privileges: set[str], target: Held, user: User) -> str:

@@ -6,9 +6,11 @@ from pathlib import Path
 from typing import Any
 
 import psycopg2  # type: ignore[import-untyped]
+from windlass_lib.errors import Failure
+from windlass_lib.sql.postgresql import identifier
 
 from . import privileges, user_plan
-from .privileges import Held, identifier
+from .privileges import Held
 from .user_plan import OWNER, Database, Login, Obstacle, User
 
 ROTATING = "windlass_rotating"
@@ -38,10 +40,6 @@ OBSTACLES = {
     Obstacle.PRIVILEGED: "already exists, with rights on the whole server. Choose another name",
     Obstacle.OWNS_DATABASE: "owns another database. Choose another name",
 }
-
-
-class Failure(Exception):
-    """A message for the operator."""
 
 
 class Session:

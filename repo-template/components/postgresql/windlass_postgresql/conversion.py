@@ -1,8 +1,9 @@
 """Makes a copy of the data for the new major version in UNFINISHED, with pg_upgrade. The old data stays usable."""
 
 import shutil
-import subprocess
 import tempfile
+
+from windlass_lib.process import attempt
 
 from . import config_plan, data, node, scratch, servers
 from .config_plan import DATA, UNFINISHED
@@ -66,7 +67,7 @@ def pg_upgrade(*options: str) -> None:
     environment = node.ENVIRONMENT | {"PGOPTIONS": servers.SESSION_OPTIONS}
     with tempfile.TemporaryDirectory() as folder:
         shutil.chown(folder, "postgres")
-        done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, errors="replace", **node.as_postgres())
+        done = attempt(*command, cwd=folder, env=environment, **node.as_postgres())
     if done.returncode:
         lines = [line for line in (done.stdout + done.stderr).splitlines() if line and not line.endswith(" ok")]
         # The files that it refers to are deleted with the copy. Whole logs would show the roles' passwords.

@@ -4,6 +4,8 @@ import subprocess
 from contextlib import suppress
 from pathlib import Path
 
+from windlass_lib.process import attempt
+
 from . import api, history, kept, node, replacement, servers
 from .config_plan import COPY, DATA, DISCARDED, HOME, MIB, UNFINISHED
 from .member_plan import OldData, disk_reserve, old_data_fate
@@ -123,7 +125,7 @@ def base_backup(programs: Path, primary: Primary) -> None:
         while not node.poll(5, lambda: copy.poll() is not None):
             if progress.idle_seconds({transferred(Path(f"/proc/{copy.pid}"))}) > patience:
                 # Its child, which streams the log, would outlive it.
-                subprocess.run(["pkill", "-KILL", "--parent", str(copy.pid)], check=False)
+                attempt("pkill", "-KILL", "--parent", str(copy.pid))
                 copy.kill()
                 raise Failure(f"the copy from {primary.name} has made no progress for {patience} seconds")
     if copy.returncode:

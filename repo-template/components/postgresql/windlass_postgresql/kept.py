@@ -1,7 +1,5 @@
 """Data directories that were replaced. Only the owner deletes them."""
 
-import fcntl
-import os
 import shutil
 import subprocess
 import time
@@ -9,6 +7,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from enum import Enum
 from pathlib import Path
+
+from windlass_lib import locks
 
 from . import node, scratch, servers
 from .config_plan import DISCARDED, HOME, MIB
@@ -42,15 +42,8 @@ def folders(kind: Kind | None = None) -> list[Path]:
 @contextmanager
 def claimed(folder: Path) -> Iterator[Path]:
     """Keeps a dump, a deletion and a downgrade from using one directory at once."""
-    descriptor = os.open(folder, os.O_RDONLY)
-    try:
-        try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise Failure(f"another command is using {folder.name}") from None
+    with locks.on_folder(folder, busy=f"another command is using {folder.name}"):
         yield folder
-    finally:
-        os.close(descriptor)
 
 
 def size(folder: Path) -> int:

@@ -1,6 +1,5 @@
 """This node's files, programs and units."""
 
-import fcntl
 import json
 import os
 import shutil
@@ -12,6 +11,12 @@ from contextlib import contextmanager, suppress
 from dataclasses import fields
 from pathlib import Path
 from typing import TypeVar
+
+from windlass_lib import locks
+
+# windlass-patroni imports it from here, and a change to that file restarts PostgreSQL.
+from windlass_lib.errors import Failure as Failure
+from windlass_lib.process import attempt
 
 from .config_plan import COPY, DATA, HOME, READY, Config, Json, roster
 from .member_plan import disk_reserve
@@ -27,10 +32,6 @@ UNUSED = HOME / "unused"
 UNIT = "windlass-patroni.service"
 GUARD = "windlass-postgresql-guard.service"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "TZ": "UTC"}
-
-
-class Failure(Exception):
-    """An error whose message is meant for the owner."""
 
 
 class NotYet(Failure):
@@ -51,21 +52,12 @@ def run(*command: str | Path, postgres: bool = False, timeout: float | None = No
     user = as_postgres() if postgres else {}
     name = Path(command[0]).name
     try:
-        done = subprocess.run(
-            command,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            errors="replace",
-            cwd="/",
-            env=ENVIRONMENT,
-            timeout=timeout,
-            **user,
-        )
+        done = attempt(*command, cwd="/", env=ENVIRONMENT, timeout=timeout, **user)
     except subprocess.TimeoutExpired as error:
         raise Failure(f"{name} did not finish within {timeout} seconds") from error
     if done.returncode:
         raise Failure(" ".join(done.stderr.split()) or f"{name} exited with {done.returncode}")
-    return str(done.stdout).strip()
+    return done.stdout.strip()
 
 
 def unit_property(name: str, unit: str = UNIT) -> str:
@@ -105,12 +97,8 @@ def write(path: Path, text: str) -> None:
 def data_lock() -> Iterator[None]:
     """Held while data directories are made or moved. Patroni does not start meanwhile."""
     HOME.mkdir(exist_ok=True)
-    descriptor = os.open(HOME, os.O_RDONLY)
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
+    with locks.on_folder(HOME):
         yield
-    finally:
-        os.close(descriptor)
 
 
 def data_folder() -> Path | None:

@@ -9,14 +9,14 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
-from .errors import StepError
+from .errors import Failure
 
 Json = dict[str, Any]
 SOCKET = "/run/docker.sock"
 PID_FILE = Path("/run/docker.pid")
 
 
-class DockerError(StepError):
+class DockerError(Failure):
     """`code` is the HTTP status, or 0 if Docker did not answer."""
 
     def __init__(self, message: str, code: int = 0) -> None:
@@ -26,12 +26,13 @@ class DockerError(StepError):
 
 class _Connection(http.client.HTTPConnection):
     def connect(self) -> None:
-        # The socket belongs to systemd, which would start a stopped Docker, or keep us waiting for one that has crashed.
-        if not PID_FILE.exists() or not Path("/proc", PID_FILE.read_text().strip() or "0").exists():
-            raise ConnectionRefusedError("it is not running")
         self.sock = socket.socket(socket.AF_UNIX)
         self.sock.settimeout(self.timeout)
         self.sock.connect(SOCKET)
+
+
+def _is_running() -> bool:
+    return PID_FILE.exists() and Path("/proc", PID_FILE.read_text().strip() or "0").exists()
 
 
 def request(
@@ -41,6 +42,7 @@ def request(
     body: Json | None = None,
     login: str = "",
     timeout: float | None = 30,
+    may_start: bool = False,
 ) -> http.client.HTTPResponse:
     # Without a version in the path, the daemon uses its own.
     target = f"{path}?{urlencode(query)}" if query else path
@@ -49,6 +51,9 @@ def request(
         headers["X-Registry-Auth"] = login
     connection = _Connection("docker", timeout=timeout)
     try:
+        # The socket belongs to systemd, which would start a stopped Docker, or keep us waiting for one that has crashed.
+        if not may_start and not _is_running():
+            raise ConnectionRefusedError("it is not running")
         connection.request(method, target, json.dumps(body) if body else None, headers)
         response = connection.getresponse()
         if response.status < 400:
@@ -63,6 +68,21 @@ def request(
 def call(method: str, path: str, query: Mapping[str, object] | None = None, body: Json | None = None, login: str = "") -> Json:
     answer: Json = json.loads(request(method, path, query, body, login).read() or "{}")
     return answer
+
+
+def call_patiently(
+    method: str, path: str, query: Mapping[str, object] | None = None, body: Json | None = None, timeout: float | None = None
+) -> Any:
+    """Docker's answer. Like the command `docker`, it starts the daemon and waits for it, as a timer must after a boot."""
+    try:
+        return json.load(request(method, path, query, body, timeout=timeout, may_start=True))
+    except (OSError, http.client.HTTPException) as error:
+        raise DockerError(f"no answer at {SOCKET}: {error}") from error
+
+
+def root_folder(timeout: float | None = None) -> Path:
+    """Where Docker keeps its images and volumes."""
+    return Path(call_patiently("GET", "/info", timeout=timeout)["DockerRootDir"])
 
 
 def find(kind: str, **filters: str) -> list[Json]:

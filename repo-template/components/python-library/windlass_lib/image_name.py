@@ -1,4 +1,4 @@
-"""Takes an image's name apart. The components stacks and registry have equal copies, because either may be installed alone."""
+"""Takes an image's name apart."""
 
 from dataclasses import dataclass
 

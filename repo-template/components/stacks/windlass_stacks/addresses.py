@@ -10,7 +10,9 @@ import time
 from contextlib import suppress
 from functools import lru_cache
 
-from . import address_plan, docker, guard, health, instances, lock, processes, services
+from windlass_lib import docker
+
+from . import address_plan, guard, health, instances, lock, processes, services
 from .address_plan import Addresses
 from .definitions import FOLDER, Service, load_all, node
 from .errors import StepError

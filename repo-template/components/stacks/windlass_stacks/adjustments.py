@@ -7,8 +7,9 @@ delete its unnamed volumes.
 import copy
 import re
 
+from windlass_lib.docker import Json
+
 from .definitions import Service
-from .docker import Json
 from .spec import DATA, ESCAPED_BRACES, SECOND, container_of, marker_mount
 
 # Swarm stops a container whose check fails after this time, even in the middle of a recovery. Compose never does.

@@ -2,18 +2,20 @@
 
 import base64
 import json
-import subprocess
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from . import build_plan, build_sources, docker, extra_images, pull_plan, pulls
+from windlass_lib import docker
+from windlass_lib.docker import Json
+from windlass_lib.image_name import HUB
+from windlass_lib.process import attempt
+
+from . import build_plan, build_sources, extra_images, pull_plan, pulls
 from .build_limits import Limits
 from .build_work import IN_MEMORY, ON_DISK, CommandError, Report, install, require_disk, run, workspace
 from .definitions import node
-from .docker import Json
 from .errors import StepError
-from .image_name import HUB
 from .pull_plan import Cause
 from .pulls import PullError
 
@@ -30,7 +32,7 @@ def build(recipe: Json, report: Report) -> None:
         if docker.inspect(f"/images/{recipe['image']}/json"):
             return
         environment = {"DOCKER_BUILDKIT": "1", "DOCKER_CONFIG": str(private), "BUILDX_GIT_INFO": "0"}
-        if subprocess.run(["env", "DOCKER_BUILDKIT=1", "docker", "build", "--help"], capture_output=True, check=False).returncode:
+        if attempt("env", "DOCKER_BUILDKIT=1", "docker", "build", "--help").returncode:
             install("docker-buildx", report)
         secrets = _write_credentials(recipe, private)
         try:

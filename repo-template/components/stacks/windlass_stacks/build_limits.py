@@ -1,13 +1,14 @@
 """Limits the steps of a build through runc. BuildKit ignores `--memory`, and in Docker 20.10 also `--cgroup-parent`."""
 
 import json
-import subprocess
 from contextlib import suppress
 from pathlib import Path
 
+from windlass_lib.docker import Json
+from windlass_lib.process import attempt
+
 from .build_plan import MIB, memory_limit
 from .definitions import node
-from .docker import Json
 from .errors import StepError
 
 # Docker's ordinary containers have their state elsewhere.
@@ -47,7 +48,7 @@ class Limits:
         if processes and step not in self._limited:
             memory = [f"--memory={self.memory}"] if counts_memory else []
             command = ["runc", "--root", str(STATES), "update", *memory, "--cpu-share=2", f"--pids-limit={MOST_PROCESSES}", step]
-            result = subprocess.run(command, capture_output=True, text=True, check=False)
+            result = attempt(*command)
             if result.returncode == 0:
                 self._limited.add(step)
             else:

@@ -13,9 +13,10 @@ from io import BufferedRWPair
 from pathlib import Path
 from typing import cast
 
-from . import docker
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
 from .build_work import Report
-from .docker import Json
 from .errors import RetryLater, StepError
 from .spec import NODE
 

@@ -6,8 +6,9 @@ import shutil
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from windlass_lib.docker import Json
+
 from .build_work import CommandError, Report, install, quietly, run
-from .docker import Json
 from .errors import RetryLater, StepError
 
 TOKEN, KEY = "GIT_AUTH_TOKEN", "GIT_SSH_KEY"

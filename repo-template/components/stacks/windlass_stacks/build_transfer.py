@@ -7,7 +7,9 @@ import time
 from io import BufferedIOBase, BufferedRWPair
 from pathlib import Path
 
-from . import build_peers, build_plan, docker
+from windlass_lib import docker
+
+from . import build_peers, build_plan
 from .build_plan import MIB
 from .build_work import ON_DISK, Report, quietly, require_disk, run, workspace
 

@@ -1,6 +1,5 @@
 """Runs the long commands of builds and copies: one of a kind at a time, with signs of life, and within the disk reserve."""
 
-import fcntl
 import os
 import select
 import shutil
@@ -8,8 +7,10 @@ import subprocess
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
+
+from windlass_lib import locks
 
 from .build_plan import MIB
 from .definitions import node
@@ -33,10 +34,10 @@ class CommandError(StepError):
 def workspace(folder: Path, report: Report) -> Iterator[Path]:
     """An empty folder. Its path is fixed, so that the next run removes what a killed one left."""
     folder.parent.mkdir(mode=0o700, exist_ok=True)
-    with folder.with_suffix(".lock").open("w") as lock:
+    with ExitStack() as held:
         while True:
             try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                held.enter_context(locks.on_file(folder.with_suffix(".lock"), locks.EXCLUSIVE | locks.AT_ONCE))
                 break
             except BlockingIOError:
                 report("")

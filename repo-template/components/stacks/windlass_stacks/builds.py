@@ -5,11 +5,12 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 
+from windlass_lib.docker import Json
+
 from . import build_image, build_peers, build_plan, build_transfer, log_plan, logs, progress, records, verdicts
 from .build_plan import PREFIX, Build, Copy, Peer
 from .build_work import Report
 from .definitions import FOLDER, Service, Stack, is_rollback, node, read, reserve_of, version_of
-from .docker import Json
 from .errors import ContainerError, RetryLater, StepError
 
 LONGEST_STEP = 100

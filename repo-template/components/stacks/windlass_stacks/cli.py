@@ -8,19 +8,22 @@ import threading
 from contextlib import suppress
 from pathlib import Path
 
+from windlass_lib import docker
+from windlass_lib.docker import DockerError
+
 from . import (
     addresses,
     consent,
     crashes,
     database_move,
     deploy,
-    docker,
     drain,
     instances,
     jobs,
     lock,
     manual,
     move,
+    pauses,
     ports,
     progress,
     queries,
@@ -28,7 +31,6 @@ from . import (
 )
 from .build_server import serve as serve_images
 from .definitions import load, load_all
-from .docker import DockerError
 from .errors import RetryLater, StepError
 from .spec import STACK
 from .status_socket import serve as serve_status
@@ -39,11 +41,14 @@ STEPS = {"prepare": deploy.prepare, "switch": deploy.switch, "prune": deploy.pru
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="windlass-stacks")
     verbs = parser.add_subparsers(dest="verb", required=True)
-    for verb in (*STEPS, "check", "drain", "undrain", "follow", "serve-images", "move-input", "move-step"):
+    for verb in (*STEPS, "check", "drain", "undrain", "follow", "serve-images", "move-input", "move-step", "await-edges"):
         verbs.add_parser(verb)
+    for verb in ("pause", "resume"):
+        verbs.add_parser(verb).add_argument("ids", nargs="+", help="of Swarm services")
     of_service = ("logs", "exec", "restart", "stop", "job")
     of_stack = {
-        verb: verbs.add_parser(verb) for verb in ("status", "digests", "move-plan", "moved", "refused", "accept", *of_service)
+        verb: verbs.add_parser(verb)
+        for verb in ("status", "digests", "move-plan", "moved", "refused", "accept", "await-stack", *of_service)
     }
     for verb, subparser in of_stack.items():
         subparser.add_argument("stack")
@@ -98,6 +103,14 @@ def _run(arguments: argparse.Namespace) -> int:
             manual.stop(arguments.stack, arguments.service)
         case "restart":
             manual.restart(arguments.stack, arguments.service)
+        case "pause":
+            pauses.pause(arguments.ids)
+        case "resume":
+            pauses.resume(arguments.ids)
+        case "await-stack":
+            pauses.await_stack(arguments.stack)
+        case "await-edges":
+            pauses.await_edges()
         case "refused":
             consent.show(arguments.stack)
         case "accept":

@@ -2,8 +2,9 @@
 
 from collections.abc import Iterable
 
+from windlass_lib.docker import Json
+
 from . import records
-from .docker import Json
 from .errors import StepError
 from .refusals import Refusal, sentence
 

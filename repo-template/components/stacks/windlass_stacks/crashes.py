@@ -8,9 +8,11 @@ from dataclasses import asdict
 from datetime import datetime
 from pathlib import Path
 
-from . import crash_plan, docker, records, verdicts
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
+from . import crash_plan, records, verdicts
 from .crash_plan import Crash, Kind
-from .docker import Json
 from .errors import StepError
 from .handover_plan import NAME
 from .spec import STACK

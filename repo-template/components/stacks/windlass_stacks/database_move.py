@@ -6,25 +6,13 @@ import sys
 from contextlib import redirect_stdout
 from dataclasses import replace
 
-from . import (
-    consent,
-    database_guard,
-    database_plan,
-    docker,
-    guard,
-    instances,
-    jobs,
-    lock,
-    manual,
-    services,
-    spec,
-    updates,
-    verdicts,
-)
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
+from . import consent, database_guard, database_plan, guard, instances, jobs, lock, manual, services, spec, updates, verdicts
 from .database_plan import DatabaseMove, Verb
 from .database_source import Source, turn_away_writers
 from .definitions import load, node
-from .docker import Json
 from .errors import StepError
 from .move_copy import tell
 from .move_plan import State

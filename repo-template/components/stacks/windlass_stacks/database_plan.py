@@ -5,10 +5,11 @@ import re
 from dataclasses import dataclass, replace
 from enum import StrEnum, auto
 
+from windlass_lib.docker import Json
+from windlass_lib.image_name import ImageName
+
 from .definitions import Stack
-from .docker import Json
 from .errors import StepError
-from .image_name import ImageName
 from .move_plan import State
 from .refusals import Refusal
 from .spec import DATA, KIND, POSTGRESQL, container_of, environment_of

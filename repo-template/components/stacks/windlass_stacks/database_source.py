@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
+from windlass_lib.process import attempt_bytes, require
+
 from .errors import StepError
 
 # No password leaves the container. The server notes its port and its socket's folder in postmaster.pid.
@@ -79,7 +81,7 @@ class Source:
         return [*self.enter, "sh", "-c", CONNECT, "sh", self.data_folder, self.database, *words]
 
     def sql(self, script: str) -> str:
-        done = subprocess.run(self._command(*PSQL), input=script.encode(), capture_output=True, check=False)
+        done = attempt_bytes(*self._command(*PSQL), given=script.encode())
         if done.returncode:
             raise StepError("cannot query the container's PostgreSQL", done.stderr.decode(errors="replace").splitlines()[-5:])
         return done.stdout.decode().strip()
@@ -101,8 +103,7 @@ class Source:
     def dump(self, *options: str) -> None:
         """To standard output. Plain SQL, because an older pg_restore cannot read a newer archive."""
         command = self._command("pg_dump", "--create", "--encoding=UTF8", "--lock-wait-timeout=60000", *options)
-        if subprocess.run(command, stdin=subprocess.DEVNULL, check=False).returncode:
-            raise StepError("the dump did not reach its end")
+        require(*command, problem="the dump did not reach its end", stdin=subprocess.DEVNULL)
 
     def expectation(self) -> str:
         """The line without which `windlass-load` discards the dump."""

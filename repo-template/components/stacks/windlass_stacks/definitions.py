@@ -9,9 +9,10 @@ from functools import cache
 from pathlib import Path
 from urllib.parse import quote
 
-from .docker import Json
+from windlass_lib.docker import Json
+from windlass_lib.image_name import ImageName
+
 from .errors import StepError
-from .image_name import ImageName
 
 FOLDER = Path("/etc/windlass/stacks")
 # Exists until `windlass rebuild` has finished.

@@ -7,11 +7,12 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import assert_never
 
+from windlass_lib import docker
+
 from . import (
     builds,
     consent,
     database_guard,
-    docker,
     drain,
     guard,
     handover,

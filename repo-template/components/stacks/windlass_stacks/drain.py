@@ -4,13 +4,14 @@ A refused connection makes every edge retry on the next node, whatever the metho
 Swarm disconnects it before it can finish its requests.
 """
 
-import subprocess
 import time
 from collections.abc import Callable, Iterable
 
+from windlass_lib.docker import Json
+from windlass_lib.process import attempt
+
 from . import drain_plan, port_plan
 from .definitions import node
-from .docker import Json
 from .errors import StepError
 from .health import PROBE_SOURCES
 from .sockets import Sockets
@@ -27,13 +28,11 @@ def reopen(ports: Iterable[int] | None = None) -> None:
 
 def _change(wanted: Callable[[set[int]], set[int]]) -> None:
     for program, exempt_source in (("iptables", PROBE_SOURCES), ("ip6tables", None)):
-        listed = subprocess.run([program, "-w", "-S"], capture_output=True, text=True, check=False).stdout.splitlines()
+        listed = attempt(program, "-w", "-S").stdout.splitlines()
         rules = drain_plan.rules(listed, wanted(drain_plan.closed_ports(listed)), exempt_source)
         if not rules:
             continue
-        loaded = subprocess.run(
-            [f"{program}-restore", "-w", "--noflush"], input=rules, capture_output=True, text=True, check=False
-        )
+        loaded = attempt(f"{program}-restore", "-w", "--noflush", given=rules)
         if loaded.returncode:
             raise StepError(f"{program} refuses the rules that drain a port: {loaded.stderr.strip()}")
 

@@ -2,15 +2,10 @@
 
 from collections.abc import Sequence
 
+from windlass_lib.errors import Failure
 
-class StepError(Exception):
-    """`output` is an excerpt of the container's log."""
-
-    status = 1
-
-    def __init__(self, message: str, output: Sequence[str] = ()) -> None:
-        super().__init__(message)
-        self.output = output
+# No subclass, because a handler must also catch what the library raises.
+StepError = Failure
 
 
 class ContainerError(StepError):

@@ -7,7 +7,8 @@ import time
 from contextlib import suppress
 from functools import cache
 
-from . import docker
+from windlass_lib import docker
+
 from .errors import StepError
 from .spec import STACK
 

@@ -4,9 +4,10 @@ import hashlib
 from collections.abc import Iterator
 from pathlib import Path
 
+from windlass_lib.image_name import ImageName
+
 from . import pulls
 from .build_work import Report
-from .image_name import ImageName
 
 # A file for each image: its name, and then the built images that need it.
 FOLDER = Path("/var/lib/windlass-stacks/extra-images")

@@ -3,9 +3,11 @@
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from . import consent, docker, image_facts, images, move_guard, passwords, refusals, storage_plan
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
+from . import consent, image_facts, images, move_guard, passwords, refusals, storage_plan
 from .definitions import Service, node
-from .docker import Json
 from .refusals import Refusal
 from .spec import STACK
 from .storage_plan import Layout, name_of

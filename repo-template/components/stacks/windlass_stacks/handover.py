@@ -6,11 +6,13 @@ Wherever this is interrupted, one of the two serves and the other is on standby,
 import time
 from collections.abc import Callable
 
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
 from . import (
     address_plan,
     addresses,
     crashes,
-    docker,
     drain,
     events,
     handover_plan,
@@ -25,7 +27,6 @@ from . import (
     update_plan,
 )
 from .definitions import Service, Stack, is_rollback, node
-from .docker import Json
 from .errors import ContainerError, StepError
 from .handover_plan import Remedy, Shortage
 from .memory import NoRoom

@@ -10,8 +10,9 @@ import json
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from windlass_lib.docker import Json
+
 from .definitions import Service
-from .docker import Json
 from .spec import container_of
 
 # Labels of a twin's containers: the usual name, and pairs of a published port and its target.

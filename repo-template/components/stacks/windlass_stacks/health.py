@@ -3,9 +3,10 @@
 import http.client
 import ssl
 
+from windlass_lib.docker import Json
+
 from . import verdicts
 from .definitions import Service, node, read
-from .docker import Json
 from .port_plan import BYPASS_SOURCE
 
 PROBE_SOURCE = "127.0.0.2"

@@ -2,10 +2,12 @@
 
 from datetime import UTC, datetime, timedelta
 
-from . import docker, jobs, records, services, verdicts
-from .docker import Json
+from windlass_lib import docker
+from windlass_lib.docker import Json
+from windlass_lib.image_name import ImageName
+
+from . import jobs, records, services, verdicts
 from .errors import RetryLater
-from .image_name import ImageName
 from .spec import on_node
 
 LABEL = "windlass.helper"

@@ -5,10 +5,12 @@ import posixpath
 import tarfile
 from dataclasses import asdict, dataclass, field
 
-from . import build_peers, docker, images, prefetch, records, volume_plan
-from .docker import DockerError, Json
+from windlass_lib import docker
+from windlass_lib.docker import DockerError, Json
+from windlass_lib.image_name import ImageName
+
+from . import build_peers, images, prefetch, records, volume_plan
 from .helpers import NO_PROGRAM
-from .image_name import ImageName
 from .spec import STACK, container_of
 
 RECORD = "facts"

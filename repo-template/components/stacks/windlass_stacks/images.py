@@ -7,11 +7,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from . import builds, docker, extra_images, progress, pull_plan, pulls, records, retention
+from windlass_lib import docker
+from windlass_lib.docker import Json
+from windlass_lib.image_name import ImageName
+
+from . import builds, extra_images, progress, pull_plan, pulls, records, retention
 from .build_plan import PREFIX
 from .definitions import Service, Stack, node
-from .docker import Json
-from .image_name import ImageName
 from .pulls import PullError
 
 # Survives the loss of the swarm. `pins`: tag to digest. `history`: for each stack the image lists of its last releases.

@@ -3,9 +3,11 @@
 import time
 from collections.abc import Callable
 
-from . import docker, drain, health, services, standby
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
+from . import drain, health, services, standby
 from .definitions import Service, node
-from .docker import Json
 from .spec import SERVICE, STACK, is_stopped
 
 # Seconds. The change may be the repair of the other instances, so it does not wait for them without end.

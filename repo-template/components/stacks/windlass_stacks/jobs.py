@@ -4,9 +4,11 @@ import json
 import time
 from datetime import UTC, datetime
 
-from . import crashes, docker, logs, progress, records, services, update_plan, verdicts
+from windlass_lib import docker
+from windlass_lib.docker import DockerError, Json
+
+from . import crashes, logs, progress, records, services, update_plan, verdicts
 from .definitions import Service, node
-from .docker import DockerError, Json
 from .errors import RetryLater, StepError
 from .spec import DIGEST, on_node
 from .update_plan import SLOT

@@ -1,23 +1,15 @@
 """One change at a time on a node: a roll and a restart would open each other's ports."""
 
-import fcntl
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
+
+from windlass_lib import locks
 
 LOCK = "/run/windlass-stacks.changing"
 
 
-@contextmanager
-def exclusive() -> Iterator[None]:
-    with open(LOCK, "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        yield
+def exclusive() -> AbstractContextManager[object]:
+    return locks.on_file(LOCK)
 
 
 def is_held() -> bool:
-    with open(LOCK, "w") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return True
-        return False
+    return locks.is_held(LOCK)

@@ -7,9 +7,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 from itertools import groupby
 
-from . import docker, log_plan, records, verdicts
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
+from . import log_plan, records, verdicts
 from .definitions import Service
-from .docker import Json
 from .errors import StepError
 from .log_plan import Line
 

@@ -1,8 +1,10 @@
 """The tasks that change a stack outside of a roll."""
 
-from . import consent, docker, drain, guard, lock, records, roll_plan, services, spec, updates, volumes
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
+from . import consent, drain, guard, lock, records, roll_plan, services, spec, updates, volumes
 from .definitions import load, load_all, node
-from .docker import Json
 
 
 def restart(stack_name: str, name: str) -> None:

@@ -5,9 +5,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from windlass_lib.docker import Json
+
 from . import build_peers, handover_plan, processes, progress, services
 from .definitions import Service, node
-from .docker import Json
 from .errors import StepError
 from .sockets import Sockets
 

@@ -8,9 +8,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import redirect_stdout, suppress
 from dataclasses import replace
 
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
 from . import (
     consent,
-    docker,
     guard,
     jobs,
     lock,
@@ -29,7 +31,6 @@ from . import (
     volume_plan,
 )
 from .definitions import Service, load, load_all, node
-from .docker import Json
 from .errors import StepError
 from .move_copy import tell
 from .move_plan import Move, State

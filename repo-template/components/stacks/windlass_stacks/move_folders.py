@@ -1,16 +1,17 @@
 """The two ends of a move on a node. The copy grows beside its target, and takes its place only when it is verified."""
 
-import fcntl
 import hashlib
 import os
 import shutil
-import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
 
-from . import docker, move_copy
+from windlass_lib import docker, locks
+from windlass_lib.process import require
+
+from . import move_copy
 from .definitions import node
 from .errors import StepError
 from .move_copy import amount, tell
@@ -56,11 +57,7 @@ def claimed(move: Move, is_first: bool) -> Iterator[Path]:
     """Yields a folder for notes. A later run of the task takes it over, and this one then fails."""
     notes = NOTES / hashlib.sha256(repr(move.target).encode()).hexdigest()[:16]
     notes.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with open(notes / "run", "a+") as owner:
-        try:
-            fcntl.flock(owner, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise StepError(f"another command is still copying to {move.target}") from None
+    with locks.on_file(notes / "run", busy=f"another command is still copying to {move.target}") as owner:
         if is_first:
             owner.truncate(0)
             owner.write(os.environ["WINDLASS_RUN"])
@@ -119,5 +116,4 @@ def place(move: Move) -> None:
     copy.rename(target)
     for stack in move.stacks if move.target.node else []:
         os.makedirs(data_marker(stack), exist_ok=True)
-    if subprocess.run(["sync", "--file-system", target], check=False).returncode:
-        raise StepError(f"{move.target} cannot be written to disk")
+    require("sync", "--file-system", target, problem=f"{move.target} cannot be written to disk")

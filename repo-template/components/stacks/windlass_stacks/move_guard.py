@@ -3,8 +3,10 @@
 import json
 from dataclasses import asdict, replace
 
-from . import consent, docker, move_plan, records, refusals, services, spec
-from .docker import Json
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
+from . import consent, move_plan, records, refusals, services, spec
 from .errors import StepError
 from .move_plan import Move
 from .refusals import Refusal

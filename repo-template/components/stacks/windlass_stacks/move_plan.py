@@ -4,7 +4,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import StrEnum, auto
 
-from .docker import Json
+from windlass_lib.docker import Json
+
 from .spec import container_of, on_node
 from .storage_plan import Layout, Medium, is_within, name_of, place_of
 from .update_plan import Update

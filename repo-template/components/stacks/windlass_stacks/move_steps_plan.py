@@ -4,8 +4,9 @@ import json
 from dataclasses import asdict
 from enum import StrEnum, auto
 
+from windlass_lib.docker import Json
+
 from .definitions import Service
-from .docker import Json
 from .move_plan import Move
 
 

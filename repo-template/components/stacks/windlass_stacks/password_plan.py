@@ -3,7 +3,8 @@
 import re
 from dataclasses import dataclass, field
 
-from .docker import Json
+from windlass_lib.docker import Json
+
 from .spec import command_of, container_of, environment_of
 
 # They run in the database's image, and get OLD and NEW as variables or files. `printf` is built into the shell, so no

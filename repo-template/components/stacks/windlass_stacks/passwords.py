@@ -6,8 +6,10 @@ password and the restored one the older, so the rollback knows both.
 
 import time
 
-from . import consent, docker, helpers, password_plan, records, refusals, services, verdicts
-from .docker import Json
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
+from . import consent, helpers, password_plan, records, refusals, services, verdicts
 from .password_plan import Change
 from .patience import Patience
 from .refusals import Refusal

@@ -4,9 +4,11 @@ import time
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
-from . import crashes, docker, processes, progress, verdicts
+from windlass_lib import docker
+from windlass_lib.docker import DockerError, Json
+
+from . import crashes, processes, progress, verdicts
 from .definitions import Service, node
-from .docker import DockerError, Json
 
 # Seconds for which a late container is observed, and the disk traffic in that time that counts as work.
 SAMPLE = 10

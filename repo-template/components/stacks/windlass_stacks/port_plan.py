@@ -3,7 +3,8 @@
 import json
 from dataclasses import dataclass
 
-from .docker import Json
+from windlass_lib.docker import Json
+
 from .handover_plan import PORTS
 
 CHAIN = "WINDLASS-PORTS"

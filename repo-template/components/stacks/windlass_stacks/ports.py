@@ -1,14 +1,19 @@
-"""Leads published ports to the active twins. Open connections stay with their container."""
+"""Leads published ports to the active twins. Open connections stay with their container.
 
-import fcntl
+This file must keep its path: a running process of any release removes the rules when it is gone (`stop_following`).
+"""
+
 import http.client
 import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from . import docker, events, port_plan, standby
-from .docker import Json
+from windlass_lib import docker, locks
+from windlass_lib.docker import Json
+from windlass_lib.process import attempt
+
+from . import events, port_plan, standby
 from .errors import StepError
 from .handover_plan import PORTS
 from .port_plan import CHAIN, HOOK, IPV4, IPV6, Family
@@ -21,7 +26,7 @@ RECHECK = 10
 
 
 def has_listener(port: int) -> bool:
-    return bool(subprocess.run(["ss", "-Hltn", f"sport = :{port}"], capture_output=True, check=False).stdout)
+    return bool(attempt("ss", "-Hltn", f"sport = :{port}").stdout)
 
 
 def steer() -> None:
@@ -29,8 +34,7 @@ def steer() -> None:
 
 
 def _steer_to(find_twins: Callable[[], list[Json]]) -> None:
-    with open(LOCK, "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with locks.on_file(LOCK):
         twins = sorted(find_twins(), key=lambda twin: twin["Created"])
         if not twins and not REDIRECTED.exists():
             return
@@ -58,7 +62,7 @@ def _load(family: Family, twins: list[Json], active: list[Json]) -> None:
 
 
 def _run(program: str, *words: str, given: str = "") -> subprocess.CompletedProcess[str]:
-    return subprocess.run([program, "-w", *words], input=given, capture_output=True, text=True, check=False)
+    return attempt(program, "-w", *words, given=given)
 
 
 def follow() -> None:

@@ -6,10 +6,11 @@ from contextlib import suppress
 from dataclasses import asdict
 from functools import partial
 
+from windlass_lib.docker import Json
+
 from . import build_peers, extra_images, helpers, images, progress, pull_plan, pulls
 from .build_work import Report
 from .definitions import Stack, reserve_of, short_image
-from .docker import Json
 from .errors import RetryLater, StepError
 from .pull_plan import Cause, Failure
 from .pulls import Pull, PullError

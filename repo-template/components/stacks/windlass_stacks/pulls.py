@@ -14,12 +14,14 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from . import docker, pull_plan
+from windlass_lib import docker
+from windlass_lib.docker import DockerError
+from windlass_lib.image_name import HUB, ImageName
+
+from . import pull_plan
 from .build_work import IN_MEMORY, POLL, Report, workspace
 from .definitions import REBUILDING, is_rollback, node, read
-from .docker import DockerError
 from .errors import RetryLater, StepError
-from .image_name import HUB, ImageName
 from .pull_plan import Cause, Failure
 
 # In memory, because the disk may be full.

@@ -6,11 +6,13 @@ import threading
 from collections.abc import Iterator
 from contextlib import suppress
 
-from . import docker, images, instances, jobs, logs, services, verdicts
+from windlass_lib import docker
+from windlass_lib.docker import DockerError, Json
+from windlass_lib.image_name import ImageName
+
+from . import images, instances, jobs, logs, services, verdicts
 from .definitions import Service, Stack, load, node, stack_names
-from .docker import DockerError, Json
 from .errors import RetryLater, StepError
-from .image_name import ImageName
 from .spec import SERVICE, STACK
 
 

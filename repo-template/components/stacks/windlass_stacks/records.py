@@ -5,8 +5,9 @@ import hmac
 import json
 from functools import cache
 
-from . import docker
-from .docker import DockerError, Json
+from windlass_lib import docker
+from windlass_lib.docker import DockerError, Json
+
 from .errors import RetryLater
 
 KIND, STACK, VALUE = "windlass.record", "windlass.record.stack", "windlass.record.value"

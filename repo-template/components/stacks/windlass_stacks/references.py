@@ -2,12 +2,14 @@
 
 import base64
 import json
-import subprocess
 from functools import cache
 
-from . import adjustments, docker, records, spec
+from windlass_lib import docker
+from windlass_lib.docker import Json
+from windlass_lib.process import run
+
+from . import adjustments, records, spec
 from .definitions import Service, node
-from .docker import Json
 from .errors import StepError
 from .spec import DIGEST, STACK, Context, StoredFile
 
@@ -61,6 +63,6 @@ def _provide_network(service: Service, network: Json) -> None:
 def _mesh_mtu() -> int:
     """Of the interface that carries the overlay. Docker subtracts VXLAN's header itself."""
     query = ["ip", "-json", "address", "show", "to", records.swarm()["NodeAddr"]]
-    links = json.loads(subprocess.run(query, capture_output=True, check=True).stdout)
+    links = json.loads(run(*query))
     # On loopback the swarm has one node, and may later grow over a mesh.
     return min([1500, *(link["mtu"] if link["ifname"] != "lo" else 1400 for link in links if link)])

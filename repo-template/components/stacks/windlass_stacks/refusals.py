@@ -2,8 +2,9 @@
 
 from dataclasses import dataclass
 
+from windlass_lib.docker import Json
+
 from . import move_plan, storage_plan
-from .docker import Json
 from .move_plan import Location, Move
 from .spec import NODE, database_engine
 from .storage_plan import Detached, Layout, Medium, Place, name_of

@@ -4,8 +4,9 @@ import json
 from collections import Counter
 from datetime import datetime, timedelta
 
+from windlass_lib.docker import Json
+
 from .definitions import Stack
-from .docker import Json
 from .records import STACK, VALUE
 
 # For each stack: how many pinned tags and finished jobs the swarm remembers.

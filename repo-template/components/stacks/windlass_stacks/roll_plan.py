@@ -4,8 +4,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from windlass_lib.docker import Json
+
 from .definitions import Service, Stack
-from .docker import Json
 from .handover_plan import twin_name
 from .spec import KIND, NODE, container_of
 from .update_plan import Update

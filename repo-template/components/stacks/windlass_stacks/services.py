@@ -4,11 +4,13 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from . import crashes, docker, events, handover_plan, logs, progress, pulls, records, standby, update_plan, verdicts
+from windlass_lib import docker
+from windlass_lib.docker import DockerError, Json
+from windlass_lib.image_name import ImageName
+
+from . import crashes, events, handover_plan, logs, progress, pulls, records, standby, update_plan, verdicts
 from .definitions import Service, node, short_image
-from .docker import DockerError, Json
 from .errors import ContainerError, StepError
-from .image_name import ImageName
 from .patience import Patience
 from .spec import MILLISECOND, NODE, SECOND, container_of
 from .update_plan import Change

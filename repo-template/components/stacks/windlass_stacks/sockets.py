@@ -4,8 +4,10 @@ import os
 import struct
 import subprocess
 
-from . import docker
-from .docker import Json
+from windlass_lib import docker
+from windlass_lib.docker import Json
+from windlass_lib.process import attempt
+
 from .errors import StepError
 
 NOT_LOOPBACK = "not src 127.0.0.0/8 and not src [::1]"
@@ -21,7 +23,7 @@ class Sockets:
         self._knocked: set[int] = set()
 
     def _run(self, *words: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(["nsenter", f"--net=/proc/{self._pid}/ns/net", *words], capture_output=True, text=True, check=False)
+        return attempt("nsenter", f"--net=/proc/{self._pid}/ns/net", *words)
 
     def _backlogs(self) -> dict[int, int]:
         """For each listening port, the connections that wait to be accepted."""

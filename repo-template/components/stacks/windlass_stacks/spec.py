@@ -7,8 +7,9 @@ import json
 import re
 from dataclasses import dataclass
 
+from windlass_lib.docker import Json
+
 from .definitions import Service, is_local_data
-from .docker import Json
 
 STACK, SERVICE, NODE, DIGEST = "windlass.stack", "windlass.service", "windlass.node", "windlass.digest"
 KIND = "windlass.kind"

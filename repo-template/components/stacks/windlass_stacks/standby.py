@@ -3,7 +3,8 @@
 import os
 from pathlib import Path
 
-from .docker import Json
+from windlass_lib.docker import Json
+
 from .handover_plan import NAME
 
 FOLDER = Path("/var/lib/windlass-stacks/standby")

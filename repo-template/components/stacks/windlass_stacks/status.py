@@ -3,10 +3,12 @@
 import time
 from dataclasses import replace
 
-from . import crash_plan, crashes, docker, health, instances, jobs, logs, records, services, verdicts
+from windlass_lib import docker
+from windlass_lib.docker import DockerError, Json
+
+from . import crash_plan, crashes, health, instances, jobs, logs, records, services, verdicts
 from .crash_plan import Kind
 from .definitions import Service, Stack, node, version_of
-from .docker import DockerError, Json
 from .verdicts import Problem
 
 # Every health check reads them while a service keeps crashing.

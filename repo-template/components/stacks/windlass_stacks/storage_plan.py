@@ -8,9 +8,10 @@ import re
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
+from windlass_lib.docker import Json
+from windlass_lib.image_name import ImageName
+
 from .definitions import ENGINE_FOLDERS, SYSTEM_PATH
-from .docker import Json
-from .image_name import ImageName
 from .spec import DATA, KIND, NODE, SERVICE, STACK, command_of, container_of, environment_of, is_stopped
 
 DEFAULT_DATA = {"postgres": "/var/lib/postgresql/data", "mariadb": "/var/lib/mysql", "mysql": "/var/lib/mysql"}

@@ -1,8 +1,9 @@
 """Judges a new container while the old one serves, and keeps other containers away from it until then."""
 
+from windlass_lib.docker import Json
+
 from . import handover_plan, health, memory, port_plan, services
 from .definitions import Service
-from .docker import Json
 from .memory import NoRoom
 from .sockets import Sockets
 

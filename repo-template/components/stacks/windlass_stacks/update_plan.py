@@ -3,10 +3,11 @@
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
+from windlass_lib.docker import Json
+from windlass_lib.image_name import ImageName
+
 from . import password_plan, storage_plan
 from .definitions import Service
-from .docker import Json
-from .image_name import ImageName
 from .spec import DIGEST, ESCAPED_BRACES, SECOND, is_stopped
 
 # Seconds. After about a minute Swarm starts the new container although the old one is still stopping.

@@ -4,9 +4,11 @@ import socket
 import time
 from dataclasses import replace
 
+from windlass_lib import docker
+from windlass_lib.docker import Json
+
 from . import (
     database_guard,
-    docker,
     handover,
     images,
     instances,
@@ -26,7 +28,6 @@ from . import (
     volume_plan,
 )
 from .definitions import REBUILDING, Service, Stack, node, version_of
-from .docker import Json
 from .errors import RetryLater
 from .storage_plan import name_of
 from .update_plan import Method, Update

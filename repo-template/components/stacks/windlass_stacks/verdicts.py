@@ -4,8 +4,9 @@ import re
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from windlass_lib.docker import Json
+
 from .definitions import Service
-from .docker import Json
 from .spec import MOVING, PAUSED, STACK, data_marker, is_stopped
 
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")

@@ -2,8 +2,9 @@
 
 import re
 
+from windlass_lib.docker import Json
+
 from .definitions import SYSTEM_PATH, Service, Stack
-from .docker import Json
 from .move_plan import Location, location
 from .spec import KIND, NODE, SERVICE, data_marker, shared_path, swarm_mount
 from .storage_plan import Layout, written

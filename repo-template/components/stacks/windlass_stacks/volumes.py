@@ -1,9 +1,11 @@
 """Makes sure that a service finds its data, and can write to it."""
 
 import os
-import subprocess
 
-from . import docker, helpers, image_facts, records, refusals, verdicts, volume_plan
+from windlass_lib import docker
+from windlass_lib.process import attempt
+
+from . import helpers, image_facts, records, refusals, verdicts, volume_plan
 from .definitions import Stack, node
 from .errors import RetryLater
 from .refusals import Refusal
@@ -79,7 +81,7 @@ def _hand_over(update: Update, folders: list[str]) -> None:
     command = ["/usr/bin/dash", "-ec", HAND_OVER, "-", owner]
     if update.node_name == node()["name"]:
         pairs = [word for folder in folders for word in (folder, folder)]
-        problem = subprocess.run([*command, *pairs], capture_output=True, text=True, check=False).stderr.strip()
+        problem = attempt(*command, *pairs).stderr.strip()
     else:
         # The image may have no shell, so it gets the node's programs. It can write only to the service's folders.
         programs = {"/usr/bin": "/usr/bin", "/usr/lib": "/lib"}

@@ -1,0 +1,6 @@
+name: a node without a component that imports the library gets none of it
+given:
+  node: vps1
+expect:
+  - file: /usr/local/lib/windlass/windlass_lib/__init__.py
+    absent: true

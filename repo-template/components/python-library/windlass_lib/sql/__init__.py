@@ -1,0 +1,1 @@
+"""Names and values as each server's SQL writes them."""

@@ -1,0 +1,5 @@
+"""Quoting for PostgreSQL."""
+
+
+def identifier(name: str) -> str:
+    return '"' + name.replace('"', '""') + '"'
