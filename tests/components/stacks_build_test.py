@@ -8,13 +8,16 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+from dataclasses import replace
 from pathlib import Path
 from unittest.mock import patch
 
-from stacks_fixture import ALL, Tables
+from import_paths import COMPONENTS
+from stacks_fixture import ALL, NODE, Tables
 from windlass_stacks import build_limits, build_plan, build_sources, build_transfer
 from windlass_stacks.build_plan import MIB, Build, Copy, Peer
 from windlass_stacks.errors import StepError
+from windlass_stacks.rendered import Recipe, Settings, parse
 
 
 def plan(holders: list[str], targets: list[str], builders: list[str], processors: str) -> list[Build | Copy]:
@@ -34,7 +37,7 @@ runpy.run_path(sys.argv.pop(1))
 class Server(Tables):
     def test_only_a_request_starts_the_program(self) -> None:
         def output(verb: str, sent: bytes) -> bytes:
-            launcher = Path(build_plan.__file__).parents[1] / "windlass-stacks"
+            launcher = COMPONENTS / "stacks/windlass-stacks"
             client, server = socket.socketpair()
             with client:
                 client.sendall(sent)
@@ -80,11 +83,17 @@ class Builds(Tables):
 
     def test_a_context_is_unpacked_within_its_folder(self) -> None:
         files = ["755 x 2 bin/my script", "644 x 0 empty", "644 x 2 logo", "644 x 0 ../outside"]
-        recipe = {"instructions": [], "files": files, "data": base64.b64encode(b"#!\0\xff")}
+        recipe = Recipe("shop", "Dockerfile", [], files, base64.b64encode(b"#!\0\xff").decode())
         self.assertRaises(StepError, build_sources.provide, recipe, self.folder, self.folder, print)
         self.assertEqual((self.folder / "context/logo").read_bytes(), b"\0\xff")
         self.assertEqual((self.folder / "context/bin/my script").stat().st_mode & 0o777, 0o755)
         self.assertFalse((self.folder / "outside").exists())
+
+    def test_a_recipe_travels_without_nulls(self) -> None:
+        recipe = Recipe("shop", "Dockerfile", [], [], "", target="app", logins=[("registry", "user", "password")])
+        sent = json.loads(json.dumps(recipe.as_json()))
+        self.assertNotIn("git", sent)
+        self.assertEqual(parse(Recipe, sent), recipe)
 
     def test_a_repeated_layer_survives_the_omission_of_its_original(self) -> None:
         for name, text in {"manifest.json": json.dumps([{"Config": "c", "Layers": ["a", "b"]}]), "c": "{}", "a": "layer"}.items():
@@ -107,7 +116,7 @@ class Builds(Tables):
             (group / "cgroup.procs").touch()
             (group / "memory.stat").write_text(f"anon {60 * MIB}\nfile {500 * MIB}\n")
 
-        with patch.multiple(build_limits, STATES=self.folder, node=lambda: {"vars": {"build_memory": 100 * MIB}}):
+        with patch.multiple(build_limits, STATES=self.folder, node=lambda: replace(NODE, vars=Settings(build_memory=100 * MIB))):
             start("first", "/var/lib/docker/buildkit/executor/first/rootfs")
             start("unrelated", "/srv/container")
             build_limits.Limits().enforce()

@@ -27,7 +27,7 @@ class Engines(Tables):
             ("unchanged", postgresql, postgresql, 0),
             ("a first database", without, postgresql, 0),
         ]
-        self.check(lambda old, new: len(refusals.of_engine(built(old), built(new), NODE["db_hosts"])), rows)
+        self.check(lambda old, new: len(refusals.of_engine(built(old), built(new), NODE.db_hosts)), rows)
 
 
 class Volumes(Tables):

@@ -8,7 +8,7 @@ from windlass_stacks.errors import StepError
 from windlass_stacks.move_plan import State
 
 DB = service("db", nodes=["vps3"], mounts=[volume("shop_data", "/var/lib/postgresql/data")])
-SECOND = replace(DB, compose=DB.compose | {"name": "second"})
+SECOND = replace(DB, compose=replace(DB.compose, name="second"))
 BESIDE = replace(DB, postgresql="shop")
 OLD, NEW, BOTH = shop(DB, WEB), shop(replace(WEB, postgresql="shop")), shop(BESIDE)
 WANTED, FROZEN, COPIED, USED = (plan.DatabaseMove("shop", "db", "shop", state) for state in State)

@@ -7,9 +7,10 @@ import import_paths  # noqa: F401
 from windlass_lib.docker import Json
 from windlass_stacks import spec
 from windlass_stacks.definitions import Service, Stack
+from windlass_stacks.rendered import Compose, Node, Settings, parse
 
 ALL = ["vps1", "vps2", "vps3"]
-NODE = {"members": ALL, "shared_folder": "/srv/shared", "db_hosts": {"single": "172.17.0.1"}}
+NODE = Node("vps1", ALL, Settings(), "/srv/shared", {"single": "172.17.0.1"})
 IMAGE = "shop:1@sha256:aaa"
 LISTS = ("ports", "mounts", "files", "networks", "extra_hosts", "dns", "dns_search", "dns_opt", "cap_add", "cap_drop", "ulimits")
 MAPS = ("environment", "labels", "limits", "reservations")
@@ -27,7 +28,7 @@ def service(name: str, kind: str = "internal", nodes: list[str] = ALL, writer: s
     compose = {"name": name, "kind": kind, "nodes": nodes, "image": "shop:1", "pinned": len(nodes) == 1}
     compose |= {"global": False, "replicas": 1, "no_new_privileges": False}
     compose |= {key: [] for key in LISTS} | {key: {} for key in MAPS}
-    return Service("shop", compose | keys, {"password": "hunter2"}, writer)
+    return Service("shop", parse(Compose, compose | keys), {"password": "hunter2"}, writer)
 
 
 def shop(*services: Service) -> Stack:

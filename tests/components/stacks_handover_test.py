@@ -4,7 +4,7 @@ import unittest
 from dataclasses import replace
 from unittest.mock import patch
 
-from stacks_fixture import Tables, built, service, shop
+from stacks_fixture import NODE, Tables, built, service, shop
 from windlass_stacks import (
     address_plan,
     build_peers,
@@ -21,6 +21,7 @@ from windlass_stacks.definitions import Service
 from windlass_stacks.errors import RetryLater
 from windlass_stacks.handover_plan import Remedy, Shortage, twin_name
 from windlass_stacks.port_plan import IPV4, IPV6
+from windlass_stacks.rendered import Server
 
 MIB = 1 << 20
 PORT = {"protocol": "tcp", "published": 9001, "target": 8000}
@@ -66,7 +67,7 @@ class Twins(Tables):
             ("an instance", willing(WEB), True, True),
             ("another node's instance", willing(WEB), False, False),
             ("stop-first", WEB, True, False),
-            ("a database", replace(willing(WEB), server={"engine": "postgres"}), True, False),
+            ("a database", replace(willing(WEB), server=Server("postgres")), True, False),
             ("one replica anywhere", willing(service("api")), False, True),
             ("replicas on one node", willing(service("api", nodes=["vps1"], replicas=2)), True, True),
             ("replicas on several nodes", willing(service("api", replicas=2)), True, False),
@@ -119,7 +120,7 @@ class Memory(Tables):
 
         def outcome(reply: object) -> Remedy | None:
             with (
-                patch.object(memory, "node", return_value={"name": "vps1"}),
+                patch.object(memory, "node", return_value=NODE),
                 patch.multiple(handover, node=memory.node),
                 patch.multiple(services, ready_nodes=lambda: {"3": "vps3"}, running=lambda _: [{"NodeID": "3"}]),
                 patch.object(build_peers, "ask", side_effect=[reply] * 3),

@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
-from stacks_fixture import ALL, Tables, bind, built, service, volume
+from stacks_fixture import ALL, NODE, Tables, bind, built, service, volume
 from windlass_stacks import move_copy, move_folders, move_plan, move_steps_plan, refusals, storage_plan
 from windlass_stacks.errors import StepError
 from windlass_stacks.move_plan import Location, Move, State
@@ -204,7 +204,7 @@ class Copies(unittest.TestCase):
         self.between_tasks(Pass.COPY, expected=1)
 
     def test_targets_that_are_refused(self):
-        self.enterContext(mock.patch.object(move_folders, "node", lambda: {"name": "vps1", "shared_folder": str(self.root)}))
+        self.enterContext(mock.patch.object(move_folders, "node", lambda: replace(NODE, shared_folder=str(self.root))))
         self.enterContext(mock.patch.object(move_folders, "tell"))
         for node, path, size, words in (
             ("vps1", self.source, 1, "is not empty"),

@@ -4,7 +4,7 @@ import tempfile
 from pathlib import Path
 from unittest import mock
 
-from stacks_fixture import Tables, built, service, volume
+from stacks_fixture import NODE, Tables, built, service, volume
 from windlass_stacks import build_peers, build_plan, helpers, prefetch, pull_plan, pulls, spec, storage_plan
 from windlass_stacks.errors import RetryLater, StepError
 from windlass_stacks.pull_plan import MIB, Cause, Failure
@@ -94,7 +94,7 @@ class Failures(Tables):
 class OtherNodes(Tables):
     def test_what_a_reply_means_before_the_node_s_turn(self) -> None:
         self.enterContext(mock.patch.object(pulls, "FAILURES", Path(self.enterContext(tempfile.TemporaryDirectory()))))
-        self.enterContext(mock.patch.object(pulls, "node", return_value={"vars": {"image_wait": 60}}))
+        self.enterContext(mock.patch.object(pulls, "node", return_value=NODE))
         self.enterContext(mock.patch.object(prefetch, "reserve_of", return_value=1))
         self.enterContext(mock.patch.object(pulls, "login_for", return_value=""))
         self.enterContext(mock.patch.object(prefetch, "progress"))

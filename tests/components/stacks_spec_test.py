@@ -1,9 +1,12 @@
 """What Swarm is told about a service."""
 
+from dataclasses import replace
+
 from stacks_fixture import CACHE, IMAGE, MIGRATE, NIGHTLY, NODE, WEB, Tables, bind, built, service, volume
 from windlass_lib.docker import Json
 from windlass_stacks import adjustments, spec, update_plan
 from windlass_stacks.definitions import Service
+from windlass_stacks.rendered import MountedFile, parse
 
 PORT = {"protocol": "tcp", "target": 8000, "published": 9001}
 MARKER = "/var/lib/windlass-stacks/data-is-here/shop"
@@ -85,6 +88,9 @@ class Specification(Tables):
             ("an empty entrypoint", "Command", {"entrypoint": [], "command": ["run"]}, ["run"]),
             ("capabilities", "CapabilityDrop", {"cap_drop": ["all", "chown", "CAP_KILL"]}, ["ALL", "CAP_CHOWN", "CAP_KILL"]),
             ("a health check", "Healthcheck", {"healthcheck": check}, {"Test": ["CMD", "true"], "Interval": 10**9, "Retries": 0}),
+            ("false is a setting", "Init", {"init": False}, False),
+            ("so is zero", "StopGracePeriod", {"stop_grace_period": 0}, 0),
+            ("a key of a later release", "Image", {"unknown": 1}, IMAGE),
             ("a job has none", "Healthcheck", {"kind": "job", "healthcheck": check}, {"Test": ["NONE"]}),
         ]
         self.check(value, rows)
@@ -109,7 +115,7 @@ class Specification(Tables):
             ("it quotes a secret", FILE | {"text": "key = ${password}"}, "Secret"),
             ("an escaped dollar", FILE | {"text": "$${kept}"}, "Config"),
         ]
-        self.check(spec.file_kind, rows)
+        self.check(lambda file: spec.file_kind(parse(MountedFile, file)), rows)
 
     def test_files(self) -> None:
         web = service("web", files=[FILE | {"target": "/etc/empty", "text": ""}, FILE])
@@ -129,7 +135,7 @@ class Specification(Tables):
         def stored(identifier: str, name: str) -> Json:
             return {"stored_files": [spec.StoredFile(identifier, name)]}
 
-        grown = {"node": NODE | {"members": [*NODE["members"], "vps4"]}}
+        grown = {"node": replace(NODE, members=[*NODE.members, "vps4"])}
         with_file = service("migrate", "job", files=[FILE])
         rows = [
             ("another image", MIGRATE, {}, {"image": "shop:2@sha256:bbb"}, True),

@@ -11,14 +11,14 @@ Addresses = set[tuple[str, str]]
 
 def neighbours(service: Service, stacks: list[Stack]) -> list[Service]:
     """The lasting services that share a network with it."""
-    networks = {network["name"] for network in service.compose["networks"]}
+    networks = {network.name for network in service.compose.networks}
     return [
         peer
         for stack in stacks
         for peer in stack.services
         if peer != service
         and peer.kind in ("published", "internal")
-        and networks & {network["name"] for network in peer.compose["networks"]}
+        and networks & {network.name for network in peer.compose.networks}
     ]
 
 

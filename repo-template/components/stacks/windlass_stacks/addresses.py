@@ -129,7 +129,7 @@ def _restart_if_down(service: Service, container: str) -> None:
     if not all(health.problem(service) for _ in range(3)):
         return
     with lock.exclusive():
-        existing = services.deployed(service.swarm_name(node()["name"]))
+        existing = services.deployed(service.swarm_name(node().name))
         running = [task["Status"]["ContainerStatus"]["ContainerID"] for task in services.running(existing)] if existing else []
         if existing and container in running and not guard.unsaved(service, existing["Spec"]):
             print(f"restarting {service}: it has been down since a dependency got a new address", flush=True)

@@ -23,7 +23,7 @@ def adjusted(service: Service, built: Json) -> Json:
     spec = copy.deepcopy(built)
     container = container_of(spec)
     labels = {key: container["Labels"][key] for key in service.service_labels if not key.startswith("windlass.")}
-    spec["Labels"] = labels | spec["Labels"] | ({DATA: service.server["data"]} if service.server else {})
+    spec["Labels"] = labels | spec["Labels"] | ({DATA: service.server.data} if service.server.engine else {})
     container["Env"] = [_with_templates(entry) for entry in container["Env"]]
     marker = marker_mount(service.stack)
     container["Mounts"] = [mount for mount in container["Mounts"] if mount != marker] + ([marker] if service.local_data else [])
@@ -49,19 +49,19 @@ def _with_templates(entry: str) -> str:
 def _further_names(service: Service) -> list[str]:
     """Its name under `docker stack deploy`, and its `hostname` unless that would hide a public name."""
     names = [f"{service.stack}_{service.name}"] if service.is_bound and service.kind == "internal" else []
-    return names + re.findall(r"^[\w-]+$", service.compose.get("hostname", ""))
+    return names + re.findall(r"^[\w-]+$", service.compose.hostname or "")
 
 
 def _resolve_checked_names(service: Service, container: Json) -> None:
     """Swarm publishes a service's names only after its health check has passed."""
     test = " ".join(container.get("Healthcheck", {}).get("Test", []))
-    values = [service.compose["environment"].get(name, "") for name in re.findall(r"\$\{?(\w+)", test)]
+    values = [service.compose.environment.get(name, "") for name in re.findall(r"\$\{?(\w+)", test)]
     words = set(re.findall(r"[\w.-]+", " ".join([test, *values])))
-    aliases = {alias for network in service.compose["networks"] for alias in network["aliases"]}
+    aliases = {alias for network in service.compose.networks for alias in network.aliases}
     aliases.add(f"{service.stack}_{service.name}")
     taken = {container.get("Hostname"), *(entry.split()[-1] for entry in container["Hosts"])}
-    is_on_each_node = service.kind == "published" or service.compose["global"]
-    is_single = len(service.nodes) == 1 if is_on_each_node else service.compose["replicas"] == 1
+    is_on_each_node = service.kind == "published" or service.compose.is_global
+    is_single = len(service.nodes) == 1 if is_on_each_node else service.compose.replicas == 1
     for name in sorted(aliases & words - taken):
         # A host name resolves to the container's real address, on which the server may listen alone.
         if is_single and "Hostname" not in container:

@@ -7,7 +7,6 @@ from contextlib import suppress
 from pathlib import Path
 
 from windlass_lib import docker
-from windlass_lib.docker import Json
 from windlass_lib.image_name import HUB
 from windlass_lib.process import attempt
 
@@ -18,6 +17,7 @@ from .definitions import node
 from .errors import StepError
 from .pull_plan import Cause
 from .pulls import PullError
+from .rendered import Recipe
 
 
 class _NeedsBase(Exception):
@@ -25,11 +25,11 @@ class _NeedsBase(Exception):
         self.image = image
 
 
-def build(recipe: Json, report: Report) -> None:
+def build(recipe: Recipe, report: Report) -> None:
     """`recipe` has all that is needed, because this node's turn may come later."""
     with workspace(ON_DISK / "build", report) as work, workspace(IN_MEMORY / "build", report) as private:
         # Another node may have asked for it first.
-        if docker.inspect(f"/images/{recipe['image']}/json"):
+        if docker.inspect(f"/images/{recipe.image}/json"):
             return
         environment = {"DOCKER_BUILDKIT": "1", "DOCKER_CONFIG": str(private), "BUILDX_GIT_INFO": "0"}
         if attempt("env", "DOCKER_BUILDKIT=1", "docker", "build", "--help").returncode:
@@ -47,22 +47,22 @@ def build(recipe: Json, report: Report) -> None:
             _trim_cache()
 
 
-def _write_credentials(recipe: Json, private: Path) -> Path:
+def _write_credentials(recipe: Recipe, private: Path) -> Path:
     logins = {}
-    for address, user, password in recipe["logins"]:
+    for address, user, password in recipe.logins:
         login = base64.b64encode(f"{user}:{password}".removesuffix("\n").encode()).decode()
         logins["https://index.docker.io/v1/" if address in HUB else address] = {"auth": login}
     (private / "config.json").write_text(json.dumps({"auths": logins}))
     secrets = private / "secrets"
     secrets.mkdir()
-    for name, value in recipe["secrets"].items():
+    for name, value in recipe.secrets.items():
         (secrets / name).touch(0o600)
         # OpenSSH refuses a key without its last line break.
         (secrets / name).write_text(value.strip() + "\n" if name == build_sources.KEY else value, encoding="utf-8")
     return secrets
 
 
-def _run_with_bases(recipe: Json, arguments: list[str], environment: dict[str, str], report: Report) -> None:
+def _run_with_bases(recipe: Recipe, arguments: list[str], environment: dict[str, str], report: Report) -> None:
     """BuildKit asks the registry in every build, unless Docker has pulled the base image.
 
     Only BuildKit knows which images a Dockerfile needs, so the build starts again after it has named a missing one.
@@ -72,7 +72,7 @@ def _run_with_bases(recipe: Json, arguments: list[str], environment: dict[str, s
     def note_base(image: str) -> None:
         if image not in bases:
             bases.add(image)
-            if recipe["pull"] or not pulls.is_present(image):
+            if recipe.pull or not pulls.is_present(image):
                 raise _NeedsBase(image)
 
     while True:
@@ -80,9 +80,9 @@ def _run_with_bases(recipe: Json, arguments: list[str], environment: dict[str, s
             _run(arguments, environment, report, note_base)
             break
         except _NeedsBase as needed:
-            _pull_base(pulls.of(needed.image, logins=recipe["logins"]), report)
+            _pull_base(pulls.of(needed.image, logins=recipe.logins), report)
     for image in bases:
-        extra_images.keep_for(image, recipe["image"])
+        extra_images.keep_for(image, recipe.image)
 
 
 def _pull_base(pull: pulls.Pull, report: Report) -> None:
@@ -122,7 +122,7 @@ def _run(arguments: list[str], environment: dict[str, str], report: Report, note
 
 
 def _trim_cache() -> None:
-    kept = node()["vars"]["build_cache"]
+    kept = node().vars.build_cache
     try:
         require_disk()
     except StepError:

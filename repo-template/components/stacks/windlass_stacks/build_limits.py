@@ -20,7 +20,7 @@ ATTEMPTS = 20
 
 class Limits:
     def __init__(self) -> None:
-        self.memory = memory_limit(node()["vars"]["build_memory"], _numbers(Path("/proc/meminfo"))["MemAvailable:"] * 1024)
+        self.memory = memory_limit(node().vars.build_memory, _numbers(Path("/proc/meminfo"))["MemAvailable:"] * 1024)
         self._limited: set[str] = set()
         self._refusals: list[str] = []
 

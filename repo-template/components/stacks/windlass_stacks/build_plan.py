@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from windlass_lib.docker import Json
+from .rendered import Recipe
 
 # How Windlass names the images that it builds. No registry can have this port.
 PREFIX = "localhost:0/"
@@ -68,17 +68,17 @@ def memory_limit(configured: int, available: int) -> int:
     return configured or max(available * 3 // 4, 64 * MIB)
 
 
-def options(recipe: Json, secrets_folder: str) -> list[str]:
+def options(recipe: Recipe, secrets_folder: str) -> list[str]:
     """Of `docker build`."""
     return [
         "--progress=plain",
-        f"--tag={recipe['image']}",
-        *(f"--{key}={recipe[key]}" for key in ("target", "network") if key in recipe),
-        *(flag for key, flag in (("no_cache", "--no-cache"), ("pull", "--pull")) if recipe[key]),
-        *(f"--build-arg={name}={value}" for name, value in recipe["args"].items()),
-        *(f"--label={name}={value}" for name, value in recipe["labels"].items()),
-        *(f"--add-host={entry['host']}:{entry['address']}" for entry in recipe["extra_hosts"]),
-        *(f"--secret=id={name},src={secrets_folder}/{name}" for name in recipe["secrets"]),
+        f"--tag={recipe.image}",
+        *(f"--{key}={value}" for key, value in (("target", recipe.target), ("network", recipe.network)) if value is not None),
+        *(flag for is_set, flag in ((recipe.no_cache, "--no-cache"), (recipe.pull, "--pull")) if is_set),
+        *(f"--build-arg={name}={value}" for name, value in recipe.args.items()),
+        *(f"--label={name}={value}" for name, value in recipe.labels.items()),
+        *(f"--add-host={entry.host}:{entry.address}" for entry in recipe.extra_hosts),
+        *(f"--secret=id={name},src={secrets_folder}/{name}" for name in recipe.secrets),
     ]
 
 

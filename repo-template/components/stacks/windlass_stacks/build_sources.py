@@ -6,31 +6,30 @@ import shutil
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from windlass_lib.docker import Json
-
 from .build_work import CommandError, Report, install, quietly, run
 from .errors import RetryLater, StepError
+from .rendered import PinnedCommit, Recipe
 
 TOKEN, KEY = "GIT_AUTH_TOKEN", "GIT_SSH_KEY"
 
 
-def provide(recipe: Json, work: Path, secrets: Path, report: Report) -> tuple[Path, Path]:
+def provide(recipe: Recipe, work: Path, secrets: Path, report: Report) -> tuple[Path, Path]:
     """Returns the context and the Dockerfile."""
     root, dockerfile = work.resolve() / "context", work / "Dockerfile"
     root.mkdir()
-    dockerfile.write_text("\n".join(recipe["instructions"]) + "\n", encoding="utf-8")
-    if "git" not in recipe:
+    dockerfile.write_text("\n".join(recipe.instructions) + "\n", encoding="utf-8")
+    if not recipe.git:
         _unpack(recipe, root)
         (work / "Dockerfile.dockerignore").write_text("# Windlass has left out the excluded files.\n")
         return root, dockerfile
-    _check_out(recipe["git"], root, _git_environment(recipe, secrets), report)
-    context = _existing(root, root / recipe["git"]["folder"])
-    return context, dockerfile if recipe["instructions"] else _existing(root, context / recipe["dockerfile"])
+    _check_out(recipe.git, root, _git_environment(recipe, recipe.git, secrets), report)
+    context = _existing(root, root / recipe.git.folder)
+    return context, dockerfile if recipe.instructions else _existing(root, context / recipe.dockerfile)
 
 
-def _unpack(recipe: Json, root: Path) -> None:
-    data = io.BytesIO(base64.b64decode(recipe["data"]))
-    for entry in recipe["files"]:
+def _unpack(recipe: Recipe, root: Path) -> None:
+    data = io.BytesIO(base64.b64decode(recipe.data))
+    for entry in recipe.files:
         mode, _digest, size, name = entry.split(" ", 3)
         path = (root / name).resolve()
         if not path.is_relative_to(root):
@@ -50,15 +49,13 @@ def _existing(root: Path, path: Path) -> Path:
     return path
 
 
-def _git_environment(recipe: Json, secrets: Path) -> dict[str, str]:
+def _git_environment(recipe: Recipe, source: PinnedCommit, secrets: Path) -> dict[str, str]:
     # The commit's id proves the content, so an unknown host key is harmless.
     ssh = "ssh -F none -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o ServerAliveInterval=30"
     settings = {"http.lowSpeedLimit": "1", "http.lowSpeedTime": "300", "pack.threads": "1"}
-    settings["core.sshCommand"] = (
-        f"{ssh} -o LogLevel=ERROR -o IdentityFile={secrets / KEY if KEY in recipe['secrets'] else 'none'}"
-    )
-    url = urlsplit(recipe["git"]["url"])
-    if (token := recipe["secrets"].get(TOKEN)) and url.scheme.startswith("http"):
+    settings["core.sshCommand"] = f"{ssh} -o LogLevel=ERROR -o IdentityFile={secrets / KEY if KEY in recipe.secrets else 'none'}"
+    url = urlsplit(source.url)
+    if (token := recipe.secrets.get(TOKEN)) and url.scheme.startswith("http"):
         login = base64.b64encode(f"{url.username or 'x-access-token'}:{token.strip()}".encode()).decode()
         # Submodules on other hosts do not get it.
         settings[f"http.{url.scheme}://{url.netloc.rpartition('@')[2]}/.extraHeader"] = f"Authorization: Basic {login}"
@@ -68,13 +65,13 @@ def _git_environment(recipe: Json, secrets: Path) -> dict[str, str]:
     return environment
 
 
-def _check_out(source: Json, root: Path, environment: dict[str, str], report: Report) -> None:
+def _check_out(source: PinnedCommit, root: Path, environment: dict[str, str], report: Report) -> None:
     def git(*words: str) -> None:
         run(["nice", "git", "-C", str(root), *words], quietly(report), environment)
 
     if not shutil.which("git"):
         install("git ca-certificates", report)
-    url, commit = source["url"], source["commit"]
+    url, commit = source.url, source.commit
     report(f"fetching {url}")
     git("init", "--quiet", f"--object-format={'sha1' if len(commit) == 40 else 'sha256'}")
     git("remote", "add", "origin", url)

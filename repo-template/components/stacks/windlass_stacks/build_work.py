@@ -51,9 +51,9 @@ def workspace(folder: Path, report: Report) -> Iterator[Path]:
 
 
 def require_disk() -> None:
-    reserve = node()["vars"]["build_reserve"]
+    reserve = node().vars.build_reserve
     if any(shutil.disk_usage(path).free < reserve for path in (ON_DISK, Path("/var/lib/docker")) if path.exists()):
-        raise StepError(f"{node()['name']} has less free disk space than `build_reserve` ({reserve // MIB} MiB)")
+        raise StepError(f"{node().name} has less free disk space than `build_reserve` ({reserve // MIB} MiB)")
 
 
 def run(command: Sequence[str], watch: Callable[[str], None], environment: Mapping[str, str] | None = None) -> None:
@@ -81,7 +81,7 @@ def run(command: Sequence[str], watch: Callable[[str], None], environment: Mappi
 
 
 def _lines(descriptor: int) -> Iterator[str]:
-    rest, heard, patience = b"", time.monotonic(), node()["vars"]["job_deadline"]
+    rest, heard, patience = b"", time.monotonic(), node().vars.job_deadline
     while time.monotonic() - heard < patience:
         yield ""
         if select.select([descriptor], [], [], POLL)[0]:

@@ -10,8 +10,9 @@ from windlass_lib.docker import Json
 from . import build_image, build_peers, build_plan, build_transfer, log_plan, logs, progress, records, verdicts
 from .build_plan import PREFIX, Build, Copy, Peer
 from .build_work import Report
-from .definitions import FOLDER, Service, Stack, is_rollback, node, read, reserve_of, version_of
+from .definitions import Service, Stack, is_rollback, node, override_settings, recipe_of, reserve_of, version_of
 from .errors import ContainerError, RetryLater, StepError
+from .rendered import Recipe, parse
 
 LONGEST_STEP = 100
 
@@ -20,18 +21,18 @@ def provide(stacks: Sequence[Stack]) -> None:
     """A node that does not respond gets its images in its own turn."""
     users: dict[str, list[Service]] = {}
     for service in (service for stack in stacks for service in stack.services):
-        if service.compose["image"].startswith(PREFIX):
-            users.setdefault(service.compose["image"], []).append(service)
+        if service.compose.image.startswith(PREFIX):
+            users.setdefault(service.compose.image, []).append(service)
     peers = _survey(list(users)) if users else []
     for services in users.values():
-        nodes = [name for name in node()["members"] if any(name in service.nodes for service in services)]
+        nodes = [name for name in node().members if any(name in service.nodes for service in services)]
         _deliver(services[0], nodes, nodes, peers)
 
 
 def provide_here(service: Service) -> None:
-    image = service.compose["image"]
+    image = service.compose.image
     if not build_transfer.layers([image]):
-        _deliver(service, [node()["name"]], service.nodes, _survey([image]))
+        _deliver(service, [node().name], service.nodes, _survey([image]))
         if not build_transfer.layers([image]):
             raise StepError(f"{service}: no node has this image any more, and a rollback builds nothing")
 
@@ -39,17 +40,18 @@ def provide_here(service: Service) -> None:
 def perform(message: Json, report: Report) -> Json:
     """For this node or another. Returns what the node has of `images` afterwards."""
     # This node may still have the settings of the last release.
-    node()["vars"].update(message.get("vars", {}))
+    if "vars" in message:
+        override_settings(message["vars"])
     match message["verb"]:
         case "build":
-            build_image.build(message["recipe"], report)
+            build_image.build(parse(Recipe, message["recipe"]), report)
         case "fetch":
             build_transfer.fetch(message["images"][0], message["source"], message["layers"], report)
     return {"architecture": os.uname().machine, "images": build_transfer.layers(message["images"])}
 
 
 def _on(name: str, message: Json, report: Report) -> Peer:
-    result = perform(message, report) if name == node()["name"] else build_peers.ask(name, message, report)
+    result = perform(message, report) if name == node().name else build_peers.ask(name, message, report)
     return Peer(name, result["architecture"], result["images"])
 
 
@@ -58,7 +60,7 @@ def _survey(images: list[str]) -> list[Peer]:
         try:
             return _on(name, {"verb": "list", "images": images}, lambda _text: None)
         except StepError as error:
-            if name == node()["name"]:
+            if name == node().name:
                 raise
             progress.step(f"{name} exchanges no images for now: {error}")
             return None
@@ -66,12 +68,12 @@ def _survey(images: list[str]) -> list[Peer]:
     # Waits for a quorum.
     records.swarm()
     with ThreadPoolExecutor() as pool:
-        return [peer for peer in pool.map(query, node()["members"]) if peer]
+        return [peer for peer in pool.map(query, node().members) if peer]
 
 
 def _deliver(service: Service, targets: list[str], nodes: list[str], peers: list[Peer]) -> None:
-    image, by_name = service.compose["image"], {peer.name: peer for peer in peers}
-    builders = [] if is_rollback() else [*node()["vars"]["builders"], *nodes]
+    image, by_name = service.compose.image, {peer.name: peer for peer in peers}
+    builders = [] if is_rollback() else [*node().vars.builders, *nodes]
     for step in build_plan.steps(image, targets, builders, peers):
         match step:
             case Build(name):
@@ -95,11 +97,15 @@ def _reporter(service: Service) -> Report:
 
 
 def _build(service: Service, name: str) -> Peer:
-    image = service.compose["image"]
+    image = service.compose.image
     progress.step(f"{service.stack}: building {version_of(image)} on {name}")
-    settings = {"build_reserve": reserve_of(name), "image_wait": node()["vars"]["image_wait"]}
+    settings = {"build_reserve": reserve_of(name), "image_wait": node().vars.image_wait}
     try:
-        return _on(name, {"verb": "build", "images": [image], "recipe": _recipe(service), "vars": settings}, _reporter(service))
+        return _on(
+            name,
+            {"verb": "build", "images": [image], "recipe": recipe_of(service).as_json(), "vars": settings},
+            _reporter(service),
+        )
     except RetryLater as error:
         output = [logs.shown(service, line)[-logs.LONGEST_LINE :] for line in error.output[-10:]]
         raise RetryLater(f"{service.stack}: {logs.shown(service, str(error))}", output) from error
@@ -107,28 +113,18 @@ def _build(service: Service, name: str) -> Peer:
         raise _failure(service, name, error) from error
 
 
-def _recipe(service: Service) -> Json:
-    for path in (FOLDER / service.stack).glob("builds/*.json"):
-        recipe = read(str(path))
-        if recipe["image"] == service.compose["image"]:
-            secrets = {name: service.expand(text) for name, text in recipe["secrets"].items()}
-            _begin, data, _end = path.with_suffix(".base64").read_text().splitlines()
-            return recipe | read("logins.json") | {"secrets": secrets, "data": data}
-    raise StepError("no `build` of this stack makes that image")
-
-
 def _failure(service: Service, name: str, error: StepError) -> StepError:
     """Also keeps the log."""
     now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S}Z"
     texts = [logs.shown(service, line)[: logs.LONGEST_LINE] for line in error.output or [str(error)]]
     log = logs.Log([(now, text) for text in texts], None)
-    logs.keep(service, {"ID": service.compose["image"]}, log, has_failed=True)
+    logs.keep(service, {"ID": service.compose.image}, log, has_failed=True)
     _, printed = build_plan.failed_step(texts)
     index = log_plan.first_error([(now, text) for text in printed])
     telling = printed[-1 if index is None else index] if printed else ""
     cause = logs.shown(service, str(error))
     return ContainerError(
-        f"{service.stack} {version_of(service.compose['image'])} failed to build on {name}",
+        f"{service.stack} {version_of(service.compose.image)} failed to build on {name}",
         verdicts.quoting(cause if len(cause) <= 250 or not error.output else f"{cause[:120]} ... {cause[-120:]}", telling),
         f"windlass run stacks logs {service.stack} {service.name} -- --failed",
         log.texts(),

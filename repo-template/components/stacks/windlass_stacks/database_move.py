@@ -47,7 +47,7 @@ def plan(name: str, may_replace: bool) -> None:
         consent.require([refusal for service in running for refusal in guard.unsaved(service, specs[service.name])])
         if len(stack.select(move.server)[0].nodes) > 1:
             raise StepError(f"give {move.server} an `x-node` first, in a commit of its own")
-    print(json.dumps(database_plan.steps(move, stack, node()["name"], may_replace)))
+    print(json.dumps(database_plan.steps(move, stack, node().name, may_replace)))
 
 
 def step(stack: str, source: str, is_input: bool) -> None:
@@ -59,7 +59,7 @@ def step(stack: str, source: str, is_input: bool) -> None:
         case Verb.TRY_SCHEMA | Verb.SEND as verb:
             _send(move, source, is_trial=verb is Verb.TRY_SCHEMA)
         case Verb.START if not is_input:
-            existing = services.deployed(load(stack).select(order["service"])[0].swarm_name(node()["name"]))
+            existing = services.deployed(load(stack).select(order["service"])[0].swarm_name(node().name))
             if not existing or spec.is_stopped(existing["Spec"]):
                 manual.restart(stack, order["service"])
         case Verb.FREEZE:
@@ -102,8 +102,8 @@ def _source(move: DatabaseMove, wanted: str) -> tuple[Source, list[str]]:
     """Also returns the databases that stay behind."""
     (service,) = load(move.stack).select(move.server)
     if not (containers := instances.containers(service)):
-        raise StepError(f"{service} is not running on {node()['name']}")
-    server = Source(("docker", "exec", "-i", containers[0]["Id"]), service.server.get("data", ""))
+        raise StepError(f"{service} is not running on {node().name}")
+    server = Source(("docker", "exec", "-i", containers[0]["Id"]), service.server.data)
     has_tables = {name: replace(server, database=name).has_tables() for name in server.databases()}
     chosen = database_plan.choose(wanted, has_tables)
     return replace(server, database=chosen), [name for name in has_tables if has_tables[name] and name != chosen]

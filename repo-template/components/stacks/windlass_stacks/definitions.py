@@ -4,7 +4,7 @@ import json
 import os
 import re
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
 from urllib.parse import quote
@@ -13,6 +13,7 @@ from windlass_lib.docker import Json
 from windlass_lib.image_name import ImageName
 
 from .errors import StepError
+from .rendered import Compose, Kind, Login, Mount, Node, Recipe, Secrets, Server, Site, StackFile, parse
 
 FOLDER = Path("/etc/windlass/stacks")
 # Exists until `windlass rebuild` has finished.
@@ -29,42 +30,60 @@ ENGINE_FOLDERS = {"/var/lib/postgresql": "postgres", "/var/lib/postgresql/data":
 SHORTEST_MASKED = 4
 
 
-def read(name: str) -> Json:
+# Settings that the node which asks for a build has sent along.
+_overrides: Json = {}
+
+
+def _read(name: str) -> Json:
     content: Json = json.loads((FOLDER / name).read_text(encoding="utf-8"))
     return content
 
 
 @cache
-def node() -> Json:
-    return read("node.json")
+def node() -> Node:
+    content = _read("node.json")
+    return parse(Node, content | {"vars": content["vars"] | _overrides})
+
+
+def override_settings(values: Json) -> None:
+    """Replaces some of the node's `vars` for the rest of this process."""
+    _overrides.update(values)
+    node.cache_clear()
+
+
+def sites() -> list[Site]:
+    return [parse(Site, site) for site in _read("sites.json")["sites"]]
+
+
+def registry_logins() -> list[Login]:
+    return [(address, user, password) for address, user, password in _read("logins.json")["logins"]]
 
 
 def reserve_of(node_name: str) -> int:
     """That node's `build_reserve` in this node's release."""
-    return int(node()["reserves"].get(node_name, node()["vars"]["build_reserve"]))
+    return node().reserves.get(node_name, node().vars.build_reserve)
 
 
 def is_rollback() -> bool:
     return bool(os.environ.get("WINDLASS_ROLLBACK"))
 
 
-def is_local_data(mount: Json, system_path: re.Pattern[str] = SYSTEM_PATH) -> bool:
-    if mount["type"] == "volume":
-        is_remote = mount.get("driver", "local") != "local" or mount["options"].get("type", "none") != "none"
-        return bool(mount["source"]) and not is_remote
-    return mount["type"] == "bind" and not mount["read_only"] and not system_path.match(mount["source"])
+def is_local_data(mount: Mount, system_path: re.Pattern[str] = SYSTEM_PATH) -> bool:
+    if mount.type == "volume":
+        is_remote = mount.driver_name != "local" or mount.options.get("type", "none") != "none"
+        return bool(mount.source) and not is_remote
+    return mount.type == "bind" and not mount.read_only and not system_path.match(mount.source)
 
 
 @dataclass(frozen=True)
 class Service:
     stack: str
     # As `windlass check` normalised it; docs/compose.md lists the keys.
-    compose: Json
+    compose: Compose
     secrets: dict[str, str]
     # The writer policy of the stack's database, if it has one.
     writer: str
-    # Of a well-known database or cache: its `engine` and its `data` folder.
-    server: Json = field(default_factory=dict)
+    server: Server = Server()
     # The services that it depends on.
     needs: list[str] = field(default_factory=list)
     # The keys of `deploy.labels`.
@@ -79,60 +98,60 @@ class Service:
     postgresql: str = ""
 
     def __str__(self) -> str:
-        return f"{self.stack}: {self.name} ({short_image(self.compose['image'])})"
+        return f"{self.stack}: {self.name} ({short_image(self.compose.image)})"
 
     @property
     def release(self) -> str:
         """As a headline names it: "cms 2.0.0", or "redis 7 of cms"."""
-        version = version_of(self.compose["image"])
+        version = version_of(self.compose.image)
         if self.is_main:
             return f"{self.stack} {version}"
         return self.stack if self.kind in ("job", "scheduled") else f"{self.name} {version} of {self.stack}"
 
     @property
     def name(self) -> str:
-        return str(self.compose["name"])
+        return self.compose.name
 
     @property
-    def kind(self) -> str:
-        return str(self.compose["kind"])
+    def kind(self) -> Kind:
+        return self.compose.kind
 
     @property
     def nodes(self) -> list[str]:
-        return list(self.compose["nodes"])
+        return list(self.compose.nodes)
 
     @property
     def may_run_here(self) -> bool:
-        return node()["name"] in self.nodes
+        return node().name in self.nodes
 
     @property
     def is_bound(self) -> bool:
         """Whether each of its nodes has a Swarm service of its own."""
-        return self.kind == "published" or (self.kind == "internal" and self.compose["pinned"])
+        return self.kind == "published" or (self.kind == "internal" and self.compose.pinned)
 
     @property
-    def local_data(self) -> list[Json]:
+    def local_data(self) -> list[Mount]:
         """The mounts whose content would be missing on another machine."""
-        return [mount for mount in self.compose["mounts"] if is_local_data(mount)] if len(self.nodes) == 1 else []
+        return [mount for mount in self.compose.mounts if is_local_data(mount)] if len(self.nodes) == 1 else []
 
     @property
     def _written_paths(self) -> list[str]:
-        mounts = [mount for mount in self.compose["mounts"] if mount.get("source") and not mount["read_only"]]
-        return [mount["target"] for mount in mounts if not SYSTEM_PATH.match(mount["source"])]
+        mounts = [mount for mount in self.compose.mounts if mount.source and not mount.read_only]
+        return [mount.target for mount in mounts if not SYSTEM_PATH.match(mount.source)]
 
     @property
     def has_data(self) -> bool:
-        return bool(self._written_paths or self.writer or self.server)
+        return bool(self._written_paths or self.writer or self.server.engine)
 
     @property
     def engine(self) -> str:
         if self.kind in ("job", "scheduled"):
             return ""
-        return self.server.get("engine") or next(filter(None, map(ENGINE_FOLDERS.get, self._written_paths)), "")
+        return self.server.engine or next(filter(None, map(ENGINE_FOLDERS.get, self._written_paths)), "")
 
     @property
     def tcp_ports(self) -> set[int]:
-        return {port["published"] for port in self.compose["ports"] if port["protocol"] == "tcp"}
+        return {port.published for port in self.compose.ports if port.protocol == "tcp"}
 
     def swarm_name(self, node_name: str) -> str:
         return f"{self.stack}_{self.name}" + (f"_{node_name}" if self.is_bound else "")
@@ -153,6 +172,8 @@ class Stack:
     name: str
     # Dependencies come before the services that need them.
     services: list[Service]
+    # The services as they were rendered. Nodes compare digests of these, also across releases of this program.
+    documents: list[Json] = field(default_factory=list)
 
     @property
     def home(self) -> str | None:
@@ -175,43 +196,44 @@ def stack_names() -> list[str]:
 def load(name: str) -> Stack:
     if name not in stack_names():
         raise StepError(f"there is no stack {name!r}; there are: {', '.join(stack_names()) or 'none'}")
-    stack = read(f"{name}/stack.json")
+    stack = parse(StackFile, _read(f"{name}/stack.json"))
     # Each service gets all of them, because its output may quote another's.
-    secrets = {key: value for service in stack["order"] for key, value in _secrets(name, service).items()}
-    services, late = [], set(stack.get("late_jobs", []))
+    secrets = {key: value for service in stack.order for key, value in _secrets(name, service).items()}
+    services, late = [], set(stack.late_jobs)
     # After a rollback to an older copy of the component, the resident process still has to reload the proxies.
-    is_older = "replacement" not in stack
-    composed = {service: _compose(name, service, is_older) for service in stack["order"]}
+    is_older = stack.replacement is None
+    documents = {service: _document(name, service, is_older) for service in stack.order}
+    composed = {service: parse(Compose, document) for service, document in documents.items()}
     main = main_image(list(composed.values()))
     for service, compose in composed.items():
-        needs = stack.get("dependencies", {}).get(service, [])
+        needs = stack.dependencies.get(service, [])
         if late.intersection(needs):
             late.add(service)
-        is_main = compose["image"] == main
-        server, labels = stack.get("servers", {}).get(service, {}), stack.get("service_labels", {}).get(service, [])
-        starts_first = stack.get("replacement", {}).get(service) == "beside"
-        writer, postgresql = stack["writer"], stack.get("postgresql", "")
+        is_main = compose.image == main
+        server, labels = stack.servers.get(service, Server()), stack.service_labels.get(service, [])
+        starts_first = (stack.replacement or {}).get(service) == "beside"
+        writer, postgresql = stack.writer, stack.postgresql
         services.append(
             Service(name, compose, secrets, writer, server, needs, labels, service in late, is_main, starts_first, postgresql)
         )
-    return Stack(name, services)
+    return Stack(name, services, list(documents.values()))
 
 
-def main_image(composed: list[Json]) -> str:
+def main_image(composed: list[Compose]) -> str:
     """The image of most services, or else of a published service."""
-    ordered = sorted(composed, key=lambda compose: compose["kind"] != "published")
-    counts = Counter(str(compose["image"]) for compose in ordered)
+    ordered = sorted(composed, key=lambda compose: compose.kind != "published")
+    counts = Counter(compose.image for compose in ordered)
     return max(counts, key=lambda image: counts[image], default="")
 
 
-def _compose(stack: str, service: str, may_lack_listing: bool) -> Json:
-    compose = read(f"{stack}/services/{service}.json")
+def _document(stack: str, service: str, may_lack_listing: bool) -> Json:
+    document = _read(f"{stack}/services/{service}.json")
     listing = FOLDER / stack / "files" / f"{service}.txt"
-    if compose["files"] and (listing.exists() or not may_lack_listing):
+    if document["files"] and (listing.exists() or not may_lack_listing):
         texts = mounted_texts(listing.read_bytes().decode())
-        for file in (file for file in compose["files"] if file["target"] in texts):
+        for file in (file for file in document["files"] if file["target"] in texts):
             file["text"] = texts[file["target"]]
-    return compose
+    return document
 
 
 def mounted_texts(listing: str) -> dict[str, str]:
@@ -230,10 +252,20 @@ def load_all() -> list[Stack]:
 
 
 def _secrets(stack: str, service: str) -> dict[str, str]:
-    file = read(f"{stack}/secrets/{service}.json")
+    file = parse(Secrets, _read(f"{stack}/secrets/{service}.json"))
     # A secret that was typed or piped in ends with a line break that is no part of it.
-    named = {name: value.removesuffix("\n") if value.count("\n") == 1 else value for name, value in file["named"]}
-    return named | dict(file["private"])
+    named = {name: value.removesuffix("\n") if value.count("\n") == 1 else value for name, value in file.named.items()}
+    return named | file.private
+
+
+def recipe_of(service: Service) -> Recipe:
+    for path in (FOLDER / service.stack).glob("builds/*.json"):
+        recipe = parse(Recipe, _read(str(path)))
+        if recipe.image == service.compose.image:
+            secrets = {name: service.expand(text) for name, text in recipe.secrets.items()}
+            _begin, data, _end = path.with_suffix(".base64").read_text().splitlines()
+            return replace(recipe, secrets=secrets, data=data, logins=registry_logins())
+    raise StepError("no `build` of this stack makes that image")
 
 
 def short_image(image: str) -> str:

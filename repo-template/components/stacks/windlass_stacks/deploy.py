@@ -44,7 +44,7 @@ LAST_TO_ROLL_BACK = Path("/run/windlass-stacks.last")
 def prepare(stacks: list[Stack]) -> None:
     """Everything that must be there before any instance changes."""
     if not is_rollback():
-        prefetch.start(stacks, roll_plan.switching_later(_release(stacks), _recorded_releases(), node()["name"]))
+        prefetch.start(stacks, roll_plan.switching_later(_release(stacks), _recorded_releases(), node().name))
     with _lenient_in_rollback():
         builds.provide(stacks)
     planned = _plan(stacks, stacks)
@@ -83,7 +83,7 @@ def _admit(due: list[tuple[Stack, Update]], stacks: list[Stack]) -> None:
     move_guard.forget_unsettled()
     for stack, update in due:
         updates.require_unpaused(stack.name)
-        if roll_plan.must_be_ready(stack, update.service, node()["name"], is_rollback=False):
+        if roll_plan.must_be_ready(stack, update.service, node().name, is_rollback=False):
             updates.require_ready(update)
         handover.require_room(update)
         # The image of another node's stack is examined in that node's turn. Returning to a kept image needs no registry.
@@ -95,7 +95,7 @@ def _admit(due: list[tuple[Stack, Update]], stacks: list[Stack]) -> None:
 
 def switch(stacks: list[Stack]) -> None:
     """This node's instances, and the stacks that run only here."""
-    here = node()["name"]
+    here = node().name
     planned = _plan([stack for stack in stacks if stack.home in (None, here)], stacks)
     if not is_rollback():
         names = {stack.name for stack in stacks if stack.home == here}
@@ -160,7 +160,7 @@ def _apply(steps: Iterable[Step], stacks: list[Stack], planned: list[Update]) ->
                 if _is_last_to_roll_back(stacks):
                     LAST_TO_ROLL_BACK.touch()
             case Chore.RECORD_RELEASE:
-                records.put("node", node()["name"], _release(stacks))
+                records.put("node", node().name, _release(stacks))
             case Chore.REMOVE_STRAY_INSTANCES:
                 _remove_stray_instances(stacks)
             case Chore.REOPEN_PORTS:
@@ -195,11 +195,11 @@ def _deploy(update: Update, stacks: list[Stack], verify_later: bool = False) -> 
 
 
 def _release(stacks: list[Stack]) -> str:
-    return records.digest([service.compose for stack in stacks for service in stack.services])
+    return records.digest([document for stack in stacks for document in stack.documents])
 
 
 def _is_last_to_roll_back(stacks: list[Stack]) -> bool:
-    failed = records.get("node", node()["name"])
+    failed = records.get("node", node().name)
     releases = [record["Spec"]["Labels"][records.VALUE] for record in records.newest_first("node")]
     return roll_plan.is_last_to_roll_back(failed, _release(stacks), releases)
 
@@ -207,7 +207,7 @@ def _is_last_to_roll_back(stacks: list[Stack]) -> bool:
 def _recorded_releases() -> dict[str, str | None]:
     """Of the members that are up."""
     ready = services.ready_nodes().values()
-    return {name: records.get("node", name) for name in node()["members"] if name in ready}
+    return {name: records.get("node", name) for name in node().members if name in ready}
 
 
 def _nodes_behind(stacks: list[Stack]) -> list[str]:
@@ -215,11 +215,11 @@ def _nodes_behind(stacks: list[Stack]) -> list[str]:
 
 
 def _forget_records(stacks: list[Stack]) -> None:
-    members = {records.name_of("node", name) for name in node()["members"]}
+    members = {records.name_of("node", name) for name in node().members}
     for record in records.newest_first("node"):
         if record["Spec"]["Name"] not in members:
             records.forget(record)
-    in_use = {records.name_of("image", service.compose["image"]) for stack in stacks for service in stack.services}
+    in_use = {records.name_of("image", service.compose.image) for stack in stacks for service in stack.services}
     for kind in ("image", "job", image_facts.RECORD):
         for record in retention.outdated_records(records.newest_first(kind), stacks, in_use):
             records.forget(record)
@@ -239,7 +239,7 @@ def _lenient_in_rollback() -> Iterator[None]:
 
 
 def _remove_stray_instances(stacks: list[Stack]) -> None:
-    for stray in roll_plan.instances_on(node()["name"], updates.strays(stacks)):
+    for stray in roll_plan.instances_on(node().name, updates.strays(stacks)):
         drain.drain(services.containers(stray))
         services.remove(stray)
 

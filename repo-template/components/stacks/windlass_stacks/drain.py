@@ -40,7 +40,7 @@ def _change(wanted: Callable[[set[int]], set[int]]) -> None:
 def drain(containers: list[Json], also: Iterable[int] = ()) -> None:
     """Refuses new connections to the containers' ports, and `also` to those; waits for the requests under way."""
     close({*also, *(port for container in containers for port in port_plan.host_ports(container))})
-    await_clear(list(map(Sockets, containers)), node()["vars"]["drain"], node()["vars"]["notice"])
+    await_clear(list(map(Sockets, containers)), node().vars.drain, node().vars.notice)
 
 
 def await_clear(containers: list[Sockets], seconds: float, idle_from: float) -> bool:

@@ -31,7 +31,7 @@ def check_storage(replaced: list[Update], others: Sequence[Refusal] = ()) -> Non
 def _layout(service: Service, spec: Json, similar: Json) -> Layout:
     """The image of `similar` stands in for one that no node has examined yet."""
     facts = image_facts.recorded(spec) or image_facts.recorded(similar) or image_facts.Facts()
-    data = storage_plan.known_data(spec, similar, service.engine) or service.server.get("data", "")
+    data = storage_plan.known_data(spec, similar, service.engine) or service.server.data
     return Layout(spec, service.engine, data, facts.volumes, facts.data)
 
 
@@ -43,7 +43,7 @@ def losses(updates: list[Update]) -> Iterator[Refusal]:
     for update in updates:
         for previous in update.previous:
             if update.service.writer:
-                yield from refusals.of_engine(previous, update.wanted, node()["db_hosts"])
+                yield from refusals.of_engine(previous, update.wanted, node().db_hosts)
             old, new = _layout(update.service, previous, update.wanted), _layout(update.service, update.wanted, previous)
             for change in storage_plan.detached(old, new):
                 yield refusals.of_detached(old, new, change)

@@ -40,7 +40,7 @@ SWARM_REACTS = 30
 
 def _predecessor(update: Update) -> Json | None:
     """The Swarm service beside which the new one starts."""
-    if update.is_new or not handover_plan.can_run_twice(update.service, update.node_name == node()["name"]):
+    if update.is_new or not handover_plan.can_run_twice(update.service, update.node_name == node().name):
         return None
     return update.existing if update.existing and services.running(update.existing) else None
 
@@ -83,7 +83,7 @@ def _start_beside(update: Update, old: Json, stacks: list[Stack]) -> None:
     memory.require_room(service, old)
     # A twin does not bind its published ports, so its rule would take another program's traffic.
     if taken := set(filter(ports.has_listener, handover_plan.added_ports(service, old["Spec"]))):
-        raise StepError(f"{service} cannot publish port {min(taken)}: another program on {node()['name']} listens on it")
+        raise StepError(f"{service} cannot publish port {min(taken)}: another program on {node().name} listens on it")
     neighbours = address_plan.neighbours(service, stacks)
     standby.put(update.name, spec["Name"])
     services.apply(spec, None)
@@ -133,17 +133,17 @@ def tidy(service: Service, name: str, stacks: list[Stack]) -> None:
             _await_stopped(spare["Spec"])
         if has_closed_ports:
             drain.reopen(service.tcp_ports)
-            time.sleep(node()["vars"]["notice"])
+            time.sleep(node().vars.notice)
 
 
 def _drain(service: Service, spare: Json, neighbours: list[Service]) -> bool:
     """Returns whether it had to close the published ports."""
     containers = [Sockets(container) for container in services.containers(spare)]
     # A proxy on another node may know only this address yet.
-    if neighbours and all(neighbour.nodes == [node()["name"]] for neighbour in neighbours):
+    if neighbours and all(neighbour.nodes == [node().name] for neighbour in neighbours):
         for container in containers:
             container.refuse_containers()
-    limit, notice = node()["vars"]["drain"], node()["vars"]["notice"]
+    limit, notice = node().vars.drain, node().vars.notice
     if drain.await_clear(containers, min(notice, limit), idle_from=limit):
         return False
     if service.kind != "published" or not instances.healthy_peers(service):

@@ -64,14 +64,14 @@ def can_run_twice(service: Service, is_planned_for_here: bool) -> bool:
     if service.kind == "published":
         return is_planned_for_here
     # Swarm replaces replicas on several nodes one at a time, while the others serve.
-    return len(service.nodes) == 1 or (service.compose["replicas"] == 1 and not service.compose["global"])
+    return len(service.nodes) == 1 or (service.compose.replicas == 1 and not service.compose.is_global)
 
 
 def needed_memory(service: Service, used: list[int]) -> int:
     """`used` has the bytes of each old container, which are the best guess for a new one."""
-    each = max(*used, service.compose["reservations"].get("memory", 0))
-    each = min(each, service.compose["limits"].get("memory") or each)
-    count = service.compose["replicas"] if service.kind == "internal" else 1
+    each = max(*used, service.compose.reservations.memory or 0)
+    each = min(each, service.compose.limits.memory or each)
+    count = service.compose.replicas if service.kind == "internal" else 1
     return int(each * count + SPARE_MEMORY)
 
 

@@ -2,12 +2,12 @@
 
 import http.client
 import ssl
-
-from windlass_lib.docker import Json
+from dataclasses import replace
 
 from . import verdicts
-from .definitions import Service, node, read
+from .definitions import Service, node, sites
 from .port_plan import BYPASS_SOURCE
+from .rendered import Site
 
 PROBE_SOURCE = "127.0.0.2"
 # Connections from that address and from BYPASS_SOURCE pass a port that is being drained.
@@ -15,8 +15,8 @@ PROBE_SOURCES = "127.0.0.2/31"
 TIMEOUT = 5
 
 
-def sites_of(service: Service) -> list[Json]:
-    return [site for site in read("sites.json")["sites"] if site["port"] in service.tcp_ports and site["scheme"] != "h2c"]
+def sites_of(service: Service) -> list[Site]:
+    return [site for site in sites() if site.port in service.tcp_ports and site.scheme != "h2c"]
 
 
 def problem(
@@ -25,36 +25,36 @@ def problem(
     """Why the instance on that node, by default this one, is not healthy. `host_ports` are those of a container on standby."""
     source = (PROBE_SOURCE, 0) if while_drained else None
     for site in sites_of(service):
-        address = dict(site["servers"]).get(node_name) if node_name not in ("", node()["name"]) else "127.0.0.1"
+        address = site.servers.get(node_name) if node_name not in ("", node().name) else "127.0.0.1"
         if not address:
             continue
         try:
             if host_ports is None:
                 status = _get(site, address, source)
-            elif site["port"] in host_ports:
-                status = _get(site | {"port": host_ports[site["port"]]}, address, (BYPASS_SOURCE, 0))
+            elif site.port in host_ports:
+                status = _get(replace(site, port=host_ports[site.port]), address, (BYPASS_SOURCE, 0))
             else:
-                return f"does not publish port {site['port']}"
+                return f"does not publish port {site.port}"
         except (OSError, http.client.HTTPException) as error:
-            return f"does not answer {site['path']} on port {site['port']} ({error})"
-        if not verdicts.is_accepted(status, site["status"]):
-            return f"answers {site['path']} with {status}"
+            return f"does not answer {site.path} on port {site.port} ({error})"
+        if not verdicts.is_accepted(status, site.status):
+            return f"answers {site.path} with {status}"
     return None
 
 
-def _get(site: Json, address: str, source: tuple[str, int] | None) -> int:
-    connection = http.client.HTTPConnection(address, site["port"], TIMEOUT, source)
-    headers = {"Host": site["host"], "User-Agent": "windlass-check"}
-    if site["forwarded_https"]:
+def _get(site: Site, address: str, source: tuple[str, int] | None) -> int:
+    connection = http.client.HTTPConnection(address, site.port, TIMEOUT, source)
+    headers = {"Host": site.host, "User-Agent": "windlass-check"}
+    if site.forwarded_https:
         headers["X-Forwarded-Proto"] = "https"
     try:
         connection.connect()
-        if site["scheme"] == "https":
+        if site.scheme == "https":
             # The edge does not verify an application's certificate either.
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-            connection.sock = context.wrap_socket(connection.sock, server_hostname=site["host"])
-        connection.request("GET", site["path"], headers=headers)
+            connection.sock = context.wrap_socket(connection.sock, server_hostname=site.host)
+        connection.request("GET", site.path, headers=headers)
         response = connection.getresponse()
         # Hanging up early makes many servers log a traceback, which would bury the real one.
         response.read(1 << 20)

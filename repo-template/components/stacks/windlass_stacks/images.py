@@ -66,7 +66,7 @@ def _pull_patiently(reference: str) -> None:
 
 def resolve(service: Service) -> str:
     """The image with the digest that its tag had at its first use; pulled, if the service may run here."""
-    image: str = service.compose["image"]
+    image: str = service.compose.image
     if is_built(image):
         if service.may_run_here:
             builds.provide_here(service)
@@ -108,13 +108,13 @@ def borrowed(reference: str, node_name: str) -> Iterator[None]:
 
 def was_deployed(service: Service, releases: int | None = 1) -> bool:
     """Whether its stack had this image in so many of its last releases; with None, in any that is kept."""
-    return any(service.compose["image"] in release for release in _state()["history"].get(service.stack, [])[:releases])
+    return any(service.compose.image in release for release in _state()["history"].get(service.stack, [])[:releases])
 
 
 def retain(stacks: list[Stack], is_rollback: bool) -> None:
     """Notes what runs now, and removes our images that no recent release uses."""
     state = _state()
-    state["history"] = retention.next_history(state["history"], stacks, node()["vars"]["keep"], is_rollback)
+    state["history"] = retention.next_history(state["history"], stacks, node().vars.keep, is_rollback)
     for image in retention.unused_images(state["pins"], state["history"], is_rollback):
         if _remove(image, state["pins"][image]):
             del state["pins"][image]

@@ -23,9 +23,7 @@ def containers(service: Service) -> list[Json]:
 
 def _peers(service: Service) -> dict[str, Json]:
     ready = services.ready_nodes().values()
-    found = {
-        name: services.deployed(service.swarm_name(name)) for name in service.nodes if name != node()["name"] and name in ready
-    }
+    found = {name: services.deployed(service.swarm_name(name)) for name in service.nodes if name != node().name and name in ready}
     return {name: existing for name, existing in found.items() if existing and not is_stopped(existing["Spec"])}
 
 
@@ -49,7 +47,7 @@ def await_peer(service: Service) -> int:
             print(f"{service} has no other healthy instance, and is down while this one restarts", flush=True)
             return 0
         time.sleep(1)
-    time.sleep(node()["vars"]["notice"])
+    time.sleep(node().vars.notice)
     return healthy
 
 
@@ -61,7 +59,7 @@ def replace(service: Service, name: str, is_new: bool, apply: Callable[[], None]
     verify(service, name, is_new)
     if others == 1 and not is_new:
         # The only other instance may be next: the edges must see this one first.
-        time.sleep(node()["vars"]["notice"])
+        time.sleep(node().vars.notice)
 
 
 def verify(service: Service, name: str, is_new: bool) -> None:

@@ -31,7 +31,7 @@ def await_end(name: str) -> Json:
         if has_task and not tasks:
             return {"Status": {"State": "shutdown", "Err": "it was stopped"}}
         task, has_task = (tasks or [{"Status": {"State": "pending"}}])[0], bool(tasks)
-        limit = node()["vars"]["deadline" if task["Status"]["State"] in ("new", "pending") else "job_deadline"]
+        limit = node().vars.deadline if task["Status"]["State"] in ("new", "pending") else node().vars.job_deadline
         if verdicts.has_ended(task) or time.monotonic() - began > limit:
             return task
         if task.get("DesiredState") == "shutdown" and task.get("NodeID") not in services.ready_nodes():
@@ -52,7 +52,7 @@ def _await_job(service: Service, name: str) -> Json:
 
 def _overrun(service: Service) -> str:
     return (
-        f"has exceeded `job_deadline` ({node()['vars']['job_deadline']} s) and is STILL RUNNING. "
+        f"has exceeded `job_deadline` ({node().vars.job_deadline} s) and is STILL RUNNING. "
         f"Let it finish, or end it with `windlass run stacks stop {service.stack} {service.name}`"
     )
 
@@ -69,7 +69,7 @@ def run_once(service: Service, spec: Json) -> None:
     if not is_done:
         progress.step(f"{service.stack}: running {service.name}")
         if service.may_run_here:
-            spec["TaskTemplate"]["Placement"]["Constraints"] = on_node(node()["name"])
+            spec["TaskTemplate"]["Placement"]["Constraints"] = on_node(node().name)
         services.apply(spec, existing)
     task = _await_job(service, spec["Name"])
     error = None if task["Status"]["State"] == "complete" else services.failure(service, task, verdicts.describe(task))
@@ -134,7 +134,7 @@ def _failure(service: Service, task: Json) -> Problem | None:
     if task["Status"]["State"] == "complete":
         return None
     if crashes.ran_out_of_memory(task):
-        return Problem("ran out of memory", verdicts.describe_memory(service.compose["limits"]), task["NodeID"])
+        return Problem("ran out of memory", verdicts.describe_memory(service.compose.limits), task["NodeID"])
     return Problem("failed", service.mask(verdicts.describe(task)), task.get("NodeID", ""))
 
 
@@ -153,7 +153,7 @@ def problem(service: Service, existing: Json) -> Problem | None:
     for task in services.tasks(existing) if update_plan.is_started_job(existing["Spec"]) else []:
         if verdicts.has_ended(task):
             return _failure(service, task)
-        if (datetime.now(UTC) - datetime.fromisoformat(task["CreatedAt"])).total_seconds() > node()["vars"]["job_deadline"]:
+        if (datetime.now(UTC) - datetime.fromisoformat(task["CreatedAt"])).total_seconds() > node().vars.job_deadline:
             return Problem("is overdue", _overrun(service), task.get("NodeID", ""))
     result = last_result(existing)
     detail = f"at {result['time']} UTC: {result['error']}"

@@ -10,7 +10,7 @@ from .definitions import load, load_all, node
 def restart(stack_name: str, name: str) -> None:
     with lock.exclusive():
         stack, stacks = load(stack_name), load_all()
-        chosen = [service for service in stack.select(name) if roll_plan.restarts_here(service, node()["name"])]
+        chosen = [service for service in stack.select(name) if roll_plan.restarts_here(service, node().name)]
         planned = updates.related([updates.plan(service) for service in stack.services], stacks) if chosen else []
         due = [update for update in planned if update.service in chosen and (update.service.kind != "scheduled" or update.is_new)]
         # This node's files may differ from what is deployed.

@@ -48,7 +48,7 @@ def measure(service_id: str) -> Usage:
 
 def usage_of(old: Json) -> tuple[str, Usage | None]:
     """The node that runs it, and its reply. A node with an older copy of the component gives none."""
-    ready, here = services.ready_nodes(), node()["name"]
+    ready, here = services.ready_nodes(), node().name
     name = next((ready[task["NodeID"]] for task in services.running(old) if task["NodeID"] in ready), here)
     if name == here:
         return name, measure(old["ID"])

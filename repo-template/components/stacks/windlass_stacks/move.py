@@ -49,7 +49,7 @@ def _defined() -> dict[tuple[str, str], Service]:
 def plan(stack: str) -> None:
     """It covers all stacks of the refused commit, which can only be rolled as a whole."""
     known, defined = move_guard.known(), _defined()
-    mounted = {name: volume_plan.mounted(service, node()["shared_folder"]).values() for name, service in defined.items()}
+    mounted = {name: volume_plan.mounted(service, node().shared_folder).values() for name, service in defined.items()}
     returns = [move.back for move in known if any(move_plan.is_stale(move, *entry) for entry in mounted.items())]
     returns = [move for move in returns if stack in move.stacks]
     moves = returns or [move for move in known if move.state is not State.USED]
@@ -59,13 +59,13 @@ def plan(stack: str) -> None:
             f"no data of {load(stack).name} is waiting to be moved. Push the change to its volumes or `x-node` first, "
             f"and run this after the refusal. `windlass run stacks restart {stack}` starts it if it is stopped"
         )
-    sharing = [name for name in node()["sharing"] if name in services.ready_nodes().values()]
+    sharing = [name for name in node().sharing if name in services.ready_nodes().values()]
     _admit(moves, sharing, bool(returns))
     for move in returns:
         tell(f"The move was rolled back, so the data returns to {move.target}.")
         move_guard.save(move)
     returning = [service for service in defined.values() if returns and service.stack in stacks and service.kind != "job"]
-    print(json.dumps(move_steps_plan.steps(moves, node()["name"], sharing, returning)))
+    print(json.dumps(move_steps_plan.steps(moves, node().name, sharing, returning)))
 
 
 def _admit(moves: list[Move], sharing: list[str], is_return: bool) -> None:
@@ -108,7 +108,7 @@ def step(is_input: bool) -> None:
             for move in (move for move in move_guard.known() if move.state is not State.USED):
                 raise StepError(f"the roll started nothing with {move.target}. Does the newest commit still have that change?")
         case Verb.RESTART:
-            existing = services.deployed(_defined()[order["stack"], order["service"]].swarm_name(node()["name"]))
+            existing = services.deployed(_defined()[order["stack"], order["service"]].swarm_name(node().name))
             if not existing or spec.is_stopped(existing["Spec"]):
                 manual.restart(order["stack"], order["service"])
         case Verb.RESUME:

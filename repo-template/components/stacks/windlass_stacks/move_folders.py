@@ -33,8 +33,8 @@ def _folder(location: Location) -> Path:
         if volume["Driver"] != "local" or volume.get("Options"):
             raise StepError(f"{location} has a driver or options of its own: {MANUALLY}")
         return Path(volume["Mountpoint"]).resolve()
-    if not location.node and not os.path.ismount(node()["shared_folder"]):
-        raise StepError(f"{node()['shared_folder']} is not mounted on {node()['name']}; see `windlass status`")
+    if not location.node and not os.path.ismount(node().shared_folder):
+        raise StepError(f"{node().shared_folder} is not mounted on {node().name}; see `windlass status`")
     return Path(location.path).resolve()
 
 
@@ -103,7 +103,7 @@ def make_room(move: Move, count: int, size: int, largest: int) -> None:
     # A file that changes is written beside its earlier copy.
     needed, free = size - move_copy.measure(staging(move))[1] + largest + RESERVE, shutil.disk_usage(target.parent).free
     if needed > free:
-        raise StepError(f"{target.parent} on {node()['name']} has {amount(free)} free, and the copy needs {amount(needed)}")
+        raise StepError(f"{target.parent} on {node().name} has {amount(free)} free, and the copy needs {amount(needed)}")
     if _has_content(target):
         tell("The target is not empty. Its files will be kept in a folder beside it.")
 
@@ -112,7 +112,7 @@ def place(move: Move) -> None:
     target, copy = _replaceable(move), staging(move)
     if _has_content(target):
         kept = target.rename(target.with_name(f"{target.name}.before-{datetime.now(UTC):%Y%m%d-%H%M%S}"))
-        tell(f"The target's former files are in {kept} on {node()['name']}.")
+        tell(f"The target's former files are in {kept} on {node().name}.")
     copy.rename(target)
     for stack in move.stacks if move.target.node else []:
         os.makedirs(data_marker(stack), exist_ok=True)

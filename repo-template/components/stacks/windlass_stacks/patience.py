@@ -29,18 +29,18 @@ class Patience:
         if not self._service.has_data or keeps_crashing or not any(map(self._is_working, filter(verdicts.has_started, tasks))):
             return True
         progress.step(f"{self._service} is still working on its data")
-        self._deadline = time.monotonic() + node()["vars"]["deadline"]
+        self._deadline = time.monotonic() + node().vars.deadline
         return False
 
     def _is_working(self, task: Json) -> bool:
         container = verdicts.container_id(task)
         if not container or crashes.ran_out_of_memory(task):
             return False
-        is_overdue = time.monotonic() - self._began > node()["vars"]["job_deadline"]
+        is_overdue = time.monotonic() - self._began > node().vars.job_deadline
         if verdicts.reports_recovery(_recent_lines(task), is_overdue):
             return True
         # Short of memory, a program keeps reading its own code from the disk.
-        may_thrash = bool(self._service.compose["limits"].get("memory")) and not self._service.engine
+        may_thrash = bool(self._service.compose.limits.memory) and not self._service.engine
         # An application may use its disk for ever without becoming healthy.
         return (bool(self._service.engine) or not is_overdue) and _is_busy(container, may_thrash)
 

@@ -88,7 +88,7 @@ def await_stack(stack: str) -> None:
     for service in definitions.load(stack).services:
         if service.kind not in ("published", "internal") or not service.may_run_here:
             continue
-        name = service.swarm_name(definitions.node()["name"])
+        name = service.swarm_name(definitions.node().name)
         if not (existing := services.deployed(name)):
             raise StepError(f"{service} is not deployed; run `windlass run stacks restart {stack}`")
         if _is_paused(existing):
@@ -100,4 +100,4 @@ def await_stack(stack: str) -> None:
 
 def await_edges() -> None:
     """They send requests to an instance only once their own checks have passed."""
-    time.sleep(definitions.node()["vars"]["notice"])
+    time.sleep(definitions.node().vars.notice)

@@ -25,7 +25,7 @@ def start(stacks: list[Stack], node_names: list[str]) -> None:
 
     new = [service for stack in stacks for service in stack.services if not images.was_deployed(service, releases=None)]
     for name in node_names:
-        wanted = sorted({service.compose["image"] for service in new if name in service.nodes})
+        wanted = sorted({service.compose.image for service in new if name in service.nodes})
         threading.Thread(target=download, args=(name, wanted), daemon=True).start()
 
 

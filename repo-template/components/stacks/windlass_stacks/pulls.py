@@ -20,9 +20,10 @@ from windlass_lib.image_name import HUB, ImageName
 
 from . import pull_plan
 from .build_work import IN_MEMORY, POLL, Report, workspace
-from .definitions import REBUILDING, is_rollback, node, read
+from .definitions import REBUILDING, is_rollback, node, registry_logins
 from .errors import RetryLater, StepError
 from .pull_plan import Cause, Failure
+from .rendered import Login
 
 # In memory, because the disk may be full.
 FAILURES = Path("/run/windlass-stacks.pulls")
@@ -48,18 +49,18 @@ class PullError(StepError):
         self.failure = failure
 
 
-def login_for(image: str, logins: list[list[str]] | None = None) -> str:
+def login_for(image: str, logins: list[Login] | None = None) -> str:
     """Docker's header with the login for the image's registry, by default from this node's release."""
     host = ImageName.parse(image).registry
-    for address, user, password in read("logins.json")["logins"] if logins is None else logins:
+    for address, user, password in registry_logins() if logins is None else logins:
         if address == host or {address, host} <= HUB:
             login = {"serveraddress": host, "username": user, "password": password.removesuffix("\n")}
             return base64.urlsafe_b64encode(json.dumps(login).encode()).decode()
     return ""
 
 
-def of(image: str, platform: str = "", logins: list[list[str]] | None = None) -> Pull:
-    reserve = node()["vars"]["build_reserve"]
+def of(image: str, platform: str = "", logins: list[Login] | None = None) -> Pull:
+    reserve = node().vars.build_reserve
     return Pull(image, login_for(image, logins), min(reserve, ROLLBACK_RESERVE) if is_rollback() else reserve, platform)
 
 
@@ -137,14 +138,14 @@ def error_of(image: str, detail: str) -> PullError:
 
 
 def _error(image: str, cause: Cause, detail: str = "") -> PullError:
-    return PullError(Failure(ImageName.parse(image).tagged, node()["name"], cause, detail))
+    return PullError(Failure(ImageName.parse(image).tagged, node().name, cause, detail))
 
 
 def verdict(failure: Failure, subject: str) -> StepError:
     """The error with which the roll waits or fails. Its message begins with `subject`."""
     began = _note("began", failure.node, failure.image, failure.cause)
     since = _recall(began) or time.monotonic()
-    if not pull_plan.is_final(failure.cause, time.monotonic() - since, node()["vars"]["image_wait"], REBUILDING.exists()):
+    if not pull_plan.is_final(failure.cause, time.monotonic() - since, node().vars.image_wait, REBUILDING.exists()):
         began.write_text(str(since))
         return RetryLater(f"{subject} {failure}")
     # The owner's retry waits anew.

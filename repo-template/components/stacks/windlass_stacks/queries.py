@@ -81,7 +81,7 @@ def execute(stack: Stack, name: str, words: list[str]) -> None:
         raise StepError(f"name one of the services: {', '.join(service.name for service in candidates)}")
     found = [container for service in candidates for container in instances.containers(service)]
     if not found:
-        raise RetryLater(f"no container of {name or stack.name} runs on {node()['name']}")
+        raise RetryLater(f"no container of {name or stack.name} runs on {node().name}")
     os.execvp("docker", ["docker", "exec", "-it" if sys.stdin.isatty() else "-i", found[0]["Id"], *(words or ["sh"])])
 
 
@@ -89,10 +89,10 @@ def digests(stack: Stack) -> None:
     """Lines to paste into compose.yaml: what is deployed, and what the registry has under the tag now."""
     deployed = {service.name: (service, existing) for service, existing in _sources(stack, "")}
     for name, (service, existing) in sorted(deployed.items()):
-        if images.is_built(service.compose["image"]):
+        if images.is_built(service.compose.image):
             print(f"{name}\n  built: {existing['Spec']['TaskTemplate']['ContainerSpec']['Image']}")
             continue
-        tag = ImageName.parse(service.compose["image"]).tagged
+        tag = ImageName.parse(service.compose.image).tagged
         digest = ImageName.parse(existing["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"]).digest
         print(f"{name}\n  deployed: {tag}@{digest}")
         try:

@@ -11,22 +11,23 @@ from windlass_lib.process import run
 from . import adjustments, records, spec
 from .definitions import Service, node
 from .errors import StepError
+from .rendered import MountedFile, Network
 from .spec import DIGEST, STACK, Context, StoredFile
 
 
 def provide_spec(service: Service, image: str, node_name: str) -> Json:
     """The complete specification. Everything that it names exists afterwards."""
     swarm_nodes = [] if service.is_bound else docker.find("nodes")
-    stored_files = [_store(service, file) for file in service.compose["files"]]
-    for network in service.compose["networks"]:
-        if network["name"] != "host":
+    stored_files = [_store(service, file) for file in service.compose.files]
+    for network in service.compose.networks:
+        if network.name != "host":
             _provide_network(service, network)
     wanted = spec.build(service, image, node_name, Context(node(), swarm_nodes, stored_files))
     wanted["Labels"][DIGEST] = records.digest(spec.identity(service, wanted))
     return adjustments.adjusted(service, wanted)
 
 
-def _store(service: Service, file: Json) -> StoredFile | None:
+def _store(service: Service, file: MountedFile) -> StoredFile | None:
     data = spec.file_content(service, file)
     # Swarm stores no empty file.
     if not data:
@@ -39,8 +40,8 @@ def _store(service: Service, file: Json) -> StoredFile | None:
     return StoredFile(stored["ID"], name)
 
 
-def _provide_network(service: Service, network: Json) -> None:
-    name = network["name"]
+def _provide_network(service: Service, network: Network) -> None:
+    name = network.name
     found = [candidate for candidate in docker.find("networks", name=name) if candidate["Name"] == name]
     if not found:
         body = {
@@ -48,14 +49,14 @@ def _provide_network(service: Service, network: Json) -> None:
             "CheckDuplicate": True,
             "Driver": "overlay",
             "Attachable": True,
-            "Internal": network["internal"],
+            "Internal": network.internal,
             "Labels": {STACK: service.stack},
             "Options": {"com.docker.network.driver.mtu": str(_mesh_mtu())},
         }
         docker.call("POST", "/networks/create", body=body)
     elif found[0]["Scope"] != "swarm":
         raise StepError(f"{service.stack}: this node has a local network called {name}; remove it, or use another name")
-    elif found[0]["Internal"] != network["internal"] and (found[0]["Labels"] or {}).get(STACK) == service.stack:
+    elif found[0]["Internal"] != network.internal and (found[0]["Labels"] or {}).get(STACK) == service.stack:
         raise StepError(f"{service.stack}: Docker cannot change `internal` of the network {name}; give the network a new name")
 
 

@@ -17,7 +17,7 @@ History = dict[str, list[list[str]]]
 
 
 def next_history(history: History, stacks: list[Stack], keep: int, is_rollback: bool) -> History:
-    current = {stack.name: sorted({service.compose["image"] for service in stack.services}) for stack in stacks}
+    current = {stack.name: sorted({service.compose.image for service in stack.services}) for stack in stacks}
     result: History = {}
     for name in [*history, *current]:
         releases, images = history.get(name, []), current.get(name, [])
@@ -59,5 +59,5 @@ def outdated_logs(logs: list[Json], stacks: list[Stack], now: datetime) -> list[
 
 
 def unused_networks(networks: list[Json], stacks: list[Stack]) -> list[Json]:
-    wanted = {network["name"] for stack in stacks for service in stack.services for network in service.compose["networks"]}
+    wanted = {network.name for stack in stacks for service in stack.services for network in service.compose.networks}
     return [network for network in networks if network["Name"] not in wanted]

@@ -12,6 +12,7 @@ from . import crashes, events, handover_plan, logs, progress, pulls, records, st
 from .definitions import Service, node, short_image
 from .errors import ContainerError, StepError
 from .patience import Patience
+from .rendered import Healthcheck
 from .spec import MILLISECOND, NODE, SECOND, container_of
 from .update_plan import Change
 from .verdicts import Progress, Verdict
@@ -127,11 +128,11 @@ def failure(service: Service, task: Json | None, reason: str) -> StepError:
     logs.keep(service, task, log, has_failed=True)
     is_out_of_memory = crashes.ran_out_of_memory(task)
     if is_out_of_memory:
-        memory = verdicts.describe_memory(service.compose["limits"])
+        memory = verdicts.describe_memory(service.compose.limits)
         reason = memory if verdicts.has_ended(task) else f"{memory}, and {reason}"
     elif verdicts.WRONG_FORMAT in log.first_error:
         reason += " (use an image for this node's processor, or begin the script with `#!`)"
-    cause = f"{service.name} ({short_image(service.compose['image'])}) {logs.shown(service, reason)}"
+    cause = f"{service.name} ({short_image(service.compose.image)}) {logs.shown(service, reason)}"
     return ContainerError(
         verdicts.headline(service, task, is_out_of_memory, ready_nodes().get(task.get("NodeID", ""), "")),
         verdicts.quoting(cause, log.first_error),
@@ -143,10 +144,11 @@ def failure(service: Service, task: Json | None, reason: str) -> StepError:
 def start_time(service: Service, existing: Json) -> float:
     """Seconds for one container: the deadline, and what Docker may take before it first counts a health check."""
     image = docker.inspect(f"/images/{ImageName.parse(container_of(existing['Spec'])['Image']).stored}/json") or {}
-    own, inherited = service.compose.get("healthcheck", {}), (image.get("Config") or {}).get("Healthcheck") or {}
-    keys = {"interval": "Interval", "start_period": "StartPeriod"}
-    first_check = sum(own.get(name, 0) * MILLISECOND or inherited.get(key, 0) for name, key in keys.items())
-    return float(node()["vars"]["deadline"] + first_check / SECOND)
+    own = service.compose.healthcheck or Healthcheck()
+    inherited = (image.get("Config") or {}).get("Healthcheck") or {}
+    times = {"Interval": own.interval, "StartPeriod": own.start_period}
+    first_check = sum((value or 0) * MILLISECOND or inherited.get(key, 0) for key, value in times.items())
+    return float(node().vars.deadline + first_check / SECOND)
 
 
 @dataclass(frozen=True)

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from windlass_lib.docker import Json
 
 from .definitions import Service, is_local_data
+from .rendered import Healthcheck, Mount, MountedFile, Network, Node, Resources
 
 STACK, SERVICE, NODE, DIGEST = "windlass.stack", "windlass.service", "windlass.node", "windlass.digest"
 KIND = "windlass.kind"
@@ -30,18 +31,6 @@ STRAY_BRACES = re.compile(r"\{\{(?!\s*\.(?:Node|Service|Task)\.[\w.]+\s*\}\})")
 ESCAPED_BRACES = '{{"{{"}}'
 # The system paths by which the digests of deployed services were made. `adjustments` corrects the marker.
 DIGESTED_SYSTEM_PATH = re.compile(r"/(dev|etc|proc|run|sys|tmp|var/run)(/|$)|.*[.]sock$")
-SAME_VALUE = {
-    "user": "User",
-    "working_dir": "Dir",
-    "hostname": "Hostname",
-    "stop_signal": "StopSignal",
-    "init": "Init",
-    "read_only": "ReadOnly",
-    "tty": "TTY",
-    "stdin_open": "OpenStdin",
-    "group_add": "Groups",
-    "sysctls": "Sysctls",
-}
 
 
 @dataclass(frozen=True)
@@ -56,8 +45,7 @@ class StoredFile:
 class Context:
     """What a specification depends on besides the service."""
 
-    # The content of node.json.
-    node: Json
+    node: Node
     # Docker's list of nodes. A bound service does not need it.
     swarm_nodes: list[Json]
     # One for each of the service's files; None for an empty file.
@@ -70,16 +58,16 @@ def build(service: Service, image: str, node_name: str, context: Context) -> Jso
     labels = {STACK: service.stack, SERVICE: service.name, NAMESPACE: service.stack}
     task: Json = {
         "ContainerSpec": _container(service, image, labels, node_name, context),
-        "Networks": [_network(network) for network in compose["networks"]],
-        "Resources": {"Limits": _resources(compose["limits"]), "Reservations": _resources(compose["reservations"])},
+        "Networks": [_network(network) for network in compose.networks],
+        "Resources": {"Limits": _resources(compose.limits), "Reservations": _resources(compose.reservations)},
         "RestartPolicy": {"Condition": "none" if service.kind in ("job", "scheduled") else "any", "Delay": 2 * SECOND},
-        "Placement": {"Constraints": _constraints(service, node_name, context.node["members"])},
+        "Placement": {"Constraints": _constraints(service, node_name, context.node.members)},
     }
-    if "logging" in compose:
-        task["LogDriver"] = {"Name": compose["logging"].get("driver", "local"), "Options": compose["logging"]["options"]}
+    if compose.logging:
+        task["LogDriver"] = {"Name": compose.logging.driver, "Options": compose.logging.options}
     ports = [
-        {"Protocol": port["protocol"], "TargetPort": port["target"], "PublishedPort": port["published"], "PublishMode": "host"}
-        for port in ([] if uses_host_network(service) else compose["ports"])
+        {"Protocol": port.protocol, "TargetPort": port.target, "PublishedPort": port.published, "PublishMode": "host"}
+        for port in ([] if uses_host_network(service) else compose.ports)
     ]
     spec: Json = {
         "Name": service.swarm_name(node_name),
@@ -151,7 +139,7 @@ def is_stopped(spec: Json) -> bool:
 
 
 def uses_host_network(service: Service) -> bool:
-    return any(network["name"] == "host" for network in service.compose["networks"])
+    return any(network.name == "host" for network in service.compose.networks)
 
 
 def on_node(node_name: str) -> list[str]:
@@ -161,7 +149,7 @@ def on_node(node_name: str) -> list[str]:
 def _constraints(service: Service, node_name: str, members: list[str]) -> list[str]:
     if service.is_bound:
         return on_node(node_name)
-    if service.compose["pinned"]:
+    if service.compose.pinned:
         return on_node(service.nodes[0])
     return [f"engine.labels.{NODE}!={other}" for other in members if other not in service.nodes]
 
@@ -169,44 +157,59 @@ def _constraints(service: Service, node_name: str, members: list[str]) -> list[s
 def _mode(service: Service) -> Json:
     if service.kind != "internal":
         return {"Replicated": {"Replicas": 0 if service.kind == "scheduled" else 1}}
-    return {"Global": {}} if service.compose["global"] else {"Replicated": {"Replicas": service.compose["replicas"]}}
+    return {"Global": {}} if service.compose.is_global else {"Replicated": {"Replicas": service.compose.replicas}}
 
 
-def _resources(values: Json) -> Json:
-    scales = {"memory": ("MemoryBytes", 1), "cpus": ("NanoCPUs", MILLISECOND), "pids": ("Pids", 1)}
-    return {key: values[name] * scale for name, (key, scale) in scales.items() if name in values}
+def _given(values: Json, scale: int | None = None) -> Json:
+    """Leaves out what is None. Zero and False are settings too, and part of the digest."""
+    return {key: value * scale if scale else value for key, value in values.items() if value is not None}
+
+
+def _resources(values: Resources) -> Json:
+    return _given({"MemoryBytes": values.memory, "Pids": values.pids}) | _given({"NanoCPUs": values.cpus}, MILLISECOND)
 
 
 def _container(service: Service, image: str, labels: dict[str, str], node_name: str, context: Context) -> Json:
     compose = service.compose
-    environment = {key: STRAY_BRACES.sub(ESCAPED_BRACES, service.expand(value)) for key, value in compose["environment"].items()}
+    environment = {key: STRAY_BRACES.sub(ESCAPED_BRACES, service.expand(value)) for key, value in compose.environment.items()}
     environment.setdefault("WINDLASS_NODE", node_name if service.is_bound else _node_name_template(context.swarm_nodes))
-    container: Json = {key: compose[name] for name, key in SAME_VALUE.items() if name in compose}
-    container |= {
-        "Image": image,
-        "Labels": {key: service.expand(value) for key, value in compose["labels"].items()} | labels,
-        "Env": [f"{key}={value}" for key, value in sorted(environment.items())],
-        "Hosts": _hosts(service, context.node["db_hosts"]),
-        "DNSConfig": {"Nameservers": compose["dns"], "Search": compose["dns_search"], "Options": compose["dns_opt"]},
-        "CapabilityAdd": [_capability(name) for name in compose["cap_add"]],
-        "CapabilityDrop": [_capability(name) for name in compose["cap_drop"]],
-        "Ulimits": [{"Name": limit["name"], "Soft": limit["soft"], "Hard": limit["hard"]} for limit in compose["ulimits"]],
-        "Mounts": [swarm_mount(mount, context.node["shared_folder"]) for mount in compose["mounts"]],
-        "StopGracePeriod": compose.get("stop_grace_period", 10_000) * MILLISECOND,
+    optional = {
+        "User": compose.user,
+        "Dir": compose.working_dir,
+        "Hostname": compose.hostname,
+        "StopSignal": compose.stop_signal,
+        "Init": compose.init,
+        "ReadOnly": compose.read_only,
+        "TTY": compose.tty,
+        "OpenStdin": compose.stdin_open,
+        "Groups": compose.group_add,
+        "Sysctls": compose.sysctls,
     }
-    for name, key in (("entrypoint", "Command"), ("command", "Args")):
-        if name in compose:
-            container[key] = [service.expand(word) for word in compose[name]]
-    if compose.get("entrypoint") == []:
+    container = _given(optional) | {
+        "Image": image,
+        "Labels": {key: service.expand(value) for key, value in compose.labels.items()} | labels,
+        "Env": [f"{key}={value}" for key, value in sorted(environment.items())],
+        "Hosts": _hosts(service, context.node.db_hosts),
+        "DNSConfig": {"Nameservers": compose.dns, "Search": compose.dns_search, "Options": compose.dns_opt},
+        "CapabilityAdd": [_capability(name) for name in compose.cap_add],
+        "CapabilityDrop": [_capability(name) for name in compose.cap_drop],
+        "Ulimits": [{"Name": limit.name, "Soft": limit.soft, "Hard": limit.hard} for limit in compose.ulimits],
+        "Mounts": [swarm_mount(mount, context.node.shared_folder) for mount in compose.mounts],
+        "StopGracePeriod": compose.stop_grace_period * MILLISECOND,
+    }
+    for words, key in ((compose.entrypoint, "Command"), (compose.command, "Args")):
+        if words is not None:
+            container[key] = [service.expand(word) for word in words]
+    if compose.entrypoint == []:
         # Swarm takes an empty entrypoint for none; the command then replaces the image's.
         container["Command"] = container.pop("Args", [])
-    if compose["no_new_privileges"]:
+    if compose.no_new_privileges:
         container["Privileges"] = {"NoNewPrivileges": True}
     if service.kind in ("job", "scheduled"):
         container["Healthcheck"] = {"Test": ["NONE"]}
-    elif "healthcheck" in compose:
-        container["Healthcheck"] = _healthcheck(service, compose["healthcheck"])
-    if len(service.nodes) == 1 and any(is_local_data(mount, DIGESTED_SYSTEM_PATH) for mount in compose["mounts"]):
+    elif compose.healthcheck:
+        container["Healthcheck"] = _healthcheck(service, compose.healthcheck)
+    if len(service.nodes) == 1 and any(is_local_data(mount, DIGESTED_SYSTEM_PATH) for mount in compose.mounts):
         container["Mounts"].append(marker_mount(service.stack))
     _add_files(service, container, context.stored_files)
     return container
@@ -218,16 +221,15 @@ def _capability(name: str) -> str:
 
 
 def _hosts(service: Service, db_hosts: dict[str, str]) -> list[str]:
-    hosts = [f"{entry['address']} {entry['host']}" for entry in service.compose["extra_hosts"]]
+    hosts = [f"{entry.address} {entry.host}" for entry in service.compose.extra_hosts]
     if service.writer:
         hosts.append(f"{db_hosts[service.writer]} db")
     return hosts
 
 
-def _healthcheck(service: Service, check: Json) -> Json:
-    times = {"interval": "Interval", "timeout": "Timeout", "start_period": "StartPeriod"}
-    result: Json = {key: check[name] * MILLISECOND for name, key in times.items() if name in check}
-    return result | {"Test": [service.expand(word) for word in check.get("test", [])], "Retries": check.get("retries", 0)}
+def _healthcheck(service: Service, check: Healthcheck) -> Json:
+    result = _given({"Interval": check.interval, "Timeout": check.timeout, "StartPeriod": check.start_period}, MILLISECOND)
+    return result | {"Test": [service.expand(word) for word in check.test], "Retries": check.retries}
 
 
 def _node_name_template(swarm_nodes: list[Json]) -> str:
@@ -241,51 +243,51 @@ def _node_name_template(swarm_nodes: list[Json]) -> str:
     return f"{cases}{{{{else}}}}{{{{.Node.Hostname}}}}{{{{end}}}}" if cases else "{{.Node.Hostname}}"
 
 
-def shared_path(shared_folder: str, mount: Json) -> str:
-    return f"{shared_folder}/{mount['source']}"
+def shared_path(shared_folder: str, mount: Mount) -> str:
+    return f"{shared_folder}/{mount.source}"
 
 
-def swarm_mount(mount: Json, shared_folder: str) -> Json:
-    result: Json = {"Target": mount["target"], "ReadOnly": mount.get("read_only", False)}
-    if mount["type"] == "tmpfs":
-        return result | {"Type": "tmpfs", "TmpfsOptions": {"SizeBytes": mount.get("size", 0), "Mode": mount.get("mode", 0)}}
-    if mount["type"] == "bind":
-        return result | {"Type": "bind", "Source": mount["source"]}
-    options: Json = {"NoCopy": mount["nocopy"]}
-    source = mount["source"]
-    if mount["type"] == "shared":
+def swarm_mount(mount: Mount, shared_folder: str) -> Json:
+    result: Json = {"Target": mount.target, "ReadOnly": mount.read_only}
+    if mount.type == "tmpfs":
+        return result | {"Type": "tmpfs", "TmpfsOptions": {"SizeBytes": mount.size, "Mode": mount.mode}}
+    if mount.type == "bind":
+        return result | {"Type": "bind", "Source": mount.source}
+    options: Json = {"NoCopy": mount.nocopy}
+    source = mount.source
+    if mount.type == "shared":
         # Unlike a bind mount, a volume gets its first content and its owner from the image.
         device = shared_path(shared_folder, mount)
         options["DriverConfig"] = {"Name": "local", "Options": {"type": "none", "o": "bind", "device": device}}
         source = "shared." + source.replace("/", ".")
-    elif mount["options"] or "driver" in mount:
-        options["DriverConfig"] = {"Name": mount.get("driver", "local"), "Options": mount["options"]}
-        if source and mount["options"] and mount.get("driver", "local") == "local":
+    elif mount.options or mount.driver is not None:
+        options["DriverConfig"] = {"Name": mount.driver_name, "Options": mount.options}
+        if source and mount.options and mount.driver_name == "local":
             # Docker would keep the options of an existing volume, such as the address of a former NFS server.
-            source += "." + hashlib.sha256(json.dumps(mount["options"], sort_keys=True).encode()).hexdigest()[:8]
+            source += "." + hashlib.sha256(json.dumps(mount.options, sort_keys=True).encode()).hexdigest()[:8]
     return result | {"Type": "volume", "Source": source, "VolumeOptions": options}
 
 
-def file_content(service: Service, file: Json) -> bytes:
-    return base64.b64decode(file["base64"]) if "base64" in file else service.expand(file["text"]).encode()
+def file_content(service: Service, file: MountedFile) -> bytes:
+    return base64.b64decode(file.base64) if file.base64 is not None else service.expand(file.text).encode()
 
 
-def file_kind(file: Json) -> str:
-    quotes_secret = "${" in file.get("text", "").replace("$$", "")
-    return "Secret" if file["secret"] or quotes_secret else "Config"
+def file_kind(file: MountedFile) -> str:
+    quotes_secret = "${" in file.text.replace("$$", "")
+    return "Secret" if file.secret or quotes_secret else "Config"
 
 
 def _add_files(service: Service, container: Json, stored_files: list[StoredFile | None]) -> None:
-    for file, stored in zip(service.compose["files"], stored_files, strict=True):
+    for file, stored in zip(service.compose.files, stored_files, strict=True):
         if not stored:
-            container["Mounts"].append({"Type": "bind", "Source": "/dev/null", "Target": file["target"], "ReadOnly": True})
+            container["Mounts"].append({"Type": "bind", "Source": "/dev/null", "Target": file.target, "ReadOnly": True})
             continue
         kind = file_kind(file)
-        target = {"Name": file["target"], "UID": file["uid"], "GID": file["gid"], "Mode": file["mode"]}
+        target = {"Name": file.target, "UID": file.uid, "GID": file.gid, "Mode": file.mode}
         container.setdefault(f"{kind}s", []).append({f"{kind}ID": stored.id, f"{kind}Name": stored.name, "File": target})
 
 
-def _network(network: Json) -> Json:
-    if network["name"] == "host":
+def _network(network: Network) -> Json:
+    if network.name == "host":
         return {"Target": "host"}
-    return {"Target": network["name"], "Aliases": network["aliases"]}
+    return {"Target": network.name, "Aliases": network.aliases}

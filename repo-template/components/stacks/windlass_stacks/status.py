@@ -45,26 +45,26 @@ def judge(stack: Stack, only_local: bool, is_changing: bool) -> tuple[int, str]:
 
 
 def _is_updating(service: Service) -> bool:
-    name = service.swarm_name(node()["name"])
+    name = service.swarm_name(node().name)
     return bool(records.get("unverified", name)) or not services.deployed(name)
 
 
 def _version(service: Service) -> str:
     if service.is_bound and (found := instances.containers(service)):
         return version_of(docker.call("GET", f"/containers/{found[0]['Id']}/json")["Config"]["Image"])
-    existing = services.deployed(service.swarm_name(node()["name"]))
+    existing = services.deployed(service.swarm_name(node().name))
     return version_of(existing["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"]) if existing else "none"
 
 
 def _crashes(service: Service) -> Problem | None:
-    name = service.swarm_name(node()["name"])
+    name = service.swarm_name(node().name)
     if service.kind == "scheduled" or not (found := crashes.ongoing(name)):
         return None
     if not (existing := services.deployed(name)) or verdicts.why_stopped(existing):
         return None
     detail = ""
     if found[-1].kind is Kind.MEMORY:
-        detail = verdicts.describe_memory(service.compose["limits"])
+        detail = verdicts.describe_memory(service.compose.limits)
     else:
         # Swarm learns of the last crash a moment later.
         tasks = (docker.inspect(f"/tasks/{crash.task}") for crash in reversed(found[-2:]))
@@ -77,14 +77,14 @@ def _problem(service: Service) -> Problem | None:
     if service.kind == "published" and (found := instances.containers(service)):
         answer = health.problem(service)
         return Problem("fails its health check", answer or "") if answer or "(unhealthy)" in found[0]["Status"] else None
-    existing = services.deployed(service.swarm_name(node()["name"]))
+    existing = services.deployed(service.swarm_name(node().name))
     if not existing:
         return Problem("is not deployed")
     if reason := verdicts.why_stopped(existing):
         return Problem("is stopped", reason)
     problem = jobs.problem(service, existing) if service.kind == "scheduled" else _shortfall(service, existing)
     # Another node reports what happened there, unless it is down.
-    if problem and services.ready_nodes().get(problem.node_id) in {*service.nodes} - {node()["name"]}:
+    if problem and services.ready_nodes().get(problem.node_id) in {*service.nodes} - {node().name}:
         return None
     return problem
 
@@ -98,7 +98,7 @@ def _shortfall(service: Service, existing: Json) -> Problem | None:
     detail = verdicts.describe_shortfall(tasks, count, wanted)
     node_id = verdicts.node_of_shortfall(tasks)
     # The log of another node may never arrive, and that node reports it itself.
-    if node_id and services.ready_nodes().get(node_id) == node()["name"]:
+    if node_id and services.ready_nodes().get(node_id) == node().name:
         last = next(filter(verdicts.has_ended, reversed(tasks)))
         detail = verdicts.quoting(detail, logs.read(service, last, SEARCHED_LINES).first_error)
     return Problem(summary, detail, node_id)

@@ -46,7 +46,7 @@ class Trial:
         return health.problem(self._service, host_ports=port_plan.host_ports(self._containers[0]))
 
     def _port_problem(self) -> str | None:
-        targets = {port["target"] for port in self._service.compose["ports"]}
+        targets = {port.target for port in self._service.compose.ports}
         for container in self._containers if self._old_ports else []:
             if _has_health_check(container):
                 continue

@@ -38,7 +38,7 @@ SSL_REQUEST = bytes.fromhex("0000000804d2162f")
 
 def plan(service: Service, node_name: str = "") -> Update:
     """By default for this node, or for the service's first node if it may not run here."""
-    node_name = node_name or (node()["name"] if service.may_run_here else service.nodes[0])
+    node_name = node_name or (node().name if service.may_run_here else service.nodes[0])
     wanted = references.provide_spec(service, images.resolve(service), node_name)
     return Update(service, wanted, services.deployed(wanted["Name"]), node_name)
 
@@ -87,8 +87,8 @@ def require_unpaused(stack: str) -> None:
 def pull_elsewhere(early: list[Update], due: list[Update]) -> None:
     """Before anything changes. For those in `early`, Swarm would otherwise pull while the service is down."""
     active = {member["ID"] for member in docker.find("nodes") if member["Spec"]["Availability"] == "active"}
-    others = {name for member, name in services.ready_nodes().items() if member in active} - {node()["name"]}
-    now = [(name, image) for name, image in roll_plan.pulls(early, node()["name"]) if name in others]
+    others = {name for member, name in services.ready_nodes().items() if member in active} - {node().name}
+    now = [(name, image) for name, image in roll_plan.pulls(early, node().name) if name in others]
     later = [(name, spec.container_of(update.wanted)["Image"]) for update in due for name in others & {*update.service.nodes}]
     prefetch.deliver(now, later)
 
@@ -99,7 +99,7 @@ def _require_database(service: Service) -> None:
     deadline = time.monotonic() + 15
     while True:
         try:
-            with socket.create_connection((node()["db_hosts"][service.writer], port), timeout=5) as connection:
+            with socket.create_connection((node().db_hosts[service.writer], port), timeout=5) as connection:
                 connection.sendall(request)
                 if connection.recv(1):
                     return
@@ -122,7 +122,7 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
     for stray in strays(stacks):
         if volume_plan.are_rivals(stray["Spec"], update.wanted):
             services.remove(stray)
-    method = update_plan.method(service, node()["name"])
+    method = update_plan.method(service, node().name)
     if method is Method.RUN_ONCE:
         return jobs.run_once(service, update.wanted)
     if method is Method.SCHEDULE:
@@ -132,7 +132,7 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
     records.put("unverified", update.name, update.name, service.stack)
     if handover.replace(update, stacks):
         return _finish(update)
-    if method is Method.DRAIN_AND_REPLACE and update.node_name == node()["name"]:
+    if method is Method.DRAIN_AND_REPLACE and update.node_name == node().name:
         instances.replace(service, update.name, update.is_new, lambda: _apply(update))
     else:
         _apply(update)
@@ -148,7 +148,7 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
 def _finish(update: Update) -> None:
     service = update.service
     records.drop("unverified", update.name)
-    progress.step(f"{service.stack}: {service.name} switched to {version_of(service.compose['image'])}")
+    progress.step(f"{service.stack}: {service.name} switched to {version_of(service.compose.image)}")
 
 
 def _apply(update: Update) -> None:
@@ -160,7 +160,7 @@ def verify(service: Service, name: str) -> None:
     """Completes an update that was interrupted, failed, or could not be judged yet."""
     if not records.get("unverified", name):
         return
-    if service.kind == "published" and name == service.swarm_name(node()["name"]):
+    if service.kind == "published" and name == service.swarm_name(node().name):
         instances.verify(service, name, is_new=True)
     else:
         services.await_healthy(service, name, is_new=True)

@@ -7,6 +7,7 @@ from enum import Enum, auto
 from windlass_lib.docker import Json
 
 from .definitions import Service
+from .rendered import Resources
 from .spec import MOVING, PAUSED, STACK, data_marker, is_stopped
 
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
@@ -116,8 +117,8 @@ def has_quit(task: Json) -> bool:
     return _has_exited(task) and task["Status"].get("ContainerStatus", {}).get("ExitCode") != KILLED
 
 
-def describe_memory(limits: Json) -> str:
-    limit = f"its limit is {limits['memory'] / 2**20:.0f} MiB" if limits.get("memory") else "it has no limit, so the node ran out"
+def describe_memory(limits: Resources) -> str:
+    limit = f"its limit is {limits.memory / 2**20:.0f} MiB" if limits.memory else "it has no limit, so the node ran out"
     return f"had a process killed for lack of memory ({limit})"
 
 

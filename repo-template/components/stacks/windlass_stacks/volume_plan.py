@@ -6,6 +6,7 @@ from windlass_lib.docker import Json
 
 from .definitions import SYSTEM_PATH, Service, Stack
 from .move_plan import Location, location
+from .rendered import Mount
 from .spec import KIND, NODE, SERVICE, data_marker, shared_path, swarm_mount
 from .storage_plan import Layout, written
 
@@ -17,21 +18,21 @@ def locations(stack: Stack) -> dict[str, str]:
     """By the volume's name and by its use, so that renaming one of them hides no move."""
     found: dict[str, str] = {}
     for service in stack.services:
-        for mount in service.compose["mounts"]:
-            if mount["type"] == "shared" or mount in service.local_data:
-                place = SHARED if mount["type"] == "shared" else service.nodes[0]
-                found[f"{service.name}:{mount['target']}"] = place
-                if mount["type"] != "bind":
-                    found[mount["source"].replace("/", "_")] = place
+        for mount in service.compose.mounts:
+            if mount.type == "shared" or mount in service.local_data:
+                place = SHARED if mount.type == "shared" else service.nodes[0]
+                found[f"{service.name}:{mount.target}"] = place
+                if mount.type != "bind":
+                    found[mount.source.replace("/", "_")] = place
     return found
 
 
 def mounted(service: Service, shared_folder: str) -> dict[str, Location]:
     """By the same keys."""
     found = {}
-    for mount in service.compose["mounts"]:
+    for mount in service.compose.mounts:
         if place := location(swarm_mount(mount, shared_folder), service.nodes[0] if len(service.nodes) == 1 else ""):
-            found[f"{service.name}:{mount['target']}"] = found[mount["source"].replace("/", "_")] = place
+            found[f"{service.name}:{mount.target}"] = found[mount.source.replace("/", "_")] = place
     return found
 
 
@@ -45,14 +46,14 @@ def deployed_locations(deployed: list[Json]) -> dict[str, str]:
     return found
 
 
-def shared_mounts(service: Service) -> list[Json]:
-    return [mount for mount in service.compose["mounts"] if mount["type"] == "shared"]
+def shared_mounts(service: Service) -> list[Mount]:
+    return [mount for mount in service.compose.mounts if mount.type == "shared"]
 
 
 def folders(service: Service, shared_folder: str, is_first_use: bool) -> list[str]:
     """The folders to create before the service starts."""
     paths = [shared_path(shared_folder, mount) for mount in shared_mounts(service)]
-    paths += [mount["source"] for mount in service.compose["mounts"] if mount.get("create")]
+    paths += [mount.source for mount in service.compose.mounts if mount.create]
     # The marker is made once. A machine that replaces the node lacks it, as it lacks the data.
     if is_first_use:
         paths.append(data_marker(service.stack))
@@ -60,7 +61,7 @@ def folders(service: Service, shared_folder: str, is_first_use: bool) -> list[st
 
 
 def writable_folders(service: Service) -> list[str]:
-    return [mount["source"] for mount in service.local_data if mount.get("create")]
+    return [mount.source for mount in service.local_data if mount.create]
 
 
 def owner(user: str, passwd: str, group: str) -> str:

@@ -32,7 +32,7 @@ def moves(stack: Stack) -> list[Refusal]:
     deployed = [existing["Spec"] for existing in docker.find("services", label=f"{STACK}={stack.name}")]
     # Only a roll that reaches its end records the locations.
     unrecorded = {} if records.get("moved", stack.name) else volume_plan.deployed_locations(deployed)
-    shared_folder, found = node()["shared_folder"], []
+    shared_folder, found = node().shared_folder, []
     destinations = {
         key: place for service in stack.services for key, place in volume_plan.mounted(service, shared_folder).items()
     }
@@ -61,10 +61,10 @@ def make_folders(update: Update) -> None:
     service, image = update.service, container_of(update.wanted)["Image"]
     claim = f"{service.stack} {service.nodes[0]}"
     is_first_use = bool(service.local_data) and not records.get("data", claim)
-    folders = volume_plan.folders(service, node()["shared_folder"], is_first_use)
-    if update.node_name == node()["name"]:
-        if volume_plan.shared_mounts(service) and not os.path.ismount(node()["shared_folder"]):
-            raise RetryLater(f"{service.stack}: {node()['shared_folder']} is not mounted")
+    folders = volume_plan.folders(service, node().shared_folder, is_first_use)
+    if update.node_name == node().name:
+        if volume_plan.shared_mounts(service) and not os.path.ismount(node().shared_folder):
+            raise RetryLater(f"{service.stack}: {node().shared_folder} is not mounted")
         for folder in folders:
             if not os.path.exists(folder):
                 os.makedirs(folder)
@@ -79,7 +79,7 @@ def make_folders(update: Update) -> None:
 def _hand_over(update: Update, folders: list[str]) -> None:
     owner = (image_facts.recorded(update.wanted) or image_facts.Facts()).owner
     command = ["/usr/bin/dash", "-ec", HAND_OVER, "-", owner]
-    if update.node_name == node()["name"]:
+    if update.node_name == node().name:
         pairs = [word for folder in folders for word in (folder, folder)]
         problem = attempt(*command, *pairs).stderr.strip()
     else:
