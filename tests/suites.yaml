@@ -92,6 +92,7 @@ suites:
       - "windlass::integration starter_checks::"
       - "windlass::integration surface::"
     inputs:
+      - repo-template/components/python-library/
       - CHANGELOG.md
       - SECURITY.md
       - docs/
@@ -1008,6 +1009,7 @@ suites:
     tests:
       - "windlass-tests::e2e members::galera::conversions_"
     inputs:
+      - repo-template/components/python-library/
       - repo-template/components/galera/windlass_galera/
       - tests/components/galera_conversions.py
       - tests/components/mariadb_fixture.py
@@ -1187,6 +1189,7 @@ suites:
     tests:
       - "windlass-tests::e2e applications::data::one_node_fails_no_request_during_releases"
     inputs:
+      - repo-template/components/python-library/
       - repo-template/components/backups/windlass_backups/swarm.py
       - repo-template/components/haproxy/haproxy.cfg.tera
       - repo-template/components/stacks/
@@ -1247,7 +1250,8 @@ suites:
       - "windlass-tests::e2e backups::rebuild::a_stack"
     inputs:
       - repo-template/components/backup
-      - repo-template/components/stacks/windlass_stacks/services.py
+      - repo-template/components/stacks/windlass_stacks/roll/pauses.py
+      - repo-template/components/stacks/windlass_stacks/swarm/services.py
       - worker/cli/src/task.rs
       - worker/operations/src/task/
       - tests/tests/backups
@@ -1270,8 +1274,9 @@ suites:
     tests:
       - "windlass-tests::e2e components::dumps_load_"
     inputs:
+      - repo-template/components/python-library/
       - repo-template/components/databases/windlass_load/
-      - repo-template/components/stacks/windlass_stacks/database_source.py
+      - repo-template/components/stacks/windlass_stacks/database/source.py
       - tests/components/dump
       - tests/components/mariadb_fixture.py
 
@@ -1322,9 +1327,11 @@ suites:
     tests:
       - "windlass-tests::e2e backups::stacks::"
     inputs:
+      - repo-template/components/python-library/
       - repo-template/components/backup
-      - repo-template/components/stacks/windlass_stacks/services.py
-      - repo-template/components/stacks/windlass_stacks/update_plan.py
+      - repo-template/components/stacks/windlass_stacks/roll/pauses.py
+      - repo-template/components/stacks/windlass_stacks/swarm/services.py
+      - repo-template/components/stacks/windlass_stacks/roll/update_plan.py
       - tests/lab/images/mariadb
       - tests/lab/images/postgres.sh
       - tests/tests/backups
@@ -1404,6 +1411,7 @@ suites:
     tests:
       - "windlass-tests::e2e members::registry::"
     inputs:
+      - repo-template/components/python-library/
       - repo-template/components/registry
       - tests/tests/members/registry
 
@@ -1422,6 +1430,7 @@ suites:
     tests:
       - "windlass-tests::e2e members::databases::"
     inputs:
+      - repo-template/components/python-library/
       - repo-template/components/databases/
       - repo-template/components/db-proxy/
       - repo-template/components/galera/
@@ -1441,6 +1450,7 @@ suites:
     tests:
       - "windlass-tests::e2e members::postgresql::lifecycle"
     inputs:
+      - repo-template/components/python-library/
       - repo-template/components/etcd/
       - repo-template/components/postgresql
       - tests/lab/postgresql/client.sh
@@ -1501,10 +1511,11 @@ suites:
       - "windlass-tests::e2e components::their_postgresql_users_"
       - "windlass-tests::e2e postgresql::one_node"
     inputs:
+      - repo-template/components/python-library/
       - repo-template/components/backup
       - repo-template/components/databases/
       - repo-template/components/postgresql
-      - repo-template/components/stacks/windlass_stacks/database_
+      - repo-template/components/stacks/windlass_stacks/database/
       - tests/components/postgresql_users_
       - tests/lab/owner.sh
       - tests/lab/postgresql/

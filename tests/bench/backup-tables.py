@@ -16,7 +16,7 @@ from threading import Event
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "components"))
 
 from mariadb_fixture import Backups, Member
-from windlass_backups import galera_backup
+from windlass_backups.galera import backup as galera_backup
 
 # With InnoDB's overhead a row takes about 1 kB.
 ROWS = "SELECT seq, 0, RANDOM_BYTES(100), REPEAT(MD5(seq), 25) FROM seq_{}_to_{}"

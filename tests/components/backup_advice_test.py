@@ -11,7 +11,8 @@ import unittest
 from unittest.mock import Mock, patch
 
 from backup_transfer_test import PULL, WithMachine
-from windlass_backups import dumps, servers, system
+from windlass_backups import system
+from windlass_backups.servers import dumps, servers
 from windlass_backups.units import stamp
 
 COPY = "./program copy"

@@ -10,8 +10,10 @@ from pathlib import Path
 from unittest.mock import patch
 
 import import_paths  # noqa: F401
-from windlass_backups import datasets, inventory, order, spool, store, stream, system, volumes
-from windlass_backups.chains import chains
+from windlass_backups import datasets, spool, system, volumes
+from windlass_backups.files import inventory, order, stream
+from windlass_backups.galera.chains import chains
+from windlass_backups.store import store
 from windlass_backups.system import save_json
 from windlass_backups.units import parse_time, stamp
 from windlass_lib.errors import Failure

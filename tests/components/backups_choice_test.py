@@ -5,11 +5,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import import_paths  # noqa: F401
-from windlass_backups import choice
-from windlass_backups.chains import Chain, Listing
-from windlass_backups.choice import History, LogsEndEarlier, NoBackup, NoLoss, NotCovered, Point, Request, UnacceptedLoss
-from windlass_backups.store import Loss, Measurement, Shrank, Snapshot, StartedAnew, find_losses
-from windlass_backups.targets import Keyword, Kind, Target, parse_until
+from windlass_backups.galera.chains import Chain, Listing
+from windlass_backups.restore import choice
+from windlass_backups.restore.choice import History, LogsEndEarlier, NoBackup, NoLoss, NotCovered, Point, Request, UnacceptedLoss
+from windlass_backups.restore.targets import Keyword, Kind, Target, parse_until
+from windlass_backups.store.store import Loss, Measurement, Shrank, Snapshot, StartedAnew, find_losses
 from windlass_backups.units import stamp
 from windlass_lib.errors import Failure
 

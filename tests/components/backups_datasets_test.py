@@ -4,7 +4,8 @@ import unittest
 from unittest.mock import patch
 
 import import_paths  # noqa: F401
-from windlass_backups import datasets, live_files
+from windlass_backups import datasets
+from windlass_backups.files import live_files
 
 HOME = "/var/lib/postgresql"
 MARIADB = {"engine": "mariadb", "data": "/var/lib/mysql"}

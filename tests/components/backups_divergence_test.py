@@ -4,10 +4,10 @@ import unittest
 from dataclasses import replace
 
 from backups_choice_test import SHOP, START, chain
-from windlass_backups import choice
-from windlass_backups import divergence_plan as plan
-from windlass_backups.divergence_plan import Checksum, Difference, RowCount
-from windlass_backups.targets import Keyword
+from windlass_backups.galera import divergence_plan as plan
+from windlass_backups.galera.divergence_plan import Checksum, Difference, RowCount
+from windlass_backups.restore import choice
+from windlass_backups.restore.targets import Keyword
 
 FULL, OTHER, EMPTY = Checksum(201, "7"), Checksum(201, "8"), Checksum(0, "NULL")
 

@@ -4,11 +4,11 @@ import unittest
 from dataclasses import replace
 
 import import_paths  # noqa: F401
-from windlass_backups import galera_plan as plan
-from windlass_backups.galera_damage import Damage, Fault, Statement
-from windlass_backups.galera_plan import Databases, Evidence, Export, ForeignKey, KeyFate, Sql, Trigger
+from windlass_backups.galera import plan
+from windlass_backups.galera.damage import Damage, Fault, Statement
+from windlass_backups.galera.plan import Databases, Evidence, Export, ForeignKey, KeyFate, Sql, Trigger
 from windlass_backups.mariadb import SqlError, Table
-from windlass_backups.targets import Target
+from windlass_backups.restore.targets import Target
 
 # 2026-01-01 00:00:00 UTC
 NOW = 1767225600

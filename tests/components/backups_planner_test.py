@@ -7,10 +7,12 @@ from pathlib import Path
 from unittest.mock import patch
 
 from backups_choice_test import START, snapshot
-from windlass_backups import datasets, planner, rebuild, recovery, stream, survivors, volumes
-from windlass_backups.choice import History, Point
-from windlass_backups.planner import Search
-from windlass_backups.targets import Keyword, Target
+from windlass_backups import datasets, volumes
+from windlass_backups.files import stream
+from windlass_backups.restore import planner, rebuild, recovery, survivors
+from windlass_backups.restore.choice import History, Point
+from windlass_backups.restore.planner import Search
+from windlass_backups.restore.targets import Keyword, Target
 from windlass_lib.errors import Failure
 
 OLD, NEW = Target("volume/shop_old"), Target("volume/shop_new")

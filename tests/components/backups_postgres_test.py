@@ -3,8 +3,8 @@
 import unittest
 
 import import_paths  # noqa: F401
-from windlass_backups import postgres_plan as plan
-from windlass_backups.postgres_plan import Load, OnFailure, Sql
+from windlass_backups.servers import postgres_plan as plan
+from windlass_backups.servers.postgres_plan import Load, OnFailure, Sql
 
 
 def disconnect(digits: str) -> str:

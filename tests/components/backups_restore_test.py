@@ -1,13 +1,19 @@
 """A restore with several parts: their moments, the order of the steps, and the pause of a stack."""
 
 import unittest
+from unittest.mock import patch
 
 from backups_choice_test import SHOP, START, WIKI, chain, dump, snapshot
-from windlass_backups import choice, restore_plan, swarm
-from windlass_backups.choice import Choice, Point
-from windlass_backups.restore_plan import Part, Step
+from windlass_backups import swarm
+from windlass_backups.restore import choice, plan as restore_plan
+from windlass_backups.restore.choice import Choice, Point
+from windlass_backups.restore.plan import Part, Step
+from windlass_backups.restore.targets import Target
 from windlass_backups.system import Json
-from windlass_backups.targets import Target
+from windlass_lib import docker
+from windlass_lib.errors import Failure
+from windlass_stacks import cli as stacks_cli
+from windlass_stacks.roll import pauses
 
 FILES = Target("volume/wiki_pages")
 
@@ -61,12 +67,33 @@ class Steps(unittest.TestCase):
 class Pause(unittest.TestCase):
     def spec(self, kind: str, replicas: int | None) -> Json:
         mode: Json = {"Global": {}} if replicas is None else {"Replicated": {"Replicas": replicas}}
-        return {"Labels": {swarm.KIND: kind}, "Mode": mode, "TaskTemplate": {"Placement": {"Constraints": ["a==b"]}}}
+        return {"Labels": {pauses.KIND: kind}, "Mode": mode, "TaskTemplate": {"Placement": {"Constraints": ["a==b"]}}}
 
     def test_a_service_returns_as_it_was_but_a_job_is_not_repeated(self) -> None:
         for kind, before, after in (("internal", 3, 3), ("internal", None, None), ("published", 0, 0), ("scheduled", 1, 0)):
             with self.subTest(kind, replicas=before):
-                paused = swarm.paused(self.spec(kind, before))
+                paused = pauses.paused(self.spec(kind, before))
                 self.assertFalse(paused["Mode"].get("Replicated", {}).get("Replicas"))
-                self.assertIn(swarm.NOWHERE, paused["TaskTemplate"]["Placement"]["Constraints"])
-                self.assertEqual(swarm.resumed(paused), self.spec(kind, after))
+                self.assertIn(pauses.NOWHERE, paused["TaskTemplate"]["Placement"]["Constraints"])
+                self.assertEqual(pauses.resumed(paused), self.spec(kind, after))
+
+    def test_stacks_pauses_and_resumes_what_backups_chooses(self) -> None:
+        deployed = {name: {"ID": name, "Spec": self.spec("internal", 1)} for name in ("web", "db")}
+        for name, service in deployed.items():
+            service["Spec"]["Labels"] |= {swarm.STACK: "shop", swarm.SERVICE: name}
+
+        def paused() -> list[str]:
+            return [name for name, service in deployed.items() if swarm.PAUSED in service["Spec"]["Labels"]]
+
+        self.enterContext(patch.object(swarm, "_stacks", lambda *words: self.assertEqual(stacks_cli.main(list(words)), 0)))
+        self.enterContext(patch.object(docker, "find", return_value=list(deployed.values())))
+        self.enterContext(patch.object(pauses.services, "apply", lambda spec, existing: existing.update(Spec=spec)))
+        self.enterContext(patch.object(pauses.definitions, "load_all", list))
+        self.enterContext(patch.object(pauses, "_await_stop"))
+        with swarm.stopped(lambda user: user == ("shop", "web")):
+            self.assertEqual(paused(), ["web"])
+        self.assertEqual(paused(), [])
+
+    def test_a_failure_of_stacks_arrives_without_its_log(self) -> None:
+        with patch.object(swarm, "STACKS", "sh"), self.assertRaisesRegex(Failure, "^web crashed$"):
+            swarm._stacks("-c", r"printf '  | error: private\nerror: web crashed\n' >&2; exit 1")

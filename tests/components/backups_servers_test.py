@@ -8,10 +8,13 @@ from tempfile import TemporaryDirectory
 from unittest.mock import Mock, patch
 
 import import_paths  # noqa: F401
-from windlass_backups import dumps, frozen, mysql_plan, recovery, servers_plan, stream, swarm, volumes
+from windlass_backups import swarm, volumes
 from windlass_backups.datasets import Dataset
-from windlass_backups.engine import Access, undoing
-from windlass_backups.store import Snapshot
+from windlass_backups.files import stream
+from windlass_backups.restore import recovery
+from windlass_backups.servers import dumps, frozen, mysql_plan, plan as servers_plan
+from windlass_backups.servers.engine import Access, undoing
+from windlass_backups.store.store import Snapshot
 from windlass_backups.system import save_json
 from windlass_lib.errors import Failure
 

@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
 import import_paths  # noqa: F401
-from windlass_backups import sqlite, stream
+from windlass_backups.files import sqlite, stream
 
 SETUP = """
 import sqlite3, sys, time

@@ -5,10 +5,10 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 import import_paths  # noqa: F401
-from windlass_backups import choice
-from windlass_backups import wal_plan as plan
-from windlass_backups.store import Snapshot
-from windlass_backups.wal_plan import Archive, Base, Due, Mark
+from windlass_backups.restore import choice
+from windlass_backups.store.store import Snapshot
+from windlass_backups.wal import plan
+from windlass_backups.wal.plan import Archive, Base, Due, Mark
 from windlass_lib.errors import Failure
 
 # Four of these fill one value of a name's middle part.

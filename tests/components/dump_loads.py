@@ -18,7 +18,7 @@ from pathlib import Path
 
 from import_paths import COMPONENTS, LIBRARY
 from mariadb_fixture import Member, free_port, wait_until
-from windlass_stacks.database_source import Source, turn_away_writers
+from windlass_stacks.database.source import Source, turn_away_writers
 
 HERE = Path(__file__).resolve().parent
 PROGRAM = f"""

@@ -12,11 +12,18 @@ from threading import Event, Thread
 from unittest.mock import patch
 
 from mariadb_fixture import COMPONENT, Backups, Member, wait_until
-from windlass_backups import chains, divergence_plan, galera_backup, galera_restore, galera_snapshot, sandbox
 from windlass_backups.errors import DiskFull
-from windlass_backups.galera_plan import ZONE_TABLES
-from windlass_backups.galera_restore import Incomplete
-from windlass_backups.targets import Target
+from windlass_backups.galera import (
+    backup as galera_backup,
+    chains,
+    divergence_plan,
+    restore as galera_restore,
+    snapshot as galera_snapshot,
+)
+from windlass_backups.galera.plan import ZONE_TABLES
+from windlass_backups.galera.restore import Incomplete
+from windlass_backups.restore.targets import Target
+from windlass_backups.store import sandbox
 from windlass_lib.errors import Failure
 from windlass_lib.process import run
 from windlass_lib.sql.mariadb import identifier

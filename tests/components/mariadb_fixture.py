@@ -15,9 +15,10 @@ from pathlib import Path
 from unittest.mock import patch
 
 from import_paths import LIBRARY
-from windlass_backups import chains, galera_backup, galera_restore, system
+from windlass_backups import system
+from windlass_backups.galera import backup as galera_backup, chains, restore as galera_restore
 from windlass_backups.mariadb import Server
-from windlass_backups.targets import Target
+from windlass_backups.restore.targets import Target
 from windlass_lib.errors import Failure, last_line
 
 os.environ["PATH"] += ":/usr/sbin"

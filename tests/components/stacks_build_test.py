@@ -14,8 +14,13 @@ from unittest.mock import patch
 
 from import_paths import COMPONENTS
 from stacks_fixture import ALL, NODE, Tables
-from windlass_stacks import build_limits, build_plan, build_sources, build_transfer
-from windlass_stacks.build_plan import MIB, Build, Copy, Peer
+from windlass_stacks.builds import (
+    limits as build_limits,
+    plan as build_plan,
+    sources as build_sources,
+    transfer as build_transfer,
+)
+from windlass_stacks.builds.plan import MIB, Build, Copy, Peer
 from windlass_stacks.errors import StepError
 from windlass_stacks.rendered import Recipe, Settings, parse
 

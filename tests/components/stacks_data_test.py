@@ -4,9 +4,11 @@ from dataclasses import replace
 
 from stacks_fixture import ALL, NODE, Tables, bind, built, service, shop, volume
 from windlass_lib.docker import Json
-from windlass_stacks import records, refusals, retention, volume_plan
 from windlass_stacks.definitions import Service
-from windlass_stacks.volume_plan import SHARED
+from windlass_stacks.roll import retention
+from windlass_stacks.storage import refusals, volume_plan
+from windlass_stacks.storage.volume_plan import SHARED
+from windlass_stacks.swarm import records
 
 ROLL, ROLLBACK = False, True
 UPLOADS = volume("shop/uploads", type="shared")

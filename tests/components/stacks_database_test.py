@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 from stacks_fixture import WEB, Tables, built, service, shop, volume
-from windlass_stacks import database_plan as plan
+from windlass_stacks.database import plan
 from windlass_stacks.errors import StepError
-from windlass_stacks.move_plan import State
+from windlass_stacks.move.plan import State
 
 DB = service("db", nodes=["vps3"], mounts=[volume("shop_data", "/var/lib/postgresql/data")])
 SECOND = replace(DB, compose=replace(DB.compose, name="second"))

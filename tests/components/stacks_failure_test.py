@@ -3,8 +3,10 @@
 from dataclasses import replace
 
 from stacks_fixture import CACHE, MIGRATE, WEB, Tables
-from windlass_stacks import crash_plan, definitions, log_plan, logs, verdicts
-from windlass_stacks.crash_plan import HOUR, Crash, Kind
+from windlass_stacks import definitions
+from windlass_stacks.status import crash_plan, log_plan, logs
+from windlass_stacks.status.crash_plan import HOUR, Crash, Kind
+from windlass_stacks.swarm import verdicts
 
 TIME = "2026-01-01T10:00:00.123456789Z"
 # Paragraphs of a name and a log. The cause is marked with `>`.

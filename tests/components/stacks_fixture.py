@@ -5,9 +5,9 @@ from collections.abc import Callable
 
 import import_paths  # noqa: F401
 from windlass_lib.docker import Json
-from windlass_stacks import spec
 from windlass_stacks.definitions import Service, Stack
 from windlass_stacks.rendered import Compose, Node, Settings, parse
+from windlass_stacks.swarm import spec
 
 ALL = ["vps1", "vps2", "vps3"]
 NODE = Node("vps1", ALL, Settings(), "/srv/shared", {"single": "172.17.0.1"})

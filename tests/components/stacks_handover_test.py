@@ -5,23 +5,16 @@ from dataclasses import replace
 from unittest.mock import patch
 
 from stacks_fixture import NODE, Tables, built, service, shop
-from windlass_stacks import (
-    address_plan,
-    build_peers,
-    handover,
-    handover_plan,
-    memory,
-    port_plan,
-    roll_plan,
-    services,
-    spec,
-    update_plan,
-)
+from windlass_stacks import port_plan
+from windlass_stacks.builds import peers as build_peers
 from windlass_stacks.definitions import Service
 from windlass_stacks.errors import RetryLater
-from windlass_stacks.handover_plan import Remedy, Shortage, twin_name
+from windlass_stacks.handover import address_plan, handover, memory, plan as handover_plan
+from windlass_stacks.handover.plan import Remedy, Shortage, twin_name
 from windlass_stacks.port_plan import IPV4, IPV6
 from windlass_stacks.rendered import Server
+from windlass_stacks.roll import plan as roll_plan, update_plan
+from windlass_stacks.swarm import services, spec
 
 MIB = 1 << 20
 PORT = {"protocol": "tcp", "published": 9001, "target": 8000}

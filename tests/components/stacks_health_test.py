@@ -4,8 +4,9 @@ from dataclasses import replace
 
 from stacks_fixture import Tables
 from windlass_lib.docker import Json
-from windlass_stacks import drain_plan, spec, verdicts
-from windlass_stacks.verdicts import Progress, Verdict
+from windlass_stacks.handover import drain_plan
+from windlass_stacks.swarm import spec, verdicts
+from windlass_stacks.swarm.verdicts import Progress, Verdict
 
 STARTING = Progress(wanted=1, up=0, crashes=0, stable_for=0, has_probe=False, probe_fails=False, is_new=False, is_late=False)
 CRASH = "task: non-zero exit (3)"

@@ -11,11 +11,12 @@ from pathlib import Path
 from unittest import mock
 
 from stacks_fixture import ALL, NODE, Tables, bind, built, service, volume
-from windlass_stacks import move_copy, move_folders, move_plan, move_steps_plan, refusals, storage_plan
 from windlass_stacks.errors import StepError
-from windlass_stacks.move_plan import Location, Move, State
-from windlass_stacks.move_steps_plan import Pass
-from windlass_stacks.update_plan import Update
+from windlass_stacks.move import copy as move_copy, folders as move_folders, plan as move_plan, steps_plan as move_steps_plan
+from windlass_stacks.move.plan import Location, Move, State
+from windlass_stacks.move.steps_plan import Pass
+from windlass_stacks.roll.update_plan import Update
+from windlass_stacks.storage import plan as storage_plan, refusals
 
 
 def on(node, *mounts, name="db", kind="internal"):
@@ -123,7 +124,7 @@ END = """
 import sys
 from pathlib import Path
 import stacks_fixture
-from windlass_stacks import move_copy
+from windlass_stacks.move import copy as move_copy
 move_copy.QUIET = 0
 step, root = move_copy.Pass(sys.argv[1]), Path(sys.argv[2])
 """

@@ -5,9 +5,12 @@ from pathlib import Path
 from unittest import mock
 
 from stacks_fixture import NODE, Tables, built, service, volume
-from windlass_stacks import build_peers, build_plan, helpers, prefetch, pull_plan, pulls, spec, storage_plan
+from windlass_stacks.builds import peers as build_peers, plan as build_plan
 from windlass_stacks.errors import RetryLater, StepError
-from windlass_stacks.pull_plan import MIB, Cause, Failure
+from windlass_stacks.images import prefetch, pull_plan, pulls
+from windlass_stacks.images.pull_plan import MIB, Cause, Failure
+from windlass_stacks.storage import plan as storage_plan
+from windlass_stacks.swarm import helpers, spec
 
 # A cause and an error of Docker or BuildKit on each line.
 ERRORS = """\

@@ -3,10 +3,12 @@
 from dataclasses import replace
 
 from stacks_fixture import CACHE, MIGRATE, NIGHTLY, WEB, Tables, built, deployed, service, shop, volume
-from windlass_stacks import address_plan, roll_plan, spec, update_plan
 from windlass_stacks.definitions import Service, Stack
-from windlass_stacks.roll_plan import Chore, Deploy, DeployElsewhere, Provide, Switch, Verify
-from windlass_stacks.update_plan import Action, Change, Method, Update
+from windlass_stacks.handover import address_plan
+from windlass_stacks.roll import plan as roll_plan, update_plan
+from windlass_stacks.roll.plan import Chore, Deploy, DeployElsewhere, Provide, Switch, Verify
+from windlass_stacks.roll.update_plan import Action, Change, Method, Update
+from windlass_stacks.swarm import spec
 
 ROLL, ROLLBACK = False, True
 DB = service("db", "published", ["vps2"])

@@ -4,9 +4,10 @@ from dataclasses import replace
 
 from stacks_fixture import CACHE, IMAGE, MIGRATE, NIGHTLY, NODE, WEB, Tables, bind, built, service, volume
 from windlass_lib.docker import Json
-from windlass_stacks import adjustments, spec, update_plan
 from windlass_stacks.definitions import Service
 from windlass_stacks.rendered import MountedFile, parse
+from windlass_stacks.roll import update_plan
+from windlass_stacks.swarm import adjustments, spec
 
 PORT = {"protocol": "tcp", "target": 8000, "published": 9001}
 MARKER = "/var/lib/windlass-stacks/data-is-here/shop"

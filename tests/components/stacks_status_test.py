@@ -8,8 +8,9 @@ from pathlib import Path
 from unittest import mock
 
 from stacks_fixture import Tables
-from windlass_stacks import lock, status, status_socket
+from windlass_stacks import lock
 from windlass_stacks.errors import StepError
+from windlass_stacks.status import socket as status_socket, status
 
 
 def query() -> bytes:

@@ -4,8 +4,10 @@ from dataclasses import replace
 
 from stacks_fixture import Tables, bind, built, service, volume
 from windlass_lib.docker import Json
-from windlass_stacks import password_plan, refusals, spec, storage_plan
-from windlass_stacks.storage_plan import Layout, name_of
+from windlass_stacks.database import password_plan
+from windlass_stacks.storage import plan as storage_plan, refusals
+from windlass_stacks.storage.plan import Layout, name_of
+from windlass_stacks.swarm import spec
 
 PG, ABOVE = "/var/lib/postgresql/data", "/var/lib/postgresql"
 DATA, TMPFS = volume("shop_data"), {"type": "tmpfs", "target": "/data"}

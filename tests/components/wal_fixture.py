@@ -17,7 +17,7 @@ from import_paths import LIBRARY
 BIN = max(Path("/usr/lib/postgresql").glob("*/bin"))
 AS_POSTGRES = "setpriv --reuid=postgres --regid=postgres --init-groups --pdeathsig=QUIT"
 PATHS = """
-from windlass_backups import wal_database, wal_member, wal_pull
+from windlass_backups.wal import database as wal_database, member as wal_member, pull as wal_pull
 wal_database.CHUNKS_BETWEEN_WAITS, wal_pull.LOGS_SECONDS = 1, 3
 wal_member.ARCHIVE, wal_member.DATA, wal_member.SOCKETS = root / "pg/archive", root / "pg/data", root / "pg"
 """

@@ -4,7 +4,7 @@ on: all
 # Ordered by its name, it would move those that wait for it behind others, such as Galera behind HAProxy.
 precedes: [base]
 
-# A component that imports the library names it in `after`, makes this offer, and installs python3.
+# A component that imports the library names it in `after`, offers `python_imports`, and installs python3.
 files:
   - path: /usr/local/lib/windlass/windlass_lib
     source: windlass_lib/

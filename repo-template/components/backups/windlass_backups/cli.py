@@ -7,28 +7,15 @@ from collections.abc import Callable
 
 from windlass_lib.errors import Failure, NotHere, printable
 
-from . import (
-    datasets,
-    dispatch,
-    divergence,
-    drill,
-    galera_backup,
-    offsite,
-    planner,
-    rebuild,
-    recovery,
-    reports,
-    restore,
-    scratch,
-    serve,
-    servers,
-    steps,
-    wal_member,
-    wal_scratch,
-)
+from . import datasets, offsite, serve
 from .errors import EXPECTED, Unreplayable
+from .galera import backup as galera_backup, divergence, scratch
+from .restore import planner, rebuild, recovery, restore, steps
 from .retry import despite_upgrades
+from .servers import servers
+from .store import dispatch, drill, reports
 from .system import read_json, settings
+from .wal import member as wal_member, scratch as wal_scratch
 
 
 def _dump_servers() -> None:

@@ -12,9 +12,10 @@ from pathlib import Path
 from windlass_lib.errors import Failure
 from windlass_lib.process import run
 
-from . import datasets, store
+from . import datasets
 from .datasets import KINDS
 from .errors import ProcessFailure
+from .store import store
 from .system import ETC, STATE, Watchdog, holding, lock, read_json, reading, save_json, settings, workspace
 from .units import STAMP, counted
 

@@ -10,9 +10,13 @@ from collections.abc import Iterator
 
 from windlass_lib.errors import Failure
 
-from . import datasets, dumps, galera_backup, inventory, spool, sqlite, stream, volumes, wal_member
+from . import datasets, spool, volumes
 from .datasets import Dataset
+from .files import inventory, sqlite, stream
+from .galera import backup as galera_backup
+from .servers import dumps
 from .system import Json, settings
+from .wal import member as wal_member
 
 CLEANUP_SECONDS = 10
 

@@ -15,9 +15,10 @@ from windlass_lib import docker
 from windlass_lib.errors import Failure, NotHere
 from windlass_lib.process import run
 
-from . import stream, swarm
+from . import swarm
 from .datasets import Dataset
-from .order import Position, position
+from .files import stream
+from .files.order import Position, position
 from .system import Json, remove, require_room, settings, uninterrupted
 from .units import counted, stamp
 

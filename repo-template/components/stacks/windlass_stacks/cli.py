@@ -11,29 +11,19 @@ from pathlib import Path
 from windlass_lib import docker
 from windlass_lib.docker import DockerError
 
-from . import (
-    addresses,
-    consent,
-    crashes,
-    database_move,
-    deploy,
-    drain,
-    instances,
-    jobs,
-    lock,
-    manual,
-    move,
-    pauses,
-    ports,
-    progress,
-    queries,
-    status,
-)
-from .build_server import serve as serve_images
+from . import lock, ports, progress
+from .builds.server import serve as serve_images
+from .database import move as database_move
 from .definitions import load, load_all
 from .errors import RetryLater, StepError
-from .spec import STACK
-from .status_socket import serve as serve_status
+from .handover import addresses, drain, instances
+from .move import move
+from .roll import deploy, manual, pauses
+from .status import crashes, queries, status
+from .status.socket import serve as serve_status
+from .storage import consent
+from .swarm import jobs
+from .swarm.spec import STACK
 
 STEPS = {"prepare": deploy.prepare, "switch": deploy.switch, "prune": deploy.prune}
 

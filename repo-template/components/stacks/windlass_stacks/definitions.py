@@ -28,8 +28,6 @@ SYSTEM_PATH = re.compile(
 ENGINE_FOLDERS = {"/var/lib/postgresql": "postgres", "/var/lib/postgresql/data": "postgres", "/var/lib/mysql": "mariadb"}
 # Shorter values would mask ordinary words in logs.
 SHORTEST_MASKED = 4
-
-
 # Settings that the node which asks for a build has sent along.
 _overrides: Json = {}
 

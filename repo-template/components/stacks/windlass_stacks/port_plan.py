@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from windlass_lib.docker import Json
 
-from .handover_plan import PORTS
+from .handover.plan import PORTS
 
 CHAIN = "WINDLASS-PORTS"
 # Connections from this address reach the port's own listener, which may be a new container that has no traffic yet.

@@ -13,10 +13,12 @@ from windlass_lib import docker, locks
 from windlass_lib.docker import Json
 from windlass_lib.process import attempt
 
-from . import events, port_plan, standby
+from . import port_plan
 from .errors import StepError
-from .handover_plan import PORTS
+from .handover import standby
+from .handover.plan import PORTS
 from .port_plan import CHAIN, HOOK, IPV4, IPV6, Family
+from .swarm import events
 
 LOCK = "/run/windlass-stacks.steering"
 # Exists while there are rules. It lists the ports that answer without a listener, for a roll to probe them too.

@@ -72,7 +72,8 @@ data_folder_is_left_alone() {
 
 resume_during_restore() {
     PYTHONPATH=/usr/local/lib/windlass python3 -B 2>resumed.log <<'PYTHON' || true
-from windlass_backups import datasets, servers, swarm
+from windlass_backups import datasets, swarm
+from windlass_backups.servers import servers
 with servers._as_superuser(datasets.find("postgres/wiki_search")) as server:
     swarm.resume(lambda _: True)
     server.sql("DROP TABLE words", "postgres")

@@ -5,7 +5,12 @@ import hashlib
 import json
 from pathlib import Path
 
-from windlass_backups import stream, wal_programs
+try:
+    from windlass_backups.files import stream
+    from windlass_backups.wal import programs as wal_programs
+except ImportError:
+    # Up to 0.4.0 the package is flat.
+    from windlass_backups import stream, wal_programs
 
 major = int(Path("/var/lib/postgresql/windlass/data/PG_VERSION").read_text())
 packed = b"".join(wal_programs.pack(major))

@@ -9,7 +9,14 @@ const GALERA_CNF: &str = "/etc/mysql/mariadb.conf.d/91-windlass-galera.cnf";
 
 /// The starter with this component and those before it. The VPSs have its role, and a mesh.
 fn with(component: &str, vars: &str) -> Repository {
-    let kept = only(&["base", "netfilter", "firewall", "hello", component]);
+    let kept = only(&[
+        "base",
+        "netfilter",
+        "firewall",
+        "hello",
+        "python-library",
+        component,
+    ]);
     let mut repository = kept.edited(
         "cluster.yaml",
         "\nnetworks:\n",

@@ -11,10 +11,10 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from ..errors import EXPECTED
+from ..system import Json
 from . import stream
-from .errors import EXPECTED
 from .order import Cursor, position
-from .system import Json
 
 Line = tuple[str, int, str]
 

@@ -3,8 +3,8 @@
 import re
 from pathlib import Path
 
+from ..datasets import Dataset
 from . import sqlite, stream
-from .datasets import Dataset
 
 # The end of a path that gives the database away.
 BY_PATH = {

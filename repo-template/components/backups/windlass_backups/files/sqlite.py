@@ -17,9 +17,9 @@ from typing import IO
 
 from windlass_lib.errors import Failure
 
-from .errors import EXPECTED
+from ..errors import EXPECTED
+from ..system import CHUNK, chunks, require_room
 from .stream import SINGLE_FILE, Item, OpenFile
-from .system import CHUNK, chunks, require_room
 
 MAGIC = b"SQLite format 3\0"
 SMALLEST_PAGE = 512

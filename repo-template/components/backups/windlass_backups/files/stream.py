@@ -22,8 +22,8 @@ from typing import IO
 
 from windlass_lib.errors import Failure
 
+from ..system import CHUNK, Json, chunks, remove, require_room, save
 from .order import Cursor, position, sorted_names
-from .system import CHUNK, Json, chunks, remove, require_room, save
 
 MANIFEST = "manifest.jsonl.gz"
 # This bounds the memory that a sender can make the receiver use.

@@ -12,15 +12,16 @@ from windlass_lib.errors import Failure, NotHere, printable
 from windlass_lib.process import run
 from windlass_lib.sql.mariadb import text
 
-from . import galera_marks, galera_snapshot, spool
+from .. import spool
+from ..errors import EXPECTED
+from ..mariadb import GALERA, USER_DATA, Table, compressed
+from ..retry import patiently
+from ..system import SPOOL, Json, chunks, lock, output, publish, read_json, save, save_json, settings, workspace
+from ..units import moment, stamp
+from . import marks as galera_marks, snapshot as galera_snapshot
+from .binlog import DECODER
 from .chains import DEFAULTS, RULES, Chain, chains, log_number, marks_file
-from .errors import EXPECTED
-from .galera_binlog import DECODER
-from .galera_checksums import INNODB, WITHOUT_SNAPSHOT
-from .mariadb import GALERA, USER_DATA, Table, compressed
-from .retry import patiently
-from .system import SPOOL, Json, chunks, lock, output, publish, read_json, save, save_json, settings, workspace
-from .units import moment, stamp
+from .checksums import INNODB, WITHOUT_SNAPSHOT
 
 FOLDER = SPOOL / "galera"
 # Checksums read every row. If that takes longer, it would delay the logs.

@@ -13,8 +13,8 @@ from typing import NamedTuple
 
 from windlass_lib.errors import Failure
 
-from .mariadb import Table
-from .system import Readable
+from ..mariadb import Table
+from ..system import Readable
 
 DECODER = ("mariadb-binlog", "--no-defaults", "--verify-binlog-checksum", "--skip-gtid-strict-mode")
 MAGIC = b"\xfebin"

@@ -10,8 +10,8 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from .system import read_json
-from .units import STAMP, parse_time
+from ..system import read_json
+from ..units import STAMP, parse_time
 
 # The node's settings that a chain records. The first kind gives statements their meaning.
 DEFAULTS = (

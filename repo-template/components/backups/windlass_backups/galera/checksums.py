@@ -4,7 +4,7 @@ from collections import defaultdict
 
 from windlass_lib.sql.mariadb import identifier
 
-from .mariadb import Server, Table, within
+from ..mariadb import Server, Table, within
 
 # Conditions for information_schema.tables. The remaining engines store no rows themselves.
 INNODB = "table_type != 'SEQUENCE' AND engine = 'InnoDB'"

@@ -5,9 +5,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum
 
-from .mariadb import SqlError, Table
-from .targets import QUOTED, SYSTEM_DATABASES
-from .units import moment
+from ..mariadb import SqlError, Table
+from ..restore.targets import QUOTED, SYSTEM_DATABASES
+from ..units import moment
 
 NAME = rf'{QUOTED}|"(?:[^"]|"")+"|[\w$\x80-\uffff]+'
 # Skips comments, the start of a comment that MariaDB executes, and strings.

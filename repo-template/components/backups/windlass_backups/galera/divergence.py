@@ -4,14 +4,15 @@ from contextlib import suppress
 
 from windlass_lib.errors import Failure, printable
 
-from . import datasets, store
+from .. import datasets
+from ..errors import EXPECTED
+from ..store import store
+from ..store.store import Series
+from ..system import STATE, read_json, reading, save_json
+from ..units import moment
 from . import divergence_plan as plan
 from .chains import chains
 from .divergence_plan import Checksum, Difference, RowCount, Tables
-from .errors import EXPECTED
-from .store import Series
-from .system import STATE, read_json, reading, save_json
-from .units import moment
 
 RECORD = STATE / "differences.json"
 # Its time is that of the last comparison of all members.

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from .units import counted, moment
+from ..units import counted, moment
 
 
 class Checksum(NamedTuple):

@@ -5,16 +5,16 @@ from pathlib import Path
 from windlass_lib.errors import Failure
 from windlass_lib.sql.mariadb import identifier, text
 
-from . import galera_checksums, galera_export, galera_plan
+from ..mariadb import Table
+from ..restore.targets import Target
+from ..system import Json, read_json, workspace
+from ..units import counted
+from . import checksums as galera_checksums, export as galera_export, plan as galera_plan
+from .binlog import Position
 from .chains import RULES, log_number
-from .galera_binlog import Position
-from .galera_checksums import INNODB
-from .galera_replay import Replay
-from .galera_swap import Restore
-from .mariadb import Table
-from .system import Json, read_json, workspace
-from .targets import Target
-from .units import counted
+from .checksums import INNODB
+from .replay import Replay
+from .swap import Restore
 
 HOLDS_ROWS = "table_type NOT IN ('VIEW', 'SEQUENCE')"
 

@@ -7,15 +7,15 @@ from pathlib import Path
 from windlass_lib.errors import Failure
 from windlass_lib.sql.mariadb import identifier, text
 
-from . import galera_checksums
+from ..mariadb import Server, Table, compressed, within
+from ..restore.targets import Target
+from ..system import Json, save, save_json
+from . import checksums as galera_checksums
+from .checksums import INNODB, WITHOUT_SNAPSHOT
+from .damage import Fault, Unreadable
 from .divergence_plan import RowCount, rows_elsewhere
-from .galera_checksums import INNODB, WITHOUT_SNAPSHOT
-from .galera_damage import Fault, Unreadable
-from .galera_plan import Export
-from .galera_replay import Replay
-from .mariadb import Server, Table, compressed, within
-from .system import Json, save, save_json
-from .targets import Target
+from .plan import Export
+from .replay import Replay
 
 
 def _advice(table: Table, fault: Fault) -> str:

@@ -9,8 +9,8 @@ import secrets
 import time
 from pathlib import Path
 
-from .galera_binlog import QUERY, events
-from .mariadb import Server
+from ..mariadb import Server
+from .binlog import QUERY, events
 
 PREFIX = "FLUSH /* windlass mark "
 STATEMENT = re.compile(rf"{re.escape(PREFIX)}(\w+) \*/ QUERY CACHE")

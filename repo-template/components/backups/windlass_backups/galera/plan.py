@@ -7,10 +7,10 @@ from itertools import count
 
 from windlass_lib.sql.mariadb import identifier, text
 
-from .mariadb import Table
-from .system import Json
-from .targets import Target
-from .units import counted, stamp
+from ..mariadb import Table
+from ..restore.targets import Target
+from ..system import Json
+from ..units import counted, stamp
 
 LONGEST_NAME = 64
 NO_KEY_CHECKS = "SET foreign_key_checks = 0"

@@ -9,14 +9,14 @@ from pathlib import Path
 
 from windlass_lib.errors import Failure
 
-from . import galera_binlog as binlog
+from ..mariadb import Server, SqlError, Table, unpacked
+from ..system import output, process, read_json
+from ..units import moment
+from . import binlog
+from .binlog import DECODER, Event, Position
 from .chains import Chain
-from .galera_binlog import DECODER, Event, Position
-from .galera_checksums import WITHOUT_SNAPSHOT
-from .galera_damage import Damage, Fault, Statement, Unreadable, in_dump
-from .mariadb import Server, SqlError, Table, unpacked
-from .system import output, process, read_json
-from .units import moment
+from .checksums import WITHOUT_SNAPSHOT
+from .damage import Damage, Fault, Statement, Unreadable, in_dump
 
 DESTRUCTIVE = re.compile(r"^(DROP (TABLE|DATABASE|SCHEMA)|TRUNCATE) [^/\n]{1,80}", re.IGNORECASE | re.MULTILINE)
 MAP_COMMENT = re.compile(rb"#\d{6} [^\t]+\tTable_map: `")

@@ -10,16 +10,15 @@ from pathlib import Path
 from windlass_lib.errors import Failure, NotHere
 from windlass_lib.sql.mariadb import identifier, text
 
-from . import galera_backup
-from . import galera_plan as plan
-from .errors import DiskFull, ProcessFailure
-from .galera_plan import Databases, Export
-from .galera_swap import Outcome, Restore, foreign_keys, read_export
-from .mariadb import GALERA, Table
-from .retry import patiently
-from .system import STATE, read_json, save, save_json, settings, uninterrupted
-from .targets import Target
-from .units import size
+from ..errors import DiskFull, ProcessFailure
+from ..mariadb import GALERA, Table
+from ..restore.targets import Target
+from ..retry import patiently
+from ..system import STATE, read_json, save, save_json, settings, uninterrupted
+from ..units import size
+from . import backup as galera_backup, plan
+from .plan import Databases, Export
+from .swap import Outcome, Restore, foreign_keys, read_export
 
 
 class Incomplete(Failure):

@@ -12,14 +12,14 @@ from pathlib import Path
 from windlass_lib.errors import Failure, last_line
 from windlass_lib.process import run
 
-from . import galera_drill, galera_export
+from ..mariadb import SESSION, Server
+from ..restore.targets import Target
+from ..system import Json, save_json
+from . import drill as galera_drill, export as galera_export
 from .chains import DEFAULTS, chains
 from .divergence_plan import RowCount
-from .galera_plan import WORK_PREFIXES
-from .galera_replay import Replay
-from .mariadb import SESSION, Server
-from .system import Json, save_json
-from .targets import Target
+from .plan import WORK_PREFIXES
+from .replay import Replay
 
 BACKUP, WORK = Path("/mnt/backup"), Path("/mnt/work")
 ACCOUNT = "`windlass-scratch`@localhost"

@@ -16,12 +16,12 @@ from typing import IO
 from windlass_lib.errors import Failure
 from windlass_lib.sql.mariadb import identifier, text
 
-from . import galera_checksums
+from ..errors import ProcessFailure
+from ..mariadb import USER_DATA, Server, Table, compressed
+from ..system import Json, process, save
+from . import checksums as galera_checksums
 from .chains import log_number
-from .errors import ProcessFailure
-from .galera_checksums import INNODB, WITHOUT_SNAPSHOT
-from .mariadb import USER_DATA, Server, Table, compressed
-from .system import Json, process, save
+from .checksums import INNODB, WITHOUT_SNAPSHOT
 
 # These bound how long writes wait. Beyond them tables are read without the lock, and the drill names them.
 LOCKED_BYTES = 128 << 20

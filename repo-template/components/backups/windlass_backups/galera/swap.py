@@ -7,14 +7,13 @@ from pathlib import Path
 from windlass_lib.errors import Failure
 from windlass_lib.sql.mariadb import identifier, text
 
-from . import galera_checksums
-from . import galera_plan as plan
-from .galera_damage import in_dump
-from .galera_plan import Databases, Evidence, Export, ForeignKey, KeyFate, Load, Sql, Step, Trigger
-from .mariadb import Server, Table, compare, compressed
-from .retry import patiently
-from .system import read_json, save
-from .targets import Target
+from ..mariadb import Server, Table, compare, compressed
+from ..restore.targets import Target
+from ..retry import patiently
+from ..system import read_json, save
+from . import checksums as galera_checksums, plan
+from .damage import in_dump
+from .plan import Databases, Evidence, Export, ForeignKey, KeyFate, Load, Sql, Step, Trigger
 
 
 @dataclass

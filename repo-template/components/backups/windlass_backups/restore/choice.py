@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass, replace
 
-from .chains import Chain
-from .store import Loss, Snapshot
+from ..galera.chains import Chain
+from ..store.store import Loss, Snapshot
+from ..units import moment, parse_time
 from .targets import Keyword, Kind, Target
-from .units import moment, parse_time
 
 # Without a time, a part whose backups stopped earlier than this does not take the others back with it.
 LONGEST_REWIND = 24 * 3600

@@ -4,8 +4,8 @@ import json
 from dataclasses import asdict, dataclass
 from enum import StrEnum, auto
 
+from ..system import Json
 from .choice import Choice
-from .system import Json
 from .targets import Kind, Target
 
 

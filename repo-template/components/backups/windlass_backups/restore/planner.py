@@ -7,13 +7,17 @@ from dataclasses import dataclass, replace
 
 from windlass_lib.errors import Failure, printable
 
-from . import choice, datasets, recovery, restore_plan, sandbox, stream, wal_pull
+from .. import datasets
+from ..errors import EXPECTED
+from ..files import stream
+from ..store import sandbox
+from ..system import Json, read_json, reading, settings
+from ..units import moment
+from ..wal import pull as wal_pull
+from . import choice, plan as restore_plan, recovery
 from .choice import Choice, History, NoLoss, Point, Refusal, Request
-from .errors import EXPECTED
-from .restore_plan import Part
-from .system import Json, read_json, reading, settings
+from .plan import Part
 from .targets import Keyword, Kind, Target, parse_until
-from .units import moment
 
 # The files of a running database are a last resort, so its dumps must have failed for this long.
 STALE_DUMP = 24 * 3600

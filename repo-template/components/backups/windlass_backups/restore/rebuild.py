@@ -8,12 +8,14 @@ from pathlib import Path
 
 from windlass_lib.errors import Failure
 
-from . import datasets, dispatch, offsite, planner, reports, restore_plan, store
-from .datasets import Dataset
+from .. import datasets, offsite
+from ..datasets import Dataset
+from ..store import dispatch, reports, store
+from ..store.store import Series
+from ..system import ETC, STATE, Json, read_json, reading, save_json, settings
+from . import plan as restore_plan, planner
+from .plan import Step, Verb
 from .planner import Search, nodes_of, parts_of, tell
-from .restore_plan import Step, Verb
-from .store import Series
-from .system import ETC, STATE, Json, read_json, reading, save_json, settings
 from .targets import Target, parse_until
 
 # For each part that is back, when its machine was found empty.

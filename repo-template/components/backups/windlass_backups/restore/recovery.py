@@ -7,16 +7,20 @@ from dataclasses import replace
 
 from windlass_lib.errors import Failure, printable
 
-from . import choice, divergence, dumps, sandbox, store, stream
-from .chains import chains
+from ..datasets import ENGINES, POSTGRESQL
+from ..errors import EXPECTED
+from ..files import stream
+from ..galera import divergence
+from ..galera.chains import chains
+from ..servers import dumps
+from ..store import sandbox, store
+from ..store.store import Snapshot
+from ..system import holding, reading, settings
+from ..units import moment
+from . import choice
 from .choice import History, Point, Refusal, Request
-from .datasets import ENGINES, POSTGRESQL
-from .errors import EXPECTED
-from .restore_plan import Step
-from .store import Snapshot
-from .system import holding, reading, settings
+from .plan import Step
 from .targets import Keyword, Kind, Target, parse_until
-from .units import moment
 
 
 def points(snapshot: Snapshot) -> list[Point]:

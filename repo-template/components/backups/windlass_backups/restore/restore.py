@@ -9,10 +9,15 @@ from pathlib import Path
 from windlass_lib.errors import Failure, NotHere, printable
 from windlass_lib.process import run
 
-from . import datasets, galera_restore, servers, stream, survivors, volumes, wal_restore
-from .system import PROGRAM, STATE, Json, lock, read_json, remove, save_json, settings
+from .. import datasets, volumes
+from ..files import stream
+from ..galera import restore as galera_restore
+from ..servers import servers
+from ..system import PROGRAM, STATE, Json, lock, read_json, remove, save_json, settings
+from ..units import moment
+from ..wal import restore as wal_restore
+from . import survivors
 from .targets import Kind, Target
-from .units import moment
 
 
 def _record(target: Target) -> Path:

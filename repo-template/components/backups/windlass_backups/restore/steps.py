@@ -6,10 +6,11 @@ from contextlib import contextmanager
 from windlass_lib.errors import Failure
 from windlass_lib.process import run
 
-from . import datasets, recovery, restore, survivors, swarm, volumes
+from .. import datasets, swarm, volumes
+from ..system import PROGRAM, settings, uninterrupted
+from . import recovery, restore, survivors
+from .plan import Step, Verb
 from .rebuild import Rebuild
-from .restore_plan import Step, Verb
-from .system import PROGRAM, settings, uninterrupted
 
 NOT_HERE = 75
 OF_A_PART = {Verb.STAGE: restore.stage, Verb.SWAP: restore.swap, Verb.CHECK: restore.require_complete}

@@ -4,9 +4,10 @@ from windlass_lib.errors import Failure
 from windlass_lib.process import run
 from windlass_lib.sql.mariadb import text
 
-from . import datasets, volumes, wal_restore
-from .mariadb import GALERA
-from .system import STATE, Json, read_json, save_json, settings
+from .. import datasets, volumes
+from ..mariadb import GALERA
+from ..system import STATE, Json, read_json, save_json, settings
+from ..wal import restore as wal_restore
 from .targets import Kind, Target
 
 # `windlass rebuild` keeps it on the machines that it found empty, until it has finished.

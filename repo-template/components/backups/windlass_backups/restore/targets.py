@@ -6,7 +6,7 @@ from enum import Enum, auto
 
 from windlass_lib.sql.mariadb import identifier
 
-from .units import parse_time
+from ..units import parse_time
 
 SYSTEM_DATABASES = ("mysql", "sys", "information_schema", "performance_schema")
 QUOTED = r"`(?:[^`]|``)+`"

@@ -14,9 +14,9 @@ from windlass_lib import docker
 from windlass_lib.errors import Failure
 from windlass_lib.process import attempt
 
-from .errors import HalfReplaced
-from .system import Json, process
-from .units import parse_time
+from ..errors import HalfReplaced
+from ..system import Json, process
+from ..units import parse_time
 
 SCRATCH = "windlass-backups-scratch"
 SCRATCH_DATA = "/scratch/data"

@@ -9,10 +9,10 @@ from pathlib import Path
 
 from windlass_lib.errors import NotHere
 
-from . import datasets
-from .datasets import Dataset
-from .system import SPOOL, read_json, settings
-from .units import STAMP
+from .. import datasets
+from ..datasets import Dataset
+from ..system import SPOOL, read_json, settings
+from ..units import STAMP
 
 TESTED, REJECTED = "tested", "rejected"
 FAILURE = "failure/failure.json"

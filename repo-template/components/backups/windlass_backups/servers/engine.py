@@ -12,9 +12,9 @@ from typing import ClassVar, Self, TypeVar
 
 from windlass_lib.errors import Failure
 
+from ..errors import EXPECTED, HalfReplaced, ProcessFailure
+from ..system import Json, process
 from .container import Container
-from .errors import EXPECTED, HalfReplaced, ProcessFailure
-from .system import Json, process
 
 T = TypeVar("T")
 KEPT = "windlass_replaced_"

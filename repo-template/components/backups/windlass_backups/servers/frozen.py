@@ -10,7 +10,7 @@ from pathlib import Path
 
 from windlass_lib.errors import Failure, last_line
 
-from .system import chunks, require_room
+from ..system import chunks, require_room
 
 LONGEST_PAUSE = 10
 # A process of its own resumes the container, also if this program is killed.

@@ -15,10 +15,10 @@ from windlass_lib.errors import Failure, last_line
 from windlass_lib.process import attempt_bytes, run
 from windlass_lib.sql.mariadb import identifier, text
 
+from ..mariadb import compressed
+from ..system import Json, chunks, output, process, read_json, save, save_json, settings
 from . import mysql_plan as plan
 from .engine import KEPT, Access, Engine, Setup, compare, retried, undoing, yielding
-from .mariadb import compressed
-from .system import Json, chunks, output, process, read_json, save, save_json, settings
 
 # Exists only while the scratch container runs the server.
 ACCOUNT = "windlass_backups"

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from windlass_lib.errors import Failure
 from windlass_lib.sql.mariadb import identifier
 
+from ..system import Json
 from .engine import KEPT, Access
-from .system import Json
 
 SYSTEM = ("mysql", "sys", "information_schema", "performance_schema")
 # Options that decide how data files are written and which tables can exist.

@@ -1,7 +1,7 @@
 """Decides what a restore of a stack's database stops, keeps and shows."""
 
+from ..units import counted, stamp
 from .engine import KEPT
-from .units import counted, stamp
 
 
 def kept_prefix(now: float) -> str:

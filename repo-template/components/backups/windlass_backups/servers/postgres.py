@@ -9,9 +9,9 @@ from pathlib import Path
 from windlass_lib.errors import Failure, last_line
 from windlass_lib.process import attempt_bytes, run
 
+from ..system import Json, output, process, read_json, save, settings
 from . import postgres_plan as plan
 from .engine import KEPT, Access, Engine, Setup, compare, retried, undoing, yielding
-from .system import Json, output, process, read_json, save, settings
 
 # The server notes its port and its socket's folder in postmaster.pid.
 CONNECT = """

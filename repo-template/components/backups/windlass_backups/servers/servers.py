@@ -15,16 +15,16 @@ from windlass_lib import docker
 from windlass_lib.errors import Failure, NotHere, printable
 from windlass_lib.process import run
 
-from . import container, datasets, dumps, frozen, spool, swarm, volumes
-from . import servers_plan as plan
+from .. import datasets, spool, swarm, volumes
+from ..datasets import Dataset
+from ..errors import EXPECTED
+from ..system import Json, lock, publish, read_json, remove, require_room, save_json, settings, uninterrupted, workspace
+from ..units import moment, parse_time, stamp
+from . import container, dumps, frozen, plan
 from .container import Container
-from .datasets import Dataset
 from .engine import Access, Engine, Setup
-from .errors import EXPECTED
 from .mysql import Mysql
 from .postgres import Postgres
-from .system import Json, lock, publish, read_json, remove, require_room, save_json, settings, uninterrupted, workspace
-from .units import moment, parse_time, stamp
 
 ENGINES: dict[str, type[Engine]] = {"postgres": Postgres, "mariadb": Mysql, "mysql": Mysql}
 # For all engines, because there is one scratch container.

@@ -12,8 +12,8 @@ from typing import Any
 
 from windlass_lib.errors import last_line
 
-from .errors import ProcessFailure, Stalled
-from .system import ETC, PROGRAM, settings
+from ..errors import ProcessFailure, Stalled
+from ..system import ETC, PROGRAM, settings
 
 SSH_OPTIONS = (
     "BatchMode=yes",

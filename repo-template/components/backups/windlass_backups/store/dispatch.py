@@ -16,11 +16,13 @@ from windlass_lib import locks
 from windlass_lib.errors import Failure, printable
 from windlass_lib.process import run
 
-from . import datasets, pull, store, wal_pull
+from .. import datasets
+from ..datasets import Dataset
+from ..errors import EXPECTED, ProcessFailure
+from ..system import PROGRAM, lock, read_json, runtime_file, save_json
+from ..wal import pull as wal_pull
+from . import pull, store
 from .connection import UNAVAILABLE
-from .datasets import Dataset
-from .errors import EXPECTED, ProcessFailure
-from .system import PROGRAM, lock, read_json, runtime_file, save_json
 
 # This many pulls run at a time, not counting the slow ones.
 PARALLEL = 4

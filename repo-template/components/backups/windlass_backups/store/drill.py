@@ -5,14 +5,18 @@ from dataclasses import dataclass, field
 
 from windlass_lib.errors import Failure
 
-from . import datasets, divergence, dumps, live_files, sandbox
-from .datasets import Dataset
-from .divergence_plan import Tables
-from .errors import ProcessFailure, Unreplayable
-from .recovery import points, verify
+from .. import datasets
+from ..datasets import Dataset
+from ..errors import ProcessFailure, Unreplayable
+from ..files import live_files
+from ..galera import divergence
+from ..galera.divergence_plan import Tables
+from ..restore.recovery import points, verify
+from ..servers import dumps
+from ..system import holding, reading, save_json
+from ..units import moment
+from . import sandbox
 from .store import Series, Snapshot
-from .system import holding, reading, save_json
-from .units import moment
 
 
 @dataclass

@@ -11,15 +11,17 @@ from typing import IO
 
 from windlass_lib.errors import Failure
 
-from . import dumps, inventory, store, stream
-from .chains import chains
+from ..datasets import Dataset
+from ..errors import EXPECTED, DiskFull
+from ..files import inventory, stream
+from ..files.order import position
+from ..galera.chains import chains
+from ..servers import dumps
+from ..system import Json, lock, publish, remove, require_room, save_json, settings, workspace
+from ..units import counted, moment, size, stamp
+from . import store
 from .connection import connect
-from .datasets import Dataset
-from .errors import EXPECTED, DiskFull
-from .order import position
 from .store import Series
-from .system import Json, lock, publish, remove, require_room, save_json, settings, workspace
-from .units import counted, moment, size, stamp
 
 ANSWER_SECONDS = 30
 

@@ -5,12 +5,15 @@ from fnmatch import fnmatchcase
 
 from windlass_lib.errors import Failure, printable
 
-from . import datasets, dispatch, dumps, live_files, offsite, store
-from .choice import LogsHaveGap
-from .recovery import points
+from .. import datasets, offsite
+from ..files import live_files
+from ..restore.choice import LogsHaveGap
+from ..restore.recovery import points
+from ..servers import dumps
+from ..system import STATE, reading, save_json, settings
+from ..units import counted, moment, size
+from . import dispatch, store
 from .store import Series
-from .system import STATE, reading, save_json, settings
-from .units import counted, moment, size
 
 GAP_ALERT_SECONDS = 3600
 MOST_NAMED = 3

@@ -10,14 +10,15 @@ from pathlib import Path
 from windlass_lib import systemd
 from windlass_lib.errors import Failure, last_line
 
-from . import datasets, pull, store
-from .chains import Chain
-from .divergence_plan import Checksum, Tables
-from .errors import ProcessFailure
-from .scratch import BACKUP, WORK
+from .. import datasets
+from ..errors import ProcessFailure
+from ..galera.chains import Chain
+from ..galera.divergence_plan import Checksum, Tables
+from ..galera.scratch import BACKUP, WORK
+from ..system import CHUNK, PROGRAM, Json, Watchdog, lock, read_json, require_room, settings, workspace
+from ..wal.programs import LOCALES
+from . import pull, store
 from .store import Snapshot
-from .system import CHUNK, PROGRAM, Json, Watchdog, lock, read_json, require_room, settings, workspace
-from .wal_programs import LOCALES
 
 UNIT = "windlass-backups-scratch"
 PROPERTIES = (

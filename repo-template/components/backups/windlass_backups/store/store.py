@@ -15,11 +15,11 @@ from pathlib import Path
 
 from windlass_lib.errors import Failure
 
-from . import stream
-from .chains import chains
-from .datasets import KINDS, POSTGRESQL
-from .system import STATE, Json, empty_trash, expire, read_json, remove, save_json, settings, trash, unused
-from .units import STAMP, moment, parse_time, size
+from ..datasets import KINDS, POSTGRESQL
+from ..files import stream
+from ..galera.chains import chains
+from ..system import STATE, Json, empty_trash, expire, read_json, remove, save_json, settings, trash, unused
+from ..units import STAMP, moment, parse_time, size
 
 PERIODS = {"last": "%F %T", "daily": "%F", "weekly": "%G %V", "monthly": "%Y %m"}
 # Smaller data halves too easily to mean anything.

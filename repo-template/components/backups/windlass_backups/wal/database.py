@@ -7,11 +7,11 @@ from pathlib import Path
 
 from windlass_lib.process import run
 
-from .engine import compare
-from .postgres import CHECKSUMS, PSQL, parse_checksums
-from .postgres_plan import missing_roles
-from .system import Json, chunks, process, read_json, save_json
-from .wal_plan import APPLICATION_DATABASES
+from ..servers.engine import compare
+from ..servers.postgres import CHECKSUMS, PSQL, parse_checksums
+from ..servers.postgres_plan import missing_roles
+from ..system import Json, chunks, process, read_json, save_json
+from .plan import APPLICATION_DATABASES
 
 DUMP, FACTS, ROLES = "database.dump", "database.json", "roles.sql"
 # These override what was set for a database.

@@ -22,13 +22,14 @@ from windlass_lib import locks
 from windlass_lib.errors import Failure, NotHere
 from windlass_lib.process import run
 
-from . import datasets, stream, wal_programs
-from . import wal_plan as plan
-from .errors import Stalled
-from .postgres import INHERITED, PSQL
-from .system import STATE, Json, Watchdog, lock, process, read_json, require_room, runtime_file, save_json, settings
-from .units import moment
-from .wal_plan import Base, Mark
+from .. import datasets
+from ..errors import Stalled
+from ..files import stream
+from ..servers.postgres import INHERITED, PSQL
+from ..system import STATE, Json, Watchdog, lock, process, read_json, require_room, runtime_file, save_json, settings
+from ..units import moment
+from . import plan, programs as wal_programs
+from .plan import Base, Mark
 
 # As in archive-wal, which keeps a repository in it for each system identifier.
 ARCHIVE = Path("/var/backups/windlass-postgresql")

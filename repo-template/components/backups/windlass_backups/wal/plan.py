@@ -10,7 +10,7 @@ from typing import Self, get_origin
 
 from windlass_lib.errors import Failure
 
-from .system import Json
+from ..system import Json
 
 PGBACKREST = ("pgbackrest", "--no-config", "--stanza=windlass", "--log-level-file=off")
 PROGRAMS = "programs.tar.gz"

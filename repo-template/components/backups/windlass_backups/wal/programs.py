@@ -14,7 +14,7 @@ from pathlib import Path
 from windlass_lib.errors import Failure
 from windlass_lib.process import run
 
-from .system import output
+from ..system import output
 
 NAMES = ("postgres", "psql", "pg_dump", "pg_dumpall", "pg_restore", "pg_waldump")
 LOCALES = Path("/usr/lib/locale")

@@ -16,15 +16,17 @@ from typing import IO
 
 from windlass_lib.errors import Failure
 
-from . import datasets, inventory, pull, store, stream
-from . import wal_plan as plan
-from .connection import UNAVAILABLE, connect
-from .datasets import POSTGRESQL
-from .errors import EXPECTED, DiskFull, ProcessFailure, Stalled
-from .store import Series, Snapshot
-from .system import Json, lock, publish, remove, require_room, save_json, settings, workspace
-from .units import moment, size, stamp
-from .wal_plan import Archive, Base, Due, Mark
+from .. import datasets
+from ..datasets import POSTGRESQL
+from ..errors import EXPECTED, DiskFull, ProcessFailure, Stalled
+from ..files import inventory, stream
+from ..store import pull, store
+from ..store.connection import UNAVAILABLE, connect
+from ..store.store import Series, Snapshot
+from ..system import Json, lock, publish, remove, require_room, save_json, settings, workspace
+from ..units import moment, size, stamp
+from . import plan
+from .plan import Archive, Base, Due, Mark
 
 SERIES = Series(POSTGRESQL)
 # For an older copy of the component backup-store.

@@ -7,12 +7,13 @@ from pathlib import Path
 from windlass_lib.errors import Failure, NotHere
 from windlass_lib.process import run
 
-from . import datasets, wal_member
-from .errors import DiskFull
-from .system import read_json, settings
-from .targets import Target
-from .units import counted, size
-from .wal_database import FACTS, Server
+from .. import datasets
+from ..errors import DiskFull
+from ..restore.targets import Target
+from ..system import read_json, settings
+from ..units import counted, size
+from . import member as wal_member
+from .database import FACTS, Server
 
 PRIMARY = Server(("windlass-postgresql", "exec"))
 LISTED_TABLES = 20

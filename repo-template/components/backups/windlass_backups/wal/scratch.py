@@ -11,14 +11,13 @@ from contextlib import contextmanager, suppress
 from windlass_lib.errors import Failure
 from windlass_lib.process import attempt, run
 
-from . import wal_plan as plan
-from . import wal_programs
-from .errors import Unreplayable
-from .scratch import BACKUP, WORK, require_isolation
-from .system import Json, save_json, workspace
-from .units import counted, moment
-from .wal_database import Server
-from .wal_plan import Archive
+from ..errors import Unreplayable
+from ..galera.scratch import BACKUP, WORK, require_isolation
+from ..system import Json, save_json, workspace
+from ..units import counted, moment
+from . import plan, programs as wal_programs
+from .database import Server
+from .plan import Archive
 
 REPOSITORY, DATA, OUT, LOG = BACKUP / "files", WORK / "data", WORK / "out", WORK / "server.log"
 PGBACKREST = (*plan.PGBACKREST, f"--repo1-path={REPOSITORY}", f"--pg1-path={DATA}", f"--lock-path={WORK}")

@@ -7,12 +7,15 @@ from datetime import UTC, datetime
 
 from windlass_lib.docker import Json
 
-from . import build_image, build_peers, build_plan, build_transfer, log_plan, logs, progress, records, verdicts
-from .build_plan import PREFIX, Build, Copy, Peer
-from .build_work import Report
-from .definitions import Service, Stack, is_rollback, node, override_settings, recipe_of, reserve_of, version_of
-from .errors import ContainerError, RetryLater, StepError
-from .rendered import Recipe, parse
+from .. import progress
+from ..definitions import Service, Stack, is_rollback, node, override_settings, recipe_of, reserve_of, version_of
+from ..errors import ContainerError, RetryLater, StepError
+from ..rendered import Recipe, parse
+from ..status import log_plan, logs
+from ..swarm import records, verdicts
+from . import image as build_image, peers as build_peers, plan as build_plan, transfer as build_transfer
+from .plan import PREFIX, Build, Copy, Peer
+from .work import Report
 
 LONGEST_STEP = 100
 
@@ -101,11 +104,8 @@ def _build(service: Service, name: str) -> Peer:
     progress.step(f"{service.stack}: building {version_of(image)} on {name}")
     settings = {"build_reserve": reserve_of(name), "image_wait": node().vars.image_wait}
     try:
-        return _on(
-            name,
-            {"verb": "build", "images": [image], "recipe": recipe_of(service).as_json(), "vars": settings},
-            _reporter(service),
-        )
+        message = {"verb": "build", "images": [image], "recipe": recipe_of(service).as_json(), "vars": settings}
+        return _on(name, message, _reporter(service))
     except RetryLater as error:
         output = [logs.shown(service, line)[-logs.LONGEST_LINE :] for line in error.output[-10:]]
         raise RetryLater(f"{service.stack}: {logs.shown(service, str(error))}", output) from error

@@ -10,14 +10,15 @@ from windlass_lib import docker
 from windlass_lib.image_name import HUB
 from windlass_lib.process import attempt
 
-from . import build_plan, build_sources, extra_images, pull_plan, pulls
-from .build_limits import Limits
-from .build_work import IN_MEMORY, ON_DISK, CommandError, Report, install, require_disk, run, workspace
-from .definitions import node
-from .errors import StepError
-from .pull_plan import Cause
-from .pulls import PullError
-from .rendered import Recipe
+from ..definitions import node
+from ..errors import StepError
+from ..images import extra_images, pull_plan, pulls
+from ..images.pull_plan import Cause
+from ..images.pulls import PullError
+from ..rendered import Recipe
+from . import plan as build_plan, sources as build_sources
+from .limits import Limits
+from .work import IN_MEMORY, ON_DISK, CommandError, Report, install, require_disk, run, workspace
 
 
 class _NeedsBase(Exception):

@@ -7,9 +7,9 @@ from pathlib import Path
 from windlass_lib.docker import Json
 from windlass_lib.process import attempt
 
-from .build_plan import MIB, memory_limit
-from .definitions import node
-from .errors import StepError
+from ..definitions import node
+from ..errors import StepError
+from .plan import MIB, memory_limit
 
 # Docker's ordinary containers have their state elsewhere.
 STATES = Path("/run/runc")

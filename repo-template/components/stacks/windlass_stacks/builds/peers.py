@@ -16,9 +16,9 @@ from typing import cast
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from .build_work import Report
-from .errors import RetryLater, StepError
-from .spec import NODE
+from ..errors import RetryLater, StepError
+from ..swarm.spec import NODE
+from .work import Report
 
 PORT = 2378
 CERTIFICATES = Path("/var/lib/docker/swarm/certificates")

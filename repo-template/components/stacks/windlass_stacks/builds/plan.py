@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from .rendered import Recipe
+from ..rendered import Recipe
 
 # How Windlass names the images that it builds. No registry can have this port.
 PREFIX = "localhost:0/"

@@ -6,8 +6,10 @@ import time
 from dataclasses import asdict
 from io import BufferedRWPair
 
-from . import build_peers, build_transfer, builds, image_facts, memory, prefetch
-from .errors import RetryLater, StepError
+from ..errors import RetryLater, StepError
+from ..handover import memory
+from ..images import facts as image_facts, prefetch
+from . import builds, peers as build_peers, transfer as build_transfer
 
 # Seconds between two signs of life. When one cannot be sent, the other node has given up, and the work ends.
 HEARTBEAT = 2

@@ -6,9 +6,9 @@ import shutil
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from .build_work import CommandError, Report, install, quietly, run
-from .errors import RetryLater, StepError
-from .rendered import PinnedCommit, Recipe
+from ..errors import RetryLater, StepError
+from ..rendered import PinnedCommit, Recipe
+from .work import CommandError, Report, install, quietly, run
 
 TOKEN, KEY = "GIT_AUTH_TOKEN", "GIT_SSH_KEY"
 

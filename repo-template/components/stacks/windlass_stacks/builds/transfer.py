@@ -9,9 +9,9 @@ from pathlib import Path
 
 from windlass_lib import docker
 
-from . import build_peers, build_plan
-from .build_plan import MIB
-from .build_work import ON_DISK, Report, quietly, require_disk, run, workspace
+from . import peers as build_peers, plan as build_plan
+from .plan import MIB
+from .work import ON_DISK, Report, quietly, require_disk, run, workspace
 
 # Seconds between two lines of progress.
 PACE = 30

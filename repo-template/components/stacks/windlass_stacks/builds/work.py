@@ -12,9 +12,9 @@ from pathlib import Path
 
 from windlass_lib import locks
 
-from .build_plan import MIB
-from .definitions import node
-from .errors import RetryLater, StepError
+from ..definitions import node
+from ..errors import RetryLater, StepError
+from .plan import MIB
 
 # Takes a step to show, or an empty text as a sign of life.
 Report = Callable[[str], None]

@@ -4,13 +4,16 @@ import json
 from collections.abc import Iterator
 from dataclasses import asdict
 
-from . import consent, database_plan, move_guard, records
-from .database_plan import DatabaseMove
-from .definitions import Stack
-from .move_plan import State
-from .refusals import Refusal
-from .storage_plan import name_of
-from .update_plan import Update
+from ..definitions import Stack
+from ..move import guard as move_guard
+from ..move.plan import State
+from ..roll.update_plan import Update
+from ..storage import consent
+from ..storage.plan import name_of
+from ..storage.refusals import Refusal
+from ..swarm import records
+from . import plan as database_plan
+from .plan import DatabaseMove
 
 RECORD = "database-move"
 

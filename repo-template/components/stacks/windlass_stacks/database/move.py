@@ -9,14 +9,19 @@ from dataclasses import replace
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import consent, database_guard, database_plan, guard, instances, jobs, lock, manual, services, spec, updates, verdicts
-from .database_plan import DatabaseMove, Verb
-from .database_source import Source, turn_away_writers
-from .definitions import load, node
-from .errors import StepError
-from .move_copy import tell
-from .move_plan import State
-from .storage_plan import name_of
+from .. import lock
+from ..definitions import load, node
+from ..errors import StepError
+from ..handover import instances
+from ..move.copy import tell
+from ..move.plan import State
+from ..roll import manual, updates
+from ..storage import consent, guard
+from ..storage.plan import name_of
+from ..swarm import jobs, services, spec, verdicts
+from . import guard as database_guard, plan as database_plan
+from .plan import DatabaseMove, Verb
+from .source import Source, turn_away_writers
 
 
 def _known(stack: str) -> DatabaseMove:

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from windlass_lib.docker import Json
 
-from .spec import command_of, container_of, environment_of
+from ..swarm.spec import command_of, container_of, environment_of
 
 # They run in the database's image, and get OLD and NEW as variables or files. `printf` is built into the shell, so no
 # password becomes an argument. The login with NEW makes them repeatable. Without CHANGE they only log in.

@@ -9,11 +9,13 @@ import time
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import consent, helpers, password_plan, records, refusals, services, verdicts
+from ..roll.update_plan import Update
+from ..storage import consent, refusals
+from ..storage.refusals import Refusal
+from ..swarm import helpers, records, services, verdicts
+from ..swarm.patience import Patience
+from . import password_plan
 from .password_plan import Change
-from .patience import Patience
-from .refusals import Refusal
-from .update_plan import Update
 
 
 def _refusal(update: Update, change: Change) -> Refusal:

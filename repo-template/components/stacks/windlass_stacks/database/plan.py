@@ -8,12 +8,12 @@ from enum import StrEnum, auto
 from windlass_lib.docker import Json
 from windlass_lib.image_name import ImageName
 
-from .definitions import Stack
-from .errors import StepError
-from .move_plan import State
-from .refusals import Refusal
-from .spec import DATA, KIND, POSTGRESQL, container_of, environment_of
-from .storage_plan import name_of, written
+from ..definitions import Stack
+from ..errors import StepError
+from ..move.plan import State
+from ..storage.plan import name_of, written
+from ..storage.refusals import Refusal
+from ..swarm.spec import DATA, KIND, POSTGRESQL, container_of, environment_of
 
 DATA_FOLDER = re.compile(r"/(var/lib/(postgresql|pgsql)|bitnami/postgresql|home/postgres)(/|$)")
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from windlass_lib.process import attempt_bytes, require
 
-from .errors import StepError
+from ..errors import StepError
 
 # No password leaves the container. The server notes its port and its socket's folder in postmaster.pid.
 CONNECT = """

@@ -2,8 +2,8 @@
 
 from ipaddress import ip_address
 
-from .definitions import Service, Stack
-from .handover_plan import both_names, twin_name
+from ..definitions import Service, Stack
+from .plan import both_names, twin_name
 
 # Swarm services with the addresses of their containers.
 Addresses = set[tuple[str, str]]

@@ -12,12 +12,16 @@ from functools import lru_cache
 
 from windlass_lib import docker
 
-from . import address_plan, guard, health, instances, lock, processes, services
+from .. import lock
+from ..definitions import FOLDER, Service, load_all, node
+from ..errors import StepError
+from ..status import health
+from ..storage import guard
+from ..swarm import processes, services
+from ..swarm.spec import STACK
+from . import address_plan, instances
 from .address_plan import Addresses
-from .definitions import FOLDER, Service, load_all, node
-from .errors import StepError
 from .sockets import Sockets
-from .spec import STACK
 
 POLL = 2
 # During a handover: the old container stops two seconds after its address is withdrawn.

@@ -10,10 +10,11 @@ from collections.abc import Callable, Iterable
 from windlass_lib.docker import Json
 from windlass_lib.process import attempt
 
-from . import drain_plan, port_plan
-from .definitions import node
-from .errors import StepError
-from .health import PROBE_SOURCES
+from .. import port_plan
+from ..definitions import node
+from ..errors import StepError
+from ..status.health import PROBE_SOURCES
+from . import drain_plan
 from .sockets import Sockets
 
 

@@ -9,30 +9,18 @@ from collections.abc import Callable
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import (
-    address_plan,
-    addresses,
-    crashes,
-    drain,
-    events,
-    handover_plan,
-    health,
-    instances,
-    logs,
-    memory,
-    ports,
-    progress,
-    services,
-    standby,
-    update_plan,
-)
-from .definitions import Service, Stack, is_rollback, node
-from .errors import ContainerError, StepError
-from .handover_plan import Remedy, Shortage
+from .. import ports, progress
+from ..definitions import Service, Stack, is_rollback, node
+from ..errors import ContainerError, StepError
+from ..roll import update_plan
+from ..roll.update_plan import Update
+from ..status import crashes, health, logs
+from ..swarm import events, services
+from . import address_plan, addresses, drain, instances, memory, plan as handover_plan, standby
 from .memory import NoRoom
+from .plan import Remedy, Shortage
 from .sockets import Sockets
 from .trial import Trial
-from .update_plan import Update
 
 # Seconds that Swarm may take to act on a removed service.
 SWARM_REACTS = 30

@@ -6,9 +6,11 @@ from collections.abc import Callable
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import drain, health, services, standby
-from .definitions import Service, node
-from .spec import SERVICE, STACK, is_stopped
+from ..definitions import Service, node
+from ..status import health
+from ..swarm import services
+from ..swarm.spec import SERVICE, STACK, is_stopped
+from . import drain, standby
 
 # Seconds. The change may be the repair of the other instances, so it does not wait for them without end.
 PEER_PATIENCE = 45

@@ -7,9 +7,12 @@ from pathlib import Path
 
 from windlass_lib.docker import Json
 
-from . import build_peers, handover_plan, processes, progress, services
-from .definitions import Service, node
-from .errors import StepError
+from .. import progress
+from ..builds import peers as build_peers
+from ..definitions import Service, node
+from ..errors import StepError
+from ..swarm import processes, services
+from . import plan as handover_plan
 from .sockets import Sockets
 
 

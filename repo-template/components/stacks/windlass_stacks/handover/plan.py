@@ -12,8 +12,8 @@ from enum import Enum, auto
 
 from windlass_lib.docker import Json
 
-from .definitions import Service
-from .spec import container_of
+from ..definitions import Service
+from ..swarm.spec import container_of
 
 # Labels of a twin's containers: the usual name, and pairs of a published port and its target.
 NAME, PORTS = "windlass.name", "windlass.ports"

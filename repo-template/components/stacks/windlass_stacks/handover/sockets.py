@@ -8,7 +8,7 @@ from windlass_lib import docker
 from windlass_lib.docker import Json
 from windlass_lib.process import attempt
 
-from .errors import StepError
+from ..errors import StepError
 
 NOT_LOOPBACK = "not src 127.0.0.0/8 and not src [::1]"
 

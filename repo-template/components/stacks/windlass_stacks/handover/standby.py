@@ -5,7 +5,7 @@ from pathlib import Path
 
 from windlass_lib.docker import Json
 
-from .handover_plan import NAME
+from .plan import NAME
 
 FOLDER = Path("/var/lib/windlass-stacks/standby")
 SWARM_NAME = "com.docker.swarm.service.name"

@@ -2,8 +2,11 @@
 
 from windlass_lib.docker import Json
 
-from . import handover_plan, health, memory, port_plan, services
-from .definitions import Service
+from .. import port_plan
+from ..definitions import Service
+from ..status import health
+from ..swarm import services
+from . import memory, plan as handover_plan
 from .memory import NoRoom
 from .sockets import Sockets
 

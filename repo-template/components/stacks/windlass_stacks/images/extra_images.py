@@ -6,8 +6,8 @@ from pathlib import Path
 
 from windlass_lib.image_name import ImageName
 
+from ..builds.work import Report
 from . import pulls
-from .build_work import Report
 
 # A file for each image: its name, and then the built images that need it.
 FOLDER = Path("/var/lib/windlass-stacks/extra-images")

@@ -9,9 +9,12 @@ from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 from windlass_lib.image_name import ImageName
 
-from . import build_peers, images, prefetch, records, volume_plan
-from .helpers import NO_PROGRAM
-from .spec import STACK, container_of
+from ..builds import peers as build_peers
+from ..storage import volume_plan
+from ..swarm import records
+from ..swarm.helpers import NO_PROGRAM
+from ..swarm.spec import STACK, container_of
+from . import images, prefetch
 
 RECORD = "facts"
 LARGEST_FILE = 1 << 20

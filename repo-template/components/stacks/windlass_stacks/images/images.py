@@ -11,9 +11,13 @@ from windlass_lib import docker
 from windlass_lib.docker import Json
 from windlass_lib.image_name import ImageName
 
-from . import builds, extra_images, progress, pull_plan, pulls, records, retention
-from .build_plan import PREFIX
-from .definitions import Service, Stack, node
+from .. import progress
+from ..builds import builds
+from ..builds.plan import PREFIX
+from ..definitions import Service, Stack, node
+from ..roll import retention
+from ..swarm import records
+from . import extra_images, pull_plan, pulls
 from .pulls import PullError
 
 # Survives the loss of the swarm. `pins`: tag to digest. `history`: for each stack the image lists of its last releases.

@@ -8,10 +8,13 @@ from functools import partial
 
 from windlass_lib.docker import Json
 
-from . import build_peers, extra_images, helpers, images, progress, pull_plan, pulls
-from .build_work import Report
-from .definitions import Stack, reserve_of, short_image
-from .errors import RetryLater, StepError
+from .. import progress
+from ..builds import peers as build_peers
+from ..builds.work import Report
+from ..definitions import Stack, reserve_of, short_image
+from ..errors import RetryLater, StepError
+from ..swarm import helpers
+from . import extra_images, images, pull_plan, pulls
 from .pull_plan import Cause, Failure
 from .pulls import Pull, PullError
 

@@ -18,12 +18,12 @@ from windlass_lib import docker
 from windlass_lib.docker import DockerError
 from windlass_lib.image_name import HUB, ImageName
 
+from ..builds.work import IN_MEMORY, POLL, Report, workspace
+from ..definitions import REBUILDING, is_rollback, node, registry_logins
+from ..errors import RetryLater, StepError
+from ..rendered import Login
 from . import pull_plan
-from .build_work import IN_MEMORY, POLL, Report, workspace
-from .definitions import REBUILDING, is_rollback, node, registry_logins
-from .errors import RetryLater, StepError
 from .pull_plan import Cause, Failure
-from .rendered import Login
 
 # In memory, because the disk may be full.
 FAILURES = Path("/run/windlass-stacks.pulls")

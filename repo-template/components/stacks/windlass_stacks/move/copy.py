@@ -12,8 +12,8 @@ from contextlib import suppress
 from hashlib import blake2b
 from pathlib import Path
 
-from .errors import StepError
-from .move_steps_plan import Pass
+from ..errors import StepError
+from .steps_plan import Pass
 
 RSYNC = ["rsync", "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--force", "--protect-args"]
 # Times are compared to the nanosecond. These attributes belong to the file system, not to the data.

@@ -11,14 +11,14 @@ from pathlib import Path
 from windlass_lib import docker, locks
 from windlass_lib.process import require
 
-from . import move_copy
-from .definitions import node
-from .errors import StepError
-from .move_copy import amount, tell
-from .move_plan import Location, Move
-from .spec import data_marker
-from .storage_plan import is_within
-from .volume_plan import DATA_FOLDERS
+from ..definitions import node
+from ..errors import StepError
+from ..storage.plan import is_within
+from ..storage.volume_plan import DATA_FOLDERS
+from ..swarm.spec import data_marker
+from . import copy as move_copy
+from .copy import amount, tell
+from .plan import Location, Move
 
 NOTES = Path("/var/lib/windlass-stacks/moves")
 # Bytes that stay free for the node's other work.

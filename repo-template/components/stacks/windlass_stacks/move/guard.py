@@ -6,12 +6,14 @@ from dataclasses import asdict, replace
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import consent, move_plan, records, refusals, services, spec
-from .errors import StepError
-from .move_plan import Move
-from .refusals import Refusal
-from .spec import DIGEST, KIND, MOVING, STACK
-from .update_plan import Update
+from ..errors import StepError
+from ..roll.update_plan import Update
+from ..storage import consent, refusals
+from ..storage.refusals import Refusal
+from ..swarm import records, services, spec
+from ..swarm.spec import DIGEST, KIND, MOVING, STACK
+from . import plan as move_plan
+from .plan import Move
 
 RECORD = "move"
 

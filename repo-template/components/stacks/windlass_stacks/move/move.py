@@ -11,32 +11,19 @@ from dataclasses import replace
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import (
-    consent,
-    guard,
-    jobs,
-    lock,
-    manual,
-    move_copy,
-    move_folders,
-    move_guard,
-    move_plan,
-    move_steps_plan,
-    prefetch,
-    services,
-    spec,
-    update_plan,
-    updates,
-    verdicts,
-    volume_plan,
-)
-from .definitions import Service, load, load_all, node
-from .errors import StepError
-from .move_copy import tell
-from .move_plan import Move, State
-from .move_steps_plan import Pass, Verb
-from .spec import KIND, MOVING, STACK
-from .storage_plan import name_of
+from .. import lock
+from ..definitions import Service, load, load_all, node
+from ..errors import StepError
+from ..images import prefetch
+from ..roll import manual, update_plan, updates
+from ..storage import consent, guard, volume_plan
+from ..storage.plan import name_of
+from ..swarm import jobs, services, spec, verdicts
+from ..swarm.spec import KIND, MOVING, STACK
+from . import copy as move_copy, folders as move_folders, guard as move_guard, plan as move_plan, steps_plan as move_steps_plan
+from .copy import tell
+from .plan import Move, State
+from .steps_plan import Pass, Verb
 
 ANNOUNCEMENTS = {Pass.COPY: "copying", Pass.COMPARE: "comparing", Pass.FILES: "copying the last changes of"}
 

@@ -6,9 +6,9 @@ from enum import StrEnum, auto
 
 from windlass_lib.docker import Json
 
-from .spec import container_of, on_node
-from .storage_plan import Layout, Medium, is_within, name_of, place_of
-from .update_plan import Update
+from ..roll.update_plan import Update
+from ..storage.plan import Layout, Medium, is_within, name_of, place_of
+from ..swarm.spec import container_of, on_node
 
 
 @dataclass(frozen=True, order=True)

@@ -6,8 +6,8 @@ from enum import StrEnum, auto
 
 from windlass_lib.docker import Json
 
-from .definitions import Service
-from .move_plan import Move
+from ..definitions import Service
+from .plan import Move
 
 
 class Pass(StrEnum):

@@ -9,32 +9,18 @@ from typing import assert_never
 
 from windlass_lib import docker
 
-from . import (
-    builds,
-    consent,
-    database_guard,
-    drain,
-    guard,
-    handover,
-    helpers,
-    image_facts,
-    images,
-    jobs,
-    logs,
-    move_guard,
-    prefetch,
-    records,
-    retention,
-    roll_plan,
-    services,
-    spec,
-    update_plan,
-    updates,
-    volumes,
-)
-from .definitions import Service, Stack, is_rollback, node
-from .errors import RetryLater, StepError
-from .roll_plan import Chore, Deploy, DeployElsewhere, Provide, Step, Switch, Verify
+from ..builds import builds
+from ..database import guard as database_guard
+from ..definitions import Service, Stack, is_rollback, node
+from ..errors import RetryLater, StepError
+from ..handover import drain, handover
+from ..images import facts as image_facts, images, prefetch
+from ..move import guard as move_guard
+from ..status import logs
+from ..storage import consent, guard, volumes
+from ..swarm import helpers, jobs, records, services, spec
+from . import plan as roll_plan, retention, update_plan, updates
+from .plan import Chore, Deploy, DeployElsewhere, Provide, Step, Switch, Verify
 from .update_plan import Action, Update
 
 # Tells `switch` that this node is the last to roll back, so what the failed release added can go.

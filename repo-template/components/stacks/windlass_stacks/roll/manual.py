@@ -3,8 +3,12 @@
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import consent, drain, guard, lock, records, roll_plan, services, spec, updates, volumes
-from .definitions import load, load_all, node
+from .. import lock
+from ..definitions import load, load_all, node
+from ..handover import drain
+from ..storage import consent, guard, volumes
+from ..swarm import records, services, spec
+from . import plan as roll_plan, updates
 
 
 def restart(stack_name: str, name: str) -> None:

@@ -12,10 +12,12 @@ from functools import partial
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import definitions, health, services
-from .errors import StepError
-from .spec import KIND, PAUSED, STACK
-from .storage_plan import name_of
+from .. import definitions
+from ..errors import StepError
+from ..status import health
+from ..storage.plan import name_of
+from ..swarm import services
+from ..swarm.spec import KIND, PAUSED, STACK
 
 # This also stops global services, and jobs that a timer starts.
 NOWHERE = "node.id==paused"

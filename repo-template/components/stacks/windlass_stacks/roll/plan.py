@@ -6,9 +6,9 @@ from enum import Enum, auto
 
 from windlass_lib.docker import Json
 
-from .definitions import Service, Stack
-from .handover_plan import twin_name
-from .spec import KIND, NODE, container_of
+from ..definitions import Service, Stack
+from ..handover.plan import twin_name
+from ..swarm.spec import KIND, NODE, container_of
 from .update_plan import Update
 
 

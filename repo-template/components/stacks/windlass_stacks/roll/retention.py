@@ -6,8 +6,8 @@ from datetime import datetime, timedelta
 
 from windlass_lib.docker import Json
 
-from .definitions import Stack
-from .records import STACK, VALUE
+from ..definitions import Stack
+from ..swarm.records import STACK, VALUE
 
 # For each stack: how many pinned tags and finished jobs the swarm remembers.
 REMEMBERED = 50

@@ -6,9 +6,10 @@ from enum import Enum, auto
 from windlass_lib.docker import Json
 from windlass_lib.image_name import ImageName
 
-from . import password_plan, storage_plan
-from .definitions import Service
-from .spec import DIGEST, ESCAPED_BRACES, SECOND, is_stopped
+from ..database import password_plan
+from ..definitions import Service
+from ..storage import plan as storage_plan
+from ..swarm.spec import DIGEST, ESCAPED_BRACES, SECOND, is_stopped
 
 # Seconds. After about a minute Swarm starts the new container although the old one is still stopping.
 SWARM_WAITS = 50

@@ -7,29 +7,17 @@ from dataclasses import replace
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import (
-    database_guard,
-    handover,
-    images,
-    instances,
-    jobs,
-    move_guard,
-    passwords,
-    prefetch,
-    progress,
-    records,
-    references,
-    roll_plan,
-    services,
-    spec,
-    storage_plan,
-    update_plan,
-    verdicts,
-    volume_plan,
-)
-from .definitions import REBUILDING, Service, Stack, node, version_of
-from .errors import RetryLater
-from .storage_plan import name_of
+from .. import progress
+from ..database import guard as database_guard, passwords
+from ..definitions import REBUILDING, Service, Stack, node, version_of
+from ..errors import RetryLater
+from ..handover import handover, instances
+from ..images import images, prefetch
+from ..move import guard as move_guard
+from ..storage import plan as storage_plan, volume_plan
+from ..storage.plan import name_of
+from ..swarm import jobs, records, references, services, spec, verdicts
+from . import plan as roll_plan, update_plan
 from .update_plan import Method, Update
 
 # PostgreSQL sends nothing first, but answers this with one byte.

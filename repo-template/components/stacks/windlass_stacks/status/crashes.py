@@ -11,11 +11,12 @@ from pathlib import Path
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import crash_plan, records, verdicts
+from ..errors import StepError
+from ..handover.plan import NAME
+from ..swarm import records, verdicts
+from ..swarm.spec import STACK
+from . import crash_plan
 from .crash_plan import Crash, Kind
-from .errors import StepError
-from .handover_plan import NAME
-from .spec import STACK
 
 STATE = Path("/run/windlass-stacks.crashes")
 # Records: when a Swarm service was last found healthy, and a node's last containers that ran out of memory.

@@ -4,10 +4,10 @@ import http.client
 import ssl
 from dataclasses import replace
 
-from . import verdicts
-from .definitions import Service, node, sites
-from .port_plan import BYPASS_SOURCE
-from .rendered import Site
+from ..definitions import Service, node, sites
+from ..port_plan import BYPASS_SOURCE
+from ..rendered import Site
+from ..swarm import verdicts
 
 PROBE_SOURCE = "127.0.0.2"
 # Connections from that address and from BYPASS_SOURCE pass a port that is being drained.

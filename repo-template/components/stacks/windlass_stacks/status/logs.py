@@ -10,9 +10,10 @@ from itertools import groupby
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import log_plan, records, verdicts
-from .definitions import Service
-from .errors import StepError
+from ..definitions import Service
+from ..errors import StepError
+from ..swarm import records, verdicts
+from . import log_plan
 from .log_plan import Line
 
 RECORD = "log"

@@ -10,10 +10,13 @@ from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 from windlass_lib.image_name import ImageName
 
-from . import images, instances, jobs, logs, services, verdicts
-from .definitions import Service, Stack, load, node, stack_names
-from .errors import RetryLater, StepError
-from .spec import SERVICE, STACK
+from ..definitions import Service, Stack, load, node, stack_names
+from ..errors import RetryLater, StepError
+from ..handover import instances
+from ..images import images
+from ..swarm import jobs, services, verdicts
+from ..swarm.spec import SERVICE, STACK
+from . import logs
 
 
 def _sources(stack: Stack, name: str) -> Iterator[tuple[Service, Json]]:

@@ -8,9 +8,11 @@ import socketserver
 from contextlib import suppress
 from pathlib import Path
 
-from . import lock, records, status
-from .definitions import load, node
-from .errors import StepError
+from .. import lock
+from ..definitions import load, node
+from ..errors import StepError
+from ..swarm import records
+from . import status
 
 SOCKET = Path("/run/windlass-stacks.status")
 

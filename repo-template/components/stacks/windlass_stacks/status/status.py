@@ -6,10 +6,12 @@ from dataclasses import replace
 from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 
-from . import crash_plan, crashes, health, instances, jobs, logs, records, services, verdicts
+from ..definitions import Service, Stack, node, version_of
+from ..handover import instances
+from ..swarm import jobs, records, services, verdicts
+from ..swarm.verdicts import Problem
+from . import crash_plan, crashes, health, logs
 from .crash_plan import Kind
-from .definitions import Service, Stack, node, version_of
-from .verdicts import Problem
 
 # Every health check reads them while a service keeps crashing.
 SEARCHED_LINES = 300

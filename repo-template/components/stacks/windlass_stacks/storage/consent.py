@@ -4,8 +4,8 @@ from collections.abc import Iterable
 
 from windlass_lib.docker import Json
 
-from . import records
-from .errors import StepError
+from ..errors import StepError
+from ..swarm import records
 from .refusals import Refusal, sentence
 
 REFUSED, ACCEPTED = "refused", "accepted"

@@ -6,12 +6,15 @@ from pathlib import Path
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from . import consent, image_facts, images, move_guard, passwords, refusals, storage_plan
-from .definitions import Service, node
+from ..database import passwords
+from ..definitions import Service, node
+from ..images import facts as image_facts, images
+from ..move import guard as move_guard
+from ..roll.update_plan import Update
+from ..swarm.spec import STACK
+from . import consent, plan as storage_plan, refusals
+from .plan import Layout, name_of
 from .refusals import Refusal
-from .spec import STACK
-from .storage_plan import Layout, name_of
-from .update_plan import Update
 
 # The health check reads it without starting Python.
 UNMOUNTED = Path("/var/lib/windlass-stacks/unmounted")

@@ -11,8 +11,8 @@ from enum import Enum, auto
 from windlass_lib.docker import Json
 from windlass_lib.image_name import ImageName
 
-from .definitions import ENGINE_FOLDERS, SYSTEM_PATH
-from .spec import DATA, KIND, NODE, SERVICE, STACK, command_of, container_of, environment_of, is_stopped
+from ..definitions import ENGINE_FOLDERS, SYSTEM_PATH
+from ..swarm.spec import DATA, KIND, NODE, SERVICE, STACK, command_of, container_of, environment_of, is_stopped
 
 DEFAULT_DATA = {"postgres": "/var/lib/postgresql/data", "mariadb": "/var/lib/mysql", "mysql": "/var/lib/mysql"}
 DEFAULT_DATA |= {"mongo": "/data/db", "redis": "/data"}

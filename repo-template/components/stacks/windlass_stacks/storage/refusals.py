@@ -4,10 +4,11 @@ from dataclasses import dataclass
 
 from windlass_lib.docker import Json
 
-from . import move_plan, storage_plan
-from .move_plan import Location, Move
-from .spec import NODE, database_engine
-from .storage_plan import Detached, Layout, Medium, Place, name_of
+from ..move import plan as move_plan
+from ..move.plan import Location, Move
+from ..swarm.spec import NODE, database_engine
+from . import plan as storage_plan
+from .plan import Detached, Layout, Medium, Place, name_of
 from .volume_plan import DATA_FOLDERS
 
 NOUNS = {Medium.VOLUME: "the volume ", Medium.FOLDER: "", Medium.SHARE: "the share "}

@@ -4,11 +4,11 @@ import re
 
 from windlass_lib.docker import Json
 
-from .definitions import SYSTEM_PATH, Service, Stack
-from .move_plan import Location, location
-from .rendered import Mount
-from .spec import KIND, NODE, SERVICE, data_marker, shared_path, swarm_mount
-from .storage_plan import Layout, written
+from ..definitions import SYSTEM_PATH, Service, Stack
+from ..move.plan import Location, location
+from ..rendered import Mount
+from ..swarm.spec import KIND, NODE, SERVICE, data_marker, shared_path, swarm_mount
+from .plan import Layout, written
 
 DATA_FOLDERS = "/var/lib/windlass-stacks/data"
 SHARED = "the shared folder"

@@ -5,12 +5,14 @@ import os
 from windlass_lib import docker
 from windlass_lib.process import attempt
 
-from . import helpers, image_facts, records, refusals, verdicts, volume_plan
-from .definitions import Stack, node
-from .errors import RetryLater
+from ..definitions import Stack, node
+from ..errors import RetryLater
+from ..images import facts as image_facts
+from ..roll.update_plan import Update
+from ..swarm import helpers, records, verdicts
+from ..swarm.spec import STACK, container_of
+from . import refusals, volume_plan
 from .refusals import Refusal
-from .spec import STACK, container_of
-from .update_plan import Update
 from .volume_plan import DATA_FOLDERS
 
 # Takes OWNER, then pairs of a folder and its path on the node. It leaves alone what has files or other writers than root,

@@ -9,7 +9,7 @@ import re
 
 from windlass_lib.docker import Json
 
-from .definitions import Service
+from ..definitions import Service
 from .spec import DATA, ESCAPED_BRACES, SECOND, container_of, marker_mount
 
 # Swarm stops a container whose check fails after this time, even in the middle of a recovery. Compose never does.

@@ -9,7 +9,7 @@ from functools import cache
 
 from windlass_lib import docker
 
-from .errors import StepError
+from ..errors import StepError
 from .spec import STACK
 
 FILTERS = {"type": ["container"], "label": [STACK], "event": ["start", "die", "health_status"]}

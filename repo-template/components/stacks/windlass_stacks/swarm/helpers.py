@@ -6,8 +6,8 @@ from windlass_lib import docker
 from windlass_lib.docker import Json
 from windlass_lib.image_name import ImageName
 
+from ..errors import RetryLater
 from . import jobs, records, services, verdicts
-from .errors import RetryLater
 from .spec import on_node
 
 LABEL = "windlass.helper"

@@ -7,11 +7,14 @@ from datetime import UTC, datetime
 from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 
-from . import crashes, logs, progress, records, services, update_plan, verdicts
-from .definitions import Service, node
-from .errors import RetryLater, StepError
+from .. import progress
+from ..definitions import Service, node
+from ..errors import RetryLater, StepError
+from ..roll import update_plan
+from ..roll.update_plan import SLOT
+from ..status import crashes, logs
+from . import records, services, verdicts
 from .spec import DIGEST, on_node
-from .update_plan import SLOT
 from .verdicts import Problem
 
 # The label of a scheduled job's service that tells how its last run ended.

@@ -7,8 +7,10 @@ from datetime import UTC, datetime, timedelta
 from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 
-from . import crashes, processes, progress, verdicts
-from .definitions import Service, node
+from .. import progress
+from ..definitions import Service, node
+from ..status import crashes
+from . import processes, verdicts
 
 # Seconds for which a late container is observed, and the disk traffic in that time that counts as work.
 SAMPLE = 10

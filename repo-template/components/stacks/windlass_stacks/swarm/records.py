@@ -8,7 +8,7 @@ from functools import cache
 from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 
-from .errors import RetryLater
+from ..errors import RetryLater
 
 KIND, STACK, VALUE = "windlass.record", "windlass.record.stack", "windlass.record.value"
 

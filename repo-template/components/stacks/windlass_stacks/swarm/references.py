@@ -8,10 +8,10 @@ from windlass_lib import docker
 from windlass_lib.docker import Json
 from windlass_lib.process import run
 
+from ..definitions import Service, node
+from ..errors import StepError
+from ..rendered import MountedFile, Network
 from . import adjustments, records, spec
-from .definitions import Service, node
-from .errors import StepError
-from .rendered import MountedFile, Network
 from .spec import DIGEST, STACK, Context, StoredFile
 
 

@@ -8,13 +8,18 @@ from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 from windlass_lib.image_name import ImageName
 
-from . import crashes, events, handover_plan, logs, progress, pulls, records, standby, update_plan, verdicts
-from .definitions import Service, node, short_image
-from .errors import ContainerError, StepError
+from .. import progress
+from ..definitions import Service, node, short_image
+from ..errors import ContainerError, StepError
+from ..handover import plan as handover_plan, standby
+from ..images import pulls
+from ..rendered import Healthcheck
+from ..roll import update_plan
+from ..roll.update_plan import Change
+from ..status import crashes, logs
+from . import events, records, verdicts
 from .patience import Patience
-from .rendered import Healthcheck
 from .spec import MILLISECOND, NODE, SECOND, container_of
-from .update_plan import Change
 from .verdicts import Progress, Verdict
 
 POLL = 0.2

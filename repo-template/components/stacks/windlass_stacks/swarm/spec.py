@@ -9,8 +9,8 @@ from dataclasses import dataclass
 
 from windlass_lib.docker import Json
 
-from .definitions import Service, is_local_data
-from .rendered import Healthcheck, Mount, MountedFile, Network, Node, Resources
+from ..definitions import Service, is_local_data
+from ..rendered import Healthcheck, Mount, MountedFile, Network, Node, Resources
 
 STACK, SERVICE, NODE, DIGEST = "windlass.stack", "windlass.service", "windlass.node", "windlass.digest"
 KIND = "windlass.kind"
@@ -185,7 +185,7 @@ def _container(service: Service, image: str, labels: dict[str, str], node_name: 
         "Groups": compose.group_add,
         "Sysctls": compose.sysctls,
     }
-    container = _given(optional) | {
+    container: Json = _given(optional) | {
         "Image": image,
         "Labels": {key: service.expand(value) for key, value in compose.labels.items()} | labels,
         "Env": [f"{key}={value}" for key, value in sorted(environment.items())],

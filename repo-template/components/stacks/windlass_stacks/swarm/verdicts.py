@@ -6,8 +6,8 @@ from enum import Enum, auto
 
 from windlass_lib.docker import Json
 
-from .definitions import Service
-from .rendered import Resources
+from ..definitions import Service
+from ..rendered import Resources
 from .spec import MOVING, PAUSED, STACK, data_marker, is_stopped
 
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")

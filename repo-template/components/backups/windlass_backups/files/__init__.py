@@ -1,0 +1,1 @@
+"""Reads folders, and carries them between machines."""

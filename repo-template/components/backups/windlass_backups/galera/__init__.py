@@ -1,0 +1,1 @@
+"""Backs up, tests and restores Galera."""

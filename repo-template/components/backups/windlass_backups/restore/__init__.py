@@ -1,0 +1,1 @@
+"""Plans restores, and carries out their steps."""

@@ -1,0 +1,1 @@
+"""The backup store: its snapshots, pulls and drills."""

@@ -1,0 +1,1 @@
+"""Replaces containers without failing a request."""

@@ -1,0 +1,1 @@
+"""Pins, pulls and examines images."""

@@ -1,0 +1,1 @@
+"""Moves a stack's data to another node or storage."""

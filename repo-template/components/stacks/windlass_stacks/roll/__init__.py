@@ -1,0 +1,1 @@
+"""Changes what runs: in a roll, or on request."""

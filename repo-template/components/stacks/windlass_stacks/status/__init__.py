@@ -1,0 +1,1 @@
+"""A stack's health, crashes and logs."""

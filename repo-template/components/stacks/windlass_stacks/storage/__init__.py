@@ -1,0 +1,1 @@
+"""Provides volumes, and refuses the changes that would lose data."""

@@ -1,0 +1,1 @@
+"""Swarm's services, tasks and records."""
