@@ -11,7 +11,8 @@ from pathlib import Path
 from threading import Event, Thread
 from unittest.mock import patch
 
-from mariadb_fixture import COMPONENT, Backups, Member, wait_until
+from import_paths import COMPONENTS
+from mariadb_fixture import Backups, Member, wait_until
 from windlass_backups.errors import DiskFull
 from windlass_backups.galera import (
     backup as galera_backup,
@@ -28,7 +29,7 @@ from windlass_lib.errors import Failure
 from windlass_lib.process import run
 from windlass_lib.sql.mariadb import identifier
 
-ROOT = COMPONENT.parents[2]
+ROOT = COMPONENTS.parents[1]
 # Release 0.3.0's own code writes a chain.
 OLD_NODE = """
 import contextlib, pathlib, sys

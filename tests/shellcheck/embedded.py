@@ -84,6 +84,8 @@ def files(folder: Path, entries: list[dict[str, Any]]) -> Iterator[Script]:
     everything = "\n".join(file.read_text() for file in folder.iterdir() if file.is_file())
     sourced = re.findall(r"(?:^|\s)(?:\.|source) \S*/([\w.-]+)", everything)
     for entry in entries:
+        if entry.get("source", "").endswith("/"):
+            continue  # `make lint` checks the files of a folder.
         name = entry.get("template") or entry.get("source")
         text = located((folder / name).read_text(), folder / name) if name else entry.get("content", "")
         for command in re.finditer(r"^Exec\w+=.*?\b(bash|sh) -\w*c (['\"])(.*)\2", text, re.MULTILINE):
