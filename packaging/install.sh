@@ -167,6 +167,10 @@ prepare() {
     tar -x -m -C "$stage"
     install_packages
     put 0644 "$stage/windlass.sysusers" /etc/sysusers.d/windlass.conf
+    # Pinned components of an earlier build, which the program does not contain.
+    for saved in "$stage"/components-*.tar; do
+        if [ -f "$saved" ]; then put 0644 "$saved" "/usr/local/share/windlass/${saved##*/}"; fi
+    done
     quietly systemd-sysusers windlass.conf
     install -d -m 2750 -g windlass "$shared" "$shared/secrets"
     # `windlass cert import` writes here, as the worker's user.

@@ -1576,6 +1576,18 @@ suites:
       - docs/secrets.md
       - tests/tests/onboarding
 
+  - name: component-update
+    image: stack
+    needs: [authority]
+    tests:
+      - "windlass-tests::e2e onboarding::component_update::"
+    inputs:
+      - repo-template/components/python-library/
+      - tests/tests/onboarding/component_update.
+      - worker/model/src/pin.rs
+      - worker/operations/src/copies/
+      - worker/operations/src/pins/
+
   - name: on-the-node
     image: bare
     needs: [authority, delay, package]

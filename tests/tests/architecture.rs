@@ -25,7 +25,7 @@ const MODULE_ORDER: [(&str, &[&[&str]]); 4] = [
             &["snapshot"],
             &["encrypted_secrets"],
             &["yaml"],
-            &["gate"],
+            &["gate", "pin"],
             &["release", "model"],
             &["acme"],
             &["secrets"],

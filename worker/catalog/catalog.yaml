@@ -17,7 +17,7 @@ init:
   - tinc
   - wireguard
 
-# `windlass init --node` copies these too.
+# `windlass init --node` pins them, and these too.
 init_node: [upgrades]
 
 # `windlass init --example NAME` copies these instead, and the files of examples/NAME.
@@ -39,10 +39,14 @@ needs:
 # `update` of one of these also updates the others that the repository has.
 together:
   - [backups, backup-store, backup-offsite]
+  - [backups, stacks]
   - [firewall, netfilter, tinc, wireguard]
   - [consul, consul-dns]
   - [icinga2, icinga2-agent]
   - [registry, registry-trust]
+
+# Goes together in the same way with each component that names it in `after`.
+library: python-library
 
 # What older copies lack. `after` is the last of releases/ without the fix: for a new entry, the newest there.
 # `check` warns of the kinds `security`, `data` and `types`; `other` only appears in `list` and `update`.
@@ -359,3 +363,8 @@ fixes:
     after: "0.4.0"
     kind: other
     problem: a site cannot be `closed`, and a new site can change the default certificate
+  - id: gluster-resync
+    components: [gluster]
+    after: "0.4.0"
+    kind: other
+    problem: a member whose brick was intact does not rejoin after a resync

@@ -14,3 +14,7 @@ pub(crate) static FILES: BuiltInFiles = BuiltInFiles {
         File::new("security.md", include_bytes!("../SECURITY.md")),
     ],
 };
+
+inventory::submit!(windlass_adapters::git::built_in::BuiltInRegistration(
+    || &FILES
+));

@@ -10,6 +10,10 @@ mod embedded_files;
 use embedded_files::FILES;
 #[cfg(feature = "checkout-files")]
 use windlass_cli::checkout_files::FILES;
+#[cfg(feature = "checkout-files")]
+inventory::submit!(windlass_adapters::git::built_in::BuiltInRegistration(
+    || &*FILES
+));
 
 /// Orders certificates through ACME.
 pub mod acme {

@@ -80,7 +80,7 @@ definition_vars:
       refuse:
         - &section
           pattern: '^(global|defaults|frontend|backend|listen|resolvers|userlist|peers|mailers|program|ring|cache|http-errors|log-forward|fcgi-app|crt-store|traces)(\s|$)'
-          hint: it begins a section, which would swallow the lines after it. Sections belong in components/haproxy/haproxy.cfg.tera
+          hint: it begins a section, which would swallow the lines after it. Sections belong in components/haproxy/haproxy.cfg.tera, which `windlass component eject haproxy` writes
         - &acl
           pattern: '^acl\s+(acme|windlass-\S*)(\s|$)'
           hint: choose another name, because HAProxy would join it with an acl of the component

@@ -117,7 +117,7 @@ loaded() {
 }
 
 dumps_loaded() {
-    [ -d components/galera ] || windlass component add galera
+    windlass component add galera
     sed -i '/^roles:.*galera/!s/^roles: \[/&galera, /' nodes/vps1.yaml
     echo 'password: shop_db' >databases/shop.yaml
     printf 'engine: postgresql\npassword: copy_db\nusers: [{ name: auditor, password: auditor_db }]\n' >databases/copy.yaml

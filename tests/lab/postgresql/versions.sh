@@ -141,7 +141,7 @@ downgraded_elsewhere() {
 # Backups from before and after the upgrade can be restored.
 backed_up() {
     local before
-    [ -d components/backups ] || windlass component add backups
+    windlass component add backups
     grep -q backup-store nodes/vps1.yaml || sed -i '/^roles:/s/\[/[backup-store, /' nodes/vps1.yaml
     deploy 'Add backups'
     eventually 120 windlass run backup-store pull

@@ -24,7 +24,7 @@ release() {
 
 # Moves the time that `init` has named to this minute.
 upgrade_now() {
-    grep -x '  at: Sun 04:00' components/upgrades/component.yaml
+    windlass component show upgrades component.yaml | grep -x '  at: Sun 04:00'
     sed -i "/^components:/a\\  upgrades: { vars: { at: '$(date -u '+%F %R UTC')' } }" cluster.yaml
     git -c user.name=You -c user.email=you@example.org commit -qam 'Upgrade now'
     git push -o no-wait

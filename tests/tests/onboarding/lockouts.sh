@@ -58,7 +58,7 @@ set_up() {
     node "echo $(key_of old) >.ssh/authorized_keys2; sysctl -w net.ipv6.conf.host0.disable_ipv6=0; ip address add $NODE6/64 dev host0 nodad"
     use old
     export WINDLASS_IDENTITY=~/.ssh/old
-    windlass init cluster --domain example.org --node "root@$NODE" --public-address "$NODE" --accept-host-key --no-https --no-mesh &&
+    windlass init cluster --copy-components --domain example.org --node "root@$NODE" --public-address "$NODE" --accept-host-key --no-https --no-mesh &&
         cd cluster && sed -i 's/min_healthy_time: [0-9]*s/min_healthy_time: 0s/' cluster.yaml && git commit -qam Hurry --allow-empty &&
         windlass worker install --yes --no-acme
 }

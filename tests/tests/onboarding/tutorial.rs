@@ -41,6 +41,8 @@ fn its_commands_print_what_the_page_shows() -> Result<()> {
     for section in drive("begin")?.ended(0).out.split_whitespace() {
         provider.enter(&drive(section)?.ended(0).out)?;
     }
+    let files = owner.succeeds("git ls-files . ':!stacks/shop/app'")?;
+    assert!(files.out.lines().count() <= 40, "{}", files.out);
     for node in owner.lab.nodes() {
         let journal = node.sh("journalctl --no-pager")?;
         fs::write(format!("{RESULTS}/{}.log", node.name()), journal)?;

@@ -14,7 +14,7 @@ use windlass_model::ids::NodeName;
 use windlass_operations::console::Console as _;
 use windlass_operations::setup::dns_records;
 use windlass_report::preview::{
-    Against, CommentLimits, ForgeKind, Preview, Request, Verdict, describe_merge,
+    Against, CommentLimits, ForgeKind, Preview, Request, Verdict, built_in, describe_merge,
 };
 use windlass_report::report::alike::NodeAddresses;
 use windlass_report::report::conflict::{self, ConflictDiff};
@@ -29,7 +29,7 @@ use windlass_service::preview::added_findings::without_warnings_of;
 use windlass_service::preview::assemble;
 
 use super::session::Session;
-use super::{BuiltInFiles, Exit, outdated, stack_warnings};
+use super::{BuiltInFiles, Exit, diff_update, outdated, stack_warnings};
 
 /// Further changes for the outside are counted.
 const MOST_CHANGES: usize = 12;
@@ -41,6 +41,7 @@ pub(super) async fn run(
     files: &BuiltInFiles,
     base: Option<&str>,
     head: Option<&str>,
+    is_full: bool,
 ) -> anyhow::Result<Exit> {
     let base = base.unwrap_or("HEAD");
     let old = session.render(Some(base))?;
@@ -79,6 +80,10 @@ pub(super) async fn run(
     let leading = of_data.into_iter().chain(silenced).collect();
     assemble::findings(&mut preview, &leading, &new.snapshot);
     let diffs = compared(&mut preview, before, &rendered, &plan);
+    let mut edits = String::new();
+    if !is_full && !session.output.is_json() {
+        edits = diff_update::fold(session, files, &mut preview, &old, &new)?;
+    }
     let mut message = Message {
         options: Vec::new(),
         ..described(&preview)
@@ -96,7 +101,7 @@ pub(super) async fn run(
     session.output.result(&diffs, || {
         let layout = session.output.layout();
         let nodes = alike::addresses(&rendered.model);
-        let details = text(&preview, (&diffs, &nodes), &layout) + &session.listed(&new);
+        let details = text(&preview, &edits, &nodes, &layout) + &session.listed(&new);
         layout.with_details(&message, &details)
     })?;
     Ok(Exit::Done)
@@ -185,16 +190,25 @@ fn described(preview: &Preview) -> Message {
     describe_merge(preview, &CommentLimits::for_forge(ForgeKind::Gitea))
 }
 
-/// First what the outside sees, then the files and commands.
-fn text(preview: &Preview, (diffs, nodes): (&Diffs, &NodeAddresses), layout: &Layout) -> String {
+/// First what the outside sees, then the owner's `edits` of updated components, the files and
+/// commands, and last what is folded.
+fn text(preview: &Preview, edits: &str, nodes: &NodeAddresses, layout: &Layout) -> String {
     let mut text = layout.changes(&lines(&preview.effects, MOST_CHANGES));
     if !text.is_empty() {
         text.push('\n');
     }
-    if !diffs.is_empty() {
-        text.push_str(&diff::text(diffs, nodes, layout.colour));
+    text.push_str(edits);
+    let mut files = preview.diffs.clone();
+    files.retain(|shared| !built_in::is_folded(shared.file.note.as_deref()));
+    text.push_str(&diff::shared_text(&files, nodes, layout.colour));
+    let mut changed = preview.commands.clone();
+    changed.retain(|command| !built_in::is_folded(command.note.as_deref()));
+    text.push_str(&commands::text_of(&changed, layout.colour));
+    let folded = built_in::lines(preview);
+    if !folded.is_empty() {
+        text.push_str(&layout.paragraph(&built_in::heading()));
+        text.push_str(&format!("  {}\n\n", folded.join("\n  ")));
     }
-    text.push_str(&commands::text_of(&preview.commands, layout.colour));
     text
 }
 

@@ -45,6 +45,9 @@ pub(crate) struct InitArgs {
     /// Set up no WireGuard mesh: nodes reach each other at their public addresses.
     #[arg(long, requires = "domain")]
     no_mesh: bool,
+    /// With --node: copy the components into the repository, instead of pinning them in cluster.yaml.
+    #[arg(long)]
+    copy_components: bool,
     #[command(flatten)]
     trust: TrustArgs,
     /// An empty or new folder (default with --domain: this one).
@@ -77,6 +80,7 @@ impl From<InitArgs> for InitOptions {
             acme_directory: args.acme_directory,
             no_https: args.no_https,
             no_mesh: args.no_mesh,
+            copy_components: args.copy_components,
             trust: args.trust.into(),
             dir: args.dir,
         }

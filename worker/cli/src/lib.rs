@@ -12,6 +12,7 @@ mod check;
 pub mod compat;
 mod component;
 mod diff;
+mod diff_update;
 mod doctor;
 mod doctor_delegation;
 mod doctor_dns;
@@ -157,7 +158,7 @@ fn run_here(
         ProgramCommand::Import(args) => import::run(session, &args),
         ProgramCommand::Rebuild(args) => rebuild::run(session, files, args),
         ProgramCommand::Resync(args) => recovery::resync(session, &args),
-        ProgramCommand::Component(command) => component::run(output, files, &global.repo, &command),
+        ProgramCommand::Component(command) => component::run(session, files, &command),
         ProgramCommand::Run(args) => return task::run(session, global, args),
         ProgramCommand::Doctor { dns_check, .. } if dns_check.dns => {
             doctor_dns::run(session, &dns_check)
@@ -224,8 +225,8 @@ async fn on_checkout(
             with_secrets,
             rev,
         } => render::run(session, out, node.as_deref(), *with_secrets, rev.as_deref()),
-        ProgramCommand::Diff { base, head } => {
-            diff::run(session, files, base.as_deref(), head.as_deref()).await
+        ProgramCommand::Diff { base, head, full } => {
+            diff::run(session, files, base.as_deref(), head.as_deref(), *full).await
         }
         ProgramCommand::Plan { what, diff } => plan::plan(session, what, *diff).await,
         ProgramCommand::Roll { what, accept, yes } => {

@@ -69,8 +69,8 @@ pub(super) fn provenance(
         let files = &copy.folder.files;
         let is_unchanged = before
             .get(&copy.name)
-            .is_some_and(|old| old.files == *files);
-        if is_unchanged || matches!(copy.lineage, Lineage::Unrelated) {
+            .is_some_and(|old| files::without_tests(&old.files).eq(files::without_tests(files)));
+        if is_unchanged || copy.is_pinned || matches!(copy.lineage, Lineage::Unrelated) {
             continue;
         }
         if catalog

@@ -8,6 +8,7 @@ use windlass_engine::effects::{PublicChange, between_commits, shown_between};
 use windlass_engine::observed::Observed;
 use windlass_engine::plan::Plan;
 use windlass_model::model;
+use windlass_model::pin::without_pinned;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::report::message::Step;
 use windlass_report::report::plan::{self, PlanSubject};
@@ -86,8 +87,9 @@ fn uncommitted(session: &Session<'_>, head: &Snapshot) -> Vec<String> {
     let Ok(worktree) = session.snapshot(None) else {
         return Vec::new();
     };
-    let paths = worktree.entries.keys().chain(head.entries.keys());
     let brought = model::brought_folders(&worktree);
+    let [head, worktree] = [head, &worktree].map(|all| without_pinned(all.clone()));
+    let paths = worktree.entries.keys().chain(head.entries.keys());
     let is_brought = |path: &str| {
         path.split_once('/')
             .is_some_and(|(own, _)| brought.contains(own))

@@ -75,6 +75,9 @@ pub(super) enum ProgramCommand {
         base: Option<String>,
         /// The revision that would be merged (default: the working tree).
         head: Option<String>,
+        /// Also show the programs and commands that only an update of Windlass' components changes.
+        #[arg(long)]
+        full: bool,
     },
     /// Shows what a roll would do to every node, or why it cannot be rolled out and what to type.
     Plan {
@@ -239,7 +242,7 @@ pub(super) enum ProgramCommand {
         #[command(flatten)]
         config: ConfigArg,
     },
-    /// Lists, adds and updates the repository's copies of Windlass' components; see `windlass help upgrading`.
+    /// Lists, adds, updates, ejects and pins Windlass' components; see `windlass help upgrading`.
     #[command(subcommand, display_order = 4)]
     Component(ComponentCommand),
     /// Adds an application, or releases a new version; see `windlass help app-add`.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use windlass_operations::console::Console as _;
+use windlass_operations::copies::builds;
 use windlass_operations::runtime::runtime;
 use windlass_service::config::{self, Config};
 use windlass_service::daemon;
@@ -19,14 +20,20 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Config> {
     let given = std::env::var_os("CREDENTIALS_DIRECTORY").map(PathBuf::from);
     let of_service = Some(Path::new(config::SERVICE_CREDENTIALS))
         .filter(|folder| path == Path::new(config::SERVICE_CONFIG) && folder.is_dir());
-    Ok(config::read(path, given.as_deref().or(of_service))?)
+    read_with(path, given.as_deref().or(of_service))
 }
 
 /// For commands that only use the worker's database. They need no key, and an operator's shell has
 /// no credentials directory.
 pub(super) fn read_without_keys(path: &Path) -> anyhow::Result<Config> {
     require_worker(path)?;
-    Ok(config::read(path, Some(Path::new(config::CREDENTIALS)))?)
+    read_with(path, Some(Path::new(config::CREDENTIALS)))
+}
+
+fn read_with(path: &Path, credentials: Option<&Path>) -> anyhow::Result<Config> {
+    let config = config::read(path, credentials)?;
+    builds::use_worker_state(&config.state);
+    Ok(config)
 }
 
 fn require_worker(path: &Path) -> anyhow::Result<()> {

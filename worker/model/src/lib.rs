@@ -13,6 +13,7 @@ pub mod gate;
 pub mod ids;
 pub mod model;
 pub mod percent;
+pub mod pin;
 pub mod reason;
 pub mod release;
 pub mod secrets;

@@ -24,7 +24,7 @@ use windlass_render::component;
 use windlass_report::report::findings::{self, Style};
 use windlass_report::report::message::Text;
 use windlass_service::members::Wanted;
-use windlass_service::pipeline::prepare::{PipelineCache, PreparedCommit};
+use windlass_service::pipeline::prepare::{PipelineCache, PreparedCommit, model_despite_pin};
 use windlass_service::pipeline::render_guard::{self, RenderGuard};
 use windlass_service::roll::observe;
 
@@ -293,7 +293,7 @@ impl Checkout {
     /// The model of another commit of this checkout; `None` if it cannot be read.
     pub fn defined(&self, commit: &str) -> Option<Arc<Model>> {
         let snapshot = checkout::snapshot_rev(&self.paths.repo, commit).ok()?;
-        model::load(&snapshot).model
+        model_despite_pin(&snapshot)
     }
 
     /// What a plan is compared with: the newest commit on the nodes, since a node whose files it did

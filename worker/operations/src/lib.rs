@@ -16,6 +16,7 @@ mod exit;
 pub mod held;
 pub mod init;
 pub mod node;
+pub mod pins;
 pub mod rebuild;
 pub mod remote_worker;
 pub mod runtime;

@@ -78,6 +78,9 @@ pub struct ListedComponent {
     /// Of an available component.
     pub description: Option<String>,
     pub missing_fixes: Vec<MissingFix>,
+    /// Whether its files come from `built_in` of cluster.yaml, and not from a folder.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pinned: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]

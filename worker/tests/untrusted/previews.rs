@@ -318,3 +318,58 @@ async fn a_comment_names_the_volume_that_a_service_leaves() {
         assert!(text.contains(words), "{text}");
     }
 }
+
+#[tokio::test]
+async fn a_moved_pin_is_folded_and_reviewed_with_its_commands() {
+    let world = SandboxFixture::new();
+    let run = |script: &str| {
+        let mut shell = std::process::Command::new("sh");
+        shell.args([
+            "-ec",
+            script,
+            env!("CARGO_BIN_EXE_windlass"),
+            env!("CARGO_MANIFEST_DIR"),
+        ]);
+        assert!(
+            shell
+                .current_dir(world.origin())
+                .status()
+                .unwrap()
+                .success()
+        );
+    };
+    run(
+        r#"rm -r components/python-library; names=$(ls components); rm -r components/*
+        tar xzf "$1"/catalog/releases/06-0.4.0.tar.gz -C components $names; "$0" component pin
+        sed -i 's/^roles: \[/&galera, /; s/^addresses: *{/& mesh: 10.83.0.1,/; s/^addresses:$/&\n  mesh: 10.83.0.1/' nodes/vps1.yaml
+        sed -i 's|^networks:$|&\n  mesh: 10.83.0.0/24|' cluster.yaml"#,
+    );
+    world.commit("Pin 0.4.0");
+    world.roll();
+    let asked = world.request(1, |world| {
+        run(r#""$0" component update"#);
+        text(world);
+    });
+    let preview = world.look_unhurried(&asked).await;
+    let told = comment(&preview, &CommentLimits::for_forge(ForgeKind::GitHub));
+    let (first, details) = told.split_once("galera 0.4.0 → ").expect(&told);
+    assert!(
+        first.contains("restart mariadb") && details.contains("We will be"),
+        "{told}"
+    );
+    assert!(
+        !told.contains("def main") && told.lines().count() <= 300,
+        "{told}"
+    );
+    assert_eq!(
+        preview.reviewable(),
+        Some(world.bundle("request").reviewable())
+    );
+
+    let asked = world.request(2, |world| {
+        world.edit("cluster.yaml", "release: 0.4.0", "release: 99.0.0")
+    });
+    let preview = world.look(&asked).await;
+    assert_eq!(preview.verdict, Verdict::Refused);
+    assert_eq!(preview.findings[0].finding.code.as_str(), "WL244");
+}

@@ -2,6 +2,7 @@
 //! executed or written to disk.
 
 pub mod blobs;
+pub mod built_in;
 pub mod checkout;
 mod conflict;
 mod credit;

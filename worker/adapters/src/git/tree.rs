@@ -10,6 +10,8 @@ use windlass_model::snapshot::{
     ATTRIBUTES_FILE, MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TOTAL_BYTES, Snapshot, SnapshotEntry,
 };
 
+use super::built_in;
+
 /// The mode of a symbolic link.
 const SYMLINK: i32 = 0o120_000;
 
@@ -37,7 +39,7 @@ pub(super) fn snapshot_of_tree<'repo>(
         builder.unread = UnreadPaths::new(&cluster);
         read(repository, &tree, "", 1, &mut builder)?;
     }
-    Ok(builder.snapshot.with_plain_text(&above))
+    Ok(built_in::expanded(builder.snapshot.with_plain_text(&above)))
 }
 
 fn small_file(repository: &Repository, tree: &Tree<'_>, path: &str) -> Option<Vec<u8>> {

@@ -8,7 +8,7 @@ use windlass_operations::copies::update::GivenBases;
 pub(crate) enum ComponentCommand {
     /// Lists each component as current, outdated, newer, yours or available, with the fixes that it lacks.
     List,
-    /// Copies components into the repository, with those that they need.
+    /// Adds components, with those that they need: to the pin if cluster.yaml has one, and else as copies.
     Add {
         /// As `windlass component list` shows them.
         #[arg(required = true, value_name = "NAME")]
@@ -23,7 +23,7 @@ pub(crate) enum ComponentCommand {
         #[arg(long)]
         new: bool,
     },
-    /// Merges this program's components into your copies and keeps your changes; commits nothing.
+    /// Moves the pin to this program's components, and merges them into your copies, keeping your changes; commits nothing.
     ///
     /// Conflicts get Git's markers, and the exit code is 1. `windlass check` refuses files with markers.
     Update {
@@ -35,6 +35,25 @@ pub(crate) enum ComponentCommand {
         /// Without NAME= it applies to the copies whose base is not known.
         #[arg(long, value_name = "[NAME=]BASE")]
         base: Vec<String>,
+    },
+    /// Prints a component's files.
+    Show {
+        /// As `windlass component list` shows it.
+        name: String,
+        /// Print only this file, such as component.yaml.
+        file: Option<String>,
+    },
+    /// Copies pinned components to components/, where you can edit them; changes no node.
+    Eject {
+        /// Pinned components.
+        #[arg(required = true, value_name = "NAME")]
+        names: Vec<String>,
+    },
+    /// Replaces unmodified copies with a pin in cluster.yaml; changes no node.
+    Pin {
+        /// Components (default: all).
+        #[arg(value_name = "NAME")]
+        names: Vec<String>,
     },
 }
 

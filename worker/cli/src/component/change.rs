@@ -2,16 +2,25 @@
 
 use anyhow::{Context as _, Result};
 use windlass_adapters::git::checkout;
+use windlass_engine::plan::Inventory;
+use windlass_model::pin::without_pinned;
+use windlass_model::snapshot::Snapshot;
 use windlass_operations::console::Console as _;
 use windlass_operations::copies::advice::outdated_line;
 use windlass_operations::copies::installed::{Lineage, installed};
+use windlass_operations::copies::set::ComponentSet;
 use windlass_operations::copies::update::{
     CopyUpdater, FolderChange, GivenBases, UpdateObstacle, UpdatePlan,
 };
+use windlass_operations::pins::entry::PinEdit;
+use windlass_report::preview::{Roll, built_in};
+use windlass_report::report::message::{Message, Step, Text};
+use windlass_service::pipeline::offline_plan;
 
 use super::report;
 use crate::Exit;
 use crate::output::Output;
+use crate::session::Session;
 
 pub(super) fn add(
     output: &Output,
@@ -30,44 +39,134 @@ pub(super) fn add(
     }
     let changes = updater.add(names.to_vec())?;
     let added: Vec<String> = changes.iter().map(|change| change.name.clone()).collect();
-    for copy in updater.copies {
-        if copy.is_outdated && updater.goes_with(&copy.name, &added) {
+    let companions = updater.companions(&added);
+    for copy in updater.copies.iter().filter(|_| updater.pin.is_none()) {
+        if copy.is_outdated && companions.contains(copy.name.as_str()) {
             output.note(&format!(
                 "Run `windlass component update {}` before you roll: your copy may not work with what is added.",
                 copy.name
             ));
         }
     }
-    carry_out(output, updater, UpdatePlan { changes, obstacles }, &[])
+    let mut plan = UpdatePlan { changes, obstacles };
+    let Some(message) = carry_out(output, updater, &mut plan, &updater.available()?, &[])? else {
+        return Ok(Exit::Findings);
+    };
+    output.text(&output.layout().message(&message));
+    Ok(Exit::Done)
 }
 
+/// `before`: the working tree that `updater` describes.
 pub(super) fn update(
-    output: &Output,
+    session: &Session<'_>,
     updater: &CopyUpdater<'_, '_>,
+    before: Snapshot,
     names: &[String],
     bases: &GivenBases,
 ) -> Result<Exit> {
+    let output = session.output;
     let given = bases.by_name.iter();
     let given = given.map(|(name, base)| format!("--base={name}={base}"));
     let arguments: Vec<String> = names.iter().cloned().chain(given).collect();
-    carry_out(output, updater, updater.update(names, bases)?, &arguments)
+    let mut plan = updater.update(names, bases)?;
+    let target = ComponentSet::current(updater.catalog);
+    let Some(mut message) = carry_out(output, updater, &mut plan, &target, &arguments)? else {
+        return Ok(Exit::Findings);
+    };
+    let has_conflicts = plan
+        .changes
+        .iter()
+        .any(|change| !change.after.conflicts.is_empty());
+    if updater.pinned_set().is_err() {
+        let text = "This program lacks the former components, so it cannot list fixes or restarts, and they may have been newer. Compare with the nodes:";
+        message
+            .steps
+            .insert(0, Step::new(text).command("windlass plan"));
+    }
+    message
+        .options
+        .extend(report::pin_option(updater).filter(|_| !plan.changes.is_empty()));
+    let mut details = report::fixes(&plan.changes);
+    if !has_conflicts
+        && plan
+            .changes
+            .iter()
+            .any(|change| change.before != change.after.files)
+    {
+        details.splice(..0, restarts(session, before).unwrap_or_default());
+    }
+    let layout = output.layout();
+    let details: String = details.iter().map(|text| layout.paragraph(text)).collect();
+    output.text(&layout.with_details(&message, &details));
+    Ok(if has_conflicts {
+        Exit::Findings
+    } else {
+        Exit::Done
+    })
 }
 
-/// `arguments`: those to repeat in a proposed `update`.
+/// What a roll from `before` to the working tree runs; `None` if one of them has errors.
+fn restarts(session: &Session<'_>, before: Snapshot) -> Option<Vec<Text>> {
+    let old = session.render_snapshot(before.into()).ok()?.rendered?;
+    let new = session.render(None).ok()?.rendered?;
+    let plan = offline_plan::plan(&old, &new, "");
+    let roll = Roll::from_plan(&plan, None, &Inventory::from_model(&new.model));
+    Some(built_in::restarts(&roll, new.model.nodes.len()))
+}
+
+/// Writes the folders, and points a pin at `set`. `None` after a refusal, which is printed.
 fn carry_out(
     output: &Output,
     updater: &CopyUpdater<'_, '_>,
-    mut plan: UpdatePlan<'_>,
+    plan: &mut UpdatePlan<'_>,
+    set: &ComponentSet<'_>,
     arguments: &[String],
-) -> Result<Exit> {
-    let (repo, layout) = (updater.repo, output.layout());
+) -> Result<Option<Message>> {
+    let mut edit = None;
+    let mut moved_pin = None;
+    if let Some(pin) = &updater.pin {
+        // The pin of an unknown release has them already.
+        plan.changes
+            .retain(|change| !(change.before.is_empty() && pin.uses(&change.name)));
+        let pinned = plan.changes.iter().filter(|change| change.is_pinned);
+        let names = Vec::from_iter(pinned.map(|change| change.name.as_str()));
+        edit = PinEdit::prepare(updater.repo, set, &names)?;
+        let stays = pin.digest.value == set.digest.to_string() && pin.release.value == set.release;
+        moved_pin = (!stays).then_some(pin.release.as_str());
+    }
+    let Some(ignored) = write(output, updater, plan, arguments)? else {
+        return Ok(None);
+    };
+    if let Some(edit) = edit {
+        edit.write(updater.repo)?;
+    }
+    let copies = installed(updater.catalog, &checkout::snapshot_worktree(updater.repo)?)?;
+    let mut message = report::done(updater.catalog, &plan.changes, &copies, &ignored, moved_pin);
+    message.about.extend(outdated_line(&copies));
+    message.about.extend(report::newer(&copies));
+    Ok(Some(message))
+}
+
+/// Writes the folders, and returns the written files that Git ignores. `None` after a refusal, which
+/// is printed. `arguments`: those to repeat in a proposed `update`.
+pub(super) fn write(
+    output: &Output,
+    updater: &CopyUpdater<'_, '_>,
+    plan: &mut UpdatePlan<'_>,
+    arguments: &[String],
+) -> Result<Option<Vec<String>>> {
+    let repo = updater.repo;
     if plan.obstacles.is_empty() {
         let changes = plan.changes.iter();
         plan.obstacles = changes.filter_map(|change| change.obstacle(repo)).collect();
     }
     if !plan.obstacles.is_empty() {
-        output.text(&layout.message(&report::refused(&plan.obstacles, arguments)));
-        return Ok(Exit::Findings);
+        output.text(
+            &output
+                .layout()
+                .message(&report::refused(&plan.obstacles, arguments)),
+        );
+        return Ok(None);
     }
     for change in &plan.changes {
         change.write(repo).with_context(|| {
@@ -75,23 +174,10 @@ fn carry_out(
             format!("components/{name} is only partly written; `git status` shows what changed")
         })?;
     }
-    let snapshot = checkout::snapshot_worktree(repo)?;
-    let ignored: Vec<String> = (plan.changes.iter())
+    let snapshot = without_pinned(checkout::snapshot_worktree(repo)?);
+    let ignored = (plan.changes.iter())
         .flat_map(FolderChange::writes)
         .map(|(path, _)| path)
-        .filter(|path| !snapshot.entries.contains_key(path))
-        .collect();
-    let copies = installed(updater.catalog, &snapshot)?;
-    let mut message = report::done(updater.catalog, &plan.changes, &copies, &ignored);
-    message.about.extend(outdated_line(&copies));
-    message.about.extend(report::newer(&copies));
-    let fixes = report::fixes(&plan.changes);
-    let fixes: String = fixes.iter().map(|fix| layout.paragraph(fix)).collect();
-    output.text(&layout.with_details(&message, &fixes));
-    let mut changes = plan.changes.iter();
-    Ok(if changes.all(|change| change.after.conflicts.is_empty()) {
-        Exit::Done
-    } else {
-        Exit::Findings
-    })
+        .filter(|path| !snapshot.entries.contains_key(path));
+    Ok(Some(ignored.collect()))
 }

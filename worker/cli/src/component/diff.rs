@@ -64,7 +64,12 @@ fn base(
     MergeBase::new(nearest.files).map(Some)
 }
 
-fn patches(output: &Output, name: &str, base: &MergeBase, other: &FolderFiles) -> String {
+pub(crate) fn patches(
+    output: &Output,
+    name: &str,
+    base: &MergeBase,
+    other: &FolderFiles,
+) -> String {
     let files: BTreeSet<&String> = base.ids.keys().chain(other.keys()).collect();
     let mut text = String::new();
     for file in files {

@@ -1,30 +1,33 @@
-//! `windlass component`: the repository's copies of the components that the program contains.
+//! `windlass component`: the repository's pin and copies of the components that the program contains.
 
 mod args;
 mod change;
 mod diff;
 mod list;
+mod pin;
 mod report;
-
-use std::path::Path;
+mod show;
 
 use anyhow::{Result, ensure};
 use windlass_adapters::git::checkout;
+use windlass_model::pin::{ComponentPin, is_unresolved};
 use windlass_model::yaml::nearest;
 use windlass_operations::copies::installed::installed;
 use windlass_operations::copies::update::CopyUpdater;
 use windlass_report::report::escape::clean;
 
-use super::output::Output;
+use super::session::Session;
 use super::{BuiltInFiles, Exit};
 pub(super) use args::ComponentCommand;
+pub(super) use diff::patches;
 
 pub(super) fn run(
-    output: &Output,
+    session: &Session<'_>,
     files: &BuiltInFiles,
-    repo: &Path,
     command: &ComponentCommand,
 ) -> Result<Exit> {
+    let output = session.output;
+    let repo = session.repo();
     ensure!(
         repo.join("cluster.yaml").exists(),
         "there is no cluster.yaml in `{}`; run this in the cluster's folder, or give `-C DIR`",
@@ -34,15 +37,24 @@ pub(super) fn run(
     if let Some(limit) = &snapshot.over_limit {
         anyhow::bail!("the repository exceeds a limit: {limit}");
     }
+    let pin = ComponentPin::of(&snapshot);
+    if pin.is_none() && is_unresolved(&snapshot) && session.load()?.model.is_none() {
+        return Ok(Exit::Findings);
+    }
     let catalog = files.components()?;
     let copies = installed(&catalog, &snapshot)?;
     let updater = CopyUpdater {
         catalog: &catalog,
         repo,
         copies: &copies,
+        pin,
     };
+    // An update is the way out of a pin that this program lacks.
+    if !matches!(command, ComponentCommand::Update { .. }) {
+        updater.pinned_set()?;
+    }
     match command {
-        ComponentCommand::List => list::run(output, &catalog, &copies),
+        ComponentCommand::List => list::run(output, &updater),
         ComponentCommand::Add { names } => {
             names.iter().try_for_each(|name| shipped(&updater, name))?;
             change::add(output, &updater, names)
@@ -55,7 +67,23 @@ pub(super) fn run(
             let bases = args::bases(base)?;
             let mut named = names.iter().chain(bases.by_name.keys());
             named.try_for_each(|name| copied(&updater, name))?;
-            change::update(output, &updater, names, &bases)
+            change::update(session, &updater, snapshot, names, &bases)
+        }
+        ComponentCommand::Show { name, file } => {
+            let available = updater.available()?;
+            let files = match updater.copy(name) {
+                Some(copy) => &copy.folder.files,
+                None => shipped(&updater, name).and_then(|()| available.files(name))?,
+            };
+            show::run(output, name, files, file.as_deref())
+        }
+        ComponentCommand::Eject { names } => {
+            names.iter().try_for_each(|name| copied(&updater, name))?;
+            pin::eject(output, &updater, names)
+        }
+        ComponentCommand::Pin { names } => {
+            names.iter().try_for_each(|name| copied(&updater, name))?;
+            pin::pin(output, &updater, names)
         }
     }
 }
@@ -74,8 +102,8 @@ fn shipped(updater: &CopyUpdater<'_, '_>, name: &str) -> Result<()> {
 fn copied(updater: &CopyUpdater<'_, '_>, name: &str) -> Result<()> {
     shipped(updater, name)?;
     ensure!(
-        updater.copy(name).is_some(),
-        "the repository has no components/{name}; `windlass component add {name}` copies it"
+        updater.copy(name).is_some() || updater.pin.as_ref().is_some_and(|pin| pin.uses(name)),
+        "the repository has no components/{name}; `windlass component add {name}` adds it"
     );
     Ok(())
 }

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use windlass_model::pin::THIS_RELEASE;
 use windlass_operations::copies::catalog::{ComponentCatalog, FixKind};
 use windlass_operations::copies::installed::{InstalledCopy, Lineage};
 use windlass_operations::copies::merge::FileConflict;
-use windlass_operations::copies::update::{FolderChange, UpdateObstacle};
+use windlass_operations::copies::update::{CopyUpdater, FolderChange, UpdateObstacle};
 use windlass_operations::shell_word::quoted;
 use windlass_render::component::format::Selector;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 /// Further components are counted.
-const MOST_NAMES: usize = 20;
+pub(super) const MOST_NAMES: usize = 20;
 
 pub(super) fn refused(obstacles: &[UpdateObstacle], arguments: &[String]) -> Message {
     let mut message = Message::new(Level::Attention, "Nothing was changed.");
@@ -37,6 +38,10 @@ pub(super) fn refused(obstacles: &[UpdateObstacle], arguments: &[String]) -> Mes
             UpdateObstacle::Newer { name } => (
                 "components/{} comes from a newer Windlass. Upgrade this program.",
                 name,
+            ),
+            UpdateObstacle::NewerPin { release } => (
+                "cluster.yaml pins a newer Windlass ({}). Upgrade this program.",
+                release,
             ),
             UpdateObstacle::Unrelated { name } => (
                 "components/{} does not resemble Windlass' component. If it began as a copy, give --base.",
@@ -77,13 +82,15 @@ fn actions(changes: &[FolderChange<'_>], copies: &[InstalledCopy<'_>]) -> Vec<St
 }
 
 /// `copies`: as they are after the changes. `ignored`: written files that Git would not commit.
+/// `moved_pin`: the release that the pin had, if it has moved.
 pub(super) fn done(
     catalog: &ComponentCatalog,
     changes: &[FolderChange<'_>],
     copies: &[InstalledCopy<'_>],
     ignored: &[String],
+    moved_pin: Option<&str>,
 ) -> Message {
-    if changes.is_empty() {
+    if changes.is_empty() && moved_pin.is_none() {
         return Message::new(Level::Fine, "Nothing to do.");
     }
     let conflicts: Vec<Step> = changes.iter().flat_map(conflicts).collect();
@@ -92,7 +99,7 @@ pub(super) fn done(
         1 => (Level::Attention, "; 1 file has conflicts.".to_owned()),
         count => (Level::Attention, format!("; {count} files have conflicts.")),
     };
-    let mut message = Message::new(level, headline(changes).words(end))
+    let mut message = Message::new(level, headline(changes, moved_pin).words(end))
         .about("Nothing is committed, and no node has changed.");
     message.steps = conflicts;
     message.steps.extend(actions(changes, copies));
@@ -105,11 +112,7 @@ pub(super) fn done(
         .filter_map(|change| Some((change.name.as_str(), catalog.definition(&change.name)?.on)))
         .filter(|(_, on)| *on == Selector::All || !placed.contains(on));
     message.steps.extend(placement(&Vec::from_iter(selectors)));
-    if !ignored.is_empty() {
-        let paths: Vec<String> = ignored.iter().map(|path| quoted(path)).collect();
-        let command = format!("git add --force {}", paths.join(" "));
-        message = message.step(Step::new("Add the files that Git ignores:").command(command));
-    }
+    message.steps.extend(add_ignored(ignored));
     let needs_secrets = changes
         .iter()
         .filter(|change| change.before.is_empty())
@@ -118,12 +121,40 @@ pub(super) fn done(
     let commit = if needs_secrets {
         message = message.step(Step::new("Generate the secrets:").command("windlass secret make"));
         "git add . && git commit"
+    } else if moved_pin.is_some() || changes.iter().any(|change| change.is_pinned) {
+        "git add . && git commit"
     } else {
         "git add components && git commit"
     };
-    message
+    message = message
         .step(Step::new("See what changes on the nodes:").command("windlass diff"))
-        .step(Step::new("Commit, with the new files:").command(commit))
+        .step(Step::new("Commit, with the new files:").command(commit));
+    message.steps.extend(moved_pin.map(|_| worker_step(copies)));
+    message
+}
+
+pub(super) fn add_ignored(ignored: &[String]) -> Option<Step> {
+    let paths: Vec<String> = ignored.iter().map(|path| quoted(path)).collect();
+    let command = format!("git add --force {}", paths.join(" "));
+    (!paths.is_empty()).then(|| Step::new("Add the files that Git ignores:").command(command))
+}
+
+/// An older worker refuses a new pin.
+pub(super) fn worker_step(copies: &[InstalledCopy<'_>]) -> Step {
+    let text = "Upgrade any older worker before you push";
+    if copies.iter().any(|copy| copy.name == "windlass-worker") {
+        return Step::new(format!("{text}:")).command("windlass worker install");
+    }
+    Step::new(format!("{text}."))
+}
+
+/// Offered to a repository that has unmodified copies and no pin.
+pub(super) fn pin_option(updater: &CopyUpdater<'_, '_>) -> Option<Step> {
+    let is_unmodified = |copy: &InstalledCopy<'_>| {
+        matches!(copy.lineage, Lineage::Known(_) | Lineage::Unreleased(_)) && !copy.is_modified
+    };
+    let step = Step::new("Replace unmodified copies with a pin:").command("windlass component pin");
+    (updater.pin.is_none() && updater.copies.iter().any(is_unmodified)).then_some(step)
 }
 
 /// A sentence for each problem that the update corrects. That of types would repeat for every copy.
@@ -155,7 +186,7 @@ pub(super) fn newer(copies: &[InstalledCopy<'_>]) -> Option<Text> {
 }
 
 /// "Updated firewall and sshd; added netfilter"
-fn headline(changes: &[FolderChange<'_>]) -> Text {
+fn headline(changes: &[FolderChange<'_>], moved_pin: Option<&str>) -> Text {
     let [mut updated, mut added, mut recorded] = [const { BTreeSet::new() }; 3];
     for change in changes {
         let group = if change.before.is_empty() {
@@ -167,7 +198,11 @@ fn headline(changes: &[FolderChange<'_>]) -> Text {
         };
         group.insert(change.name.as_str());
     }
-    let mut text = Text::default();
+    let mut text = match moved_pin {
+        Some(THIS_RELEASE) => Text::fill("Moved the pin to this build of {}", [THIS_RELEASE]),
+        Some(old) => Text::fill("Moved the pin from {} to {}", [old, THIS_RELEASE]),
+        None => Text::default(),
+    };
     for (first, later, names) in [
         ("Updated ", "; updated ", updated),
         ("Added ", "; added ", added),

@@ -58,11 +58,17 @@ super::codes! {
     CONFLICT_MARKER = "WL240", "a file has an unresolved merge conflict",
         "A line begins with one of Git's conflict markers, left by a merge or by `windlass component update`. In a script or a template the markers would reach the nodes. Keep the lines that you want and delete the markers. If a node really needs such a line, let a template write it from an expression.";
     INSECURE_COPY = "WL241", "a copy of a component lacks a security or data safety fix",
-        "Components are copies in your repository, so a new program does not change them. This program contains a newer version, which closes a security hole or prevents data loss. `windlass component diff --new NAME` shows it, and `windlass component update NAME` merges it with your own changes. This warning never stops a roll.";
+        "Your repository pins or copies its components, so a new program does not change them. This program contains a newer version, which closes a security hole or prevents data loss. `windlass component diff --new NAME` shows it, and `windlass component update NAME` merges it with your own changes. This warning never stops a roll.";
     UNTYPED_COPY = "WL242", "a copy of a component declares no variable types",
         "The copy is older than the type declarations of Windlass' components, so any value passes for its variables: a string where a boolean is meant, or a number without its unit. `windlass component update` brings the declarations.";
     BROKEN_ORIGIN = "WL243", "a component's .origin cannot be read",
         "`components/NAME/.origin` records the files that a copy began with, as the base for `windlass component update`. Restore it from Git. If you delete it, the update looks for the base in Git's history. No node depends on this file.";
+    UNKNOWN_PIN = "WL244", "this program lacks the pinned components",
+        "`built_in` in cluster.yaml names the components of one Windlass release or build, and no others are used in their place, so nothing is rolled. If the worker reports this, run `windlass worker install` with the program that wrote the pin. If your own program reports it, install that release, or move the pin to your program with `windlass component update`.";
+    UNKNOWN_BUILT_IN = "WL245", "the pinned release has no such component",
+        "`built_in.use` lists components of Windlass, as `windlass component list` shows them. Your own components need only their folder.";
+    MISFIT_COPY = "WL246", "a copy of a component does not fit the pinned components",
+        "Components are tested together, release by release. This folder is based on another release than `built_in` names. That is an error if it shares code or files with a pinned component. `windlass component update` brings both to this program's release. To undo an update, revert the pin and the folders together.";
     FEW_MEMBERS = "WL250", "a clustered service that survives no failure",
         "A component with `members` serves while more than half of them are up. Of two, whichever fails takes the majority with it, so the service is down twice as often as on one machine. Three members survive one failure, five survive two. With `members.elected_by`, the majority is that of the electing component, and two members suffice.";
     MEMBER_INTERRUPTED = "WL251", "an action that interrupts another component's clustered service",

@@ -39,7 +39,8 @@ fn is_named_by_component(snapshot: &Snapshot, path: &str) -> bool {
         .and_then(|below| below.split_once('/'))
         .and_then(|(name, file)| {
             let definition = snapshot.file(&format!("components/{name}/component.yaml"))?;
-            memmem::find(definition, file.as_bytes())
+            let file_or_folder = file.split_inclusive('/').next()?;
+            memmem::find(definition, file_or_folder.as_bytes())
         })
         .is_some()
 }

@@ -64,6 +64,7 @@ impl KindSchema {
             snapshot
                 .file(&format!("components/{name}/.origin"))
                 .is_some()
+                || crate::pin::is_pinned(snapshot, name)
         });
         Ok(Self {
             validator,

@@ -19,10 +19,9 @@ use super::{
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::ClusterName;
+use crate::pin::{self, CLUSTER, PinExpansion};
 use crate::snapshot::{Snapshot, SnapshotEntry};
 use crate::yaml;
-
-const CLUSTER: &str = "cluster.yaml";
 
 /// The result of loading a snapshot: a model only if there is no error.
 #[derive(Debug, Clone)]
@@ -39,14 +38,15 @@ pub fn load(snapshot: &Snapshot) -> Loaded {
 /// Loads a snapshot; files that are in the cache are not parsed again.
 pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
     cache.begin();
-    if let Some(finding) = files::cluster_elsewhere(snapshot) {
-        let findings = Findings::from_iter([finding]);
+    let elsewhere =
+        files::cluster_elsewhere(snapshot).map(|finding| Findings::from_iter([finding]));
+    if let Some(findings) = elsewhere.or_else(|| unresolved_pin(snapshot, cache)) {
         return Loaded {
             model: None,
             findings,
         };
     }
-    let mut findings = Findings::default();
+    let mut findings = PinExpansion::of(snapshot).unwrap_or_default().findings;
     files::survey(snapshot, &mut findings);
     findings.extend(conflicts::unresolved(snapshot));
     let mut model = model(snapshot, cache, &mut findings);
@@ -60,6 +60,23 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
     let findings = accepted::without_accepted(findings, snapshot).sorted();
     let model = model.filter(|_| !findings.has_errors()).map(Arc::new);
     Loaded { model, findings }
+}
+
+/// Why the pinned components are missing. Without them, all other findings would mislead.
+fn unresolved_pin(snapshot: &Snapshot, cache: &ModelCache) -> Option<Findings> {
+    if PinExpansion::of(snapshot).is_some() {
+        return None;
+    }
+    match cache
+        .clusters
+        .parse(CLUSTER, snapshot.file(CLUSTER)?, written::cluster)
+    {
+        Ok(cluster) => Some(Findings::from_iter([cluster.further.pin()?.unknown()])),
+        Err(mut errors) => pin::is_unresolved(snapshot).then(|| {
+            errors.extend(conflicts::unresolved(snapshot));
+            errors.sorted()
+        }),
+    }
 }
 
 /// The definitions that can be read, whatever errors others have. They are not cross-checked.

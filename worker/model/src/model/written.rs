@@ -22,6 +22,7 @@ use super::zone::WrittenSecondaries;
 use super::{Acme, Cluster, Retired, Site, Zone, jumps};
 use crate::extra_keys;
 use crate::ids::{ComponentName, NodeName};
+use crate::pin::ComponentPin;
 use crate::yaml::{At, Extended};
 
 pub use parse::{cluster, node};
@@ -40,6 +41,8 @@ extra_keys! {
         policy: WrittenPolicy,
         acme: Option<Extended<Acme, AcmeKeys>>,
         components: BTreeMap<ComponentName, WrittenOverride>,
+        /// The components of Windlass that the cluster uses, and their release.
+        built_in: Option<ComponentPin>,
     }
 }
 
@@ -143,6 +146,10 @@ impl FurtherKeys {
             .iter()
             .flat_map(|keys| keys.components.values());
         entries.filter_map(|entry| entry.on.as_ref())
+    }
+
+    pub(super) fn pin(&self) -> Option<&ComponentPin> {
+        self.cluster.as_ref()?.built_in.as_ref()
     }
 
     pub fn regressions(&self) -> RegressionPolicy {

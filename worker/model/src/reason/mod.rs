@@ -5,6 +5,7 @@
 //! To say something in other words, format the parsed value in `report`.
 
 mod advice;
+mod built_in_change;
 mod command_end;
 mod explained;
 mod not_yet;
@@ -18,6 +19,7 @@ mod stuck;
 mod tests;
 
 pub use advice::Advice;
+pub use built_in_change::BuiltInChange;
 pub use command_end::CommandEnd;
 pub use explained::ExplainedFailure;
 pub use not_yet::NotYet;

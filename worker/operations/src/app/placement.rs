@@ -12,8 +12,7 @@ use super::compose_file::prefer;
 use super::image::is_backend;
 use crate::BuiltInFiles;
 use crate::checkout::Checkout;
-use crate::copies::installed::installed;
-use crate::copies::update::CopyUpdater;
+use crate::pins;
 use crate::setup::addresses::is_global;
 use crate::setup::change::RepoChange;
 use crate::setup::yaml_edit::{self, scalar};
@@ -36,23 +35,13 @@ pub(crate) fn add_components(
     change: &mut RepoChange,
     names: Vec<String>,
 ) -> Result<Vec<Text>> {
-    let catalog = files.components()?;
-    let copies = installed(&catalog, change.snapshot())?;
-    let updater = CopyUpdater {
-        catalog: &catalog,
-        repo: session.repo(),
-        copies: &copies,
-    };
-    let added = updater.add(names)?;
-    for (path, bytes) in added.iter().flat_map(|folder| folder.writes()) {
-        change.put(&path, bytes);
-    }
+    let added = pins::add::add(session, files, change, names)?;
     let mut notes = Vec::new();
-    if !added.is_empty() {
-        let names = Text::list(added.iter().map(|folder| &folder.name), usize::MAX);
+    if !added.names.is_empty() {
+        let names = Text::list(&added.names, usize::MAX);
         notes.push(Text::from("New components: ").join(names).ended());
     }
-    if copies.iter().any(|copy| copy.is_outdated) {
+    if added.has_outdated {
         notes.push(Text::told(
             "Some components are outdated: run `windlass component update` before you roll.",
         ));

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use windlass_model::codes::components as codes;
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::model::Model;
+use windlass_model::pin::CLUSTER;
 use windlass_render::component::ORIGIN_FILE;
 use windlass_render::component::format::Selector;
 use windlass_report::report::message::Text;
@@ -64,8 +65,13 @@ fn lacking(copy: &InstalledCopy<'_>, fix: &str, problem: &str) -> Finding {
         Lineage::Guessed(_) => "appears to lack",
         _ => "lacks",
     };
-    let message = format!("your copy of `{name}` {lacks} {fix}: {problem}");
-    let finding = Finding::warning(codes::INSECURE_COPY, message).at(definition_of(name));
+    let (whose, at) = if copy.is_pinned {
+        ("the pinned release", Location::file(CLUSTER))
+    } else {
+        ("your copy", definition_of(name))
+    };
+    let message = format!("{whose} of `{name}` {lacks} {fix}: {problem}");
+    let finding = Finding::warning(codes::INSECURE_COPY, message).at(at);
     Finding {
         component: name.parse().ok(),
         ..finding.hint(format!("run `windlass component update {name}`"))

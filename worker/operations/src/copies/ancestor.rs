@@ -13,7 +13,7 @@ use super::files::{self, BlobIds, FolderFiles, blob_ids};
 use super::installed::{InstalledCopy, Lineage};
 use super::origin::CopyOrigin;
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct MergeBase {
     pub ids: BlobIds,
     /// Lacks an unreleased file that the owner changed before it was ever committed.
@@ -37,7 +37,7 @@ pub fn find(
 ) -> Result<Option<MergeBase>> {
     match &copy.lineage {
         Lineage::Known(base) => MergeBase::new(base.files).map(Some),
-        Lineage::Unreleased(origin) => unreleased(catalog, repo, copy, origin).map(Some),
+        Lineage::Unreleased(origin) => unreleased(catalog, Some(repo), copy, origin).map(Some),
         Lineage::Guessed(nearest) => in_history(catalog, repo, &copy.name, *nearest),
         Lineage::Newer | Lineage::Unrelated => Ok(None),
     }
@@ -87,9 +87,10 @@ fn in_history(
         .map(|(_, base)| base))
 }
 
-fn unreleased(
+/// The files that `origin` names, as far as the program, the copy or the repository has them.
+pub(crate) fn unreleased(
     catalog: &ComponentCatalog,
-    repo: &Path,
+    repo: Option<&Path>,
     copy: &InstalledCopy<'_>,
     origin: &CopyOrigin,
 ) -> Result<MergeBase> {
@@ -106,7 +107,7 @@ fn unreleased(
     }
     let files = origin.files.iter().filter_map(|(path, id)| {
         let bytes = by_id.get(id).cloned();
-        Some((path.clone(), bytes.or_else(|| blobs::find(repo, id))?))
+        Some((path.clone(), bytes.or_else(|| blobs::find(repo?, id))?))
     });
     Ok(MergeBase {
         ids: origin.files.clone(),

@@ -1,8 +1,9 @@
 //! The components that the program contains: today's, those of each release, and `catalog.yaml`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Read as _;
+use std::io::Read;
 use std::path::Path;
+use std::sync::OnceLock;
 
 use anyhow::{Context as _, ensure};
 use flate2::read::GzDecoder;
@@ -10,19 +11,49 @@ use include_dir::{Dir, DirEntry};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use windlass_model::collect::CollectMap as _;
+use windlass_model::ids::Digest;
+use windlass_model::pin::THIS_RELEASE;
 use windlass_model::yaml;
 use windlass_render::component::format::Selector;
 
-use super::files::FolderFiles;
+use super::files::{FolderFiles, without_tests};
 
-type ByName = BTreeMap<String, FolderFiles>;
+pub type ByName = BTreeMap<String, FolderFiles>;
+/// A component's name and files.
+pub type NamedFolder<'a> = (&'a str, &'a FolderFiles);
 
 #[derive(Debug)]
 pub struct ComponentCatalog {
     pub index: CatalogIndex,
-    today: ByName,
+    pub(super) today: ByName,
+    digest: OnceLock<Digest>,
     /// Oldest first.
-    releases: Vec<(String, ByName)>,
+    releases: Vec<RecordedRelease>,
+}
+
+/// `NUMBER-RELEASE.tar.gz`, an archive of `repo-template/components`.
+#[derive(Debug)]
+struct RecordedRelease {
+    name: &'static str,
+    archive: &'static [u8],
+    /// Unpacked on first use, because most commands need no earlier release.
+    components: OnceLock<ByName>,
+}
+
+impl RecordedRelease {
+    fn new(path: &'static Path, archive: &'static [u8]) -> Option<Self> {
+        let stem = path.file_name()?.to_str()?.strip_suffix(".tar.gz")?;
+        Some(Self {
+            name: stem.split_once('-')?.1,
+            archive,
+            components: OnceLock::new(),
+        })
+    }
+
+    fn components(&self) -> &ByName {
+        let unpacked = || unpack(GzDecoder::new(self.archive)).unwrap_or_default();
+        self.components.get_or_init(unpacked)
+    }
 }
 
 /// `catalog.yaml`, which explains the keys.
@@ -36,6 +67,7 @@ pub struct CatalogIndex {
     pub(crate) examples: BTreeMap<String, BTreeSet<String>>,
     pub(super) needs: BTreeMap<String, Vec<String>>,
     pub(super) together: Vec<Vec<String>>,
+    library: String,
     pub(super) fixes: Vec<ComponentFix>,
 }
 
@@ -94,7 +126,7 @@ pub struct ShippedCopy<'c> {
 }
 
 impl ComponentCatalog {
-    pub fn new(starter: &Dir<'_>, catalog: &Dir<'_>) -> anyhow::Result<Self> {
+    pub fn new(starter: &Dir<'_>, catalog: &Dir<'static>) -> anyhow::Result<Self> {
         let index = catalog.get_file("catalog.yaml");
         let index = index.and_then(|file| file.contents_utf8());
         let index = index.context("the program lacks catalog.yaml")?;
@@ -108,11 +140,13 @@ impl ComponentCatalog {
             .map(|file| (file.path(), file.contents()))
             .collect_map();
         let releases = archives.into_iter().map(|(path, bytes)| {
-            release(path, bytes).with_context(|| format!("cannot read {}", path.display()))
+            RecordedRelease::new(path, bytes)
+                .with_context(|| format!("{} is not named NUMBER-RELEASE.tar.gz", path.display()))
         });
         let catalog = Self {
             index: yaml::from_str(index).context("cannot read catalog.yaml")?,
             today,
+            digest: OnceLock::new(),
             releases: releases.collect::<anyhow::Result<_>>()?,
         };
         catalog.validate()?;
@@ -124,6 +158,7 @@ impl ComponentCatalog {
         let index = &self.index;
         let named = (index.init.iter())
             .chain(&index.init_node)
+            .chain([&index.library])
             .chain(index.fixes.iter().flat_map(|fix| &fix.also_update))
             .chain(index.examples.values().flatten())
             .chain(index.needs.keys())
@@ -156,13 +191,13 @@ impl ComponentCatalog {
     }
 
     /// Oldest first.
-    pub(super) fn released(&self, name: &str) -> impl Iterator<Item = ShippedCopy<'_>> {
+    pub(crate) fn released(&self, name: &str) -> impl Iterator<Item = ShippedCopy<'_>> {
         let releases = self.releases.iter().enumerate();
-        releases.filter_map(move |(position, (release, components))| {
+        releases.filter_map(move |(position, release)| {
             Some(ShippedCopy {
                 position,
-                release: Some(release),
-                files: components.get(name)?,
+                release: Some(release.name),
+                files: release.components().get(name)?,
             })
         })
     }
@@ -175,11 +210,45 @@ impl ComponentCatalog {
     }
 
     pub(super) fn position(&self, release: &str) -> Option<usize> {
-        self.releases.iter().position(|(name, _)| name == release)
+        self.release_names().position(|name| name == release)
+    }
+
+    pub(super) fn release_names(&self) -> impl Iterator<Item = &str> {
+        self.releases.iter().map(|release| release.name)
+    }
+
+    pub(super) fn release(&self, name: &str) -> Option<&ByName> {
+        Some(self.releases.get(self.position(name)?)?.components())
+    }
+
+    /// The digest that pins today's components.
+    pub(super) fn digest(&self) -> &Digest {
+        self.digest
+            .get_or_init(|| digest_of(THIS_RELEASE, &self.today))
+    }
+
+    /// Whether updating one of the two must update the other.
+    pub fn go_together(&self, one: NamedFolder<'_>, other: NamedFolder<'_>) -> bool {
+        let library = &self.index.library;
+        let has = |group: &[String], name| group.iter().any(|member| member == name);
+        let is_used_by = |name, files| name == library && comes_after(files).contains(library);
+        let mut groups = self.index.together.iter();
+        groups.any(|group| has(group, one.0) && has(group, other.0))
+            || is_used_by(one.0, other.1)
+            || is_used_by(other.0, one.1)
+    }
+
+    /// Whether the two must have one release where one of them is pinned.
+    pub(crate) fn must_match(&self, one: NamedFolder<'_>, other: NamedFolder<'_>) -> bool {
+        let relies_on = |name, other| {
+            self.fixes(name)
+                .any(|fix| fix.also_update.as_deref() == Some(other))
+        };
+        self.go_together(one, other) || relies_on(one.0, other.0) || relies_on(other.0, one.0)
     }
 
     pub(super) fn latest_release(&self) -> &str {
-        self.releases.last().map_or("", |(name, _)| name)
+        self.releases.last().map_or("", |release| release.name)
     }
 
     pub(super) fn fixes(&self, name: &str) -> impl Iterator<Item = &ComponentFix> {
@@ -194,6 +263,19 @@ impl ComponentCatalog {
 
 pub(super) fn definition(files: &FolderFiles) -> Option<ComponentOutline> {
     yaml::parse("component.yaml", files.get("component.yaml")?).ok()
+}
+
+pub(super) fn comes_after(files: &FolderFiles) -> BTreeSet<String> {
+    let after = definition(files).into_iter().flat_map(|found| found.after);
+    after.collect()
+}
+
+/// The `digest` of a pin. Repositories store it, so the way that it is made must never change.
+pub(super) fn digest_of(release: &str, components: &ByName) -> Digest {
+    let files = components.iter().flat_map(|(name, files)| {
+        without_tests(files).flat_map(|(file, bytes)| [name.as_bytes(), file.as_bytes(), bytes])
+    });
+    Digest::of_parts([release.as_bytes()].into_iter().chain(files))
 }
 
 fn gather(dir: &Dir<'_>, components: &mut ByName) -> anyhow::Result<()> {
@@ -216,14 +298,10 @@ fn insert(components: &mut ByName, path: &Path, bytes: &[u8]) {
     }
 }
 
-/// Reads `NUMBER-RELEASE.tar.gz`, an archive of `repo-template/components`.
-fn release(path: &Path, archive: &[u8]) -> anyhow::Result<(String, ByName)> {
-    let file_name = path.file_name().and_then(|name| name.to_str());
-    let (_, name) = file_name
-        .and_then(|name| name.strip_suffix(".tar.gz")?.split_once('-'))
-        .context("its name is not NUMBER-RELEASE.tar.gz")?;
+/// Reads a tar archive with one folder for each component.
+pub(super) fn unpack(archive: impl Read) -> anyhow::Result<ByName> {
     let mut components = ByName::new();
-    for entry in tar::Archive::new(GzDecoder::new(archive)).entries()? {
+    for entry in tar::Archive::new(archive).entries()? {
         let mut entry = entry?;
         if entry.header().entry_type().is_file() {
             let mut bytes = Vec::new();
@@ -231,5 +309,5 @@ fn release(path: &Path, archive: &[u8]) -> anyhow::Result<(String, ByName)> {
             insert(&mut components, &entry.path()?, &bytes);
         }
     }
-    Ok((name.to_owned(), components))
+    Ok(components)
 }

@@ -50,11 +50,13 @@ pub fn folders(snapshot: &Snapshot) -> BTreeMap<String, FolderContent> {
     folders
 }
 
+pub fn without_tests<T>(files: &BTreeMap<String, T>) -> impl Iterator<Item = (&String, &T)> {
+    files.iter().filter(|(path, _)| !path.starts_with("tests/"))
+}
+
 /// Each line with its file. Tests are left out, because owners often delete them.
 pub(super) fn lines(files: &FolderFiles) -> HashSet<(&str, &[u8])> {
-    files
-        .iter()
-        .filter(|(path, _)| !path.starts_with("tests/"))
+    without_tests(files)
         .flat_map(|(path, bytes)| {
             let lines = bytes.split(|byte| *byte == b'\n');
             lines.map(move |line| (path.as_str(), line))

@@ -1,11 +1,13 @@
 //! Finds out, from the files alone, what each of the owner's components is a copy of.
 
 use anyhow::Result;
+use windlass_model::pin::{ComponentPin, PinExpansion};
 use windlass_model::snapshot::Snapshot;
 
 use super::catalog::{ComponentCatalog, ComponentFix, ShippedCopy};
 use super::files::{self, FolderContent, FolderFiles, blob_ids};
 use super::origin::CopyOrigin;
+use super::set::ComponentSet;
 
 #[derive(Debug)]
 pub struct InstalledCopy<'c> {
@@ -14,6 +16,7 @@ pub struct InstalledCopy<'c> {
     pub lineage: Lineage<'c>,
     pub is_outdated: bool,
     pub is_modified: bool,
+    pub is_pinned: bool,
     pub(super) has_broken_origin: bool,
 }
 
@@ -31,19 +34,32 @@ pub enum Lineage<'c> {
     Unrelated,
 }
 
-/// Every folder of `components/`, by name.
+/// The pinned components and every folder of `components/`, by name.
 pub fn installed<'c>(
     catalog: &'c ComponentCatalog,
     snapshot: &Snapshot,
 ) -> Result<Vec<InstalledCopy<'c>>> {
-    files::folders(snapshot)
-        .into_iter()
-        .map(|(name, folder)| InstalledCopy::new(catalog, name, folder))
-        .collect()
+    let pinned = PinExpansion::of(snapshot).unwrap_or_default().pinned;
+    let set = ComponentPin::of(snapshot).and_then(|pin| ComponentSet::pinned(catalog, &pin));
+    let copies = files::folders(snapshot).into_iter().map(|(name, folder)| {
+        let is_pinned = pinned.contains(&name);
+        // The snapshot has a pinned component without its tests and origin.
+        let whole = set
+            .as_ref()
+            .filter(|_| is_pinned)
+            .and_then(|set| set.folder(&name));
+        let copy = InstalledCopy::new(catalog, name, whole.unwrap_or(folder))?;
+        Ok(InstalledCopy { is_pinned, ..copy })
+    });
+    copies.collect()
 }
 
 impl<'c> InstalledCopy<'c> {
-    fn new(catalog: &'c ComponentCatalog, name: String, folder: FolderContent) -> Result<Self> {
+    pub(crate) fn new(
+        catalog: &'c ComponentCatalog,
+        name: String,
+        folder: FolderContent,
+    ) -> Result<Self> {
         let origin = folder.origin.as_deref().and_then(CopyOrigin::parse);
         let has_broken_origin = folder.origin.is_some() && origin.is_none();
         let lineage = lineage(catalog, &name, &folder.files, origin)?;
@@ -61,7 +77,26 @@ impl<'c> InstalledCopy<'c> {
             lineage,
             is_outdated,
             is_modified,
+            is_pinned: false,
             has_broken_origin,
+        })
+    }
+
+    /// Whether it is a copy whose base is not the set's component. Tests do not count.
+    pub(crate) fn differs_in_release_from(&self, set: &ComponentSet<'_>) -> Result<bool> {
+        let Some(shipped) = set.components.get(&self.name) else {
+            return Ok(!matches!(self.lineage, Lineage::Unrelated));
+        };
+        let differs = |own| files::without_tests(own).ne(files::without_tests(shipped));
+        Ok(match &self.lineage {
+            Lineage::Unrelated => false,
+            Lineage::Known(base) | Lineage::Guessed(base) => differs(base.files),
+            Lineage::Unreleased(_) | Lineage::Newer => {
+                let origin = self.folder.origin.as_deref().and_then(CopyOrigin::parse);
+                let base = origin.map(|origin| origin.files).unwrap_or_default();
+                let shipped = blob_ids(shipped)?;
+                files::without_tests(&base).ne(files::without_tests(&shipped))
+            }
         })
     }
 

@@ -9,6 +9,7 @@ use windlass_adapters::git::blobs;
 
 use super::ancestor::MergeBase;
 use super::files::FolderFiles;
+use super::renames;
 
 const LABELS: [&str; 2] = ["yours", "windlass"];
 
@@ -39,11 +40,12 @@ struct FileSides<'a> {
     new: Option<&'a [u8]>,
 }
 
-pub(super) fn folder(
+pub(crate) fn folder(
     base: &MergeBase,
     yours: &FolderFiles,
     new: &FolderFiles,
 ) -> Result<MergedFolder> {
+    let (base, yours) = &renames::follow(base, yours, new);
     let paths: BTreeSet<&String> = yours.keys().chain(new.keys()).collect();
     let mut merged = MergedFolder::default();
     for &path in &paths {

@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::catalog::ComponentCatalog;
+use super::catalog::{ComponentCatalog, ComponentFix};
 use super::files::{BlobIds, FolderFiles, blob_ids};
 
 const HEADER: &str = "# The base from which `windlass component update` merges. Commit this file, and do not edit it.";
@@ -19,7 +19,7 @@ pub struct CopyOrigin {
     pub(super) follows: String,
     /// The ids of the fixes that the copy has.
     pub(super) fixes: Vec<String>,
-    pub(super) files: BlobIds,
+    pub(crate) files: BlobIds,
     /// Unreleased files that were merged with the owner's changes. Nothing else has their text.
     #[serde(default)]
     pub(super) texts: BTreeMap<String, String>,
@@ -39,13 +39,7 @@ pub fn text(
 ) -> anyhow::Result<String> {
     let today = catalog.today(name);
     let today = today.with_context(|| format!("the program has no component {name}"))?;
-    let fixes: Vec<&str> = catalog.fixes(name).map(|fix| fix.id.as_str()).collect();
-    let follows = Value::from(catalog.latest_release());
-    let fixes = fixes.join(", ");
-    let mut text = format!("{HEADER}\nfollows: {follows}\nfixes: [{fixes}]\nfiles:\n");
-    for (path, id) in blob_ids(today.files)? {
-        text += &entry(&path, &id);
-    }
+    let mut text = listing(catalog.latest_release(), catalog.fixes(name), today.files)?;
     let unreleased = today.files.iter().filter(|(path, bytes)| {
         let mut released = catalog.released(name);
         merged.is_some_and(|merged| merged.get(*path) != Some(bytes))
@@ -56,6 +50,33 @@ pub fn text(
         .collect();
     if !texts.is_empty() {
         text += &format!("texts:\n{texts}");
+    }
+    Ok(text)
+}
+
+/// The file for a component as an earlier release had it.
+pub(super) fn of_release(
+    catalog: &ComponentCatalog,
+    name: &str,
+    release: &str,
+) -> anyhow::Result<String> {
+    let files = catalog.release(release).and_then(|all| all.get(name));
+    let files = files.with_context(|| format!("{release} has no component {name}"))?;
+    let fixes = catalog.fixes(name);
+    let fixes = fixes.filter(|fix| catalog.position(&fix.after) < catalog.position(release));
+    listing(release, fixes, files)
+}
+
+fn listing<'c>(
+    follows: &str,
+    fixes: impl Iterator<Item = &'c ComponentFix>,
+    files: &FolderFiles,
+) -> anyhow::Result<String> {
+    let follows = Value::from(follows);
+    let fixes = Vec::from_iter(fixes.map(|fix| fix.id.as_str())).join(", ");
+    let mut text = format!("{HEADER}\nfollows: {follows}\nfixes: [{fixes}]\nfiles:\n");
+    for (path, id) in blob_ids(files)? {
+        text += &entry(&path, &id);
     }
     Ok(text)
 }

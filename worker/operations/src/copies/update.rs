@@ -4,16 +4,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, bail};
 use windlass_adapters::git::checkout;
+use windlass_model::pin::ComponentPin;
 use windlass_model::snapshot::conflict_marker;
 
 use super::ancestor::{self, MergeBase};
-use super::catalog::{ComponentCatalog, ComponentFix, definition};
+use super::catalog::{ComponentCatalog, ComponentFix, comes_after};
 use super::files::{self, FolderContent, FolderFiles};
 use super::installed::{InstalledCopy, Lineage};
 use super::merge::{self, MergedFolder};
 use super::origin;
+use super::set::ComponentSet;
 
 #[derive(Debug)]
 pub struct FolderChange<'c> {
@@ -23,6 +25,8 @@ pub struct FolderChange<'c> {
     pub after: MergedFolder,
     pub(super) origin: String,
     pub fixes: Vec<&'c ComponentFix>,
+    /// The pin makes this change, and no file is written.
+    pub is_pinned: bool,
 }
 
 #[derive(Debug)]
@@ -47,6 +51,9 @@ pub enum UpdateObstacle {
     Newer {
         name: String,
     },
+    NewerPin {
+        release: String,
+    },
     Unrelated {
         name: String,
     },
@@ -70,6 +77,7 @@ pub struct CopyUpdater<'a, 'c> {
     pub catalog: &'c ComponentCatalog,
     pub repo: &'a Path,
     pub copies: &'a [InstalledCopy<'c>],
+    pub pin: Option<ComponentPin>,
 }
 
 impl<'c> CopyUpdater<'_, 'c> {
@@ -77,43 +85,111 @@ impl<'c> CopyUpdater<'_, 'c> {
         self.copies.iter().find(|copy| copy.name == name)
     }
 
+    /// `None` without a pin; an error if the program lacks the pinned components.
+    pub fn pinned_set(&self) -> Result<Option<ComponentSet<'c>>> {
+        let Some(pin) = &self.pin else {
+            return Ok(None);
+        };
+        let Some(set) = ComponentSet::pinned(self.catalog, pin) else {
+            let finding = pin.unknown();
+            bail!("{}: {}", finding.message, finding.hint.unwrap_or_default());
+        };
+        Ok(Some(set))
+    }
+
+    /// The components from which this repository gets further ones.
+    pub fn available(&self) -> Result<ComponentSet<'c>> {
+        Ok(self
+            .pinned_set()?
+            .unwrap_or_else(|| ComponentSet::current(self.catalog)))
+    }
+
     /// Adds those of these components, and of what they need, that the repository lacks.
     pub fn add(&self, names: Vec<String>) -> Result<Vec<FolderChange<'c>>> {
+        self.add_from(&self.available()?, names)
+    }
+
+    fn add_from(
+        &self,
+        set: &ComponentSet<'_>,
+        names: Vec<String>,
+    ) -> Result<Vec<FolderChange<'c>>> {
         let mut waiting = names;
         let mut changes = BTreeMap::new();
         while let Some(name) = waiting.pop() {
             if self.copy(&name).is_some() || changes.contains_key(&name) {
                 continue;
             }
-            let files = self.today(&name)?;
-            waiting.extend(comes_after(files));
+            let change = FolderChange {
+                is_pinned: self.pin.is_some(),
+                ..self.new_copy(set, &name)?
+            };
+            waiting.extend(comes_after(&change.after.files));
             let needs = self.catalog.index.needs.get(&name);
             waiting.extend(needs.into_iter().flatten().cloned());
-            let change = FolderChange {
-                name: name.clone(),
-                before: FolderFiles::new(),
-                after: MergedFolder {
-                    files: files.clone(),
-                    conflicts: Vec::new(),
-                },
-                origin: origin::text(self.catalog, &name, None)?,
-                fixes: Vec::new(),
-            };
             changes.insert(name, change);
         }
         Ok(changes.into_values().collect())
     }
 
-    /// Without names: every copy of one of our components.
+    /// Copies those of these components that are pinned, in the pinned release.
+    pub fn eject(&self, names: &[String]) -> Result<UpdatePlan<'c>> {
+        let set = self.available()?;
+        let pinned = self
+            .copies
+            .iter()
+            .filter(|copy| copy.is_pinned && names.contains(&copy.name));
+        Ok(UpdatePlan {
+            changes: pinned
+                .map(|copy| self.new_copy(&set, &copy.name))
+                .collect::<Result<_>>()?,
+            obstacles: Vec::new(),
+        })
+    }
+
+    fn new_copy(&self, set: &ComponentSet<'_>, name: &str) -> Result<FolderChange<'c>> {
+        Ok(FolderChange {
+            name: name.to_owned(),
+            before: FolderFiles::new(),
+            after: MergedFolder {
+                files: set.files(name)?.clone(),
+                conflicts: Vec::new(),
+            },
+            origin: set.origin(self.catalog, name)?,
+            fixes: Vec::new(),
+            is_pinned: false,
+        })
+    }
+
+    /// Without names, and where the pin moves: every component that comes from Windlass.
     pub fn update(&self, names: &[String], bases: &GivenBases) -> Result<UpdatePlan<'c>> {
         let head = checkout::snapshot_rev(self.repo, "HEAD").unwrap_or_default();
         let committed = files::folders(&head);
         let mut plan = UpdatePlan::default();
         let mut needed = Vec::new();
+        let mut is_all = names.is_empty();
+        if let Some(pin) = &self.pin {
+            let is_newer =
+                |copy: &InstalledCopy<'_>| copy.is_pinned && matches!(copy.lineage, Lineage::Newer);
+            if pin.is_from_later_release() || self.copies.iter().any(is_newer) {
+                let release = pin.release.value.clone();
+                plan.obstacles.push(UpdateObstacle::NewerPin { release });
+                return Ok(plan);
+            }
+            is_all |= !ComponentSet::pinned(self.catalog, pin).is_some_and(|set| set.is_current());
+            // Those that the old release lacks, or all if this program lacks that release.
+            needed.extend(
+                self.catalog
+                    .names()
+                    .filter(|name| pin.uses(name))
+                    .map(str::to_owned),
+            );
+        }
+        let companions = self.companions(names);
         for copy in self.copies {
             let is_named = names.contains(&copy.name) || bases.by_name.contains_key(&copy.name);
             let is_ours = !matches!(copy.lineage, Lineage::Newer | Lineage::Unrelated);
-            let is_implied = is_ours && (names.is_empty() || self.goes_with(&copy.name, names));
+            let is_implied = is_ours && (is_all || companions.contains(copy.name.as_str()));
             if !is_named && !is_implied {
                 continue;
             }
@@ -129,7 +205,7 @@ impl<'c> CopyUpdater<'_, 'c> {
             if change.after.files != change.before {
                 let obstacle = unsafe_to_change(copy, committed.get(&copy.name));
                 plan.obstacles.extend(obstacle);
-            } else if !copy.is_outdated && has_current_origin(copy, &base) {
+            } else if copy.is_pinned || !copy.is_outdated && has_current_origin(copy, &base) {
                 continue;
             }
             // What the base needed too and the repository lacks, the owner removed on purpose.
@@ -138,13 +214,30 @@ impl<'c> CopyUpdater<'_, 'c> {
             needed.extend(after.difference(&before).cloned());
             plan.changes.push(change);
         }
-        plan.changes.extend(self.add(needed)?);
+        plan.changes
+            .extend(self.add_from(&ComponentSet::current(self.catalog), needed)?);
         Ok(plan)
     }
 
-    pub fn goes_with(&self, name: &String, names: &[String]) -> bool {
-        let mut groups = self.catalog.index.together.iter();
-        groups.any(|group| group.contains(name) && names.iter().any(|name| group.contains(name)))
+    /// The copies that must be updated with these components, directly or through an outdated copy.
+    pub fn companions(&self, names: &[String]) -> BTreeSet<&str> {
+        let mut found = BTreeSet::new();
+        let mut waiting = Vec::from_iter(names.iter().map(String::as_str));
+        while let Some(name) = waiting.pop() {
+            let Ok(files) = self.today(name) else {
+                continue;
+            };
+            for copy in self.copies {
+                let other = (copy.name.as_str(), &copy.folder.files);
+                if self.catalog.go_together((name, files), other)
+                    && found.insert(other.0)
+                    && copy.is_outdated
+                {
+                    waiting.push(other.0);
+                }
+            }
+        }
+        found
     }
 
     fn base(&self, copy: &InstalledCopy<'_>, bases: &GivenBases) -> Result<Option<MergeBase>> {
@@ -170,6 +263,7 @@ impl<'c> CopyUpdater<'_, 'c> {
             origin: origin::text(self.catalog, &copy.name, Some(&after.files))?,
             after,
             fixes: copy.missing_fixes(self.catalog),
+            is_pinned: copy.is_pinned,
         })
     }
 
@@ -177,11 +271,6 @@ impl<'c> CopyUpdater<'_, 'c> {
         let today = self.catalog.today(name).map(|copy| copy.files);
         today.with_context(|| format!("the program has no component {name}"))
     }
-}
-
-fn comes_after(files: &FolderFiles) -> BTreeSet<String> {
-    let after = definition(files).into_iter().flat_map(|found| found.after);
-    after.collect()
 }
 
 fn has_current_origin(copy: &InstalledCopy<'_>, base: &MergeBase) -> bool {
@@ -223,5 +312,6 @@ fn unsafe_to_change(
     let is_shipped = matches!(&copy.lineage, Lineage::Known(base) if *base.files == folder.files);
     let is_committed = committed.is_some_and(|committed| committed.files == folder.files);
     let name = name.clone();
-    (!is_shipped && !is_committed).then_some(UpdateObstacle::Uncommitted { name })
+    (!copy.is_pinned && !is_shipped && !is_committed)
+        .then_some(UpdateObstacle::Uncommitted { name })
 }

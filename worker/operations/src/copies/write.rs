@@ -17,6 +17,7 @@ impl FolderChange<'_> {
             .filter(|(file, bytes)| self.before.get(*file) != Some(bytes))
             .map(|(file, bytes)| (file.as_str(), &**bytes))
             .chain([(ORIGIN_FILE, self.origin.as_bytes())])
+            .filter(|_| !self.is_pinned)
             .map(|(file, bytes)| (self.path_of(file), bytes))
     }
 
@@ -42,7 +43,7 @@ impl FolderChange<'_> {
 
     /// Files are rewritten in place, which keeps their modes.
     pub fn write(&self, repo: &Path) -> Result<()> {
-        let files = self.before.keys();
+        let files = self.before.keys().filter(|_| !self.is_pinned);
         for file in files.filter(|file| !self.after.files.contains_key(*file)) {
             let path = repo.join(self.path_of(file));
             fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;

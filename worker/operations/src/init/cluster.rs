@@ -39,10 +39,15 @@ pub(super) fn run(
     let mesh = (!args.no_mesh).then(|| free_range(&machines)).transpose()?;
     let age_key = owner_keys::age_key(session.age_identities())?;
     let recipient = owner_keys::recipient(&age_key)?;
-    starter::put(&mut change, files, starter::StarterKind::RealNodes)?;
+    let (kind, pin) = if args.copy_components {
+        (starter::StarterKind::RealNodes, String::new())
+    } else {
+        (starter::StarterKind::Pinned, starter::pin(files)?)
+    };
+    starter::put(&mut change, files, kind)?;
     change.put(
         CLUSTER,
-        definitions::cluster(&name, domain, mesh, &recipient),
+        definitions::cluster(&name, domain, mesh, &recipient, &pin),
     );
     let mut notes = enrol_first(session, &mut change, first, domain, args)?.notes;
     for machine in further {

@@ -20,6 +20,7 @@ pub(super) fn cluster(
     domain: &HostName,
     mesh: Option<IpNet>,
     recipient: &str,
+    pin: &str,
 ) -> String {
     let name = scalar(name.as_str());
     let mesh = mesh.map(|range| {
@@ -30,7 +31,7 @@ pub(super) fn cluster(
         "# The cluster as a whole. `windlass help keys-cluster` explains every key.
 name: {name}
 domain: {domain}
-
+{pin}
 # `windlass node add` and `windlass node remove` maintain `networks` and `order`.
 networks:
   public: []

@@ -23,6 +23,8 @@ pub struct InitOptions {
     pub acme_directory: Option<String>,
     pub no_https: bool,
     pub no_mesh: bool,
+    /// Copy the components instead of pinning them.
+    pub copy_components: bool,
     pub trust: HostKeyTrust,
     pub dir: PathBuf,
 }

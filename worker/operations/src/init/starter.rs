@@ -1,6 +1,6 @@
 //! The files that every new repository starts with.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, Result};
 use include_dir::{Dir, DirEntry};
@@ -8,6 +8,8 @@ use windlass_render::component::ORIGIN_FILE;
 
 use crate::BuiltInFiles;
 use crate::copies::origin;
+use crate::copies::set::ComponentSet;
+use crate::pins::entry;
 use crate::setup::change::RepoChange;
 
 const DEFINITIONS: [&str; 4] = ["nodes/", "sites/", "zones/", "docs/examples/"];
@@ -17,6 +19,8 @@ const DEFINITIONS: [&str; 4] = ["nodes/", "sites/", "zones/", "docs/examples/"];
 pub(super) enum StarterKind<'a> {
     Plain,
     RealNodes,
+    /// Real nodes, whose components `pin` names.
+    Pinned,
     Example(&'a str),
 }
 
@@ -31,6 +35,7 @@ pub(super) fn files(
         StarterKind::Example(name) => index.examples.get(name).context("no such example")?,
         StarterKind::Plain => &index.init,
         StarterKind::RealNodes => &(&index.init | &index.init_node),
+        StarterKind::Pinned => &BTreeSet::new(),
     };
     let mut files = below(&built_in.starter)?;
     for name in catalog.names().filter(|name| !components.contains(*name)) {
@@ -65,6 +70,14 @@ pub(super) fn put(
             .map_or(text, |(rest, _)| rest)
             .to_owned())
     })
+}
+
+/// The section of cluster.yaml that pins the components for real nodes.
+pub(super) fn pin(built_in: &BuiltInFiles) -> Result<String> {
+    let catalog = built_in.components()?;
+    let names = catalog.index.init.union(&catalog.index.init_node);
+    let names = Vec::from_iter(names.map(String::as_str));
+    Ok(entry::section(&ComponentSet::current(&catalog), &names))
 }
 
 /// All files, by their path within `dir`.

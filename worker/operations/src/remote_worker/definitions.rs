@@ -11,8 +11,7 @@ use super::public_keys;
 use super::workers::{ACME_PORT, ROLE, WorkerHost};
 use crate::BuiltInFiles;
 use crate::checkout::Checkout;
-use crate::copies::installed::installed;
-use crate::copies::update::CopyUpdater;
+use crate::pins;
 use crate::setup::change::RepoChange;
 use crate::setup::yaml_edit;
 
@@ -25,18 +24,7 @@ pub(super) fn add_component(
     session: &Checkout,
     files: &BuiltInFiles,
 ) -> Result<()> {
-    let catalog = files.components()?;
-    let copies = installed(&catalog, change.snapshot())?;
-    let updater = CopyUpdater {
-        catalog: &catalog,
-        repo: session.repo(),
-        copies: &copies,
-    };
-    for folder in updater.add(vec![ROLE.to_owned()])? {
-        for (path, content) in folder.writes() {
-            change.put(&path, content);
-        }
-    }
+    pins::add::add(session, files, change, vec![ROLE.to_owned()])?;
     Ok(())
 }
 

@@ -10,12 +10,15 @@ use serde_json::json;
 use windlass_adapters::git::checkout;
 use windlass_adapters::node::SshTarget;
 use windlass_model::model::Model;
+use windlass_model::pin::ComponentPin;
 use windlass_service::config;
 
 use super::options::InstallOptions;
 use super::workers::{ACME_PORT, BARE_REPOSITORY};
 use crate::BuiltInFiles;
 use crate::checkout::Checkout;
+use crate::copies::builds;
+use crate::copies::set::ComponentSet;
 
 const PACKAGED: [(&str, &str); 3] = [
     (
@@ -71,6 +74,7 @@ impl WorkerPayload {
             known_hosts("forge", &args.repository_host_key),
         );
         payload.add_ssh_config(model)?;
+        payload.add_saved_build(session, built_in)?;
         if let Some(file) = &args.token_file {
             payload.add("replacing/git-token", read(file)?);
         }
@@ -88,6 +92,19 @@ impl WorkerPayload {
             }
         }
         Ok(payload)
+    }
+
+    /// The pinned components, if they come from an earlier build, which a new worker would lack.
+    fn add_saved_build(&mut self, session: &Checkout, built_in: &BuiltInFiles) -> Result<()> {
+        let catalog = built_in.components()?;
+        let pin = ComponentPin::of(&*session.snapshot(None)?);
+        let set = pin.and_then(|pin| ComponentSet::pinned(&catalog, &pin));
+        if let Some(set) = set.filter(ComponentSet::is_saved_build) {
+            let archive =
+                builds::archive(&set.digest).context("cannot read the pinned components")?;
+            self.add(&builds::file_name(&set.digest), archive);
+        }
+        Ok(())
     }
 
     pub(super) fn add(&mut self, name: &str, content: impl Into<Vec<u8>>) {

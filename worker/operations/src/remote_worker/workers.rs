@@ -6,7 +6,9 @@ use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 use windlass_adapters::node::SshTarget;
 use windlass_model::ids::NodeName;
-use windlass_model::model::{self, Model};
+use windlass_model::model::Model;
+use windlass_model::pin;
+use windlass_service::pipeline::prepare::model_despite_pin;
 
 use super::git_remote::current_branch;
 use crate::checkout::Checkout;
@@ -104,15 +106,17 @@ pub(super) fn unpushed_port(session: &Checkout, hosts: &[WorkerHost]) -> Option<
 
 /// A mistake in the working tree must not cut the owner off from the worker.
 pub(super) fn usable_model(session: &Checkout) -> Result<Arc<Model>> {
-    model::load(&*session.snapshot(None)?)
-        .model
+    model_despite_pin(&*session.snapshot(None)?)
         .or_else(|| session.last_sound().map(|(model, _)| model))
         .context("the definitions have errors: `windlass check` shows them")
 }
 
 /// False on the worker's machine, whose mirror has no working tree.
 pub fn has_worker(session: &Checkout) -> bool {
-    session.repo().join("components").join(ROLE).is_dir()
+    let cluster = std::fs::read_to_string(session.repo().join(pin::CLUSTER)).unwrap_or_default();
+    // Only spares other repositories the loading of their definitions.
+    let may_be_pinned = cluster.contains(pin::KEY) && cluster.contains(ROLE);
+    (may_be_pinned || session.repo().join("components").join(ROLE).is_dir())
         && usable_model(session)
             .is_ok_and(|model| !defined(&model).is_ok_and(|hosts| hosts.is_empty()))
 }

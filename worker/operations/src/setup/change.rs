@@ -9,11 +9,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use windlass_adapters::git::checkout;
+use windlass_adapters::git::{built_in, checkout};
 use windlass_adapters::secrets::{self, age, generate};
 use windlass_model::encrypted_secrets::{self, path_of, public_path_of};
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::model::{self, Model, Recipient};
+use windlass_model::pin::{self, PinExpansion};
 use windlass_model::secrets::SecretText;
 use windlass_model::snapshot::{MAX_DEPTH, MAX_FILES, MAX_TOTAL_BYTES, Snapshot, SnapshotEntry};
 use windlass_report::report::findings::{self, Style};
@@ -91,6 +92,10 @@ impl RepoChange {
     pub fn put(&mut self, path: &str, content: impl AsRef<[u8]>) {
         let entry = SnapshotEntry::File(Arc::from(content.as_ref()));
         self.after.entries.insert(path.to_owned(), entry);
+        if path == pin::CLUSTER {
+            let written = pin::without_pinned(std::mem::take(&mut self.after));
+            self.after = built_in::expanded(written);
+        }
     }
 
     pub(crate) fn delete(&mut self, path: &str) {
@@ -238,7 +243,9 @@ impl RepoChange {
     fn paths(&self) -> Vec<&str> {
         let (before, after) = (&self.before.entries, &self.after.entries);
         let all: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
+        let pins = [&*self.before, &self.after].map(PinExpansion::of);
         all.into_iter()
+            .filter(|path| !pins.iter().flatten().any(|pin| pin.added(path)))
             .filter(|path| before.get(*path) != after.get(*path))
             .map(String::as_str)
             .collect()
@@ -315,7 +322,7 @@ fn write_file(path: &Path, content: Option<&[u8]>, undo: &mut Vec<Undo>) -> std:
 }
 
 /// By renaming, so that a full disk leaves the old content.
-fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
+pub(crate) fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     let folder = path.parent().unwrap_or(path);
     let mut file = tempfile::NamedTempFile::new_in(folder)?;
     file.write_all(bytes)?;

@@ -10,7 +10,7 @@ use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::model::Model;
 use windlass_model::snapshot::{Snapshot, SnapshotEntry, not_text};
-use windlass_model::yaml;
+use windlass_model::{pin, yaml};
 
 use super::folder::Folder;
 use super::format::Carried;
@@ -82,7 +82,8 @@ pub fn load(snapshot: &Snapshot) -> (Components, Findings) {
         folders.extend(folder.map(Arc::new));
         findings.extend(found);
     }
-    let ordered = order::ordered(folders, findings.has_errors(), &mut findings);
+    let is_incomplete = findings.has_errors() || pin::is_unresolved(snapshot);
+    let ordered = order::ordered(folders, is_incomplete, &mut findings);
     findings.extend(validate::secrets_agree(&ordered));
     findings.extend(validate::electors(&ordered));
     let names = ordered.iter().map(|folder| folder.name().clone()).collect();

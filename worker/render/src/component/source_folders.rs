@@ -35,11 +35,20 @@ pub(super) fn expand(
         count += names.len();
         if names.is_empty() {
             let message = format!("the component has no files in `{folder}`");
-            return refuse(codes::FILE_MISSING, message, "add them, or correct the folder's name");
+            return refuse(
+                codes::FILE_MISSING,
+                message,
+                "add them, or correct the folder's name",
+            );
         }
         if count > MAX_FILES {
-            let message = format!("the component's source folders have more than {MAX_FILES} files");
-            return refuse(codes::BAD_COMPONENT_VALUE, message, "install them from a package or an image");
+            let message =
+                format!("the component's source folders have more than {MAX_FILES} files");
+            return refuse(
+                codes::BAD_COMPONENT_VALUE,
+                message,
+                "install them from a package or an image",
+            );
         }
         // `path` is a template, in which a file's name must stay text.
         if let Some(name) = names.iter().find(|name| name.contains('{')) {

@@ -7,6 +7,7 @@ use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::release::Part;
 use windlass_model::stored::ReleaseStepKind;
 
+use super::built_in::is_folded;
 use super::words::{MOST, nodes, of_nodes, verb};
 use super::{Preview, Verdict};
 use crate::report::commands::CommandDiff;
@@ -60,7 +61,8 @@ pub(super) fn due(preview: &Preview) -> Option<Text> {
 /// What a person must read where the first sentence is about something else.
 pub(super) fn to_read(preview: &Preview) -> Option<Text> {
     let is_told = matches!(preview.verdict, Verdict::WouldChange { files: 0, .. });
-    let runs: Vec<&CommandDiff> = preview.commands.iter().filter(|it| it.runs).collect();
+    let is_owners = |it: &&CommandDiff| it.runs && !is_folded(it.note.as_deref());
+    let runs: Vec<&CommandDiff> = preview.commands.iter().filter(is_owners).collect();
     if runs.is_empty() || (is_told && preview.effects.is_empty()) {
         return None;
     }

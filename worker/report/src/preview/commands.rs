@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 use windlass_engine::effects::{PublicChange, PublicThing};
 use windlass_model::gate::subject;
 
+use super::built_in::is_folded;
 use super::differences::hunks;
 use super::markdown::{code, fence, text};
 use super::part::CommentPart;
@@ -22,9 +23,10 @@ const MOST_OF_LINE: usize = 8;
 
 /// What the nodes would run, or be asked, otherwise than now.
 pub(super) fn changed(preview: &Preview) -> Option<CommentPart<'_>> {
-    let count = preview.commands.len();
     let of = of_nodes(preview);
     let commands = preview.commands.iter();
+    let commands = commands.filter(|it| !is_folded(it.note.as_deref()));
+    let count = commands.clone().count();
     let gates = commands.clone().filter(|it| !it.runs).count();
     let counts = [(count - gates, "changed command"), (gates, "changed gate")];
     let counts = counts.into_iter().filter(|(count, _)| *count > 0);

@@ -13,7 +13,7 @@ use super::merging::describe_merge;
 use super::part::CommentPart;
 use super::reach::reach;
 use super::source_link::source_link;
-use super::{Preview, RenderedFinding, Verdict, commands, counted, differences};
+use super::{Preview, RenderedFinding, Verdict, built_in, commands, counted, differences};
 use crate::report::effects;
 use crate::report::message::{Message, Step, Text};
 
@@ -43,7 +43,9 @@ pub fn comment(preview: &Preview, limits: &CommentLimits) -> String {
     let place = place.and_then(|at| source_link(at, &preview.request.head, limits));
     let place = place.map(|link| format!("{link}\n\n"));
     let error = error.map(|error| fence("text", error.text.lines()));
-    let blocks = [place, error, outside, open].into_iter().flatten();
+    let blocks = [place, error, outside, open, built_in_changes(preview)]
+        .into_iter()
+        .flatten();
     CommentBody {
         reviewed: preview,
         message: &message,
@@ -205,6 +207,12 @@ pub(super) fn steps(steps: &[Step], reach: Option<&Text>) -> String {
 pub(super) fn outside(changes: &[PublicChange]) -> Option<String> {
     let lines = effects::lines(changes, MOST_LINES);
     (!lines.is_empty()).then(|| fence("diff", lines.iter().map(String::as_str)))
+}
+
+pub(super) fn built_in_changes(preview: &Preview) -> Option<String> {
+    let lines = built_in::lines(preview);
+    let block = fence("text", lines.iter().map(String::as_str));
+    (!lines.is_empty()).then(|| format!("{}\n\n{block}", text(&built_in::heading())))
 }
 
 fn foot(page: Option<&str>, reviewed: &Preview, options: &[Step]) -> String {

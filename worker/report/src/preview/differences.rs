@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use windlass_engine::plan::ChangeKind;
 use windlass_model::ids::{NodeName, NodePath};
 
+use super::built_in::is_folded;
 use super::markdown::{code, fence, text};
 use super::part::CommentPart;
 use super::words::{nodes, of_nodes, share};
@@ -78,9 +79,14 @@ pub(super) fn compared<'a>(reviewed: &Preview, planned: &'a Preview) -> Vec<Comm
 fn part<'a>(
     preview: &'a Preview,
     title: &str,
-    groups: Groups,
+    mut groups: Groups,
     lost: usize,
 ) -> Option<CommentPart<'a>> {
+    let is_shown = |index: &usize| {
+        let shared = preview.diffs.get(*index);
+        shared.is_some_and(|shared| !is_folded(shared.file.note.as_deref()))
+    };
+    groups.retain(|group| group.iter().any(is_shown));
     let known = self::groups(preview).len();
     let indexes: usize = preview.alike.iter().map(Vec::len).sum();
     // Earlier versions did not note which of the lost ones were alike.

@@ -12,7 +12,7 @@ use super::effect::{going, knows_outside, merging, takes_away};
 use super::limits::CommentLimits;
 use super::refusal::{advice, first_error, reason, settled_by};
 use super::words::{MOST, nodes, of_nodes, sentence, verb};
-use super::{Blocked, Preview, Roll, Verdict, by_hand, changed_commands};
+use super::{Blocked, Preview, Roll, Verdict, built_in, by_hand, changed_commands};
 use crate::report::effects;
 use crate::report::message::{Level, Message, Step, Text};
 
@@ -213,7 +213,7 @@ fn of_branch(preview: &Preview, is_told: bool) -> Vec<Step> {
 
 /// What a person must do, or know, before the merge.
 fn before(preview: &Preview) -> Vec<Step> {
-    let mut steps: Vec<Step> = Vec::new();
+    let mut steps = built_in::leading_steps(preview);
     steps.extend(start(&preview.silent, of_nodes(preview)).map(Step::new));
     let keeps_serving = preview
         .findings

@@ -3,6 +3,7 @@
 //! status and a page. Text that comes from the request is hostile: it is escaped where it is
 //! written, not here.
 
+pub mod built_in;
 mod by_hand;
 mod changed_commands;
 mod commands;

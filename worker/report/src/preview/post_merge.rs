@@ -5,7 +5,7 @@ use windlass_engine::outcome::Outcome;
 use windlass_model::ids::ClusterName;
 use windlass_model::snapshot::Snapshot;
 
-use super::comment::{CommentBody, first_line, outside, steps};
+use super::comment::{CommentBody, built_in_changes, first_line, outside, steps};
 use super::effect::{going, unreviewed};
 use super::limits::CommentLimits;
 use super::markdown::fence;
@@ -56,7 +56,7 @@ pub fn result_comment(result: &MergeResult<'_>, limits: &CommentLimits) -> Strin
         reviewed,
         message: &message,
         reach: None,
-        blocks: block.into_iter().collect(),
+        blocks: block.into_iter().chain(built_in_changes(shown)).collect(),
         parts,
         page: shown.page.as_deref(),
         mark,

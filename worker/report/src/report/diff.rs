@@ -201,19 +201,25 @@ pub fn text(
     nodes: &NodeAddresses,
     colour: bool,
 ) -> String {
-    let diffs = shared(diffs);
+    let text = shared_text(&shared(diffs), nodes, colour);
+    if text.is_empty() {
+        "no difference\n".to_owned()
+    } else {
+        text
+    }
+}
+
+/// The same for differences that are grouped already; empty without any.
+pub fn shared_text(diffs: &[SharedDiff], nodes: &NodeAddresses, colour: bool) -> String {
     let mut text = String::new();
-    for group in alike::groups(&diffs, nodes) {
-        let title = alike::title(&diffs, &group, nodes.len()).plain();
+    for group in alike::groups(diffs, nodes) {
+        let title = alike::title(diffs, &group, nodes.len()).plain();
         _ = writeln!(text, "{}", paint(&title, "1", colour));
         let first = group.first().and_then(|index| diffs.get(*index));
         if let Some(SharedDiff { file, .. }) = first {
             text.push_str(&lines(file, colour));
         }
         text.push('\n');
-    }
-    if text.is_empty() {
-        text.push_str("no difference\n");
     }
     text
 }

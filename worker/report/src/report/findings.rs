@@ -10,6 +10,7 @@ use windlass_model::codes::checks::{CHECK_KILLED, CHECK_REFUSED, CHECK_TIMED_OUT
 use windlass_model::finding::{Excerpt, Finding, Findings, Location, Severity};
 use windlass_model::ids::NodeName;
 use windlass_model::model::is_confidential_line;
+use windlass_model::pin;
 use windlass_model::release::Bundle;
 use windlass_model::snapshot::Snapshot;
 use windlass_model::yaml::may_have_password;
@@ -130,6 +131,14 @@ fn groups(finding: &Finding, nodes: &[&NodeName], snapshot: &Snapshot) -> Vec<Gr
     let mut main = Group::with_title(level.primary_title(clean(title)).id(finding.code.as_str()));
     if let Some(at) = &finding.at {
         main = place(main, at, snapshot, AnnotationKind::Primary);
+        if let Some(name) =
+            pin::component_of(&at.file).filter(|name| pin::is_pinned(snapshot, name))
+        {
+            let note = format!(
+                "this file is built in; `windlass component eject {name}` lets you edit it"
+            );
+            main = main.element(Level::NOTE.message(note));
+        }
     }
     for line in printed.lines() {
         main = main.element(Level::NOTE.message(clean(line.trim_start())));

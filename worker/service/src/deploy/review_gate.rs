@@ -13,7 +13,8 @@ use windlass_engine::plan::{self, Inventory, Merge, Plan, ReviewState};
 use windlass_model::finding::Findings;
 use windlass_model::ids::{Digest, is_full_commit};
 use windlass_model::model::OnDivergence;
-use windlass_model::release::Reviewable;
+use windlass_model::release::{Bundle, Reviewable};
+use windlass_report::preview::built_in::UpdateBundles;
 use windlass_report::preview::{Against, Preview, Request, Verdict};
 use windlass_report::report::alike;
 use windlass_report::report::commands::{self, CommandDiff};
@@ -281,7 +282,20 @@ impl<N: NodeReader> PlanContext<'_, N> {
             let shows = before.as_ref().map(between).unwrap_or_default();
             preview.effects = outside::changes((base, bundle), result, shows);
         }
+        if let Some(before) = &before {
+            self.fold_update(&mut preview, &before.bundle).await;
+        }
         preview
+    }
+
+    /// `None` if nothing can be folded.
+    async fn fold_update(&self, preview: &mut Preview, old: &Bundle) -> Option<()> {
+        let before = self.pipeline.source.snapshot(&old.commit).await.ok()?;
+        let update = assemble::built_in_update(&before, &self.prepared.snapshot).await?;
+        let alone = &*self.pipeline.rendered(update.alone.clone()).await?;
+        let new = &*self.rendered.bundle;
+        update.fold(preview, UpdateBundles { old, alone, new });
+        Some(())
     }
 }
 

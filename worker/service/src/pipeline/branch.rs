@@ -87,8 +87,8 @@ impl Pipeline {
     /// Another commit's model; `None` if it cannot be read.
     pub(crate) async fn defined(&self, commit: &str) -> Option<Arc<Model>> {
         let snapshot = self.source.snapshot(commit).await.ok()?;
-        let loading = tokio::task::spawn_blocking(move || model::load(&snapshot));
-        loading.await.ok()?.model
+        let loading = tokio::task::spawn_blocking(move || prepare::model_despite_pin(&snapshot));
+        loading.await.ok()?
     }
 
     /// The model that says where the nodes are: of the roll's own commit, or of the newest if that

@@ -17,6 +17,7 @@ use windlass_engine::regression::Comparison;
 use windlass_model::finding::Findings;
 use windlass_model::ids::Digest;
 use windlass_model::model::{self, Model};
+use windlass_model::pin;
 use windlass_model::release::{Bundle, Remarks};
 use windlass_model::snapshot::Snapshot;
 use windlass_render::check::located;
@@ -69,6 +70,15 @@ impl PreparedCommit {
         let rendered = self.rendered.as_ref();
         rendered.filter(|_| !self.findings.has_errors())
     }
+}
+
+/// The model; or, where this program lacks the pinned components, the nodes, sites and zones alone.
+/// Those still locate the worker, and show what a later commit removes. Never render the result.
+pub fn model_despite_pin(snapshot: &Snapshot) -> Option<Arc<Model>> {
+    if pin::is_unresolved(snapshot) {
+        return model::load_partly(snapshot).map(Arc::new);
+    }
+    model::load(snapshot).model
 }
 
 /// Loads, cross-checks and renders. Blocks for as long as that takes.

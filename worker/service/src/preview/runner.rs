@@ -16,6 +16,7 @@ use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Remarks};
 use windlass_model::snapshot::Snapshot;
 use windlass_render::check::located;
+use windlass_report::preview::built_in::UpdateBundles;
 use windlass_report::preview::{Against, Preview, Request, Verdict};
 use windlass_report::report::diff::{self, Fingerprints};
 use windlass_report::report::{alike, commands};
@@ -257,9 +258,27 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         let inventories = (Some(&inventory), &Inventory::from_model(&model));
         assemble::planned(preview, &plan, inventories, against, &diffs);
         preview.alike = alike::groups(&preview.diffs, &alike::addresses(&model));
+        self.fold_update(preview, &live, rendered).await;
         preview.silent = ports.silent().await;
         let added = self.add_branch_state(preview, (&live, base), snapshot);
         added.await.map_err(error_text)
+    }
+
+    /// `None` if nothing can be folded.
+    async fn fold_update(
+        &self,
+        preview: &mut Preview,
+        live: &Baseline,
+        head: RenderedHead<'_>,
+    ) -> Option<()> {
+        let old = live.bundle.as_ref().filter(|_| live.broken.is_none())?;
+        let update = assemble::built_in_update(&live.snapshot, head.snapshot).await?;
+        let begun = self.renderer.start().await.ok()?;
+        let rendered = self.renderer.render(begun, &update.alone, &live.stand_ins);
+        let alone = &rendered.await.ok()?.bundle?;
+        let new = head.bundle;
+        update.fold(preview, UpdateBundles { old, alone, new });
+        Some(())
     }
 
     /// What changes on the nodes; against the last rollout, unless every node could be asked. In `kept` the

@@ -73,6 +73,7 @@ impl Checkout {
             .current_dir(self.path(""))
             .env("HOME", self.home.path())
             .env_remove("XDG_CONFIG_HOME")
+            .env_remove("XDG_DATA_HOME")
             .env("XDG_STATE_HOME", self.home.path().join("state"))
             .output()
             .unwrap()

@@ -4,4 +4,5 @@ mod advice;
 pub(crate) mod checkout;
 mod example;
 mod merging;
+mod pins;
 mod releases;

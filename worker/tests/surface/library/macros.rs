@@ -22,6 +22,10 @@ impl Macros {
     }
 
     pub(super) fn expand(&self, item: &ItemMacro) -> Vec<Item> {
+        // Link-time registrations declare nothing that has a name.
+        if item.mac.path.segments[0].ident == "inventory" {
+            return Vec::new();
+        }
         let tokens: Vec<TokenTree> = item.mac.tokens.clone().into_iter().collect();
         if let Some(wrapped) = wrapped_struct(&tokens) {
             return vec![Item::Struct(wrapped)];
