@@ -4,6 +4,7 @@
 
 use windlass_model::codes::plan::{TOO_MUCH, UNMEASURED};
 use windlass_model::finding::{Finding, Findings};
+use windlass_model::ids::ComponentName;
 use windlass_model::model::scalars::Percent;
 
 use super::departing_nodes;
@@ -12,6 +13,8 @@ use crate::observed::NodeObservation;
 
 /// The same floor as octoDNS has: below it a share says little.
 const FROM: usize = 10;
+/// Our modules, which an update can move by the hundred. They count only if their component leaves.
+const MODULES: &str = "/usr/local/lib/windlass/";
 
 pub(super) fn limits(input: &Input<'_>) -> Findings {
     let limits = &input.outline.policy.limits;
@@ -54,10 +57,13 @@ fn files_removed(input: &Input<'_>) -> (usize, usize) {
             continue;
         };
         existing += base.files.len();
+        let stays =
+            |name: &ComponentName| release.meta.components.iter().any(|own| own.name == *name);
         removed += base
             .files
-            .keys()
-            .filter(|path| !release.meta.files.contains_key(*path))
+            .iter()
+            .filter(|(path, _)| !release.meta.files.contains_key(*path))
+            .filter(|(path, file)| !(path.as_str().starts_with(MODULES) && stays(&file.component)))
             .count();
     }
     (removed, existing)

@@ -205,5 +205,8 @@ fn the_update_of_the_whole_stack_can_be_reviewed_and_hides_no_edit() {
         ],
     );
     assert!(said.lines().count() <= 300, "{said}");
+    // The revert moves our modules back, which does not count as removing them.
+    checkout.commit();
+    checkout.sh("git revert --no-commit HEAD; sed -i 's/^policy:$/&\\n  limits: { files: 20% }/' cluster.yaml; grep -q 20% cluster.yaml");
     assert!(checkout.run("diff --full", 0).lines().count() > 10_000);
 }
