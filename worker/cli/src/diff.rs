@@ -84,10 +84,7 @@ pub(super) async fn run(
     if !is_full && !session.output.is_json() {
         edits = diff_update::fold(session, files, &mut preview, &old, &new)?;
     }
-    let mut message = Message {
-        options: Vec::new(),
-        ..described(&preview)
-    };
+    let mut message = described(&preview);
     let provenance = outdated::provenance(files, &old.snapshot, &new.snapshot)?;
     message.about.extend(provenance);
     message.steps.extend(unused_records(before, &rendered));
@@ -185,9 +182,12 @@ fn differences(old: &RenderedCommit, new: &RenderedCommit) -> Diffs {
     nodes.filter(|(_, files)| !files.is_empty()).collect_map()
 }
 
-/// The sentences of the comment.
+/// The sentences of the comment, without what people can type there.
 fn described(preview: &Preview) -> Message {
-    describe_merge(preview, &CommentLimits::for_forge(ForgeKind::Gitea))
+    Message {
+        options: Vec::new(),
+        ..describe_merge(preview, &CommentLimits::for_forge(ForgeKind::Gitea))
+    }
 }
 
 /// First what the outside sees, then the owner's `edits` of updated components, the files and
@@ -242,7 +242,6 @@ fn refused(
     // What a request's author would do is no help here: the errors follow.
     let message = Message {
         steps: Vec::new(),
-        options: Vec::new(),
         ..described(&preview)
     };
     let verdict = message.headline.plain();

@@ -14,7 +14,7 @@ use crate::copies::ancestor::{self, MergeBase};
 use crate::copies::catalog::ComponentCatalog;
 use crate::copies::files::{FolderFiles, blob_ids, without_tests};
 use crate::copies::installed::{InstalledCopy, Lineage, installed};
-use crate::copies::merge::{self, MergedFolder};
+use crate::copies::merge::{self, FileConflict, MergedFolder};
 use crate::copies::set::ComponentSet;
 
 const MOST_CONFLICTS: usize = 5;
@@ -53,15 +53,8 @@ pub(crate) fn between(
                 else {
                     continue;
                 };
-                let mut title = format!("{} → {}", release(catalog, was), release(catalog, is));
-                if !conflicts.is_empty() {
-                    let files = Text::list(conflicts.iter().map(|(file, _)| file), MOST_CONFLICTS);
-                    title += &format!(
-                        " (edits of {} conflicted, so check in Git that none is lost)",
-                        files.plain()
-                    );
-                }
-                (files, title)
+                let [from, to] = [was, is].map(|copy| release(catalog, copy));
+                (files, format!("{from} → {to}{}", conflict_note(&conflicts)))
             }
             _ => continue,
         };
@@ -86,6 +79,15 @@ pub(crate) fn between(
         put_folder(&mut update.alone, name, &files);
     }
     Ok((!update.titles.is_empty()).then_some(update))
+}
+
+/// Where the owner resolves a conflict with our text, their edit leaves the nodes within the fold.
+fn conflict_note(conflicts: &[(String, FileConflict)]) -> String {
+    if conflicts.is_empty() {
+        return String::new();
+    }
+    let files = Text::list(conflicts.iter().map(|(file, _)| file), MOST_CONFLICTS).plain();
+    format!(" (edits of {files} conflicted, so check in Git that none is lost)")
 }
 
 /// The files that Windlass shipped and that the copy is based on. Anyone can write an `.origin`, so
