@@ -190,7 +190,7 @@ fn the_update_of_the_whole_stack_can_be_reviewed_and_hides_no_edit() {
         &checkout.run("component update", 0),
         &["windlass component pin", "restart mariadb"],
     );
-    checkout.sh("echo '# new in a program' >>components/galera/only-member.sh; echo '# new in a command' >>components/gluster/state.sh");
+    checkout.sh("echo '# new in a program' >>components/gluster/windlass-gluster; echo '# new in a command' >>components/gluster/state.sh");
     let said = checkout.run("diff", 0);
     assert_has(
         &said,
