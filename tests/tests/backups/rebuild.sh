@@ -194,6 +194,8 @@ run_a_site() {
     # The worker and its certificate are lost anyway, so it need not order one first.
     rm -r certificates
     sed -i 's/{ certificate: wildcard }/true/' sites/shop.yaml
+    windlass component pin
+    [ ! -e components/stacks ]
     commit 'Order the certificate'
     git remote remove origin
     # Most of a debug build is symbols.
